@@ -1,13 +1,13 @@
 import type { Engine } from '../core/event-loop.ts';
 
 /**
- * Runs the microtasks that are due and tells of unhandled rejections, now, inside the current macrotask: what
- * Node itself does after each callback. It has no documented name; without it the loop gives each event a
- * macrotask of its own, which is slower and the same run.
+ * Runs pending microtasks and reports unhandled rejections immediately, within the current macrotask, as Node
+ * does after each callback. The function is undocumented. If it is missing, the event loop uses one macrotask
+ * per event, which is slower but gives the same run.
  */
 const tickCallback = (process as { readonly _tickCallback?: () => void })._tickCallback;
 
-/** What the simulator needs of the engine it runs in, as Node has it. */
+/** The Node implementation of what the simulator needs from a JavaScript engine. */
 export const nodeEngine: Engine = {
   macrotask: (callback) => void setImmediate(callback),
   ...(tickCallback === undefined ? {} : { drainMicrotasks: () => tickCallback() }),

@@ -7,10 +7,13 @@ import {
 } from '../scenario/simulation.ts';
 import { nodeEngine } from './node-engine.ts';
 
-/** A run is reported with the real time it took; everything else in the report follows from the seed. */
+/** A report with the wall-clock duration of the run. The seed determines all other fields. */
 export type TimedReport = SimulationReport & { readonly realMillis: number };
 
-/** One seed, timed. `twice`: played twice, and the two must be the same. */
+/**
+ * Simulates one seed and measures the wall-clock time. With `twice`, it runs the seed twice and requires
+ * identical results.
+ */
 export async function timedSimulation(
   scenario: Scenario,
   { twice = false, ...options }: Omit<SimulationOptions, 'engine'> & { readonly twice?: boolean },

@@ -1,18 +1,18 @@
 import { UserError } from '../../src/base/user-error.ts';
 
-/** More than months of one machine; a range that is larger is a slip of the finger. */
+/** This many seeds take months on one machine, so a larger range is probably a typo. */
 const seedsMax = 100_000_000;
 
-/** Which seeds a sweep runs: `from` to `to`, and of these every `of`th, beginning with the `index`th. */
+/** The seeds of a sweep: shard `index` of `of` within the inclusive range `from` to `to`. */
 export interface Seeds {
   readonly from: number;
-  /** Infinity: until time is up. */
+  /** Infinity if only a time limit ends the sweep. */
   readonly to: number;
   readonly index: number;
   readonly of: number;
 }
 
-/** @throws UserError, exit code 2 */
+/** Parses the values of `--seeds` and `--shard`. @throws UserError (exit code 2) */
 export function parseSeeds(range: string | undefined, shard: string | undefined): Seeds {
   const { from, to } = range === undefined ? { from: 1, to: Infinity } : parseRange(range);
   const match = /^(\d+)\/(\d+)$/.exec(shard ?? '0/1');
@@ -30,7 +30,7 @@ export function* seedsIn({ from, to, index, of }: Seeds): Generator<number> {
   for (let seed = from + index; seed <= to; seed += of) yield seed;
 }
 
-/** How many there are; Infinity when only time ends it. */
+/** Returns the number of seeds, which is Infinity if only a time limit ends the sweep. */
 export function countOf({ from, to, index, of }: Seeds): number {
   return Math.max(0, Math.ceil((to - from - index + 1) / of));
 }

@@ -12,42 +12,44 @@ import type { ScenarioSource } from './source.ts';
 export interface SweepOptions {
   readonly source: ScenarioSource;
   readonly seeds: Seeds;
-  /** Threads, one seed at a time on each. */
+  /** The number of worker threads. Each runs one seed at a time. */
   readonly jobs: number;
-  /** Each seed is played twice, and must give the same. */
+  /** Whether to run each seed twice and require identical results. */
   readonly twice: boolean;
-  /** No seed is begun after so long. */
+  /** No seed is started after this much time. */
   readonly millisMax: number | undefined;
 }
 
-/** How many runs came to something, and how often in all. */
+/** For each name, the number of runs in which it occurred and its total number of occurrences. */
 export type Tallied = Readonly<Record<string, { readonly runs: number; readonly times: number }>>;
 
-/** What many runs found, in the order of seeds, whatever the order in which they ended. */
+/** The aggregated results of a sweep. They do not depend on the order in which runs finish. */
 export interface SweepReport {
   readonly seeds: number;
   readonly passed: number;
-  /** The first of them in full; `passed` and `seeds` count all. */
+  /** The reports of the lowest failed seeds, up to a limit. `seeds` minus `passed` is the full count. */
   readonly failed: readonly TimedReport[];
   readonly simulatedMillis: number;
   readonly cpuMillis: number;
   readonly realMillis: number;
   readonly events: number;
-  /** How many runs did a kind of step, and how many steps in all. */
+  /** The executed timeline steps, by action. */
   readonly steps: Tallied;
-  /** As `steps`, and those that no run came to are there with 0: what faults really did. */
+  /**
+   * The faults that took effect. This and the following tallies include zero entries for what never occurred.
+   */
   readonly faults: Tallied;
   readonly points: Tallied;
   readonly branches: Tallied;
   readonly probes: Tallied;
 }
 
-/** Failures kept in full. */
+/** The maximum number of failure reports that a sweep retains. */
 const failedKeptMax = 100;
-/** How often a sweep without a terminal says how far it is. */
+/** The interval between progress lines when standard error is not a terminal. */
 const sayEveryMillis = 10_000;
 
-/** Runs a scenario, or the swarm's, with many seeds. */
+/** Runs a scenario, or generated swarm scenarios, with many seeds in parallel. */
 export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const startedAt = performance.now();
   const cpuBefore = process.cpuUsage();
@@ -140,7 +142,7 @@ function count(totals: Tally, counts: Counts): void {
   }
 }
 
-/** A bar on a terminal, a line now and then elsewhere. */
+/** Shows a progress bar on a terminal, and periodic progress lines otherwise. */
 class Progress {
   readonly #bar: SingleBar | undefined;
   readonly #total: number;
@@ -177,7 +179,7 @@ class Progress {
     );
   }
 
-  /** At once: a sweep may have hours to go. */
+  /** Reports a failed seed immediately, because the sweep may run for hours. */
   failed({ seed, violations }: TimedReport): void {
     const line = `seed ${seed} breaks ${violations.map(({ checker }) => checker).join(', ')}\n`;
     process.stderr.write(this.#bar === undefined ? line : `\r\x1b[K${line}`);

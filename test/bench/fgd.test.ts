@@ -20,10 +20,13 @@ import {
 import { requires } from '../requirements.ts';
 import { referenceData } from '../tools.ts';
 
-/** The trace and the authors' own results, kept beside the repository. */
+/** The trace and the authors' results are stored next to the repository. */
 const data = referenceData;
 
-/** They rounded to hundredths, allocation before they took means of it. */
+/**
+ * Tolerances in percentage points. The authors rounded to hundredths, and rounded allocation before averaging
+ * it.
+ */
 const pointsMax = { allocatedPercent: 0.01, fragmentedPercent: 0.00501, fragmentedOfFreePercent: 0.00501 };
 
 describe('the experiment of "Beware of Fragmentation"', requires('reference-data'), () => {

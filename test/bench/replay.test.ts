@@ -38,7 +38,7 @@ describe('a replay', () => {
   it.each(policies)('by $name gives every job what it asks for, and nobody more than there is', (profile) => {
     const { jobs, samples, metrics } = play({ profile });
     expect(jobs).toHaveLength(small.jobs);
-    // For one or two no node will do, ever.
+    // One or two jobs fit on no node.
     expect(metrics['not-started']).toBeLessThan(3);
     for (const { submitMillis, startMillis, endMillis } of jobs) {
       if (startMillis === null) continue;

@@ -2,11 +2,14 @@ import type { Job } from '../replay/trace.ts';
 import { tracePod } from './objects.ts';
 import { readCsv, RowError, type Rows } from './rows.ts';
 
-/** Microsoft's Philly (ATC'19), as the artefact of Sia (SOSP'23) has it: training jobs, each of some GPUs. */
+/**
+ * Reads the GPU training jobs of Microsoft's Philly trace (ATC'19), in the format of the Sia artifact
+ * (SOSP'23).
+ */
 
-/** What a GPU's share of a host was there, roughly: the log says nothing of CPU. */
+/** The trace has no CPU or memory requests, so each GPU gets roughly its share of a Philly host. */
 const perGpu = { milliCpu: 4000, memoryMib: 32_768 };
-/** A job with more runs on several hosts. */
+/** A job with more GPUs is split across several pods. */
 const gpusPerPodMax = 8;
 
 export function readPhilly(path: string): Rows<Job> {

@@ -19,21 +19,21 @@ import { syntheticDefaults, syntheticTrace, type SyntheticOptions } from './synt
 
 type Options = Readonly<Record<string, string>>;
 
-/** A kind of log that can be replayed. */
+/** A format of recorded traces. */
 interface TraceFormat {
   readonly name: string;
-  /** For --help: where it is from, and what `PATH` is. */
+  /** For --help: the trace's origin, and what `PATH` must point to. */
   readonly about: string;
-  /** Of the path, what is read. */
+  /** Returns the files that `read` and `nodes` use, so that they can be hashed. */
   files(path: string, options: Options): readonly string[];
   read(path: string, options: Options): Rows<Job>;
-  /** Whose log it is; absent: it has to be said. */
+  /** Returns the cluster that the trace was recorded on. If absent, the user must specify one. */
   nodes?(path: string, options: Options): readonly Node[];
 }
 
 const itself = (path: string): readonly string[] => [path];
 
-/** What can be replayed besides `synthetic`. A format is a file and an entry here. */
+/** The trace formats other than `synthetic`. To add one, write its reader and add an entry here. */
 export const traceFormats: readonly TraceFormat[] = [
   {
     name: 'openb',
@@ -77,19 +77,20 @@ export const traceFormats: readonly TraceFormat[] = [
   },
 ];
 
-/** Which trace, as it is written: `synthetic`, `openb:DIR`, `csv:FILE,submit=at,run=took`. */
+/** A trace as the user specifies it: `synthetic`, `openb:DIR` or `csv:FILE,submit=at,run=took`. */
 export interface TraceSource {
   readonly text: string;
-  /** `300x32c256g8gpu`; absent: as the trace says. */
+  /** The nodes, such as `300x32c256g8gpu`. Defaults to those of the trace. */
   readonly cluster?: string | undefined;
 }
 
-/** What is done with any log, before it is played. */
+/** The options that select jobs, which apply to every format. */
 const common = ['first', 'window', 'resample'] as const;
 
 /**
- * Reads or makes a trace. `seed` draws what is drawn: a synthetic one whole, of a log only with `window=N` (so many jobs in a row from
- * anywhere in it) or `resample=N` (so many jobs like its own, at its rate). `warn` hears of rows that are left out.
+ * Reads or generates a trace. `seed` determines a synthetic trace entirely. For a recorded trace it affects
+ * only `window=N` (N consecutive jobs from a random position) and `resample=N` (N jobs sampled from the
+ * trace, at its mean rate). `warn` is called if invalid rows are skipped.
  * @throws UserError
  */
 export function readTraceSource(
@@ -162,7 +163,7 @@ function chosen(jobs: readonly Job[], options: Options, seed: number): readonly 
   return wanted === undefined ? all : resampled(all, wanted, draw);
 }
 
-/** As many jobs as wanted, each like one of the log, as often as the log had them. */
+/** Returns `count` jobs sampled with replacement, with Poisson arrivals at the trace's mean rate. */
 function resampled(jobs: readonly Job[], count: number, draw: Draw): readonly Job[] {
   const spanMillis = jobs.at(-1)!.submitMillis - jobs[0]!.submitMillis;
   let atMillis = 0;

@@ -5,12 +5,12 @@ import { parse } from 'csv-parse/sync';
 
 import { UserError } from '../../../src/base/user-error.ts';
 
-/** What makes one row of a trace useless. */
+/** The reason why one row of a trace is invalid. */
 export class RowError extends Error {
   override readonly name = 'RowError';
 }
 
-/** The rows of a trace's file that make sense, and a count of the others. */
+/** The valid rows of a trace file, and a summary of the invalid ones. */
 export interface Rows<T> {
   readonly rows: readonly T[];
   readonly bad: BadRows;
@@ -18,15 +18,15 @@ export interface Rows<T> {
 
 export interface BadRows {
   readonly count: number;
-  /** The first of them: `line 17: gpu_milli is "x", not a whole number`. */
+  /** The first few errors, such as `line 17: gpu_milli is "x", not a whole number`. */
   readonly examples: readonly string[];
 }
 
-/** Rows that are dropped, of all; with more the file is refused, for it is hardly what it is taken for. */
+/** A file with a larger fraction of invalid rows is rejected, because it probably has another format. */
 const badShareMax = 0.01;
 const examplesMax = 5;
 
-/** A file's text; unpacked if its name ends in .gz. @throws UserError if there is none */
+/** Returns a file's text, decompressed if its name ends in .gz. @throws UserError if it cannot be read */
 export function readTrace(path: string): string {
   try {
     const bytes = readFileSync(path);
@@ -36,7 +36,10 @@ export function readTrace(path: string): string {
   }
 }
 
-/** Reads a table with a header, or with these `names` of its columns. @throws UserError if a column is missing, or too many rows are bad */
+/**
+ * Reads a CSV file. `names` gives the column names of a file without a header.
+ * @throws UserError if one of `columns` is missing or too many rows are invalid
+ */
 export function readCsv<T>(
   path: string,
   columns: readonly string[],
@@ -60,7 +63,10 @@ export function readCsv<T>(
   );
 }
 
-/** Sorts out the rows whose `read` throws a RowError. @throws UserError if they are too many, or none is left */
+/**
+ * Parses rows and skips those whose `read` throws a RowError. @throws UserError if too many are invalid or
+ * none is valid
+ */
 export function goodRows<T>(path: string, lines: readonly { line: number; read: () => T }[]): Rows<T> {
   const rows: T[] = [];
   const examples: string[] = [];
@@ -82,7 +88,7 @@ export function goodRows<T>(path: string, lines: readonly { line: number; read: 
   return { rows, bad: { count, examples } };
 }
 
-/** One row by the names of its columns. */
+/** A CSV row whose cells are accessed by column name. */
 export class CsvRow {
   readonly #cells: Readonly<Record<string, string>>;
 
@@ -90,7 +96,7 @@ export class CsvRow {
     this.#cells = cells;
   }
 
-  /** The names of its columns, in the order of the table. */
+  /** The column names, in file order. */
   get columns(): readonly string[] {
     return Object.keys(this.#cells);
   }
@@ -99,23 +105,23 @@ export class CsvRow {
     return column in this.#cells;
   }
 
-  /** '' if the cell is empty. */
+  /** Returns the cell's text, which is '' for an empty cell. */
   text(column: string): string {
     const cell = this.#cells[column];
     if (cell === undefined) throw new RowError(`it ends before ${column}`);
     return cell;
   }
 
-  /** 0 or more. @throws RowError for anything else */
+  /** Returns a non-negative integer. @throws RowError for any other value */
   wholeNumber(column: string): number {
     const text = this.text(column);
-    // Tables that went through pandas write 12 as 12.0 where another row had no number.
+    // pandas writes 12 as 12.0 if the column has a missing value in another row.
     if (!/^\d+(\.0+)?$/.test(text))
       throw new RowError(`${column} is ${JSON.stringify(text)}, not a whole number`);
     return Number(text);
   }
 
-  /** @throws RowError for what is no finite number */
+  /** @throws RowError if the cell is not a finite number */
   number(column: string): number {
     const text = this.text(column);
     const value = text === '' ? NaN : Number(text);

@@ -3,11 +3,11 @@ import { tracePod } from './objects.ts';
 import { goodRows, readTrace, RowError, type Rows } from './rows.ts';
 
 /**
- * Logs of parallel machines in the Standard Workload Format, version 2.2 (Parallel Workloads Archive): a line for each job, 18 numbers,
- * -1 for what is not known.
+ * Reads the Standard Workload Format, version 2.2 (Parallel Workloads Archive). Each job is a line of 18
+ * numbers, with -1 for unknown values.
  */
 
-/** Positions in a line, from 0. */
+/** Zero-based field positions. */
 const fields = { submit: 1, run: 3, usedProcessors: 4, askedProcessors: 7, user: 11 } as const;
 const memoryMib = 1024;
 
@@ -25,7 +25,7 @@ export function readSwf(path: string): Rows<Job> {
   };
 }
 
-/** The processors that the header names: `; MaxProcs: 128`. undefined: it names none. */
+/** Returns the processor count in the header (`; MaxProcs: 128`), or undefined if there is none. */
 export function processorsOf(path: string): number | undefined {
   const found = /^;\s*MaxProcs:\s*(\d+)/m.exec(readTrace(path));
   return found === null ? undefined : Number(found[1]);

@@ -5,17 +5,17 @@ import { listedAmounts } from '../../../src/scheduler/amounts.ts';
 import { Draw } from '../statistics/random-stream.ts';
 import type { Job, Trace } from '../replay/trace.ts';
 
-/** How a made workload is. */
+/** The parameters of a generated workload. */
 export interface SyntheticOptions {
   readonly nodes: number;
   readonly jobs: number;
-  /** CPU that is asked for once the cluster is full, as a share of what it has: above 1 some must wait. */
+  /** The steady-state CPU demand as a fraction of capacity. Above 1, some jobs must wait. */
   readonly load: number;
-  /** `poisson`: as likely at any time; `diurnal`: five times as likely at noon as at midnight. */
+  /** `poisson` has a constant rate. `diurnal` has five times the midnight rate at noon. */
   readonly arrivals: 'poisson' | 'diurnal';
-  /** How long jobs run: `exponential`, or `pareto`, where few run for very long. */
+  /** The distribution of run times. `pareto` has a heavy tail. */
   readonly runs: 'exponential' | 'pareto';
-  /** The share of jobs that are groups of 2 to 16 pods. */
+  /** The fraction of jobs that are gangs of 2 to 16 pods. */
   readonly gangs: number;
 }
 
@@ -28,12 +28,12 @@ export const syntheticDefaults: SyntheticOptions = {
   gangs: 0,
 };
 
-/** Once the cluster is full a pod arrives every second, on average. */
+/** In the steady state, one job arrives per second on average. */
 const interarrivalMillis = 1000;
-/** The first jobs come this much faster, until there are as many as `load` asks for. */
+/** The first jobs arrive this many times faster, until the demand reaches `load`. */
 const fillSpeed = 10;
 const dayMillis = 86_400_000;
-/** No run is longer than this many means. */
+/** Run times are capped at this multiple of the mean. */
 const paretoMeansMax = 1000;
 
 interface NodeShape {
@@ -63,7 +63,10 @@ const batchTaint: Taint = { key: 'dedicated', value: 'batch', effect: 'NoSchedul
 const spotTaint: Taint = { key: 'spot', effect: 'PreferNoSchedule' };
 const toleratesBatch: Toleration = { key: 'dedicated', value: 'batch', effect: 'NoSchedule' };
 
-/** Nodes of three shapes, some tainted; small, medium and large pods, some of which are choosy. The same seed makes the same. */
+/**
+ * Generates a trace from a seed. It has three node types, some nodes with taints, and small, medium and large
+ * pods, some with node selectors.
+ */
 export function syntheticTrace(options: SyntheticOptions, seed: number): Trace {
   const draw = new Draw(`scheduling workload ${seed}`);
   const nodes = Array.from({ length: options.nodes }, (_, i) => makeNode(i, draw));
@@ -80,7 +83,7 @@ export function syntheticTrace(options: SyntheticOptions, seed: number): Trace {
   );
   const asked = drawn.reduce((sum, { pod, podCount }) => sum + podCount * coresOf(pod), 0);
   const jobsAtOnce = (capacity * options.load) / (asked / drawn.length);
-  // Little's law: as many jobs as that are there at once when each runs this long.
+  // By Little's law, this mean run time keeps `jobsAtOnce` jobs in the system.
   const meanRunMillis = jobsAtOnce * interarrivalMillis;
   let atMillis = 0;
   const jobs = drawn.map((each, i): Job => {
@@ -95,7 +98,10 @@ export function syntheticTrace(options: SyntheticOptions, seed: number): Trace {
   return { name: 'synthetic', nodes, jobs };
 }
 
-/** Times the mean: a triangle over the day, so that every engine draws the same. */
+/**
+ * Returns the arrival rate as a multiple of the mean. The daily cycle is a triangle wave, because Math.sin
+ * differs across engines.
+ */
 function intensity(arrivals: SyntheticOptions['arrivals'], atMillis: number): number {
   if (arrivals === 'poisson') return 1;
   const hour = (atMillis % dayMillis) / dayMillis;

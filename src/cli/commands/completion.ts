@@ -1,6 +1,6 @@
 import { Argument, type Command } from 'commander';
 
-/** `drydock completion SHELL`: prints a completion script made from the commands themselves. */
+/** Adds `drydock completion`, which generates a completion script from the registered commands. */
 export function addCompletionCommand(program: Command): void {
   program
     .command('completion')
@@ -24,7 +24,7 @@ function longFlags(command: Command): string[] {
   );
 }
 
-/** What may follow a command: its flags, its subcommands, the choices of its arguments. */
+/** Returns the words that may follow a command: its subcommands, argument choices and flags. */
 function wordsAfter(command: Command): string {
   const choices = command.registeredArguments.flatMap((argument) => argument.argChoices ?? []);
   const subcommands = command.commands.map((one) => one.name());
@@ -32,7 +32,7 @@ function wordsAfter(command: Command): string {
 }
 
 function bashScript(program: Command, shell: 'bash' | 'zsh'): string {
-  // `bench replay` before `bench`: the first pattern that fits wins.
+  // `bench replay` must precede `bench`, because the first matching pattern wins.
   const cases = program.commands.flatMap((command) => [
     ...command.commands.map((one) => [`${command.name()}\\ ${one.name()}`, wordsAfter(one)] as const),
     [`${command.name()}\\ *`, wordsAfter(command)] as const,
