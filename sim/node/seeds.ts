@@ -19,7 +19,7 @@ export function parseSeeds(range: string | undefined, shard: string | undefined)
   const [index, of] = [Number(match?.[1]), Number(match?.[2])];
   if (!(index < of)) {
     throw new UserError(
-      `--shard ${shard} is not a part of a whole: write 0/8 for the first of eight, up to 7/8`,
+      `invalid --shard ${JSON.stringify(shard)}: expected INDEX/COUNT, such as 0/8 to 7/8 for eight shards`,
       { exitCode: 2 },
     );
   }
@@ -40,7 +40,7 @@ function parseRange(range: string): { readonly from: number; readonly to: number
   const [from, to] = [Number(match?.[1]), Number(match?.[2])];
   if (!(from <= to && Number.isSafeInteger(to) && to - from < seedsMax)) {
     throw new UserError(
-      `--seeds ${range} is not a range of at most ${seedsMax} seeds: write 1..100, for example`,
+      `invalid --seeds ${JSON.stringify(range)}: expected a range of at most ${seedsMax} seeds, such as 1..100`,
       { exitCode: 2 },
     );
   }

@@ -181,7 +181,7 @@ class Progress {
 
   /** Reports a failed seed immediately, because the sweep may run for hours. */
   failed({ seed, violations }: TimedReport): void {
-    const line = `seed ${seed} breaks ${violations.map(({ checker }) => checker).join(', ')}\n`;
+    const line = `seed ${seed} violates ${violations.map(({ checker }) => checker).join(', ')}\n`;
     process.stderr.write(this.#bar === undefined ? line : `\r\x1b[K${line}`);
   }
 

@@ -44,7 +44,7 @@ describe('the experiment of "Beware of Fragmentation"', requires('reference-data
     ['best-fit', 'default'],
     ['fgd', 'default'],
     ['fgd', 'multigpu50'],
-  ])('gives the curves that its authors published, with %s for the pods %s', (name, list) => {
+  ])('reproduces the published curves for policy %s and pod list %s', (name, list) => {
     const policy = must(policies.find((each) => each.name === name));
     const theirs = published.find((run) => run.list === list && run.policy === name && run.seed === 42);
     const trace = prepareTrace(nodes, readOpenbPods(podListPath(join(data, 'openb'), list)).rows);

@@ -29,13 +29,13 @@ function withoutClock({ decisionsPerSecond, ...report }: ReplayReport): unknown 
   return report;
 }
 
-describe('a replay', () => {
-  it('gives the same for the same seed, and another for another', () => {
+describe('replay', () => {
+  it('is deterministic for a seed, and differs between seeds', () => {
     expect(withoutClock(play())).toEqual(withoutClock(play()));
     expect(play().decisionHash).not.toBe(play({}, 2).decisionHash);
   });
 
-  it.each(policies)('by $name gives every job what it asks for, and nobody more than there is', (profile) => {
+  it.each(policies)('runs the jobs without overcommitting the cluster, with policy $name', (profile) => {
     const { jobs, samples, metrics } = play({ profile });
     expect(jobs).toHaveLength(small.jobs);
     // One or two jobs fit on no node.
@@ -51,7 +51,7 @@ describe('a replay', () => {
     expect(metrics['cpu']).toBeGreaterThan(50);
   });
 
-  it('restarts what fails, and costs more for it', () => {
+  it('restarts jobs on failed nodes, which increases completion time', () => {
     const faults = { ...usualFaults, nodeFailuresPerDay: 20, leaderLossesPerDay: 100 };
     const [calm, stormy] = [play(), play({ faults })];
     expect(stormy.jobs.reduce((sum, { restarts }) => sum + restarts, 0)).toBeGreaterThan(0);
@@ -60,7 +60,7 @@ describe('a replay', () => {
     expect(withoutClock(stormy)).toEqual(withoutClock(play({ faults })));
   });
 
-  it('is the same until something is changed', () => {
+  it('makes the same decisions up to a what-if change', () => {
     const linesOf = (options: Partial<ReplayOptions>): string[] => {
       const lines: string[] = [];
       play({ ...options, write: (line) => lines.push(line) });
@@ -73,7 +73,7 @@ describe('a replay', () => {
   });
 });
 
-describe('logs of others', () => {
+describe('trace readers', () => {
   const read = (format: string, files: Readonly<Record<string, string>>, more = '') => {
     for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
     const [first] = Object.keys(files);
@@ -91,7 +91,7 @@ describe('logs of others', () => {
     return { trace, jobs, warnings };
   };
 
-  it('are read in their own words', () => {
+  it('parse each format', () => {
     const at = Date.parse('2017-10-09T07:01:55Z') / 1000;
     expect(
       read('philly', {
@@ -125,25 +125,25 @@ describe('logs of others', () => {
     ).toEqual([{ at: 43_200, run: Infinity, podCount: 1, cpu: '16000m', leaves: 86_400 }]);
   });
 
-  it('say which rows are bad, and are refused when too many are', () => {
+  it('report invalid rows, and reject a file that has too many', () => {
     const good = 'a,1,2\n'.repeat(200);
     const mapping = ',submit=at,run=took';
     const { warnings, trace } = read('csv', { 'few.csv': `x,at,took\n${good}b,soon,2\n` }, mapping);
     expect(warnings).toEqual([
-      `${join(folder, 'few.csv')}: 1 bad rows are left out: line 202: at is "soon", not a number`,
+      `${join(folder, 'few.csv')}: skipped 1 invalid rows: line 202: at is "soon", not a number`,
     ]);
     expect(trace.sha256).toMatch(/^[0-9a-f]{64}$/);
     expect(() => read('csv', { 'many.csv': 'x,at,took\nb,soon,2\na,1,2\n' }, mapping)).toThrow(
-      '1 of 2 rows are bad',
+      '1 of 2 rows are invalid',
     );
-    expect(() => read('csv', { 'few.csv': 'x\n1\n' }, ',when=x')).toThrow('there is no when');
+    expect(() => read('csv', { 'few.csv': 'x\n1\n' }, ',when=x')).toThrow('unknown field when');
     expect(() => readTraceSource({ text: 'nothing' }, 1, () => {})).toThrow(
-      'write synthetic, or one of openb:PATH',
+      'expected synthetic or one of openb:PATH',
     );
   });
 });
 
-it('tells chance from difference', () => {
+it('computes paired differences and the Holm correction', () => {
   const [a, b] = [
     [5, 6, 7, 8, 9, 10, 11, 12],
     [4, 5, 6, 7, 8, 9, 10, 11],
@@ -153,7 +153,7 @@ it('tells chance from difference', () => {
   expect(holm([0.01, 0.04, 0.03])).toEqual([0.03, 0.06, 0.06]);
 });
 
-it('writes the same folder for the same runs', async () => {
+it('writes identical results for identical runs', async () => {
   const reports = [play(), play({ profile: mostAllocated })];
   const manifest = {
     command: 'drydock bench replay',
@@ -179,7 +179,7 @@ it('writes the same folder for the same runs', async () => {
   );
 });
 
-describe('a policy of one’s own', () => {
+describe('a policy file', () => {
   const write = async (body: string) => {
     const path = join(folder, `mine-${body.length}.ts`);
     writeFileSync(
@@ -189,13 +189,13 @@ describe('a policy of one’s own', () => {
     return loadPolicy(path);
   };
 
-  it('is read from its file, and replays', async () => {
+  it('is loaded and replayed', async () => {
     const profile = await write('return node.pods.size > 50 ? 0 : 50;');
     expect(play({ profile }).metrics['not-started']).toBeLessThan(3);
-    await expect(loadPolicy('./nowhere.ts')).rejects.toThrow('cannot use the policy ./nowhere.ts');
+    await expect(loadPolicy('./nowhere.ts')).rejects.toThrow('cannot load policy ./nowhere.ts');
   });
 
-  it('is told what it does wrong', async () => {
+  it('is checked for range, determinism and mutation', async () => {
     const problemsOf = async (body: string): Promise<readonly string[]> => {
       const { plugins } = await write(body);
       return checkPolicy(plugins.find(({ plugin }) => plugin.name === 'mine')!.plugin);
@@ -204,7 +204,7 @@ describe('a policy of one’s own', () => {
     expect((await problemsOf('return 0.5;'))[0]).toContain('mine scores 0.5: not an integer');
     expect(
       (await problemsOf('globalThis.n = (globalThis.n ?? 0) + 1; return globalThis.n % 100;'))[0],
-    ).toContain('decides otherwise');
+    ).toContain('not deterministic');
     expect((await problemsOf('pod.priority = 7; return 1;'))[0]).toContain('read only');
   });
 });

@@ -37,28 +37,28 @@ const itself = (path: string): readonly string[] => [path];
 export const traceFormats: readonly TraceFormat[] = [
   {
     name: 'openb',
-    about: 'Alibaba gpu-v2023: the folder of its tables; list=cpu050 for another list of pods',
+    about: 'Alibaba gpu-v2023: the directory of its CSV files; list=cpu050 selects another pod list',
     files: (path, { list = 'default' }) => [nodeListPath(path, 'all'), podListPath(path, list)],
     read: (path, { list = 'default' }) => readOpenbJobs(podListPath(path, list)),
     nodes: (path) => readOpenbNodes(nodeListPath(path, 'all')).rows,
   },
   {
     name: 'philly',
-    about: 'Microsoft Philly: philly.csv of the artefact of Sia (SOSP 2023)',
+    about: 'Microsoft Philly: philly.csv from the Sia artifact (SOSP 2023)',
     files: itself,
     read: readPhilly,
     nodes: () => clusterOf('300x32c256g8gpu'),
   },
   {
     name: 'swf',
-    about: 'a log of the Parallel Workloads Archive, .swf or .swf.gz: a pod for each processor',
+    about: 'a Parallel Workloads Archive log (.swf or .swf.gz), with one pod per processor',
     files: itself,
     read: readSwf,
     nodes: (path) => clusterOf(`${Math.ceil((processorsOf(path) ?? 1024) / 16)}x16c64g`),
   },
   {
     name: 'csv',
-    about: 'any table: submit=COLUMN,run=COLUMN or end=COLUMN, and cpu, memory, gpus, pods, tenant',
+    about: 'any CSV file: map submit=COLUMN, run= or end=, and optionally cpu, memory, gpus, pods, tenant',
     files: itself,
     read: readMappedCsv,
   },
@@ -71,7 +71,7 @@ export const traceFormats: readonly TraceFormat[] = [
   { name: 'google-v3', about: 'Google 2019: instance_events as CSV', files: itself, read: readGoogleV3 },
   {
     name: 'azure',
-    about: 'Azure packing 2020: the folder with vm.csv and vmType.csv',
+    about: 'Azure packing 2020: the directory with vm.csv and vmType.csv',
     files: (path) => [join(path, 'vmType.csv'), join(path, 'vm.csv')],
     read: readAzurePacking,
   },
@@ -105,17 +105,19 @@ export function readTraceSource(
   const format = traceFormats.find(({ name }) => name === head.slice(0, at));
   if (at < 0 || format === undefined) {
     const known = traceFormats.map(({ name }) => `${name}:PATH`).join(', ');
-    throw new UserError(`--trace ${text}: write synthetic, or one of ${known}`, { exitCode: 2 });
+    throw new UserError(`invalid --trace ${JSON.stringify(text)}: expected synthetic or one of ${known}`, {
+      exitCode: 2,
+    });
   }
   const path = head.slice(at + 1);
   const own = Object.fromEntries(
     Object.entries(options).filter(([name]) => !common.includes(name as 'first')),
   );
   const { rows, bad } = format.read(path, own);
-  if (bad.count > 0) warn(`${path}: ${bad.count} bad rows are left out: ${bad.examples.join('; ')}`);
+  if (bad.count > 0) warn(`${path}: skipped ${bad.count} invalid rows: ${bad.examples.join('; ')}`);
   const nodes = cluster === undefined ? format.nodes?.(path, own) : clusterOf(cluster);
   if (nodes === undefined)
-    throw new UserError(`${head} does not say on what it ran: add --cluster, such as 300x32c256g8gpu`, {
+    throw new UserError(`trace ${head} does not specify its nodes: add --cluster, such as 300x32c256g8gpu`, {
       exitCode: 2,
     });
   const hash = createHash('sha256');
@@ -126,7 +128,7 @@ export function readTraceSource(
 function optionOf(text: string): readonly [string, string] {
   const at = text.indexOf('=');
   if (at > 0) return [text.slice(0, at), text.slice(at + 1)];
-  throw new UserError(`--trace: ${text} is no option: write NAME=VALUE`, { exitCode: 2 });
+  throw new UserError(`invalid --trace option ${JSON.stringify(text)}: expected NAME=VALUE`, { exitCode: 2 });
 }
 
 function syntheticOf(options: Options, seed: number): Trace {
@@ -134,12 +136,15 @@ function syntheticOf(options: Options, seed: number): Trace {
   for (const [name, value] of Object.entries(options)) {
     const usual = made[name];
     if (usual === undefined)
-      throw new UserError(`--trace synthetic has no ${name}: choose from ${Object.keys(made).join(', ')}`, {
-        exitCode: 2,
-      });
+      throw new UserError(
+        `unknown --trace option ${JSON.stringify(name)} for synthetic: expected one of ${Object.keys(made).join(', ')}`,
+        {
+          exitCode: 2,
+        },
+      );
     made[name] = typeof usual === 'number' ? Number(value) : value;
     if (Number.isNaN(made[name]))
-      throw new UserError(`--trace synthetic: ${name}=${value} is no number`, { exitCode: 2 });
+      throw new UserError(`invalid --trace option "${name}=${value}": expected a number`, { exitCode: 2 });
   }
   return syntheticTrace(made as unknown as SyntheticOptions, seed);
 }
@@ -149,7 +154,9 @@ function chosen(jobs: readonly Job[], options: Options, seed: number): readonly 
     const value = options[name];
     if (value === undefined) return undefined;
     if (/^[1-9]\d*$/.test(value)) return Number(value);
-    throw new UserError(`--trace: ${name}=${value} is no number of jobs`, { exitCode: 2 });
+    throw new UserError(`invalid --trace option "${name}=${value}": expected a positive number of jobs`, {
+      exitCode: 2,
+    });
   };
   const first = count('first');
   const all = first === undefined ? jobs : jobs.slice(0, first);

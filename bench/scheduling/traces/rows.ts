@@ -55,7 +55,9 @@ export function readCsv<T>(
   }) as unknown as { info: { lines: number }; record: Record<string, string> }[];
   const missing = columns.filter((column) => records[0] !== undefined && !(column in records[0].record));
   if (missing.length > 0) {
-    throw new UserError(`${path} has no column ${missing.join(', ')}: is it the table that you mean?`);
+    throw new UserError(
+      `${path} has no column ${missing.join(', ')}: check that the file matches the trace format`,
+    );
   }
   return goodRows(
     path,
@@ -82,7 +84,7 @@ export function goodRows<T>(path: string, lines: readonly { line: number; read: 
   }
   if (rows.length === 0 || count > badShareMax * lines.length) {
     const found =
-      count === 0 ? 'it has no rows' : `${count} of ${lines.length} rows are bad, ${examples.join('; ')}`;
+      count === 0 ? 'it has no rows' : `${count} of ${lines.length} rows are invalid: ${examples.join('; ')}`;
     throw new UserError(`cannot use the trace ${path}: ${found}`);
   }
   return { rows, bad: { count, examples } };
@@ -108,7 +110,7 @@ export class CsvRow {
   /** Returns the cell's text, which is '' for an empty cell. */
   text(column: string): string {
     const cell = this.#cells[column];
-    if (cell === undefined) throw new RowError(`it ends before ${column}`);
+    if (cell === undefined) throw new RowError(`column ${column} is missing`);
     return cell;
   }
 

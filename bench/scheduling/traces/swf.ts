@@ -35,9 +35,9 @@ function jobOf(text: string): Job {
   const cells = text.trim().split(/\s+/);
   if (cells.length < 18) throw new RowError(`it has ${cells.length} fields, not 18`);
   const numbers = cells.map(Number);
-  if (numbers.some(Number.isNaN)) throw new RowError('it has a field that is no number');
+  if (numbers.some(Number.isNaN)) throw new RowError('it has a non-numeric field');
   const podCount = Math.max(numbers[fields.usedProcessors]!, numbers[fields.askedProcessors]!);
-  if (podCount <= 0) throw new RowError('nobody knows its processors');
+  if (podCount <= 0) throw new RowError('its processor count is unknown');
   return {
     name: `job-${cells[0]!}`,
     tenant: cells[fields.user]!,
