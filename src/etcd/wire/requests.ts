@@ -16,23 +16,23 @@ import {
 } from '../../mvcc/types.ts';
 
 /**
- * wire/: etcd's hot messages, straight between bytes and the store's own types (etcdserverpb/rpc.proto). Everything
- * else goes through the tables in etcd/proto/, which are tested to agree with what is here.
+ * This directory converts etcd's most frequent messages directly between bytes and the store's types
+ * (etcdserverpb/rpc.proto). All others use the tables in etcd/proto/, which tests compare with these codecs.
  *
- * Decoders throw ProtoError on malformed bytes. Values and keys they hand out are views of, or made from, the bytes given.
+ * Decoders throw ProtoError on malformed input. The values that they return may be views of the input bytes.
  */
 
 const writer = new ProtoWriter(1024);
 
-/** Most transactions within each other; deeper ones are refused before they use up the stack. */
+/** The maximum nesting of transactions. Deeper ones are rejected before they overflow the stack. */
 const txnNestingMax = 1000;
 
-/** A RangeRequest as it comes in: what the store needs, and how to serve it. */
+/** A decoded RangeRequest: the store's request, and whether it may be served serializably. */
 export type RangeCall = RangeRequest & {
   readonly serializable?: boolean;
 };
 
-/** What stands for an operation that is empty or of an unknown kind: etcd refuses it so. */
+/** Substitutes for an empty or unknown operation, so that it fails with the same error as in etcd. */
 const emptyOp: RequestOp = { type: 'range', request: { key: '', flaw: 'key-not-found' } };
 
 const sortOrders = ['none', 'ascend', 'descend'] as const;
@@ -101,7 +101,7 @@ function readRange(reader: ProtoReader): RangeCall {
         reader.skip();
     }
   }
-  // A sort by another target than the key without an order is one (etcd's applierV3.Range); by key it is none.
+  // Without an order, a target other than the key still sorts, but the key does not (etcd's applierV3.Range).
   const sorted = order !== 0 || target !== 0;
   const sortTarget = sortTargets[target];
   const invalidSort = sortTarget === undefined || order < 0 || order > 2;
@@ -251,14 +251,14 @@ function readTxn(reader: ProtoReader, nesting: number): TxnRequest {
 
 function readOp(reader: ProtoReader, nesting: number): RequestOp {
   let op = emptyOp;
-  // Of several members of a oneof the last one counts.
+  // If several members of a oneof are present, the last one wins.
   for (let field = reader.tag(); field !== 0; field = reader.tag()) {
     if (field === 1) op = { type: 'range', request: readRange(reader.message(pb.RangeRequest)) };
     else if (field === 2) op = { type: 'put', request: readPut(reader.message(pb.PutRequest)) };
     else if (field === 3)
       op = { type: 'delete-range', request: readDeleteRange(reader.message(pb.DeleteRangeRequest)) };
     else if (field === 4) {
-      // Deeper than any limit of operations allows: what lies below does not matter any more.
+      // This exceeds any limit on operations, so the request will be rejected and the rest can be skipped.
       if (nesting >= txnNestingMax) reader.skip();
       else op = { type: 'txn', request: readTxn(reader.message(pb.TxnRequest), nesting + 1) };
     } else reader.skip();
@@ -330,8 +330,8 @@ function readCompare(reader: ProtoReader): Compare {
 }
 
 /**
- * A comparison of an unknown target finds equality, one with an unknown result holds (etcd's applyCompare): said in versions,
- * which are 0 where there is no key, as comparisons that hold always, never, or where there is a key.
+ * Emulates etcd's applyCompare, where an unknown target compares as equal and an unknown result is true. A
+ * missing key has version 0, so version comparisons can express "always", "never" and "if the key exists".
  */
 function readUnknownCompare(range: KeyRange, result: CompareResult | undefined, target: number): Compare {
   const always = { ...range, target: 'version', result: 'greater', version: -1 } as const;
@@ -383,7 +383,7 @@ function writeCompare(compare: Compare): void {
   writer.int(1, compareResults.indexOf(compare.result));
   writer.int(2, compareTargets[compare.target]);
   writer.byteString(3, compare.key);
-  // Members of a oneof: written although they may be zero, so that a reader sees which one it is.
+  // Members of a oneof are encoded even when zero, so that the reader can tell which one is set.
   switch (compare.target) {
     case 'version':
       writer.elementInt(4, compare.version);
@@ -427,7 +427,7 @@ export function encodeCompactionRequest({ revision, physical }: CompactionCall):
   return writer.finish();
 }
 
-/** A WatchRequest; undefined for one that asks nothing etcd knows. */
+/** A decoded WatchRequest. `decodeWatchRequest` returns undefined for a request with no known field set. */
 export type WatchCall =
   | {
       readonly type: 'create';
@@ -437,7 +437,7 @@ export type WatchCall =
       readonly progressNotify: boolean;
       readonly filters: readonly ('no-put' | 'no-delete')[];
       readonly prevKv: boolean;
-      /** 0: the server chooses. */
+      /** 0 lets the server choose the ID. */
       readonly watchId: WatchId;
       readonly fragment: boolean;
     }
@@ -489,7 +489,7 @@ function readWatchCreate(reader: ProtoReader): WatchCall {
         progressNotify = reader.bool();
         break;
       case 5:
-        // Packed, or one by one.
+        // The filters may be packed or unpacked.
         if (reader.wireType === wire.bytes) for (const filter of reader.packedInt32s()) addFilter(filter);
         else addFilter(reader.int32());
         break;

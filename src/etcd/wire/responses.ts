@@ -19,7 +19,7 @@ import {
 import type { HeaderEncoder } from './header.ts';
 import type { WatchId } from './ids.ts';
 
-/** What a header says besides who answers. */
+/** The variable fields of a response header. */
 export interface HeaderFacts {
   readonly revision: number;
   readonly raftTerm: number;
@@ -32,7 +32,7 @@ const kvsTag = 2 * 8 + 2;
 const moreTag = 3 * 8;
 const countTag = 4 * 8;
 
-/** A RangeResponse; the records are put into it as they are. */
+/** Encodes a RangeResponse. The stored records are copied in without re-encoding. */
 export function encodeRangeResponse(
   header: HeaderEncoder,
   facts: HeaderFacts,
@@ -69,7 +69,7 @@ function putRangeTail(bytes: Uint8Array, start: number, count: number, more: boo
   }
 }
 
-/** The same with the kvs in runs: they are what they are, and only what surrounds them is made. */
+/** Encodes a RangeResponse around runs of encoded kvs, without copying them. */
 export function encodeRangeRuns(
   header: HeaderEncoder,
   facts: HeaderFacts,
@@ -84,12 +84,12 @@ export function encodeRangeRuns(
   return { pieces, length: headerLength + length + tailLength };
 }
 
-/** A chunk of a RangeStream without header: kvs only. */
+/** Encodes a RangeStream chunk, which has kvs but no header. */
 export function encodeRangeChunk({ runs, length }: RangeRuns): MessagePieces {
   return { pieces: runs, length };
 }
 
-/** A RangeStreamResponse with a part of a RangeResponse in it. */
+/** Wraps part of a RangeResponse in a RangeStreamResponse. */
 export function encodeRangeStreamResponse(part: MessagePieces): MessagePieces {
   const head = new Uint8Array(1 + varintBytes(part.length));
   head[0] = 1 * 8 + 2;
@@ -131,8 +131,8 @@ function writeDeleteRange({ deleted, prevKvs }: DeleteRangeResponse): void {
 }
 
 /**
- * Inside a transaction's response a header carries only the revision, and it is the one before the transaction until something has
- * changed (etcd's applyTxn). The header of a transaction within is empty.
+ * Encodes a TxnResponse. As in etcd's applyTxn, each operation's header has only a revision, which is the one
+ * before the transaction until an operation changes something. The header of a nested transaction is empty.
  */
 export function encodeTxnResponse(
   header: HeaderEncoder,
@@ -144,7 +144,11 @@ export function encodeTxnResponse(
   return writer.finish();
 }
 
-/** Returns whether the transaction has changed something by its end; `changed`: before its first operation, or never at all. */
+/**
+ * Writes the operations' responses, and returns the updated `changed`. `changed` is true if an earlier
+ * operation changed something, or if the whole transaction changes nothing. Headers then use `revision`
+ * itself.
+ */
 function writeTxn({ succeeded, responses }: TxnResponse, revision: number, changed: boolean): boolean {
   let changedNow = changed;
   writer.bool(2, succeeded);
@@ -216,7 +220,7 @@ export interface WatchResponseHead {
 
 const watchEventsTag = 11 * 8 + 2;
 
-/** A WatchResponse without events. */
+/** Encodes a WatchResponse without events. */
 export function encodeWatchNotice(
   header: HeaderEncoder,
   facts: HeaderFacts,
@@ -232,7 +236,7 @@ export function encodeWatchNotice(
   return writer.finish();
 }
 
-/** The `events` field of a WatchResponse with these events: for one watcher or a hundred, made once. */
+/** Encodes the `events` field of a WatchResponse, so that all watchers of these events can share it. */
 export function encodeEvents(events: readonly StoreEvent[]): Uint8Array {
   let length = 0;
   for (const { encoded } of events) length += 1 + varintBytes(encoded.length) + encoded.length;
@@ -247,7 +251,9 @@ export function encodeEvents(events: readonly StoreEvent[]): Uint8Array {
   return bytes;
 }
 
-/** What stands before the events in a WatchResponse: header, watch id, fragment. */
+/**
+ * Encodes the fields before the events in a WatchResponse: the header, the watch ID and the fragment flag.
+ */
 export function encodeWatchHead(
   header: HeaderEncoder,
   facts: HeaderFacts,
@@ -274,9 +280,9 @@ export function encodeWatchHead(
   return bytes;
 }
 
-// ── The client's side ─────────────────────────────────────────────────────────────────────────────
+// ── Decoders for clients ──────────────────────────────────────────────────────────────────────────
 
-/** A ResponseHeader as it comes in. */
+/** A decoded ResponseHeader. */
 export interface DecodedHeader {
   readonly clusterId: string;
   readonly memberId: string;
@@ -306,7 +312,7 @@ export function readHeader(reader: ProtoReader): DecodedHeader {
 
 const noHeader: DecodedHeader = { clusterId: '0', memberId: '0', revision: revision(0), raftTerm: 0 };
 
-/** A response and who gave it when. */
+/** A response with its header. */
 export type WithHeader<T> = T & { readonly header: DecodedHeader };
 
 export function decodeRangeResponse(bytes: Uint8Array): WithHeader<RangeResponse> {
@@ -328,7 +334,7 @@ function readRange(reader: ProtoReader): WithHeader<RangeResponse> {
   return { header, kvs, more, count };
 }
 
-/** A KeyValue of an answer, which says its own mod revision. */
+/** Decodes a KeyValue from a response, which unlike a stored record always includes its mod revision. */
 export function readKeyValue(bytes: Uint8Array): KeyValue {
   const reader = new ProtoReader(bytes);
   let modRevision = 0;
