@@ -1,6 +1,6 @@
 import type { Uint } from './values.ts';
 
-/** What the parser makes of a source. `at` is an offset in it: where errors point. */
+/** A node of the syntax tree. `at` is the source offset that errors point to. */
 export type Expression =
   | Literal
   | Identifier
@@ -23,7 +23,7 @@ export interface Identifier {
   readonly name: string;
 }
 
-/** `operand.field`; with `isTest` what `has(operand.field)` asks. */
+/** `operand.field`, or `has(operand.field)` if `isTest` is set. */
 export interface Select {
   readonly kind: 'select';
   readonly at: number;
@@ -32,7 +32,7 @@ export interface Select {
   readonly isTest: boolean;
 }
 
-/** `f(a)`, `target.f(a)`, and operators by their names in `operators`. */
+/** `f(a)`, `target.f(a)`, or an operator under its name in `operators`. */
 export interface Call {
   readonly kind: 'call';
   readonly at: number;
@@ -41,7 +41,7 @@ export interface Call {
   readonly parameters: readonly Expression[];
 }
 
-/** An element after `?` is an optional value: it is there when the value is. */
+/** A list literal. An element prefixed with `?` is an optional, and is included only if it has a value. */
 export interface ListExpression {
   readonly kind: 'list';
   readonly at: number;
@@ -58,7 +58,7 @@ export interface MapExpression {
   }[];
 }
 
-/** `Object.spec{replicas: 1}` */
+/** An object literal such as `Object.spec{replicas: 1}`. */
 export interface StructExpression {
   readonly kind: 'struct';
   readonly at: number;
@@ -71,14 +71,14 @@ export interface StructExpression {
   }[];
 }
 
-/** A loop that folds what it ranges over; every macro but has() becomes one. */
+/** A fold over a list or map. Every macro except has() expands to one. */
 export interface Comprehension {
   readonly kind: 'comprehension';
   readonly at: number;
   readonly range: Expression;
-  /** Elements of a list, keys of a map; with `second` indexes or keys. */
+  /** Bound to each list element or map key. If `second` is set, it is bound to each index or key. */
   readonly variable: string;
-  /** Elements or values. */
+  /** Bound to each list element or map value. */
   readonly second?: string;
   readonly accumulator: string;
   readonly initial: Expression;
@@ -87,7 +87,7 @@ export interface Comprehension {
   readonly result: Expression;
 }
 
-/** Operators as functions, by the names under which errors speak of them. */
+/** The function names of the operators, as they appear in errors. */
 export const operators = {
   conditional: '_?_:_',
   and: '_&&_',
@@ -113,10 +113,12 @@ export const operators = {
   insert: 'cel.@mapInsert',
 } as const;
 
-/** Each link of a chain is asked for its name, and nothing has a name of so many parts. */
+/**
+ * Bounds the lookup, which runs for every link of a selection chain. No declared name has this many parts.
+ */
 const namePartsMax = 16;
 
-/** `a.b.c` as a name, when it is nothing but names. */
+/** Returns `a.b.c` as a dotted name, if the expression consists only of identifiers and selections. */
 export function qualifiedName(expression: Expression, partsMax = namePartsMax): string | undefined {
   if (expression.kind === 'identifier') return expression.name;
   if (expression.kind !== 'select' || expression.isTest || partsMax === 1) return undefined;

@@ -22,61 +22,70 @@ import { characterCount } from './values.ts';
 import type { Value } from './values.ts';
 
 /**
- * cel/: Kubernetes' dialect of the Common Expression Language. A source becomes a program once and then runs many times.
+ * This directory implements the Common Expression Language as Kubernetes uses it. An expression is compiled
+ * once and then run many times:
  *
  *     const environment = environmentOf({ object: { type: dyn } });
- *     const program = compile("object.spec.replicas <= 5", environment);   // Result<Program, string>
+ *     const program = compile("object.spec.replicas <= 5", environment); // Result<Program, string>
  *     program.value.run((name) => (name === 'object' ? valueOfJson(object) : undefined));
  *
- * For rules of schemas `declarationOf` (declarations.ts) makes a declaration of an OpenAPI schema, and `valueOfJson` shows
- * JSON as it declares; without a declaration everything is `dyn`, as objects of admission policies are. Whoever computes
- * values only when they are asked for (`variables.x`, `authorizer`) hands in a `Mapping` or a `Foreign` of values.ts and
- * functions of their own in the environment.
+ * For validation rules, `declarationOf` (declarations.ts) derives a declaration from an OpenAPI schema, and
+ * `valueOfJson` wraps JSON accordingly. Without a declaration everything is `dyn`, as objects in admission
+ * policies are. For lazily computed values (`variables.x`, `authorizer`), callers pass a `Mapping` or
+ * `Foreign` (values.ts) and add their own functions to the environment.
  *
- * Boundary: pure; sees the API's helpers for names, quantities, times. Why no library: none has Kubernetes' functions, says
- * what cel-go says of a wrong source, and counts costs as the API server promises them.
+ * The code is pure, and uses only the API helpers for names, quantities and times. It does not use a CEL
+ * library, because none has the Kubernetes functions, cel-go's error messages and the API server's cost
+ * model.
  *
- * Invariants
- *   C1  Sentences, types and costs are those of cel-go; a program that compiles fails with an EvaluationError's sentence only.
- *   C2  A run ends: loops go over what is there, and no run costs more than it may, or takes more time and memory
- *       than that cost stands for (effort.ts).
- *   C3  Values are looked at, never changed.
+ * Invariants:
+ * - Error messages, types and costs match cel-go. A compiled program fails only with the message of an
+ *   EvaluationError.
+ * - Evaluation terminates. Loops range over existing values, and no run exceeds its cost limit or the time
+ *   and memory that the limit represents (effort.ts).
+ * - Input values are never modified.
  */
 export interface Program {
   readonly type: Type;
-  /** The variables that it reads. */
+  /** The variables that the program reads. */
   readonly variables: ReadonlySet<string>;
-  /** What a run costs at most; Infinity when nothing bounds it. */
+  /** The estimated worst-case cost of a run. Infinity if it is unbounded. */
   readonly maxCost: number;
-  /** Why the real server would not take it though it compiles: a constant cannot be read. Only in a strict environment. */
+  /**
+   * The error for an invalid constant, which compiles but which kube-apiserver rejects. Set only in a strict
+   * environment.
+   */
   readonly problem: string | undefined;
   run(variable: (name: string) => Value | undefined, costMax?: number): Run;
 }
 
 export interface Run {
   readonly result: Result<Value, RunError>;
-  /** As cel-go counts. */
+  /** The actual cost, as cel-go computes it. */
   readonly cost: number;
-  /** What a budget for many runs loses by it: its cost, or more if it took much effort for that. */
+  /** The amount to deduct from a shared budget: the cost, or more if the run took disproportionate effort. */
   readonly charge: number;
 }
 
 export interface RunError {
-  /** `no such key: a` */
+  /** For example `no such key: a`. */
   readonly message: string;
-  /** It was ended, for it cost too much. */
+  /** True if the run was aborted because it exceeded its cost limit. */
   readonly isOverBudget: boolean;
 }
 
-/** What one run may cost: about a tenth of a second on the machines of its inventors. */
+/** The cost limit of one run. Kubernetes chose it to be about 0.1 seconds of evaluation. */
 export const callCostMax = 1_000_000;
 
 const effortMax = callCostMax * effortPerCost;
 const sourceLengthMax = 100_000;
-/** For the budget of an object's check; each character is one more. */
+/** The base charge to the work budget for compiling an expression. Each character adds one. */
 const workPerProgram = 20;
 
-/** Kubernetes' functions, these variables, and whatever functions and types a use of its own adds. */
+/**
+ * Returns an environment with the Kubernetes functions, the given variables, and any additional functions and
+ * types.
+ */
 export function environmentOf(
   variables: Readonly<Record<string, Declaration>>,
   additions: Partial<Pick<Environment, 'functions' | 'findStruct' | 'untraced' | 'isStrict'>> = {},
@@ -85,7 +94,7 @@ export function environmentOf(
   return { variables, functions: { ...kubernetesLibrary, ...functions }, ...rest };
 }
 
-/** The program, or what is wrong with the source, each complaint with its place. */
+/** Compiles an expression. The error lists each issue with its position. */
 export function compile(source: string, environment: Environment): Result<Program, string> {
   const size = characterCount(source);
   if (size > sourceLengthMax) {
@@ -97,7 +106,7 @@ export function compile(source: string, environment: Environment): Result<Progra
   try {
     return programOf(source, environment);
   } catch (error) {
-    // Types may nest deeper than their source does, and so deeper than the stack allows.
+    // Types can nest deeper than the source does, and can overflow the stack.
     const issue = error instanceof RangeError || error instanceof CostExceeded ? tooComplex() : error;
     if (issue instanceof SyntaxIssue) return err(issueText(source, [issue.issue]));
     throw error;
@@ -127,7 +136,10 @@ function programOf(source: string, environment: Environment): Result<Program, st
   });
 }
 
-/** What a run made, as JSON. A value may hold one part many times over: writing it out is bounded like a run. */
+/**
+ * Converts the result of a run to JSON. This is metered like a run, because a value can contain one part many
+ * times.
+ */
 export function jsonOfResult(value: Value): Result<unknown, string> {
   const json = metered(effortMax, () => outcomeOf(() => jsonOfValue(value))).value;
   if (!json.ok) return err(json.error.message);
@@ -140,7 +152,7 @@ function outcomeOf<T>(work: () => T): Result<T, RunError> {
   try {
     return ok(work());
   } catch (error) {
-    // Values, and variables that read variables, may nest deeper than the stack allows.
+    // Nested values, and variables that refer to other variables, can overflow the stack.
     if (error instanceof RangeError) return err({ message: tooDeep, isOverBudget: false });
     const isOverBudget = error instanceof CostExceeded;
     if (!isOverBudget && !(error instanceof EvaluationError)) throw error;
@@ -148,7 +160,7 @@ function outcomeOf<T>(work: () => T): Result<T, RunError> {
   }
 }
 
-/** Literals that no run could read: `duration('1 hour')`, `x.matches('(')`. */
+/** Finds literal arguments that can never be valid, such as `duration('1 hour')` or `x.matches('(')`. */
 function literalIssues({ overloads }: Checked): readonly Issue[] {
   const issues: Issue[] = [];
   for (const [expression, [overload]] of overloads) {

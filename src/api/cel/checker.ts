@@ -37,19 +37,21 @@ import {
 import type { Type } from './types.ts';
 import { TypeValue, Uint, typeNameOfType } from './values.ts';
 
-/** What a source means in its environment. */
+/** The result of type-checking an expression in an environment. */
 export interface Checked {
   readonly root: Expression;
   readonly types: ReadonlyMap<Expression, Type>;
-  /** The signatures that may fit a call: several, when types show only as the program runs. */
+  /**
+   * The candidate overloads of each call. There are several if the argument types are known only at run time.
+   */
   readonly overloads: ReadonlyMap<Expression, readonly Overload[]>;
-  /** Calls whose target is no value but part of the function's name: `sets.contains(a, b)`. */
+  /** Calls whose target is a namespace rather than a value, such as `sets.contains(a, b)`. */
   readonly namespaced: ReadonlySet<Expression>;
-  /** Names of types where they stand for values. */
+  /** Type names that are used as values. */
   readonly constants: ReadonlyMap<Expression, TypeValue>;
-  /** The variables of the environment that it reads. */
+  /** The environment variables that the expression reads. */
   readonly variables: ReadonlySet<string>;
-  /** Lists and maps that are written out, but for those that format() is given: they may hold anything. */
+  /** All list and map literals except the arguments of format(), which may mix types. */
   readonly aggregates: readonly (ListExpression | MapExpression)[];
 }
 
@@ -64,12 +66,16 @@ const namedTypes: ReadonlyMap<string, Type> = new Map(
     ]),
 );
 
-/** Ordinary expressions take a few dozen. */
+/** The unification steps allowed per expression node. Typical nodes take a few dozen. */
 const stepsPerExpressionMax = 500;
-/** For the budget of an object's check: its plan and its estimate too. */
+/** The charge to the work budget per node, which also covers planning and cost estimation. */
 const workPerExpression = 2;
 
-/** Finds the types of all expressions; what is wrong is in `issues`. @throws SyntaxIssue */
+/**
+ * Infers the type of every node, and appends type errors to `issues`.
+ *
+ * @throws SyntaxIssue
+ */
 export function check(root: Expression, environment: Environment, issues: Issue[]): Checked {
   const checker = new Checker(environment, issues);
   checker.check(root);
@@ -86,9 +92,9 @@ class Checker {
   readonly #constants = new Map<Expression, TypeValue>();
   readonly #variables = new Set<string>();
   readonly #aggregates: (ListExpression | MapExpression)[] = [];
-  /** Of comprehensions, the innermost last. */
+  /** The scopes of the enclosing comprehensions, innermost last. */
   readonly #scopes: ReadonlyMap<string, Type>[] = [];
-  /** How many calls of format() are around: their lists may hold anything. */
+  /** The number of enclosing format() calls, whose list arguments may mix types. */
   #formatDepth = 0;
 
   constructor(environment: Environment, issues: Issue[]) {
@@ -150,7 +156,7 @@ class Checker {
     return errorType;
   }
 
-  /** The type of a variable, or of what a type's name stands for. */
+  /** Returns the type of a variable or of a type name used as a value. */
   #named(expression: Expression, name: string): Type | undefined {
     const local = this.#scopes.findLast((scope) => scope.has(name))?.get(name);
     if (local !== undefined) return local;
@@ -173,7 +179,7 @@ class Checker {
     return select.isTest ? bool : type;
   }
 
-  /** A field of an optional value is optional itself. */
+  /** Returns the type of a field. A field of an optional value is also optional. */
   #field(operand: Type, field: string, at: number): Type {
     const inner = unwrapped(operand);
     if (inner !== undefined) return optionalOf(this.#field(inner, field, at));
@@ -221,7 +227,7 @@ class Checker {
     return unwrapped(found) === undefined ? optionalOf(found) : found;
   }
 
-  /** The result of the signatures that fit; dyn, when they differ in it. */
+  /** Resolves the overloads of a call and returns their result type, or dyn if they differ. */
   #apply(call: Call, name: string, given: readonly Type[], isMember: boolean): Type {
     const { functions } = this.#environment;
     if (!Object.hasOwn(functions, name)) {
@@ -247,7 +253,7 @@ class Checker {
     return this.#say(call.at, `found no matching overload for '${name}' applied to '${signature}'`);
   }
 
-  /** The types of a signature with parameters of its own. */
+  /** Replaces the type parameters of a signature with fresh ones. */
   #instantiate(types: readonly Type[]): readonly Type[] {
     const fresh = new Map<string, Type>();
     const replace = (type: Type): Type => {
@@ -290,7 +296,7 @@ class Checker {
     return mapOf(keys ?? this.#substitution.newParameter(), values ?? this.#substitution.newParameter());
   }
 
-  /** The type of a value, or of what an optional one has in it. */
+  /** Returns the type of an element, unwrapped if the element is optional. */
   #element(value: Expression, isOptional: boolean): Type {
     const type = this.check(value);
     if (!isOptional) return type;
@@ -305,7 +311,7 @@ class Checker {
     );
   }
 
-  /** All elements are of one type. */
+  /** Unifies the type of the next element with that of the previous ones. */
   #join(previous: Type | undefined, next: Type, at: number): Type {
     if (previous === undefined) return next;
     if (this.#substitution.accepts([previous], [next])) return isDynamic(next) ? next : previous;
@@ -352,7 +358,7 @@ class Checker {
     return result;
   }
 
-  /** The types of the one variable or of both. */
+  /** Returns the types of the iteration variables. */
   #iterated(range: Type, { second, range: { at } }: Comprehension): readonly [Type, Type] {
     switch (range.kind) {
       case 'list':
@@ -383,7 +389,7 @@ class Checker {
   }
 }
 
-/** What an optional value has in it; undefined for other types. */
+/** Returns the element type of an optional, or undefined for other types. */
 export function unwrapped(type: Type): Type | undefined {
   return type.kind === 'opaque' && type.name === 'optional_type' ? type.parameters[0] : undefined;
 }

@@ -2,7 +2,7 @@ import type { Type } from './types.ts';
 import { List, Mapping, sizeOf } from './values.ts';
 import type { Value } from './values.ts';
 
-/** From the least to the most that something may cost or how large it may be; the most may be Infinity. */
+/** The minimum and maximum of a cost or size. The maximum can be Infinity. */
 export interface Range {
   readonly min: number;
   readonly max: number;
@@ -22,7 +22,7 @@ export function times(a: Range, b: Range): Range {
   return { min: product(a.min, b.min), max: product(a.max, b.max) };
 }
 
-/** Rounded up. */
+/** Multiplies a range by a factor, rounding up. */
 export function scaled({ min, max }: Range, factor: number): Range {
   return { min: Math.ceil(product(min, factor)), max: Math.ceil(product(max, factor)) };
 }
@@ -31,35 +31,37 @@ export function union(a: Range, b: Range): Range {
   return { min: Math.min(a.min, b.min), max: Math.max(a.max, b.max) };
 }
 
-/** Nothing times no matter how much is nothing. */
+/** Multiplies, treating zero times Infinity as zero. */
 function product(a: number, b: number): number {
   return a === 0 || b === 0 ? 0 : a * b;
 }
 
-/** Reading a string costs a tenth per character; a regular expression a quarter per character of it. */
+/**
+ * Traversing a string costs 0.1 per character. A regular expression costs 0.25 per character of its pattern.
+ */
 export const traversalFactor = 0.1;
 export const regexFactor = 0.25;
 export const listBaseCost = 10;
 export const mapBaseCost = 30;
 export const structBaseCost = 40;
 
-/** A parameter of a call as an estimate sees it. */
+/** What the estimator knows about an argument of a call. */
 export interface Sized {
   readonly type: Type;
   readonly size: Range;
-  /** Of a list: how large an element is. */
+  /** Returns the size of the elements, for a list. */
   elementSize(): Range;
-  /** Its value, when the source spells it out. */
+  /** The value, if the argument is a literal. */
   readonly literal?: Value;
 }
 
 export interface Estimate {
   readonly cost: Range;
-  /** How large the result is. */
+  /** The size of the result. */
   readonly size?: Range;
 }
 
-/** What a call costs beyond its parameters: when it has been made, and at worst. */
+/** The cost of a call, excluding its arguments: the actual cost at run time, and a static estimate. */
 export interface Cost {
   actual(parameters: readonly Value[], result: Value): number;
   estimate(parameters: readonly Sized[]): Estimate;
@@ -71,7 +73,10 @@ export function fixedCost(cost: number): Cost {
 
 export const unitCost: Cost = fixedCost(1);
 
-/** Reads parameter `index` `factor` times over; with `keepsSize` the result is as large as it. */
+/**
+ * The cost of traversing argument `index` `factor` times. With `keepsSize`, the result has the size of that
+ * argument.
+ */
 export function traversal(index: number, factor = 1, keepsSize = false): Cost {
   return {
     actual: (parameters) => Math.ceil(sizeOf(parameters[index]!) * factor * traversalFactor),
@@ -83,12 +88,12 @@ export function traversal(index: number, factor = 1, keepsSize = false): Cost {
   };
 }
 
-/** Costs what `actual` says, and counts as 1 before the program runs. */
+/** Keeps the actual cost, but estimates the call as 1. */
 export function estimatedAsOne({ actual }: Cost): Cost {
   return { actual, estimate: unitCost.estimate };
 }
 
-/** Parameter 1 as a regular expression over parameter 0. */
+/** The cost of matching the pattern in argument 1 against argument 0. */
 export const regexCost: Cost = {
   actual: ([text, pattern]) =>
     Math.ceil((1 + sizeOf(text!)) * traversalFactor) * Math.ceil(sizeOf(pattern!) * regexFactor),
@@ -97,7 +102,7 @@ export const regexCost: Cost = {
   }),
 };
 
-/** Looks at every element of the list (or character of the string) that is parameter 0. */
+/** The cost of visiting every element or character of argument 0. */
 export const elementsCost: Cost = {
   actual: ([list]) => treeCost(list!),
   estimate([list]) {
@@ -123,7 +128,7 @@ function treeCost(value: Value): number {
   return cost;
 }
 
-/** Compares two values: the smaller one is read. */
+/** The cost of a comparison, which traverses the smaller value. */
 export const comparisonCost: Cost = {
   actual: ([a, b]) => Math.ceil(Math.min(sizeOf(a!), sizeOf(b!)) * traversalFactor),
   estimate([a, b]) {
@@ -132,7 +137,7 @@ export const comparisonCost: Cost = {
   },
 };
 
-/** Of `==`: what only functions look into has no size, but Kubernetes knows what comparing its own types costs. */
+/** The cost of `==`. Opaque types have no size, but Kubernetes defines fixed costs for its own. */
 export const equalityCost: Cost = {
   actual: comparisonCost.actual,
   estimate(parameters) {

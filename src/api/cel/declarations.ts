@@ -5,23 +5,26 @@ import type { Declaration } from './environment.ts';
 import { bool, bytes, double, duration, dyn, int, listOf, mapOf, string, timestamp } from './types.ts';
 import type { Type } from './types.ts';
 
-/** The largest request: nothing in it can be larger. */
+/** The request size limit, which bounds the size of every value. */
 const requestBytesMax = 3 * 1024 * 1024;
 
-/** For the budget of a definition's check. */
+/** Charges to the work budget when a definition is validated. */
 const workPerSchema = 4;
 const workPerListed = 0.2;
 const workPerCharacter = 0.01;
 
-/** A declaration and the fewest bytes that JSON of it takes: what bounds how many there can be. */
+/**
+ * A declaration and the minimum size of its JSON, which bounds how many such values a request can contain.
+ */
 interface Sized {
   readonly declaration: Declaration;
   readonly bytesMin: number;
 }
 
 /**
- * What the structural `schema` says of a value; undefined where it says nothing that a rule could use. `isResource`: the
- * root of a custom resource or of an embedded one, which has a kind, an apiVersion and names whatever the schema says.
+ * Returns the CEL declaration for a structural schema, or undefined if it has no type that rules can use.
+ * `isResource` marks the root of a custom or embedded resource, which always has kind, apiVersion, name and
+ * generateName.
  */
 export function declarationOf(
   schema: JsonMap,
@@ -31,13 +34,13 @@ export function declarationOf(
   return sizedOf(schema, isResource, name)?.declaration;
 }
 
-/** How many values of the schema fit into one request. */
+/** Returns how many values of the schema fit in one request. */
 export function maxCountOf(schema: JsonMap, isResource: boolean): number {
   return Math.floor(requestBytesMax / ((sizedOf(schema, isResource, '')?.bytesMin ?? 0) + 1));
 }
 
 function sizedOf(schema: JsonMap, isResource: boolean, name: string): Sized | undefined {
-  // Each rule around it asks anew.
+  // Charged because the declaration is rebuilt for every enclosing rule.
   charge(
     workPerSchema +
       workPerListed * (jsonListOf(schema['enum']).length + jsonListOf(schema['required']).length) +
@@ -87,7 +90,7 @@ const resourceProperties: JsonMap = {
   metadata: { type: 'object', properties: { name: text, generateName: text } },
 };
 
-/** A schema that declares all four is taken at its word, with their lengths. */
+/** Reports whether the schema declares all four fields itself, in which case its length limits apply. */
 function declaresNames({ kind, apiVersion, metadata }: JsonMap): boolean {
   const { name, generateName } = jsonMapOf(jsonMapOf(metadata)['properties']);
   return [kind, apiVersion, name, generateName].every((one) => jsonMapOf(one)['type'] === 'string');
@@ -119,9 +122,9 @@ function objectOf(schema: JsonMap, isResource: boolean, name: string): Sized | u
     if (field === undefined) continue;
     const escaped = escapeName(property);
     if (escaped !== undefined) fields.set(escaped, field.declaration);
-    // After a dot a reserved word is a name like any other.
+    // A reserved word is a valid field name after a dot.
     if (reserved.has(property)) fields.set(property, field.declaration);
-    // What has a default need not be sent.
+    // A field with a default need not be in the request.
     if (required.has(property) && inner['default'] === undefined) {
       bytesMin += property.length + field.bytesMin + 4;
     }
@@ -151,7 +154,7 @@ function stringOf(schema: JsonMap): Sized {
   );
 }
 
-/** A character takes up to four bytes. */
+/** Returns the maximum size of a string in bytes. A character takes up to four. */
 function textBytesOf(schema: JsonMap): number | undefined {
   const maxLength = limitOf(schema['maxLength']);
   return maxLength === undefined ? undefined : 4 * maxLength;
@@ -170,14 +173,14 @@ const escapes: readonly (readonly [character: string, escaped: string])[] = [
   ['/', '__slash__'],
 ];
 
-/** The name of a property in CEL: `a-b` → a__dash__b; undefined when it has none. */
+/** Escapes a property name for CEL: `a-b` becomes `a__dash__b`. Returns undefined if it cannot be escaped. */
 export function escapeName(property: string): string | undefined {
   if (reserved.has(property)) return `__${property}__`;
   if (!/^[a-zA-Z_./-][a-zA-Z0-9_./-]*$/.test(property)) return undefined;
   return property.replaceAll(/__|[./-]/g, (part) => escapes.find(([character]) => character === part)![1]);
 }
 
-/** The property that a name of CEL means. */
+/** The inverse of `escapeName`. */
 export function unescapeName(name: string): string {
   if (!name.includes('__')) return name;
   const word = /^__(.*)__$/.exec(name)?.[1];

@@ -1,15 +1,16 @@
 import { CostExceeded } from './failure.ts';
 
 /**
- * What a run really does. Costs are cel-go's and clients know them, but they bound little: `a + a` costs 1 however long
- * the list is, and so does comparing two lists of one element however large that is. Go loses a goroutine to such a run, we would
- * lose the server. So whatever loops or allocates spends effort first: 1 for an element, a tenth for a character.
+ * Meters the real work of a run. Costs must match cel-go, but they bound little: `a + a` costs 1 for a list
+ * of any length, and so does comparing two single-element lists of any depth. In Go such a run blocks one
+ * goroutine, but here it would block the server. Code that loops or allocates therefore spends effort first:
+ * 1 per element and 0.1 per character.
  *
- * Runs are synchronous, so one meter serves all, and values need not know whose they are.
+ * Runs are synchronous, so one global meter suffices and values need no reference to their run.
  */
 let left = Number.POSITIVE_INFINITY;
 
-/** So much effort weighs as much as one unit of cost. Ordinary rules stay well below. */
+/** The effort that corresponds to one unit of cost. Typical rules stay well below it. */
 export const effortPerCost = 5;
 export const characterEffort = 0.1;
 
@@ -19,12 +20,12 @@ export function spend(effort: number): void {
   if (left < 0) throw new CostExceeded();
 }
 
-/** For reading or making `value`, if it is a text or bytes. */
+/** Spends the effort of reading or creating `value`, if it is a string or bytes. */
 export function spendOn(value: unknown): void {
   if (typeof value === 'string' || value instanceof Uint8Array) spend(value.length * characterEffort);
 }
 
-/** A run within a run, as of a policy's variable, has an allowance of its own. */
+/** Runs `work` with an effort limit. A nested run, such as that of a policy variable, has its own limit. */
 export function metered<T>(effortMax: number, work: () => T): { readonly value: T; readonly effort: number } {
   const outer = left;
   left = effortMax;

@@ -14,41 +14,44 @@ import { timeLibrary } from './library/time.ts';
 import { urlLibrary } from './library/urls.ts';
 import type { ObjectType, Type } from './types.ts';
 
-/** What is known of a value before a program runs: its type, and how large it may be. */
+/** The static type and maximum size of a value. */
 export interface Declaration {
   readonly type: Type;
-  /** Characters, elements or entries; absent = it has no size. */
+  /** The maximum number of characters, elements or entries. Absent if the value has no size. */
   readonly maxSize?: number;
-  /** Of objects, by their names in CEL. */
+  /** The fields of an object, by their escaped names. */
   readonly fields?: ReadonlyMap<string, Declaration>;
-  /** Of lists and maps. */
+  /** The elements of a list or the values of a map. */
   readonly element?: Declaration;
-  /** Of maps. */
+  /** The keys of a map. */
   readonly key?: Declaration;
-  /** Of lists: `set` and `map` are compared and joined without regard to order. */
+  /**
+   * The x-kubernetes-list-type. Lists of type `set` and `map` ignore order in comparison and concatenation.
+   */
   readonly listType?: string;
   readonly listMapKeys?: readonly string[];
 }
 
-/** What a source may speak of. */
+/** The variables, functions and types that an expression can use. */
 export interface Environment {
   readonly variables: Readonly<Record<string, Declaration>>;
   readonly functions: Library;
   /**
-   * What Kubernetes' estimates take a value for when they cannot trace it to a variable: a type's name, or a part of what a call gave.
-   * It is `self`, and wrong; but rules that people ship are within their budget only so.
+   * The declaration that cost estimation uses for a value that it cannot trace to a variable, such as a type
+   * name or part of a call result. Kubernetes uses `self`. That is incorrect, but published rules depend on
+   * it to stay within their budget.
    */
   readonly untraced?: Declaration;
   /**
-   * The source is being written: what Kubernetes refuses then is refused, though it could run. Not for what is stored, which
-   * may be run with less known of its variables' types.
+   * Applies the extra checks that Kubernetes makes when an expression is written. Not set for stored
+   * expressions, which may run with less type information.
    */
   readonly isStrict?: boolean;
-  /** Types of which a source may make objects: `Object.spec{…}`. */
+  /** Returns a type that expressions can construct, as in `Object.spec{…}`. */
   findStruct?(name: string): ObjectType | undefined;
 }
 
-/** All that Kubernetes 1.36 offers to every expression. */
+/** The functions that Kubernetes 1.36 makes available to every expression. */
 export const kubernetesLibrary: Library = mergeLibraries([
   operatorLibrary,
   conversionLibrary,

@@ -18,18 +18,21 @@ import type { Declaration, Environment } from './environment.ts';
 import type { Type } from './types.ts';
 import { sizeOf } from './values.ts';
 
-/** What running a program costs, from the sizes that its variables may have: cel-go's coster, to the unit. */
+/**
+ * Estimates the cost of a program from the maximum sizes of its variables. The result equals that of cel-go's
+ * coster.
+ */
 export function estimateCost(checked: Checked, environment: Environment): Range {
   return new Estimator(checked, environment).cost(checked.root);
 }
 
-/** How large the parts of a list or map are. */
+/** The sizes of the keys and values of a list or map. */
 interface Parts {
   readonly key: Range;
   readonly value: Range;
 }
 
-/** Where in the variables an expression leads; it may lead to nothing that is declared. */
+/** The part of a variable that an expression refers to, which may be undeclared. */
 interface Trace {
   readonly declaration: Declaration | undefined;
 }
@@ -120,7 +123,7 @@ class Estimator {
     switch (name) {
       case operators.and:
       case operators.or:
-        // The other side may not be looked at.
+        // The right operand may be short-circuited.
         return { min: costs[0]!.min, max: plus(costs[0]!, costs[1]!).max };
       case operators.conditional:
         return this.#conditional(call, costs);
@@ -190,7 +193,7 @@ class Estimator {
     return plus(plus(before, after), times(count, each));
   }
 
-  /** A name for a value, as optMap() gives one. */
+  /** Estimates a comprehension that only binds a name, as optMap() generates. */
   #binding(loop: Comprehension): Range {
     const before = plus(this.cost(loop.range), this.cost(loop.initial));
     this.#push(loop.accumulator, {
@@ -276,12 +279,12 @@ class Estimator {
   }
 }
 
-/** From the smallest to the largest. */
+/** Returns the union of the ranges. */
 function spanning(ranges: readonly Range[]): Range {
   return ranges.length === 0 ? nothing : ranges.reduce(union);
 }
 
-/** What is declared without a size counts as nothing: so do the real estimates. */
+/** A declaration without a size counts as zero, as in Kubernetes. */
 function sizeOfDeclared(declaration: Declaration | undefined): Range | undefined {
   return declaration === undefined ? undefined : { min: 0, max: declaration.maxSize ?? 0 };
 }

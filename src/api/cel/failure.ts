@@ -1,9 +1,9 @@
-/** Ends a program, or the part of it that `||` and `&&` can do without. */
+/** A run-time error. `||` and `&&` ignore it if their other operand determines the result. */
 export class EvaluationError extends Error {
   override readonly name = 'EvaluationError';
 }
 
-/** Ends a program for good: it cost more than it may. */
+/** Aborts a run that exceeded its cost limit. No operator can ignore it. */
 export class CostExceeded extends Error {
   override readonly name = 'CostExceeded';
   constructor() {

@@ -4,7 +4,7 @@ import type { Issue } from './issues.ts';
 import { clauses } from './library/format-text.ts';
 import { typeNameOfType } from './values.ts';
 
-/** The first mistake of each `'…'.format([…])` whose text and list are both written out. */
+/** Returns the first error in each `'…'.format([…])` call whose format string and list are both literals. */
 export function formatIssues(checked: Checked): readonly Issue[] {
   return [...checked.overloads.keys()].flatMap((call) =>
     call.kind === 'call' && call.name === 'format' ? (issueOf(call, checked) ?? []) : [],
@@ -38,7 +38,7 @@ function clauseProblem(precision: string | undefined, verb: string): string | un
   return clauses[verb] === undefined ? `unrecognized formatting clause "${verb}"` : undefined;
 }
 
-/** Of the value, or of the first of its parts that the clause does not take. */
+/** Returns an issue for the value, or the first of its elements, whose type the clause does not accept. */
 function unfitIssue(value: Expression, verb: string, checked: Checked): Issue | undefined {
   const [kinds, sentence] = clauses[verb]!;
   const type = checked.types.get(value)!;

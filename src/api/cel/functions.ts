@@ -2,15 +2,19 @@ import type { Cost } from './cost.ts';
 import type { Type } from './types.ts';
 import type { Value } from './values.ts';
 
-/** One signature of a function, and what it does. */
+/** One signature of a function, with its implementation. */
 export interface Overload {
-  /** Called as `first.name(others)`. */
+  /** True if it is called as `first.name(others)`. */
   readonly isMember: boolean;
   readonly parameters: readonly Type[];
   readonly result: Type;
-  /** Is called with values of the parameters' types. @throws EvaluationError */
+  /**
+   * The implementation. Its arguments have the declared parameter types.
+   *
+   * @throws EvaluationError
+   */
   call(this: void, ...parameters: readonly Value[]): Value;
-  /** Absent = 1. */
+  /** Defaults to 1. */
   readonly cost?: Cost;
 }
 
@@ -22,7 +26,7 @@ type Implementation<P extends readonly Type[]> = (
   ...parameters: { [K in keyof P]: JavaScriptOf<P[K]> }
 ) => Value;
 
-/** `target.name(…)`; the target is the first parameter. */
+/** Defines an overload that is called as `target.name(…)`. The target is the first parameter. */
 export function member<const P extends readonly Type[]>(
   parameters: P,
   result: Type,
@@ -32,7 +36,7 @@ export function member<const P extends readonly Type[]>(
   return { ...global(parameters, result, call, cost), isMember: true };
 }
 
-/** `name(…)` */
+/** Defines an overload that is called as `name(…)`. */
 export function global<const P extends readonly Type[]>(
   parameters: P,
   result: Type,
@@ -43,13 +47,13 @@ export function global<const P extends readonly Type[]>(
     isMember: false,
     parameters,
     result,
-    // Whoever calls has looked at the types.
+    // The cast is safe because the planner checks the argument types before each call.
     call: call as unknown as Overload['call'],
     ...(cost === undefined ? {} : { cost }),
   };
 }
 
-/** All functions of all libraries; one name may have signatures in several. */
+/** Merges libraries. A function can have overloads in several of them. */
 export function mergeLibraries(libraries: readonly Library[]): Library {
   const merged: Record<string, readonly Overload[]> = {};
   for (const library of libraries) {

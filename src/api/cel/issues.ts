@@ -1,13 +1,13 @@
 import { characterCount } from './values.ts';
 
-/** What is wrong with a source, and where. */
+/** A compile error and its position. */
 export interface Issue {
   /** An offset in the source. */
   readonly at: number;
   readonly message: string;
 }
 
-/** Ends compiling where it cannot go on. */
+/** A compile error that aborts compilation. */
 export class SyntaxIssue extends Error {
   override readonly name = 'SyntaxIssue';
   readonly issue: Issue;
@@ -22,12 +22,12 @@ export function tooComplex(): SyntaxIssue {
   return new SyntaxIssue(0, 'expression is too complex');
 }
 
-/** Each issue repeats its line. */
+/** Limits on the error text, because each issue repeats its source line. */
 const shownIssuesMax = 100;
 const shownLineLengthMax = 16_384;
 
 /**
- * As cel-go shows them, in the order of their places:
+ * Formats issues in source order, as cel-go does:
  *
  *     ERROR: <input>:1:6: undefined field 'foo'
  *      | self.foo

@@ -23,7 +23,10 @@ import {
 import type { Value } from './values.ts';
 import { convertedText } from './library/conversions.ts';
 
-/** JSON as a value of the type that is declared, looked at when a program does; without one everything is what it shows. */
+/**
+ * Wraps JSON as a CEL value of the declared type, converting nested values lazily. Without a declaration,
+ * types follow from the JSON.
+ */
 export function valueOfJson(json: unknown, declaration?: Declaration): Value {
   if (json === null || json === undefined) return null;
   if (Array.isArray(json)) {
@@ -60,7 +63,7 @@ function unreadable(text: string, type: string): never {
   throw new EvaluationError(`invalid ${type}: ${JSON.stringify(text)}`);
 }
 
-/** Putting one element of an unordered list into an index. */
+/** The effort of indexing one element of an unordered list. */
 const indexEffort = 5;
 
 class JsonList extends List {
@@ -79,7 +82,10 @@ class JsonList extends List {
   }
 }
 
-/** Of type `set` the order does not count; of `map` neither, and `+` replaces elements of the same keys. */
+/**
+ * A list of type `set` or `map`, which ignores order. For `map`, `+` replaces elements that have the same
+ * keys.
+ */
 class UnorderedList extends List {
   readonly #items: List;
   readonly #declaration: Declaration;
@@ -115,7 +121,10 @@ class UnorderedList extends List {
     return new UnorderedList(new PlainList(items), this.#declaration);
   }
 
-  /** What `index` has for elements that may be the same as `item`: costs are reckoned as if none were searched for. */
+  /**
+   * Returns the bucket of `index` for elements that can equal `item`. Hashing is needed because the cost
+   * model assumes no linear search.
+   */
   #alike<T>(index: Map<string, T[]>, item: Value): T[] {
     const keys = this.#declaration.listMapKeys ?? [];
     const parts = item instanceof Mapping ? keys.map((key) => item.get(key) ?? null) : [item];
@@ -160,7 +169,7 @@ class JsonMapping extends Mapping {
   }
 }
 
-/** An object whose fields are declared; others that it may have do not show. */
+/** An object with declared fields. Undeclared fields are hidden. */
 class JsonObject extends Mapping {
   readonly #json: JsonMap;
   readonly #declaration: Declaration;
@@ -176,7 +185,7 @@ class JsonObject extends Mapping {
     spend(this.#declaration.fields!.size);
     for (const name of this.#declaration.fields!.keys()) {
       const property = unescapeName(name);
-      // A reserved word has two names.
+      // A reserved word has two names, so yield only the escaped one.
       if (this.#has(property) && escapeName(property) === name) yield name;
     }
   }
@@ -195,7 +204,11 @@ class JsonObject extends Mapping {
   }
 }
 
-/** What a program made, as JSON; times and durations are text. @throws EvaluationError for what has no JSON */
+/**
+ * Converts a value to JSON. Timestamps and durations become strings.
+ *
+ * @throws EvaluationError if the value has no JSON form
+ */
 export function jsonOfValue(value: Value): unknown {
   spendOn(value);
   if (value === null || typeof value === 'boolean' || typeof value === 'string') return value;

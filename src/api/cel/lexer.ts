@@ -3,10 +3,10 @@ import { SyntaxIssue } from './issues.ts';
 import { Uint } from './values.ts';
 
 export interface Token {
-  /** `operator` covers punctuation and the word `in`. */
+  /** `operator` includes punctuation and the keyword `in`. */
   readonly kind: 'identifier' | 'literal' | 'operator' | 'end';
   readonly at: number;
-  /** As it stands in the source. */
+  /** The source text of the token. */
   readonly text: string;
   readonly value?: null | boolean | bigint | number | string | Uint8Array | Uint;
 }
@@ -30,7 +30,11 @@ export const intMin = -(2n ** 63n);
 export const intMax = 2n ** 63n - 1n;
 export const uintMax = 2n ** 64n - 1n;
 
-/** The tokens of a source, the end among them. @throws SyntaxIssue */
+/**
+ * Returns the tokens of a source, followed by an end token.
+ *
+ * @throws SyntaxIssue
+ */
 export function tokensOf(source: string): readonly Token[] {
   const tokens: Token[] = [];
   let at = 0;
@@ -78,7 +82,7 @@ function numberValue(text: string, at: number): bigint | number | Uint {
     if (!Number.isFinite(value)) throw new SyntaxIssue(at, 'invalid double literal');
     return value;
   }
-  // The sign is a token of its own: the parser sees whether the smallest int is meant.
+  // The sign is a separate token, so the parser does the range check that allows the minimum int.
   return BigInt(text);
 }
 
@@ -121,7 +125,7 @@ function unescape(part: string, at: number): string {
   return String.fromCodePoint(code);
 }
 
-/** In bytes `\xff` and `\377` are bytes, and everything else is its UTF-8. */
+/** In a bytes literal, `\xff` and `\377` are single bytes, and everything else is encoded as UTF-8. */
 function bytesOf(part: string, at: number): Uint8Array {
   if (!part.startsWith('\\')) return encodeUtf8(part);
   const code = codeOf(part);

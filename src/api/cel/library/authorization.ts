@@ -8,9 +8,9 @@ import type { ObjectType, Type, TypeOf } from '../types.ts';
 import { Foreign, Mapping } from '../values.ts';
 import type { Value } from '../values.ts';
 
-/** What an expression asks of the authorizer: whether somebody may do `verb` there. */
+/** An authorization check that an expression makes: may the user perform `verb` on the target? */
 export interface AccessQuestion {
-  /** undefined: who makes the request. */
+  /** The service account to check. Undefined means the user that made the request. */
   readonly serviceAccount: { readonly namespace: string; readonly name: string } | undefined;
   readonly verb: string;
   readonly of: PathPlace | ResourcePlace;
@@ -35,18 +35,18 @@ export interface AccessAnswer {
   readonly reason: string;
 }
 
-/** Whoever knows the answers. May throw what is no EvaluationError: that ends the run. */
+/** Performs an authorization check. An exception other than EvaluationError aborts the run. */
 export type AskAccess = (question: AccessQuestion) => AccessAnswer;
 
 const typeName = (name: string): string => `kubernetes.authorization.${name}`;
 
-/** The variable `authorizer` of admission's expressions. */
+/** The `authorizer` variable of admission expressions. */
 export class AccessAuthorizer extends Mapping {
   readonly #ask: AskAccess;
   readonly #request: ResourcePlace;
   readonly #serviceAccount: AccessQuestion['serviceAccount'];
 
-  /** `request`: what `requestResource` stands for. */
+  /** `request` is the value of `authorizer.requestResource`. */
   constructor(ask: AskAccess, request: ResourcePlace, serviceAccount?: AccessQuestion['serviceAccount']) {
     super();
     this.#ask = ask;
@@ -86,7 +86,7 @@ export class AccessAuthorizer extends Mapping {
   }
 }
 
-/** A place, before it is said what somebody wants to do there. */
+/** A path or resource check that has no verb yet. */
 class AccessCheck<Place extends PathPlace | ResourcePlace> extends Foreign {
   readonly authorizer: AccessAuthorizer;
   readonly place: Place;
@@ -147,10 +147,10 @@ export const authorizerType: TypeOf<AccessAuthorizer> & ObjectType = {
   fields: new Map<string, Type>([['requestResource', resourceCheck]]),
 };
 
-/** Asking is dear: a rule may do it now and then, not for each element of a list. */
+/** Authorization checks are expensive, so a rule can make a few, but not one per list element. */
 const checkCost = fixedCost(350_000);
 
-/** `resourceCheck.NAME('…')` says more of the place. */
+/** Defines a method that sets one attribute of a resource check. */
 const narrowed = (field: Exclude<keyof ResourcePlace, 'group' | 'resource'>) =>
   member([resourceCheck, string], resourceCheck, ({ authorizer, place }, value) =>
     authorizer.at({ ...place, [field]: value }),
@@ -193,7 +193,7 @@ export const authorizationLibrary: Library = {
   ],
   allowed: [member([decision], bool, ({ answer }) => answer.isAllowed)],
   reason: [member([decision], string, ({ answer }) => answer.reason)],
-  // Those whom this server asks have no opinion rather than an error.
+  // The authorizers of this server return no opinion instead of an error.
   errored: [member([decision], bool, () => false)],
   error: [member([decision], string, () => '')],
 };

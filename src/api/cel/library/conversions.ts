@@ -28,7 +28,7 @@ const a = typeParameter('A');
 const b = typeParameter('B');
 const size = (value: Value): bigint => BigInt(sizeOf(value));
 
-/** The conversions that carry the names of types, and size(). */
+/** The type conversion functions, and size(). */
 export const conversionLibrary: Library = {
   size: [string, bytes, listOf(a), mapOf(a, b)].flatMap((type) => [
     global([type], int, size),
@@ -101,7 +101,7 @@ export const conversionLibrary: Library = {
   ],
 };
 
-/** Reads the parameter; the result is as large as `next` makes of its size. */
+/** The cost of traversing the argument. `next` computes the size of the result from that of the argument. */
 function resized(next: (size: Range) => Range): Cost {
   return {
     actual: traversal(0).actual,
@@ -109,7 +109,7 @@ function resized(next: (size: Range) => Range): Cost {
   };
 }
 
-/** What string() makes of a value that has a text. */
+/** Returns the result of string() for a value. */
 export function convertedText(value: Value): string {
   if (value instanceof Uint) return String(value.value);
   if (value instanceof Uint8Array) return textOfBytes(value);
@@ -124,7 +124,7 @@ function timeText(value: Timestamp | Duration): string {
   return typeNameOf(value) === 'google.protobuf.Duration' ? durationText(value) : timestampText(value);
 }
 
-/** As Go's `%g` writes doubles: exponents have two digits. */
+/** Formats a double like Go's `%g`, with at least two exponent digits. */
 function doubleText(value: number): string {
   if (!Number.isFinite(value)) return Number.isNaN(value) ? 'NaN' : value > 0 ? '+Inf' : '-Inf';
   const magnitude = Math.abs(value);
@@ -171,7 +171,7 @@ function whole(value: bigint, min: bigint, max: bigint, message: string): bigint
   return value;
 }
 
-/** Cut towards zero. */
+/** Truncates toward zero. */
 function wholeOfDouble(value: number, min: bigint, max: bigint, message: string): bigint {
   if (!Number.isFinite(value)) throw new EvaluationError(message);
   return whole(BigInt(Math.trunc(value)), min, max, message);

@@ -7,12 +7,12 @@ import { Duration, List, Mapping, Timestamp, typeNameOf, Uint } from '../values.
 import type { Value } from '../values.ts';
 import { convertedText } from './conversions.ts';
 
-/** JavaScript writes no more digits. */
+/** The maximum precision that JavaScript supports. */
 const precisionMax = 100;
 
 const hexadecimalSentence = 'only integers, byte buffers, and strings can be formatted as hex';
 
-/** By its verb: the kinds of types that a clause takes, and what it says to others. */
+/** For each verb, the type kinds that it accepts and the error for other types. */
 export const clauses = dictionary<readonly [kinds: string, sentence: string]>({
   s: [
     'string bool bytes int uint double map list type duration timestamp null',
@@ -27,7 +27,7 @@ export const clauses = dictionary<readonly [kinds: string, sentence: string]>({
   X: ['int uint string bytes', hexadecimalSentence],
 });
 
-/** `'%s has %d'.format([name, count])` */
+/** Implements `'%s has %d'.format([name, count])`. */
 export function formatText(format: string, values: List): string {
   let used = 0;
   return format.replaceAll(/%(?:%|(?:\.(\d+))?([^]?))/gu, (clause, precision?: string, verb = '') => {
@@ -77,9 +77,9 @@ function unfit(verb: string, value: Value): EvaluationError {
   return new EvaluationError(`error during formatting: ${clauses[verb]![1]}, was given ${typeNameOf(value)}`);
 }
 
-/** As Go's printer for American English has it: `1,234.50`. */
+/** Formats like Go's message printer for en-US: `1,234.50`. */
 function fixedPoint(value: number, precision: number): string {
-  // From there on toFixed() writes an exponent.
+  // From 1e21 on, toFixed() uses exponent notation.
   const text =
     Math.abs(value) < 1e21 ? value.toFixed(precision) : BigInt(value) + (0).toFixed(precision).slice(1);
   return text.replace(/\d+/, (whole) => {
@@ -88,7 +88,7 @@ function fixedPoint(value: number, precision: number): string {
   });
 }
 
-/** `1.234500×10⁰³`, whatever precision is asked for. */
+/** Formats as `1.234500×10⁰³`, regardless of the requested precision. */
 function scientific(value: number): string {
   const [digits, exponent = ''] = value.toExponential(6).split('e');
   const raised = exponent
@@ -110,7 +110,7 @@ function shown(value: Value, isInside: boolean): string {
   return text;
 }
 
-/** Inside of lists and maps strings are quoted. */
+/** Formats a value for `%s`. Strings inside lists and maps are quoted. */
 function written(value: Value, isInside: boolean): string {
   if (value instanceof List) return `[${Array.from(value, (item) => shown(item, true)).join(', ')}]`;
   if (value instanceof Mapping) {

@@ -33,7 +33,7 @@ class Format extends Foreign {
 
 const formatType: TypeOf<Format> = opaque('kubernetes.NamedFormat');
 
-/** Of names to which something is added: they may end in a dash. */
+/** Adapts a check to a name prefix, which may end in a dash. */
 const asPrefix =
   (check: Check): Check =>
   (text) =>
@@ -65,7 +65,7 @@ const checks: Readonly<Record<string, Check>> = {
 
 const formats = new Map(Object.entries(checks).map(([name, check]) => [name, new Format(name, check)]));
 
-/** The patterns behind the formats count as so long: in a run, and before it is known which format it is. */
+/** The assumed length of a format's pattern for the actual cost, and for the estimate. */
 const patternLength = 60;
 const patternLengthMax = 128;
 
@@ -76,7 +76,9 @@ const validateCost: Cost = {
   }),
 };
 
-/** Kubernetes' named formats: `format.dns1123Label().validate(name)` is none when the name is one. */
+/**
+ * The named formats of Kubernetes. `format.dns1123Label().validate(name)` returns none if the name is valid.
+ */
 export const formatLibrary: Library = {
   'format.named': [global([string], optionalOf(formatType), (name) => new Optional(formats.get(name)))],
   validate: [
