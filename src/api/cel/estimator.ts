@@ -261,7 +261,7 @@ class Estimator {
   }
 
   #typeOf(expression: Expression): Type {
-    return must(this.#checked.types.get(expression), 'every expression has a type');
+    return must(this.#checked.types.get(expression), 'expression has no type');
   }
 
   #local(name: string): Local | undefined {

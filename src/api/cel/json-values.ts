@@ -222,5 +222,5 @@ export function jsonOfValue(value: Value): unknown {
   if (value instanceof Timestamp || value instanceof Duration) return convertedText(value);
   if (value instanceof Optional && value.value !== undefined) return jsonOfValue(value.value);
   const name = value instanceof TypeValue ? value.name : 'value';
-  throw new EvaluationError(`${name} has no JSON`);
+  throw new EvaluationError(`${name} cannot be converted to JSON`);
 }
