@@ -4,7 +4,7 @@ import { isTooDeep } from '../formats/nesting.ts';
 import { charge } from '../validation/work-budget.ts';
 import { check } from './checker.ts';
 import type { Checked } from './checker.ts';
-import { constantProblem } from './constant-problem.ts';
+import { constantProblem } from './constant-errors.ts';
 import { effortPerCost, metered } from './effort.ts';
 import { kubernetesLibrary } from './environment.ts';
 import type { Declaration, Environment } from './environment.ts';
