@@ -2,7 +2,7 @@ import type { Lease } from '../../mvcc/lessor.ts';
 import type { LeaseId } from '../../mvcc/types.ts';
 import { leaderChangedError, stoppedError } from '../errors.ts';
 import { isOlder, leaseCheckpointsSince } from '../membership/cluster-version.ts';
-import type { LeaseAsk, PeerQuestions } from '../peer/requests.ts';
+import type { LeaseOperation, PeerRequests } from '../peer/requests.ts';
 import type { MemberContext } from './context.ts';
 import type { EtcdServer } from './etcd-server.ts';
 import { LeaseTracker } from './lease-tracker.ts';
@@ -15,9 +15,9 @@ export class MemberLeases {
   readonly #context: MemberContext;
   readonly #server: EtcdServer;
   readonly #raft: RaftDriver;
-  readonly #peerRequests: PeerQuestions;
+  readonly #peerRequests: PeerRequests;
 
-  constructor(context: MemberContext, server: EtcdServer, raft: RaftDriver, peerRequests: PeerQuestions) {
+  constructor(context: MemberContext, server: EtcdServer, raft: RaftDriver, peerRequests: PeerRequests) {
     const { platform, metrics } = context;
     this.#context = context;
     this.#server = server;
@@ -64,11 +64,11 @@ export class MemberLeases {
   }
 
   /** Serves a renewal or a TTL query on the leader. Resolves with the TTL in seconds. */
-  serve(id: LeaseId, operation: LeaseAsk): Promise<number> {
+  serve(id: LeaseId, operation: LeaseOperation): Promise<number> {
     return operation === 'renew' ? this.#renew(id) : this.tracker.remaining(id);
   }
 
-  async #callLeader(id: LeaseId, operation: LeaseAsk): Promise<number> {
+  async #callLeader(id: LeaseId, operation: LeaseOperation): Promise<number> {
     if (this.#context.lifecycle.stopped) throw stoppedError();
     if (this.#raft.leading) return await this.serve(id, operation);
     return await this.#peerRequests.lease(this.#raft.requireLeader(), id, operation);

@@ -268,7 +268,7 @@ export class Member implements EtcdServer {
   addMetrics(metrics: Metrics): void {
     const { peers } = this.#transport;
     this.metrics.addTo(metrics);
-    peers.meters.addTo(metrics, this.id, (member) => peers.isConnected(member));
+    peers.metrics.addTo(metrics, this.id, (member) => peers.isConnected(member));
   }
 
   get pendingProposals(): number {

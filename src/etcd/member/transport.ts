@@ -8,8 +8,8 @@ import { EmptyLogGuard, withPendingPublications } from '../membership/lost-data.
 import type { ClusterMember } from '../membership/membership.ts';
 import { PeerDiscovery } from '../membership/peer-discovery.ts';
 import { Peers } from '../peer/peers.ts';
-import type { ClusterIntroduction, Peer, PeerMessage } from '../peer/protocol.ts';
-import { PeerQuestions, type PeerQuestionsOptions } from '../peer/requests.ts';
+import type { MembersResponse, Peer, PeerMessage } from '../peer/protocol.ts';
+import { PeerRequests, type PeerRequestsOptions } from '../peer/requests.ts';
 import { Snapshots } from '../peer/snapshots.ts';
 import { LostDataError, MemberRemovedError } from '../storage/data-directory.ts';
 import type { StartupState } from './bootstrap.ts';
@@ -19,7 +19,7 @@ import type { RaftDriver } from './raft-driver.ts';
 
 export interface TransportHandler {
   /** Serves the requests of other members. */
-  readonly requests: PeerQuestionsOptions['answers'];
+  readonly requests: PeerRequestsOptions['answers'];
   /** Called when a peer has completed its handshake, which includes its release. */
   readonly peerConnected: () => void;
 }
@@ -30,7 +30,7 @@ export interface TransportHandler {
  */
 export class Transport {
   readonly peers: Peers;
-  readonly requests: PeerQuestions;
+  readonly requests: PeerRequests;
   readonly snapshots: Snapshots;
   readonly #context: MemberContext;
   readonly #state: LocalState;
@@ -54,7 +54,7 @@ export class Transport {
     this.#discovery = this.#createDiscovery(startup.initialPeers);
     this.#emptyLogGuard = this.#createEmptyLogGuard();
     this.peers = this.#createPeers(handler);
-    this.requests = new PeerQuestions({
+    this.requests = new PeerRequests({
       clock: platform.clock,
       logger: platform.logger,
       timeoutMillis: options.requestTimeoutMillis,
@@ -184,7 +184,7 @@ export class Transport {
       isRemoved: (member) => state.machine.membership.isRemoved(member),
       receive: (from, message) => this.#receive(from, message),
       receiveSnapshot: (_from, link) => this.snapshots.receive(link),
-      answerMembers: (): ClusterIntroduction => ({
+      listMembers: (): MembersResponse => ({
         type: 'cluster',
         clusterId,
         members: withPendingPublications(
@@ -197,8 +197,8 @@ export class Transport {
         raft.node.reportReachable();
         raft.queueDrive();
       },
-      stranger: (member) => this.#onUnknownPeer(member),
-      greeted: (member) => {
+      unknownPeer: (member) => this.#onUnknownPeer(member),
+      identified: (member) => {
         // Queries the peer now, so that its first Raft message is not dropped.
         this.#emptyLogGuard.admits(member);
         handler.peerConnected();
@@ -219,7 +219,7 @@ export class Transport {
       peer: (member) => this.#peer(member),
       present: () => ({ applied: state.machine.applied, view: state.view() }),
       sent: (to, received) => {
-        const peerMetrics = this.peers.meters.of(to);
+        const peerMetrics = this.peers.metrics.of(to);
         (received ? peerMetrics.snapshotsSent : peerMetrics.snapshotsNotSent).add();
         if (lifecycle.stopped) return;
         raft.node.reportSnapshot(to, received);
@@ -227,7 +227,7 @@ export class Transport {
       },
       open: (index) => state.openSnapshotBackend(index),
       received: (message) => {
-        this.peers.meters.of(message.from).snapshotsReceived.add();
+        this.peers.metrics.of(message.from).snapshotsReceived.add();
         if (lifecycle.stopped || !this.#emptyLogGuard.admits(message.from)) return;
         raft.node.step(message);
         raft.drive();

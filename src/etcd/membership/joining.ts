@@ -7,7 +7,7 @@ import { findByPeerUrl, foundersOfCluster, hasStarted, peerUrlsOf, type ClusterC
 import { DataDirectoryError, LostDataError } from '../storage/data-directory.ts';
 import type { ClusterMember } from './membership.ts';
 import { isMembersResponse } from '../peer/message-validation.ts';
-import { peerProtocol, type ClusterIntroduction, type MembersQuestion } from '../peer/protocol.ts';
+import { peerProtocol, type MembersResponse, type MembersRequest } from '../peer/protocol.ts';
 
 const responseMillisMax = 5000;
 /**
@@ -23,7 +23,7 @@ const replacementMillisMax = 2000;
 const bootstrapQueryMillisMax = 1000;
 
 /** A running cluster, and this member's ID in it. */
-export interface FoundCluster extends ClusterIntroduction {
+export interface FoundCluster extends MembersResponse {
   readonly memberId: MemberId;
 }
 
@@ -97,7 +97,7 @@ export async function queryFounders(
   directory: string,
 ): Promise<FoundCluster | undefined> {
   const own = must(cluster.members.find((member) => member.name === name));
-  const listings: { peer: string; introduction: ClusterIntroduction; self: ClusterMember }[] = [];
+  const listings: { peer: string; introduction: MembersResponse; self: ClusterMember }[] = [];
   const queries = cluster.members
     .filter((other) => other !== own)
     .map(async ({ name: peer, peerAddress }) => {
@@ -136,8 +136,8 @@ export function startedBeforeError(
  *
  * @throws NetworkError, or an Error if the response is missing or invalid
  */
-export async function queryMembers(platform: Platform, address: Address): Promise<ClusterIntroduction> {
-  const response = deferred<ClusterIntroduction>();
+export async function queryMembers(platform: Platform, address: Address): Promise<MembersResponse> {
+  const response = deferred<MembersResponse>();
   const link = await platform.network.links.connect(address, {
     message: (message) => {
       if (isMembersResponse(message)) response.resolve(message);
@@ -149,7 +149,7 @@ export async function queryMembers(platform: Platform, address: Address): Promis
     response.reject(new Error(`no response within ${responseMillisMax} ms`)),
   );
   try {
-    link.send({ type: 'members', protocol: peerProtocol } satisfies MembersQuestion);
+    link.send({ type: 'members', protocol: peerProtocol } satisfies MembersRequest);
     return await response.promise;
   } finally {
     timer.cancel();

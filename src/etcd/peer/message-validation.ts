@@ -1,5 +1,5 @@
 import type { Message } from '../../raft/messages.ts';
-import type { ClusterIntroduction, PeerMessage, TransferMessage, Wire } from './protocol.ts';
+import type { MembersResponse, PeerMessage, TransferMessage, WireMessage } from './protocol.ts';
 
 /**
  * A predicate for one field of a peer message. Members are trusted to send truthful values, so only shapes
@@ -133,7 +133,7 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === 'object' && value !== null;
 }
 
-export function isPeerMessage(value: unknown): value is Wire {
+export function isPeerMessage(value: unknown): value is WireMessage {
   if (!isObject(value)) return false;
   if (value['type'] !== 'raft') return matchesAny(value, requestShapes);
   return isObject(value['packed']) && isRaftMessage(value['packed']);
@@ -143,7 +143,7 @@ export function isTransferMessage(value: unknown): value is TransferMessage {
   return isObject(value) && matchesAny(value, transferShapes);
 }
 
-export function isMembersResponse(value: unknown): value is ClusterIntroduction {
+export function isMembersResponse(value: unknown): value is MembersResponse {
   return matches(value, membersResponse);
 }
 

@@ -12,8 +12,8 @@ import {
   type Hello,
   type Peer,
   type PeerMessage,
-  type Refusal,
-  type Wire,
+  type Rejection,
+  type WireMessage,
 } from './protocol.ts';
 
 /**
@@ -22,7 +22,7 @@ import {
 const bufferedBytesMax = 64 * 1024 * 1024;
 const reconnectMillis = 200;
 /** How long a rejected link stays open, so that the peer can read the reason. */
-const refusedMillis = 1000;
+const rejectionGraceMillis = 1000;
 
 export interface PeersOptions {
   readonly clusterId: string;
@@ -35,15 +35,15 @@ export interface PeersOptions {
   readonly receive: (from: MemberId, message: PeerMessage) => void;
   /** Takes over a link that carries a snapshot. Returns the receiver of the messages after the hello. */
   readonly receiveSnapshot: (from: MemberId, link: Link) => LinkEvents;
-  readonly answerMembers: () => unknown;
+  readonly listMembers: () => unknown;
   /** Called when a message to the member was dropped. */
   readonly unreachable: (member: MemberId) => void;
   /** Called when an outbound link has been established. */
   readonly reachable: () => void;
   /** Called when an unknown member tries to connect. */
-  readonly stranger: (member: MemberId) => void;
+  readonly unknownPeer: (member: MemberId) => void;
   /** Called when a member has identified itself and its release on an inbound link. */
-  readonly greeted: (member: MemberId) => void;
+  readonly identified: (member: MemberId) => void;
   /** Called when a peer reports that this member was removed. */
   readonly removed: (reason: string) => void;
 }
@@ -54,7 +54,7 @@ export interface PeersOptions {
  * owner, and simultaneous dials cannot conflict.
  */
 export class Peers {
-  readonly meters = new AllPeerMetrics();
+  readonly metrics = new AllPeerMetrics();
   readonly #platform: Platform;
   readonly #options: PeersOptions;
   readonly #dialled = new Map<MemberId, DialledPeer>();
@@ -95,7 +95,7 @@ export class Peers {
       if (id === this.#options.self || this.#dialled.has(id)) continue;
       this.#dialled.set(
         id,
-        new DialledPeer(this.#platform, this.#options, id, peer.address, this.meters.of(id)),
+        new DialledPeer(this.#platform, this.#options, id, peer.address, this.metrics.of(id)),
       );
     }
     for (const [link, { memberId }] of this.#accepted) {
@@ -114,7 +114,7 @@ export class Peers {
 
   send(to: MemberId, message: PeerMessage): void {
     if (this.#dialled.get(to)?.send(pack(message)) === true) return;
-    this.meters.of(to).sendFailures.add();
+    this.metrics.of(to).sendFailures.add();
     this.#options.unreachable(to);
   }
 
@@ -139,34 +139,33 @@ export class Peers {
   #accept(link: Link): LinkEvents {
     let from: MemberId | undefined;
     let snapshot: LinkEvents | undefined;
-    let over = false;
-    const turnAway = (refusal: Refusal): void => {
-      over = true;
-      this.#platform.logger.warn('rejected peer connection', { reason: refusal.reason });
-      link.send(refusal);
+    let rejected = false;
+    const reject = (rejection: Rejection): void => {
+      rejected = true;
+      this.#platform.logger.warn('rejected peer connection', { reason: rejection.reason });
+      link.send(rejection);
       // The peer normally closes the link after reading the reason. The timer covers a peer that does not.
-      this.#platform.clock.setTimer(refusedMillis, () => link.close());
+      this.#platform.clock.setTimer(rejectionGraceMillis, () => link.close());
     };
     return {
       meter: {
         sent: () => {},
         received: (bytes) => {
-          if (from !== undefined) this.meters.of(from).received(bytes);
+          if (from !== undefined) this.metrics.of(from).received(bytes);
         },
       },
       message: (message) => {
-        if (this.#stopped || over) return;
+        if (this.#stopped || rejected) return;
         if (snapshot !== undefined) snapshot.message(message);
         else if (from !== undefined) {
           if (isPeerMessage(message)) this.#options.receive(from, unpack(message));
-          else turnAway(refused('it sends what no member says'));
-        } else if (isObject(message) && message['type'] === 'members')
-          link.send(this.#options.answerMembers());
+          else reject(rejectionOf('it sends what no member says'));
+        } else if (isObject(message) && message['type'] === 'members') link.send(this.#options.listMembers());
         else {
           const hello: Partial<Hello> = isObject(message) ? message : {};
-          const refusal = this.#refusal(hello, link.identity?.user);
-          if (refusal !== undefined) {
-            turnAway(refusal);
+          const rejection = this.#validateHello(hello, link.identity?.user);
+          if (rejection !== undefined) {
+            reject(rejection);
             return;
           }
           const { memberId, release } = hello as Hello;
@@ -174,7 +173,7 @@ export class Peers {
           this.#accepted.set(link, { memberId, release: isRelease(release) ? release : undefined });
           if (hello.purpose === 'snapshot') snapshot = this.#options.receiveSnapshot(from, link);
           this.#dialled.get(memberId)?.dialBack();
-          this.#options.greeted(memberId);
+          this.#options.identified(memberId);
         }
       },
       closed: (reason) => {
@@ -184,28 +183,28 @@ export class Peers {
     };
   }
 
-  #refusal(hello: Partial<Hello>, user: string | undefined): Refusal | undefined {
+  #validateHello(hello: Partial<Hello>, user: string | undefined): Rejection | undefined {
     // A rejection quotes these fields, and converting an arbitrary object to a string can throw.
     const isReadable = ![hello.protocol, hello.clusterId, hello.memberId].some(isObject);
-    if (hello.type !== 'hello' || !isReadable) return refused('it does not say who it is');
+    if (hello.type !== 'hello' || !isReadable) return rejectionOf('it does not say who it is');
     if (hello.protocol !== peerProtocol) {
-      return refused(`it speaks ${String(hello.protocol)}, this member ${peerProtocol}`);
+      return rejectionOf(`it speaks ${String(hello.protocol)}, this member ${peerProtocol}`);
     }
     if (hello.clusterId !== this.#options.clusterId) {
-      return refused(`it is of cluster ${hello.clusterId}, this is ${this.#options.clusterId}`);
+      return rejectionOf(`it is of cluster ${hello.clusterId}, this is ${this.#options.clusterId}`);
     }
     const id = hello.memberId;
-    if (id === undefined) return refused('it does not say which member it is');
+    if (id === undefined) return rejectionOf('it does not say which member it is');
     if (this.#options.isRemoved(id)) {
-      return refused(`member ${id} has been removed from the cluster for good`, true);
+      return rejectionOf(`member ${id} has been removed from the cluster for good`, true);
     }
     const peer = this.#options.peer(id);
     if (peer === undefined) {
-      this.#options.stranger(id);
-      return refused(`member ${id} is not known here`);
+      this.#options.unknownPeer(id);
+      return rejectionOf(`member ${id} is not known here`);
     }
     if (peer.user !== undefined && peer.user !== user) {
-      return refused(`it claims to be member ${id} with the certificate of ${user ?? 'nobody'}`);
+      return rejectionOf(`it claims to be member ${id} with the certificate of ${user ?? 'nobody'}`);
     }
     return undefined;
   }
@@ -217,7 +216,7 @@ class DialledPeer {
   readonly #platform: Platform;
   readonly #options: PeersOptions;
   readonly #member: MemberId;
-  readonly #meter: PeerMetrics;
+  readonly #metrics: PeerMetrics;
   readonly #stop = new AbortController();
   readonly #wakeup: Wakeup;
   #link: Link | undefined;
@@ -228,15 +227,15 @@ class DialledPeer {
     options: PeersOptions,
     member: MemberId,
     address: Address,
-    meter: PeerMetrics,
+    metrics: PeerMetrics,
   ) {
     this.address = address;
     this.#platform = platform;
     this.#options = options;
     this.#member = member;
-    this.#meter = meter;
+    this.#metrics = metrics;
     this.#wakeup = new Wakeup(platform.clock);
-    void this.#keepDialling();
+    void this.#dialLoop();
   }
 
   get connected(): boolean {
@@ -248,7 +247,7 @@ class DialledPeer {
   }
 
   /** Sends a message. Returns false if the message was dropped. */
-  send(message: Wire): boolean {
+  send(message: WireMessage): boolean {
     const link = this.#link;
     if (link === undefined || link.bufferedBytes() > bufferedBytesMax) return false;
     link.send(message);
@@ -266,10 +265,10 @@ class DialledPeer {
     this.#link?.close();
   }
 
-  async #keepDialling(): Promise<void> {
+  async #dialLoop(): Promise<void> {
     const { logger } = this.#platform;
     const member = this.#member;
-    let told = '';
+    let loggedReason = '';
     while (!this.#stop.signal.aborted) {
       let reason: string;
       try {
@@ -280,8 +279,8 @@ class DialledPeer {
       this.#link = undefined;
       this.#sinceMillis = undefined;
       if (this.#stop.signal.aborted) return;
-      if (reason !== told) logger.info('failed to connect to peer, retrying', { member, reason });
-      told = reason;
+      if (reason !== loggedReason) logger.info('failed to connect to peer, retrying', { member, reason });
+      loggedReason = reason;
       await this.#wakeup.wait(reconnectMillis, this.#stop.signal);
     }
   }
@@ -293,12 +292,12 @@ class DialledPeer {
     const end = new Promise<string>((resolve) => {
       ended = resolve;
     });
-    let refusal: Refusal | undefined;
+    let rejection: Rejection | undefined;
     const link = await network.links.connect(this.address, {
-      meter: this.#meter,
+      meter: this.#metrics,
       message: (message) => {
         if (!isObject(message) || message['type'] !== 'refused') return;
-        refusal = refused(
+        rejection = rejectionOf(
           typeof message['reason'] === 'string' ? message['reason'] : '',
           message['removed'] === true,
         );
@@ -324,14 +323,14 @@ class DialledPeer {
     this.#sinceMillis = clock.monotonicMillis();
     this.#options.reachable();
     const reason = await end;
-    this.#meter.disconnections.add();
-    if (refusal === undefined) return reason;
-    if (refusal.removed) this.#options.removed(refusal.reason);
-    return `rejected by peer: ${refusal.reason}`;
+    this.#metrics.disconnections.add();
+    if (rejection === undefined) return reason;
+    if (rejection.removed) this.#options.removed(rejection.reason);
+    return `rejected by peer: ${rejection.reason}`;
   }
 }
 
-function refused(reason: string, removed = false): Refusal {
+function rejectionOf(reason: string, removed = false): Rejection {
   return { type: 'refused', removed, reason };
 }
 
@@ -339,10 +338,10 @@ function sameAddress(a: Address, b: Address): boolean {
   return a.host === b.host && a.port === b.port;
 }
 
-function pack(message: PeerMessage): Wire {
+function pack(message: PeerMessage): WireMessage {
   return message.type === 'raft' ? { type: 'raft', packed: packMessage(message.message) } : message;
 }
 
-function unpack(message: Wire): PeerMessage {
+function unpack(message: WireMessage): PeerMessage {
   return message.type === 'raft' ? { type: 'raft', message: unpackMessage(message.packed) } : message;
 }

@@ -33,7 +33,7 @@ export type PeerMessage =
       readonly refusal?: { readonly code: string; readonly message: string };
     };
 
-export type Wire =
+export type WireMessage =
   | Exclude<PeerMessage, { type: 'raft' }>
   | { readonly type: 'raft'; readonly packed: PackedMessage };
 
@@ -55,14 +55,14 @@ export interface Hello {
  * The last message on a rejected link. `removed` means that its recipient was permanently removed from the
  * cluster.
  */
-export interface Refusal {
+export interface Rejection {
   readonly type: 'refused';
   readonly removed: boolean;
   readonly reason: string;
 }
 
 /** Requests the membership without a handshake (etcd's GET /members on a peer URL). */
-export interface MembersQuestion {
+export interface MembersRequest {
   readonly type: 'members';
   readonly protocol: string;
 }
@@ -80,7 +80,7 @@ export interface Peer {
 }
 
 /** The response to a MembersRequest. */
-export interface ClusterIntroduction {
+export interface MembersResponse {
   readonly type: 'cluster';
   readonly clusterId: string;
   readonly members: readonly ClusterMember[];

@@ -8,43 +8,43 @@ import { EtcdError, timeoutError, tooManyRequestsError } from '../errors.ts';
 import type { PeerMessage } from './protocol.ts';
 
 /** The peer messages other than Raft's: requests and their responses. */
-export type Conversation = Exclude<PeerMessage, { readonly type: 'raft' }>;
+export type RequestMessage = Exclude<PeerMessage, { readonly type: 'raft' }>;
 
-export interface PeerQuestionsOptions {
+export interface PeerRequestsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly timeoutMillis: number;
   /** A prefix for request IDs that is unique to this incarnation. */
   readonly idPrefix: string;
-  readonly send: (to: MemberId, message: Conversation) => void;
+  readonly send: (to: MemberId, message: RequestMessage) => void;
   /** Serves the requests of other members. Each handler rejects with an EtcdError on failure. */
   readonly answers: {
-    readonly lease: (id: LeaseId, ask: LeaseAsk) => Promise<number>;
+    readonly lease: (id: LeaseId, ask: LeaseOperation) => Promise<number>;
     readonly hash: (revision: number) => Promise<Required<HashResponse>>;
     readonly promote: (member: MemberId) => Promise<void>;
   };
 }
 
-export type LeaseAsk = 'renew' | 'remaining';
+export type LeaseOperation = 'renew' | 'remaining';
 
-interface Open {
-  readonly answer: Deferred<unknown>;
+interface PendingRequest {
+  readonly response: Deferred<unknown>;
   readonly timer: Timer;
 }
 
 /** The maximum number of requests in flight. */
-const openMax = 10_000;
+const pendingMax = 10_000;
 
 /**
  * Sends requests to other members and serves theirs. A link has one direction, so a response arrives on
  * another link and is matched to its request by ID.
  */
-export class PeerQuestions {
-  readonly #open = new Map<string, Open>();
-  readonly #options: PeerQuestionsOptions;
+export class PeerRequests {
+  readonly #pending = new Map<string, PendingRequest>();
+  readonly #options: PeerRequestsOptions;
   #next = 0;
 
-  constructor(options: PeerQuestionsOptions) {
+  constructor(options: PeerRequestsOptions) {
     this.#options = options;
   }
 
@@ -53,27 +53,29 @@ export class PeerQuestions {
    *
    * @throws EtcdError on timeout
    */
-  lease(leader: MemberId, leaseId: LeaseId, ask: LeaseAsk): Promise<number> {
-    return this.#ask<number>((requestId) =>
+  lease(leader: MemberId, leaseId: LeaseId, ask: LeaseOperation): Promise<number> {
+    return this.#request<number>((requestId) =>
       this.#options.send(leader, { type: 'lease-ask', requestId, ask, leaseId }),
     );
   }
 
   /** Requests a member's hash at a revision. @throws EtcdError on timeout */
   hash(member: MemberId, revision: number): Promise<HashResponse> {
-    return this.#ask((requestId) => this.#options.send(member, { type: 'hash-ask', requestId, revision }));
+    return this.#request((requestId) =>
+      this.#options.send(member, { type: 'hash-ask', requestId, revision }),
+    );
   }
 
   /** Forwards a learner promotion to the leader. @throws EtcdError if the leader rejects it, or on timeout */
   async promote(leader: MemberId, memberId: MemberId): Promise<void> {
-    const refusal = await this.#ask<{ readonly code: string; readonly message: string } | undefined>(
+    const refusal = await this.#request<{ readonly code: string; readonly message: string } | undefined>(
       (requestId) => this.#options.send(leader, { type: 'promote-ask', requestId, memberId }),
     );
     if (refusal !== undefined) throw new EtcdError(refusal.code as EtcdError['code'], refusal.message);
   }
 
   /** Handles another member's request, or its response to a request of this member. */
-  receive(from: MemberId, message: Conversation): void {
+  receive(from: MemberId, message: RequestMessage): void {
     const { answers, logger, send } = this.#options;
     const { requestId } = message;
     switch (message.type) {
@@ -100,44 +102,44 @@ export class PeerQuestions {
         );
         return;
       case 'lease-answer':
-        this.#answered(requestId, message.seconds);
+        this.#complete(requestId, message.seconds);
         return;
       case 'hash-answer':
-        this.#answered(requestId, message);
+        this.#complete(requestId, message);
         return;
       case 'promote-answer':
-        this.#answered(requestId, message.refusal);
+        this.#complete(requestId, message.refusal);
         return;
     }
   }
 
   failAll(error: () => EtcdError): void {
-    for (const { answer, timer } of this.#open.values()) {
+    for (const { response, timer } of this.#pending.values()) {
       timer.cancel();
-      answer.reject(error());
+      response.reject(error());
     }
-    this.#open.clear();
+    this.#pending.clear();
   }
 
-  #ask<T>(send: (requestId: string) => void): Promise<T> {
-    if (this.#open.size >= openMax) return Promise.reject(tooManyRequestsError());
+  #request<T>(send: (requestId: string) => void): Promise<T> {
+    if (this.#pending.size >= pendingMax) return Promise.reject(tooManyRequestsError());
     const { clock, idPrefix, timeoutMillis } = this.#options;
     const requestId = `${idPrefix}-${this.#next++}`;
-    const answer = deferred<unknown>();
+    const response = deferred<unknown>();
     const timer = clock.setTimer(timeoutMillis, () => {
-      this.#open.delete(requestId);
-      answer.reject(timeoutError());
+      this.#pending.delete(requestId);
+      response.reject(timeoutError());
     });
-    this.#open.set(requestId, { answer, timer });
+    this.#pending.set(requestId, { response, timer });
     send(requestId);
-    return answer.promise as Promise<T>;
+    return response.promise as Promise<T>;
   }
 
-  #answered(requestId: string, answer: unknown): void {
-    const open = this.#open.get(requestId);
-    if (open === undefined) return;
-    this.#open.delete(requestId);
-    open.timer.cancel();
-    open.answer.resolve(answer);
+  #complete(requestId: string, response: unknown): void {
+    const pending = this.#pending.get(requestId);
+    if (pending === undefined) return;
+    this.#pending.delete(requestId);
+    pending.timer.cancel();
+    pending.response.resolve(response);
   }
 }

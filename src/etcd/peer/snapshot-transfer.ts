@@ -8,16 +8,16 @@ import type { MsgSnap } from '../../raft/messages.ts';
 import type { MemberId } from '../../raft/types.ts';
 import { WalError } from '../../wal/errors.ts';
 import { isTransferMessage } from './message-validation.ts';
-import { peerProtocol, type Hello, type Peer, type Refusal, type TransferMessage } from './protocol.ts';
+import { peerProtocol, type Hello, type Peer, type Rejection, type TransferMessage } from './protocol.ts';
 
-type Answer = { readonly type: 'received' } | Refusal;
+type TransferResponse = { readonly type: 'received' } | Rejection;
 
 const chunkBytes = 1024 * 1024;
 /** The sender waits while more than this many bytes are buffered. */
 const bufferedBytesMax = 8 * 1024 * 1024;
-const fullMillis = 5;
+const drainPollMillis = 5;
 
-export interface SnapshotSending {
+export interface SendSnapshotOptions {
   readonly clusterId: string;
   readonly self: MemberId;
   readonly release: string;
@@ -30,7 +30,7 @@ export interface SnapshotSending {
 /** Sends a snapshot. Resolves with true once the receiver has stored it durably. Never rejects. */
 export async function sendSnapshot(
   platform: Platform,
-  { clusterId, self, release, peer, message, view }: SnapshotSending,
+  { clusterId, self, release, peer, message, view }: SendSnapshotOptions,
 ): Promise<boolean> {
   let settle: (received: boolean) => void = () => {};
   const connection = { open: true };
@@ -40,7 +40,7 @@ export async function sendSnapshot(
   let link: Link | undefined;
   try {
     link = await platform.network.links.connect(peer.address, {
-      message: (answer) => settle((answer as Answer).type === 'received'),
+      message: (response) => settle((response as TransferResponse).type === 'received'),
       closed: () => {
         connection.open = false;
         settle(false);
@@ -58,7 +58,7 @@ export async function sendSnapshot(
     const send = async (part: TransferMessage): Promise<void> => {
       link!.send(part);
       while (connection.open && link!.bufferedBytes() > bufferedBytesMax)
-        await platform.clock.sleep(fullMillis);
+        await platform.clock.sleep(drainPollMillis);
     };
     await send({ type: 'begin', message });
     let count = 0;
@@ -115,7 +115,7 @@ function readChunk(view: BackendView, after: Position, bytesMax: number): Chunk 
   return { records, next };
 }
 
-export interface SnapshotReceiving {
+export interface ReceiveSnapshotOptions {
   /**
    * Opens an empty backend for the state at `index`. Returns undefined while another snapshot is in progress.
    */
@@ -129,41 +129,41 @@ export interface SnapshotReceiving {
 }
 
 /** Receives a snapshot into a new backend, and passes the backend on once it is complete. */
-export function receiveSnapshot(platform: Platform, link: Link, options: SnapshotReceiving): LinkEvents {
+export function receiveSnapshot(platform: Platform, link: Link, options: ReceiveSnapshotOptions): LinkEvents {
   let message: MsgSnap | undefined;
   let backend: Backend | undefined;
   let count = 0;
   let crc = 0;
-  let over = false;
+  let finished = false;
   /** Parts are processed in sequence, because opening and flushing the backend are asynchronous. */
   let work: Promise<void> = Promise.resolve();
 
-  function refuse(reason: string): void {
+  function reject(reason: string): void {
     platform.logger.warn('rejected snapshot', { reason });
-    link.send({ type: 'refused', removed: false, reason } satisfies Answer);
+    link.send({ type: 'refused', removed: false, reason } satisfies TransferResponse);
     abandon();
   }
 
   function abandon(): void {
-    if (over) return;
-    over = true;
+    if (finished) return;
+    finished = true;
     if (backend === undefined) return;
     void backend.close();
     options.abandoned();
   }
 
-  async function take(part: unknown): Promise<void> {
-    if (over) return;
+  async function handlePart(part: unknown): Promise<void> {
+    if (finished) return;
     // Rejects a malformed part, any part before `begin`, and a second `begin`.
     if (!isTransferMessage(part) || (part.type === 'begin') !== (message === undefined)) {
-      refuse('it sends what no member says');
+      reject('it sends what no member says');
       return;
     }
     switch (part.type) {
       case 'begin':
         message = part.message;
         backend = await options.open(message.snapshot.metadata.index);
-        if (backend === undefined) refuse('another snapshot is on its way to this member');
+        if (backend === undefined) reject('another snapshot is on its way to this member');
         return;
       case 'records':
         for (let i = 0; i < part.records.length; i += 3) {
@@ -182,14 +182,14 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Snapsho
       case 'end':
         if (part.count !== count || part.crc !== crc) {
           const reason = `a snapshot came damaged: ${count} of ${part.count} records, checksum ${crc} for ${part.crc}`;
-          refuse(reason);
+          reject(reason);
           return;
         }
         platform.faults.reach('snapshot.receive.before-flush');
         await must(backend).flush();
         platform.faults.reach('snapshot.receive.after-flush');
-        over = true;
-        link.send({ type: 'received' } satisfies Answer);
+        finished = true;
+        link.send({ type: 'received' } satisfies TransferResponse);
         options.received(must(message), must(backend));
     }
   }
@@ -197,11 +197,11 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Snapsho
   return {
     message: (part) => {
       work = work
-        .then(() => take(part))
+        .then(() => handlePart(part))
         .catch((error: unknown) => {
           // Only disk errors are expected here. Anything else is a bug.
           if (!(error instanceof DiskError || error instanceof WalError)) throw error;
-          over = true;
+          finished = true;
           options.failed(error);
         });
     },

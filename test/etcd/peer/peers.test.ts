@@ -29,11 +29,11 @@ async function removalsAfter(answer: unknown): Promise<unknown[]> {
       isRemoved: () => false,
       receive() {},
       receiveSnapshot: () => ({ message() {}, closed() {} }),
-      answerMembers() {},
+      listMembers() {},
       unreachable() {},
       reachable() {},
-      stranger() {},
-      greeted() {},
+      unknownPeer() {},
+      identified() {},
       removed,
     });
     await peers.start();
