@@ -3,8 +3,8 @@ import type { Call, Comprehension, Expression } from './ast.ts';
 import { SyntaxIssue } from './issues.ts';
 
 /**
- * Calls that are no functions: `has(a.b)`, `list.all(x, p)` and their like, with one variable or two. They become what
- * cel-go makes of them, so that types and costs come out the same.
+ * Expands a macro call such as `has(a.b)` or `list.all(x, p)`, with one or two variables. The expansions
+ * match cel-go's, so that types and costs do too. Other calls are returned unchanged.
  */
 export function expandMacro(call: Call): Expression {
   const { name, target, parameters, at } = call;
@@ -18,21 +18,21 @@ export function expandMacro(call: Call): Expression {
   return expand({ at, name, target, variable, ...(second === undefined ? {} : { second }), rest });
 }
 
-/** A macro as it is used. */
+/** One invocation of a macro. */
 interface Use {
   readonly at: number;
   readonly name: string;
   readonly target: Expression;
   readonly variable: string;
   readonly second?: string;
-  /** What follows the variables. */
+  /** The arguments after the variables. */
   readonly rest: readonly Expression[];
 }
 
-/** How many variables it binds, and what it becomes. */
+/** The number of variables that a macro binds, and its expansion. */
 type Macro = readonly [variables: 1 | 2, expand: (use: Use) => Expression];
 
-/** By name and by the number of parameters, variables included. */
+/** Macros by name and by number of arguments, including the variables. */
 const macros: Readonly<Record<string, Readonly<Record<number, Macro>>>> = {
   all: { 2: [1, all], 3: [2, all] },
   exists: { 2: [1, exists], 3: [2, exists] },
@@ -70,7 +70,7 @@ function existsOne(use: Use): Expression {
   });
 }
 
-/** `map(x, t)`, `map(x, p, t)`, and the same with two variables. */
+/** Expands `map(x, t)`, `map(x, p, t)` and their two-variable forms. */
 function transformList(use: Use): Expression {
   const { at, rest } = use;
   return loop(use, emptyList(at), when(at, rest.at(-2), appended(at, rest.at(-1)!)));
@@ -81,7 +81,7 @@ function filter(use: Use): Expression {
   return loop(use, emptyList(at), when(at, rest[0], appended(at, named(at, variable))));
 }
 
-/** The keys are reckoned once, and the list is put in their order. */
+/** Computes the keys once, and sorts the list by them. */
 function sortBy(use: Use): Expression {
   const { at, target } = use;
   return { kind: 'call', at, name: '@sortByAssociatedKeys', target, parameters: [transformList(use)] };
@@ -108,7 +108,7 @@ function optMap(use: Use): Expression {
   return ifPresent({ ...use, rest: [value] });
 }
 
-/** The body with the value of an optional target, or none when it has none. */
+/** Evaluates the body with the value of an optional target, or yields none if the target is empty. */
 function ifPresent({ at, target, variable, rest }: Use): Expression {
   const member = (name: string): Call => ({ kind: 'call', at, name, target, parameters: [] });
   const bound: Comprehension = {
@@ -137,7 +137,7 @@ function simpleName(expression: Expression): string {
   return expression.name;
 }
 
-/** What has been folded so far; no source can say this name. */
+/** The name of the accumulator, which is not a valid identifier in source. */
 const accumulator = '@result';
 
 function loop(
@@ -160,7 +160,7 @@ function loop(
   };
 }
 
-/** `next` where the predicate holds, and what there is where it does not. */
+/** Yields `next` if the predicate holds, and otherwise the unchanged accumulator. */
 function when(at: number, predicate: Expression | undefined, next: Expression): Expression {
   return predicate === undefined ? next : apply(at, operators.conditional, predicate, next, result(at));
 }

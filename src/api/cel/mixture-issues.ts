@@ -9,7 +9,10 @@ interface Part {
   readonly isOptional?: boolean;
 }
 
-/** Lists and maps whose parts go together but are not of the very same type: `['a', object.name]`, where one is dyn. */
+/**
+ * Finds list and map literals whose elements are compatible but not of the same type, such as `['a',
+ * object.name]` with a dyn element.
+ */
 export function mixtureIssues({ aggregates, types }: Checked): readonly Issue[] {
   const typeOf = ({ value, isOptional }: Part) => {
     const type = types.get(value)!;

@@ -5,22 +5,28 @@ import { intMax, intMin, tokensOf } from './lexer.ts';
 import type { Token } from './lexer.ts';
 import { expandMacro } from './macros.ts';
 
-/** Expressions may be nested so deep. */
+/** The maximum nesting depth of expressions. */
 const depthMax = 250;
 const tooDeep = `expression recursion limit exceeded: ${depthMax}`;
-/** `a + b + c + …` is read in a loop, and makes a deep tree all the same. A call takes two of these levels. */
+/**
+ * The maximum tree depth. `a + b + c + …` is parsed in a loop, but still builds a deep tree. Each call adds
+ * two levels.
+ */
 const treeDepthMax = 800;
-/** Macros such as optMap() say their target twice, so a chain of them doubles the tree with each link. */
+/**
+ * The maximum tree size. Macros such as optMap() repeat their target, so each link in a chain of them doubles
+ * the tree.
+ */
 const treeSizeMax = (tokenCount: number): number => 4096 + 8 * tokenCount;
 
-/** Words that C++ and JavaScript keep for themselves name no variable. */
+/** Keywords of C++ and JavaScript, which cannot be variable names. */
 const reserved: ReadonlySet<string> = new Set(
   'as break const continue else for function if import let loop package namespace return var void while'.split(
     ' ',
   ),
 );
 
-/** How tightly binary operators bind; all but the conditional group to the left. */
+/** Binary operators by increasing precedence. All are left-associative, unlike the conditional. */
 const levels: readonly Readonly<Record<string, string>>[] = [
   { '||': operators.or },
   { '&&': operators.and },
@@ -40,7 +46,11 @@ const levels: readonly Readonly<Record<string, string>>[] = [
 const expressionStart =
   "{'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, BYTES, IDENTIFIER}";
 
-/** The expression that a source says, macros expanded. @throws SyntaxIssue */
+/**
+ * Parses an expression and expands its macros.
+ *
+ * @throws SyntaxIssue
+ */
 export function parse(source: string): Expression {
   return new Parser(tokensOf(source)).whole();
 }
@@ -67,7 +77,7 @@ class Parser {
     return this.#tokens[this.#at]!;
   }
 
-  /** The next token, if it is that operator. */
+  /** Consumes and returns the next token if it is the given operator. */
   #take(text: string): Token | undefined {
     const token = this.#token;
     if (token.kind !== 'operator' || token.text !== text) return undefined;
@@ -132,7 +142,7 @@ class Parser {
     return count === 0 ? undefined : { at, count };
   }
 
-  /** `negatedAt`: a minus stands before it that belongs to the number. */
+  /** `negatedAt` is the offset of a preceding minus sign that belongs to a number literal. */
   #member(negatedAt?: number): Expression {
     let operand = this.#primary(negatedAt);
     for (;;) {
@@ -180,7 +190,7 @@ class Parser {
     }
     if (this.#take('[')) return this.#listExpression(at);
     if (this.#take('{')) return this.#mapExpression(at);
-    // `.name` is a name from the root: there is no other container.
+    // A leading dot resolves a name from the root, which is the only container.
     this.#take('.');
     if (this.#token.kind !== 'identifier') {
       const { at: place, text } = this.#token;
@@ -218,7 +228,10 @@ class Parser {
     return token;
   }
 
-  /** Items up to `end`, separated by commas; a last comma is allowed where something is made. */
+  /**
+   * Parses comma-separated items up to `end`. `mayTrail` allows a trailing comma, as in list, map and object
+   * literals.
+   */
   #list<T>(end: string, item: () => T, mayTrail = false): T[] {
     const items: T[] = [];
     if (this.#take(end)) return items;
@@ -253,7 +266,7 @@ class Parser {
     return { kind: 'map', at, entries: this.#list('}', entry, true) };
   }
 
-  /** `Name{` or `A.b.Name{`, if that is what comes. */
+  /** Parses an object literal if the input continues as `Name{` or `A.b.Name{`. */
   #structExpression(first: string): StructExpression | undefined {
     let end = this.#at;
     let name = first;
@@ -274,7 +287,11 @@ class Parser {
   }
 }
 
-/** All that comes after the parser walks the tree, and recurses. @throws SyntaxIssue */
+/**
+ * Limits the depth and size of the tree, because all later phases walk it recursively.
+ *
+ * @throws SyntaxIssue
+ */
 function checkTree(root: Expression, sizeMax: number): void {
   let size = 0;
   const visit = (part: unknown, depth: number): void => {

@@ -10,10 +10,10 @@ import { elementAt, find } from './library/operators.ts';
 import { isOfType, List, Mapping, Optional, PlainList, PlainMap, typeNameOf } from './values.ts';
 import type { Value } from './values.ts';
 
-/** One run of a program. */
+/** The state of one run of a program. */
 export interface Frame {
   readonly variable: (name: string) => Value | undefined;
-  /** What comprehensions bind, by their slots. An accumulator may hold the error that made it. */
+  /** The comprehension variables, by slot. An accumulator can hold the error from its last step. */
   readonly locals: (Value | EvaluationError)[];
   cost: number;
   readonly costMax: number;
@@ -21,12 +21,12 @@ export interface Frame {
 
 export type Step = (frame: Frame) => Value;
 
-/** Literals, `&&` and `?:` cost nothing, however many there are. */
+/** The effort per evaluated node. It is needed because literals, `&&` and `?:` have no cost. */
 const stepEffort = 0.1;
-/** Making an error and catching it. */
+/** The effort of throwing and catching an error. */
 const failureEffort = 30;
 
-/** Turns a checked expression into functions that run it; names are looked up here, once. */
+/** Compiles a checked expression into closures. Names are resolved once, here. */
 export function plan(checked: Checked): { readonly run: Step; readonly slotCount: number } {
   const planner = new Planner(checked);
   const root = planner.plan(checked.root);
@@ -45,7 +45,7 @@ function charge(frame: Frame, cost: number): void {
 
 class Planner {
   readonly #checked: Checked;
-  /** The slots of the names in scope, the innermost last. */
+  /** The slots of the names in scope, innermost last. */
   readonly #scope: (readonly [name: string, slot: number])[] = [];
   slotCount = 0;
   stepCount = 0;
@@ -190,7 +190,10 @@ class Planner {
     return this.#dispatch(call, name, steps);
   }
 
-  /** Types promise little: a list(int) may hold null, or what was added to it as dyn. So values are always looked at. */
+  /**
+   * Selects the overload at run time, because static types are not reliable: a list(int) can hold null or dyn
+   * elements.
+   */
   #dispatch(call: Call, name: string, steps: readonly Step[]): Step {
     const overloads = must(this.#checked.overloads.get(call), () => `${name} was resolved`);
     return (frame) => {
@@ -219,7 +222,7 @@ class Planner {
       const { locals } = frame;
       const container = range(frame);
       const start = initial(frame);
-      // Lists that grow by one element at a time grow in place, for nobody else sees them yet.
+      // A list accumulator grows in place, because nothing else can reference it yet.
       locals[accumulator] = grows ? new GrowingList() : start;
       for (const [first, value] of iterate(container, second !== undefined)) {
         spend(effort);
@@ -241,7 +244,10 @@ class Planner {
   }
 }
 
-/** `&&` (decisive: false) and `||` (true): an error on one side does not matter when the other side decides. */
+/**
+ * Evaluates `&&` (`decisive` is false) or `||` (true). An error in one operand is ignored if the other
+ * determines the result.
+ */
 function either(first: Step, second: Step, decisive: boolean): Step {
   return (frame) => {
     const left = attempt(first, frame);
@@ -287,7 +293,7 @@ function asBool(value: Value): boolean {
   return value;
 }
 
-/** What stands for an optional element, if it is there. */
+/** Unwraps an optional element. Returns undefined if it is empty. */
 function present(value: Value, isOptional: boolean): Value | undefined {
   if (!isOptional) return value;
   if (!(value instanceof Optional)) throw noSuchOverload();
@@ -327,7 +333,7 @@ class GrowingList extends PlainList {
   }
 }
 
-/** An object that a source made. */
+/** An object that an expression constructed. */
 class Struct extends PlainMap {
   readonly #name: string;
   constructor(name: string, fields: Iterable<readonly [Value, Value]>) {

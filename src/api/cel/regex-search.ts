@@ -4,21 +4,22 @@ import { charge } from '../validation/work-budget.ts';
 import { spend } from './effort.ts';
 
 /**
- * Runs a program that re2js has compiled, all its paths in step (https://swtch.com/~rsc/regexp/regexp2.html). Why not its own search:
- * that cannot be stopped, and whether three steps are under way at a character or three thousand shows only as it runs.
+ * Runs a program compiled by re2js, simulating all threads in lockstep
+ * (https://swtch.com/~rsc/regexp/regexp2.html). The search in re2js is not used because it cannot be
+ * interrupted, and the number of active threads is known only at run time.
  */
 type Program = RE2Set['prog'];
 
 interface Step {
   readonly op: number;
   readonly out: number;
-  /** The other way of a choice, or what a condition asks of its place. */
+  /** The second branch of an alternation, or the flags of an empty-width assertion. */
   readonly arg: number;
   readonly runes: ArrayLike<number>;
   matchRune(character: number): boolean;
 }
 
-/** The library's numbers. */
+/** The opcodes of re2js. */
 const ops = {
   choice: 1,
   capture: 3,
@@ -33,7 +34,7 @@ const ops = {
 const places = { lineStart: 1, lineEnd: 2, start: 4, end: 8, wordEdge: 16, noWordEdge: 32 } as const;
 
 const newline = 10;
-/** Before the first character, and behind the last. */
+/** Stands for the character before the start or after the end of the text. */
 const none = -1;
 const effortPerVisit = 0.15;
 const workPerVisit = 0.03;
@@ -41,7 +42,10 @@ const workPerVisit = 0.03;
 export class RegexSearch {
   readonly #steps: readonly Step[];
   readonly #start: number;
-  /** For each step the last round that came by. Rounds count on from search to search, so nothing has to be cleared. */
+  /**
+   * The last round that visited each instruction. Rounds keep counting across searches, so this never needs
+   * clearing.
+   */
   readonly #seen: Float64Array;
   #round = 0;
 
@@ -51,7 +55,7 @@ export class RegexSearch {
     this.#seen = new Float64Array(this.#steps.length);
   }
 
-  /** Whether it is found anywhere in `text`. */
+  /** Reports whether the pattern matches anywhere in `text`. */
   finds(text: string): boolean {
     let [due, next]: [number[], number[]] = [[], []];
     for (let at = 0, before = none; ; at += before > 0xff_ff ? 2 : 1) {
@@ -64,7 +68,10 @@ export class RegexSearch {
     }
   }
 
-  /** Takes all steps that are `due`; those behind `character` go into `next`. True for a match. */
+  /**
+   * Runs the instructions in `due`, and adds those that follow a match of `character` to `next`. Returns true
+   * on a match.
+   */
   #advance(due: number[], next: number[], before: number, character: number): boolean {
     const round = ++this.#round;
     let visits = 0;

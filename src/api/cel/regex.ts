@@ -5,31 +5,38 @@ import { spend } from './effort.ts';
 import { EvaluationError } from './failure.ts';
 import { RegexSearch } from './regex-search.ts';
 
-/** A compiled expression of RE2's syntax: time grows with the text only, whatever pattern a client sends. */
+/** A compiled RE2 expression. Matching takes time linear in the text, whatever the pattern. */
 export interface Regex {
-  /** Whether it is found anywhere in `text`. */
+  /** Reports whether the pattern matches anywhere in `text`. */
   test(text: string): boolean;
-  /** The parts of `text` that it matches, at most `max`. */
+  /** Returns up to `max` matches in `text`. */
   findAll(text: string, max: number): readonly string[];
 }
 
-/** `a{1000}` is a thousand steps, and each takes microseconds to compile and a hundred bytes to keep. */
+/**
+ * The maximum program size. `a{1000}` has a thousand steps, each of which takes microseconds to compile and
+ * about 100 bytes.
+ */
 const stepsMax = 50_000;
 const keptStepsMax = 500_000;
-/** A pattern that is kept weighs so much more than its steps. */
+/** The fixed overhead of a cached pattern, in steps. */
 const keptStepsMin = 200;
 const emptyPatternSteps = 5;
 const compileEffortPerStep = 30;
-/** At worst every step is under way at every character. */
+/** In the worst case, every step is active at every character. */
 const matchEffortPerStep = 0.02;
-/** For the budget of an object's check. */
+/** The charge to the work budget per compiled step. */
 const compileWorkPerStep = 8;
 
-/** Patterns stand in schemas and rules and come again with every object. */
+/** Compiled patterns are cached, because those in schemas and rules are used for every object. */
 const kept = new Map<string, { readonly regex: Regex; readonly work: number }>();
 let keptSteps = 0;
 
-/** @throws EvaluationError with Go's sentence when the pattern is none */
+/**
+ * Compiles a pattern.
+ *
+ * @throws EvaluationError with Go's message if the pattern is invalid
+ */
 export function compileRegex(pattern: string): Regex {
   const known = kept.get(pattern);
   if (known !== undefined) {
@@ -52,7 +59,7 @@ export function compileRegex(pattern: string): Regex {
   return regex;
 }
 
-/** Why `pattern` is no regular expression, as Go says it. */
+/** Returns Go's error message if `pattern` is not a valid regular expression. */
 export function regexProblem(pattern: string): string | undefined {
   try {
     compileRegex(pattern);
@@ -71,15 +78,16 @@ function regexOf(pattern: string, steps: number): Regex {
     test: (text) => search.finds(text),
     findAll(text, max) {
       if (!search.finds(text)) return [];
-      // For what begins with ^ the library would try a faster program, and that takes the cube of the pattern's length.
+      // The empty group disables the library's optimization for patterns that start with ^, which is cubic in
+      // the pattern length.
       compiled ??= compiling(() => RE2JS.compile(`()${pattern}`));
       const matcher = compiled.matcher(text);
       const found: string[] = [];
       for (let end = 0; found.length < max; end = matcher.end()) {
-        // Each search may read all the rest before it settles for a short match.
+        // Each search can scan the rest of the text before it returns a short match.
         spend(1 + (text.length - end) * effort);
         if (!matcher.find()) break;
-        // To Go nothing is no match where a match has just ended.
+        // Go ignores an empty match directly after the previous match.
         if (found.length === 0 || matcher.end() > end) found.push(matcher.group() ?? '');
       }
       return found;
@@ -102,39 +110,47 @@ function compiling<T>(compile: () => T): T {
   }
 }
 
-/** Flags, a quotation, an escape, a class, a count, or one character. */
+/**
+ * Matches one token of a pattern: flags, a quoted run, an escape, a class, a repeat count or one character.
+ */
 const piece =
   /\(\?[-\w]*\)|\\Q[^]*?(?:\\E|$)|\\[pPx]\{\w*\}|\\[^]|\[\^?\]?(?:\[:\^?\w+:\]|\\[^]|[^\]])*\]?|\{(\d+)(?:,(\d*))?\}|[^]/g;
-/** A count after one of these repeats what stands before it. */
+/** Tokens that are not operands. A repeat count after one applies to the preceding operand. */
 const noOperand = /^(?:[*+?]|\(\?.*|\\Q\\E)$/;
-/** Where case is ignored, the compiler visits each character of a range, and one beyond Latin-1 may have 100,000. */
+/**
+ * With case folding, the compiler visits every character of a range, and a range beyond Latin-1 can have
+ * 100,000.
+ */
 const wideRange = /-(?:\\x\{|[\u0100-\uffff])/g;
 const wideRangeSteps = 1000;
 const ignoringCase = /\(\?[msU]*i/;
 const foldedRangeSteps = 5;
-/** `\pL` has hundreds of ranges. */
+/** A class such as `\pL` has hundreds of ranges. */
 const unicodeClassSteps = 60;
 const readStepsPerCharacter = 0.25;
 const searchStepsPerCharacter = 0.001;
-/** Larger counts are refused by the compiler, in better words. */
+/** The compiler rejects larger repeat counts with a more specific error. */
 const countMax = 1000;
 
-/** A class is one step of the program, however long it takes to read: so many steps could be compiled in that time. */
+/**
+ * Returns the time to parse the character classes of a pattern, in equivalent steps. Each class compiles to
+ * only one step.
+ */
 function classStepsOf(pattern: string): number {
   const count = (part: RegExp): number => pattern.match(part)?.length ?? 0;
   const folded = ignoringCase.test(pattern) ? count(/[-\\]/g) * foldedRangeSteps : 0;
-  // The end of each `[:alpha:]` is looked for in all the rest.
+  // The parser searches the rest of the pattern for the end of each `[:alpha:]`.
   const searched = count(/\[:/g) * pattern.length * searchStepsPerCharacter;
   return count(/\\p/gi) * unicodeClassSteps + folded + searched + pattern.length * readStepsPerCharacter;
 }
 
-/** About how large the program will be: known before the time to compile it is spent. */
+/** Estimates the size of the compiled program without compiling it. */
 function stepsOf(pattern: string): number {
   if (pattern.length > stepsMax) return pattern.length;
   const ignoresCase = ignoringCase.test(pattern);
   const groupStarts: number[] = [];
   let steps = 0;
-  /** Where what a count would repeat begins. */
+  /** The step count at the start of the operand that a repeat count would apply to. */
   let start = 0;
   for (const [text, least, most] of pattern.matchAll(piece)) {
     if (steps > stepsMax) break;

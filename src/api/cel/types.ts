@@ -2,11 +2,14 @@ import { charge } from '../validation/work-budget.ts';
 import { tooComplex } from './issues.ts';
 import type { Duration, List, Mapping, Optional, Timestamp, TypeValue, Uint, Value } from './values.ts';
 
-/** What a value may be, as far as a source tells. */
+/** The static type of an expression. */
 export type Type = SimpleType | ListType | MapType | ObjectType | OpaqueType | TypeType | Parameter;
 
 export interface SimpleType {
-  /** `dyn`: known when the program runs. `error`: something is wrong already; nothing more is said of it. */
+  /**
+   * `dyn` is known only at run time. `error` marks an expression that already has an error, and suppresses
+   * further ones.
+   */
   readonly kind:
     | 'dyn'
     | 'error'
@@ -32,14 +35,14 @@ export interface MapType {
   readonly value: Type;
 }
 
-/** Known fields by name. Two of the same name are one type. */
+/** A type with declared fields. Object types are identified by name. */
 export interface ObjectType {
   readonly kind: 'object';
   readonly name: string;
   readonly fields: ReadonlyMap<string, Type>;
 }
 
-/** What only functions look into: `kubernetes.Quantity`, `optional_type(int)`. */
+/** A type that only functions can inspect, such as `kubernetes.Quantity` or `optional_type(int)`. */
 export interface OpaqueType {
   readonly kind: 'opaque';
   readonly name: string;
@@ -52,13 +55,16 @@ export interface TypeType {
   readonly of: Type;
 }
 
-/** Any type, but the same wherever the name stands in a signature. */
+/** A type parameter, which stands for the same type throughout a signature. */
 export interface Parameter {
   readonly kind: 'parameter';
   readonly name: string;
 }
 
-/** A type whose values are `V` in JavaScript, for those who write functions. */
+/**
+ * A type whose values are represented as `V` in JavaScript. It gives function implementations typed
+ * arguments.
+ */
 export type TypeOf<V extends Value> = Type & { readonly javaScript?: V };
 
 export const dyn: TypeOf<Value> = { kind: 'dyn' };
@@ -83,7 +89,7 @@ export const opaque = <V extends Value>(name: string, ...parameters: readonly Ty
 });
 export const optionalOf = (value: Type): TypeOf<Optional> => opaque('optional_type', value);
 
-/** As errors name it: `map(string, list(int))`. */
+/** Formats a type as errors print it: `map(string, list(int))`. */
 export function typeText(type: Type): string {
   switch (type.kind) {
     case 'error':
@@ -114,28 +120,37 @@ export function isDynamic(type: Type): boolean {
   return type.kind === 'dyn' || type.kind === 'error';
 }
 
-/** For the budget of an object's check. */
+/** The charge to the work budget per unification step. */
 const workPerStep = 0.1;
 
-/** What type parameters have been found to stand for. Throws SyntaxIssue when it has taken more steps than it was granted. */
+/**
+ * The current bindings of type parameters. Throws SyntaxIssue if unification takes more steps than were
+ * granted.
+ */
 export class Substitution {
   readonly #bound = new Map<string, Type>();
-  /** What the `accepts` that is under way has replaced. */
+  /** The bindings that the current call to `accepts` has replaced, for rollback. */
   readonly #replaced: (readonly [name: string, type: Type | undefined])[] = [];
   #fresh = 0;
   #stepsLeft = 0;
 
-  /** Types can double with each few characters of a source: `.map(a, {a: a})`. */
+  /**
+   * Allows more steps. A limit is needed because a type can double every few characters, as in `.map(a, {a:
+   * a})`.
+   */
   grant(steps: number): void {
     this.#stepsLeft += steps;
   }
 
-  /** A parameter that nothing else knows. */
+  /** Returns a fresh type parameter. */
   newParameter(): Type {
     return typeParameter(`_var${this.#fresh++}`);
   }
 
-  /** Whether values of the types `given` can be had where `wanted` are asked for; if so, what that binds stays bound. */
+  /**
+   * Reports whether the `given` types are assignable to the `wanted` ones. The resulting bindings are kept
+   * only on success.
+   */
   accepts(wanted: readonly Type[], given: readonly Type[]): boolean {
     this.#replaced.length = 0;
     if (wanted.length === given.length && wanted.every((type, index) => this.#accepts(type, given[index]!))) {
@@ -148,7 +163,7 @@ export class Substitution {
     return false;
   }
 
-  /** `type` with what is known of its parameters; with `isFinal` the others are dyn. */
+  /** Substitutes the bound parameters in `type`. With `isFinal`, unbound ones become dyn. */
   resolve(type: Type, isFinal = false): Type {
     this.#step();
     switch (type.kind) {
@@ -208,12 +223,12 @@ export class Substitution {
     }
   }
 
-  /** Undefined: it stands for nothing yet, and cannot stand for `type`, for it is part of it. */
+  /** Binds a parameter to `type`. Returns undefined if it is unbound and occurs in `type`. */
   #bind(name: string, type: Type): boolean | undefined {
     const known = this.#bound.get(name);
     if (known !== undefined) {
       if (!this.#accepts(type, known)) return false;
-      // A value of any type widens what the parameter stands for.
+      // A dyn value widens the binding to dyn.
       if (isDynamic(type)) this.#set(name, type);
       return true;
     }
@@ -244,7 +259,7 @@ export class Substitution {
   }
 }
 
-/** Whether null is a value of the type. */
+/** Reports whether null is assignable to the type. */
 function isNullable({ kind }: Type): boolean {
   return ['null', 'object', 'opaque', 'timestamp', 'duration'].includes(kind);
 }

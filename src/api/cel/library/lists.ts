@@ -27,7 +27,7 @@ const ordered: readonly TypeOf<Value>[] = [int, uint, double, bool, duration, ti
   (type) => type as TypeOf<Value>,
 );
 
-/** What can be added up, and the sum of none. */
+/** The types that sum() accepts, each with the sum of an empty list. */
 const zeros: readonly (readonly [Type, Value])[] = [
   [int, 0n],
   [uint, new Uint(0n)],
@@ -35,12 +35,12 @@ const zeros: readonly (readonly [Type, Value])[] = [
   [duration, new Duration(0n)],
 ];
 
-/** Lists of values that are ordered among themselves: one signature for each type of them. */
+/** Defines one overload for each type of list whose elements are comparable. */
 function ofOrdered(result: (type: Type) => Type, call: (list: List) => Value): readonly Overload[] {
   return ordered.map((type) => member([listOf(type)], result(type), call, elementsCost));
 }
 
-/** Kubernetes' lists, cel-go's lists in version 3, and sets. */
+/** The Kubernetes list functions, version 3 of cel-go's list extension, and the set functions. */
 export const listLibrary: Library = {
   isSorted: ofOrdered(
     () => bool,
@@ -72,7 +72,7 @@ export const listLibrary: Library = {
     }),
   ],
   sort: ordered.map((type) => member([listOf(type)], listOf(type), sorted)),
-  // What the macro sortBy() becomes.
+  // The expansion of the sortBy() macro.
   '@sortByAssociatedKeys': ordered.map((type) => member([list, listOf(type)], list, sortedBy)),
   'lists.range': [global([int], listOf(int), range)],
   'sets.contains': [
@@ -101,7 +101,7 @@ function extreme(items: List, name: string, sign: number): Value {
   return best;
 }
 
-/** Of a dyn list only the elements tell what is added up. */
+/** Takes the type of the sum from the first element, because the list can be dyn. */
 function sum(items: List, zero: Value): Value {
   return items.length === 0 ? zero : [...items].reduce(added, zeroOf(items.at(0)));
 }
@@ -167,7 +167,7 @@ function sortedBy(items: List, keys: List): List {
   return new PlainList(order.map(({ index }) => items.at(index)));
 }
 
-/** No list may be larger than what a request may hold. */
+/** Keeps the list no larger than a request could hold. */
 const rangeMax = 1_000_000n;
 
 function range(end: bigint): List {
@@ -177,7 +177,7 @@ function range(end: bigint): List {
   return new PlainList(Array.from({ length }, (_, index) => BigInt(index)));
 }
 
-/** Every element of the one with every element of the other, `factor` times. */
+/** The cost of comparing every pair of elements from two lists, `factor` times. */
 function pairCost(factor = 1): Cost {
   const product = (x: number, y: number): number => (x === 0 || y === 0 ? 0 : x * y * factor);
   return {

@@ -9,7 +9,7 @@ import { bool, int, opaque, string } from '../types.ts';
 import type { TypeOf } from '../types.ts';
 import { Foreign, sizeOf } from '../values.ts';
 
-/** An address: four bytes or sixteen. */
+/** An IP address of 4 or 16 bytes. */
 export class Address extends Foreign {
   readonly typeName = 'net.IP';
   readonly bytes: Uint8Array;
@@ -28,7 +28,7 @@ export class Address extends Foreign {
 export class Cidr extends Foreign {
   readonly typeName = 'net.CIDR';
   readonly address: Address;
-  /** How many bits the addresses in it share. */
+  /** The prefix length in bits. */
   readonly prefix: number;
   constructor(address: Address, prefix: number) {
     super();
@@ -58,7 +58,10 @@ const addressType: TypeOf<Address> = opaque('net.IP');
 const cidrType: TypeOf<Cidr> = opaque('net.CIDR');
 const readCost = traversal(0);
 
-/** Compares the bytes of the prefix; `reads` another text first; of blocks also the masks. */
+/**
+ * The cost of comparing the prefix bytes. `reads` adds parsing a string argument, and `isCidr` adds comparing
+ * the masks.
+ */
 function containsCost(reads: boolean, isBlock: boolean): Cost {
   const bytes = { min: 4, max: 16 };
   const own = (size: number): number =>
@@ -127,7 +130,7 @@ function cidrOf(text: string): Cidr {
   throw new EvaluationError(`network address parse error during conversion from string: ${block}`);
 }
 
-/** The address, or what is wrong with it. */
+/** Parses an address, or returns an error message. */
 function parseAddress(text: string): Address | string {
   if (text.includes(':') && text.includes('%'))
     return `IP address ${JSON.stringify(text)} with zone value is not allowed`;

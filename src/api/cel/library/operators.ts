@@ -41,7 +41,7 @@ import { checkedTimestamp } from './time.ts';
 const a = typeParameter('A');
 const b = typeParameter('B');
 
-/** Both are read into something new, as large as both. */
+/** The cost of copying both operands into a result of their combined size. */
 const joinCost: Cost = {
   actual: ([x, y]) => Math.ceil((sizeOf(x!) + sizeOf(y!)) * traversalFactor),
   estimate([x, y]) {
@@ -65,7 +65,9 @@ const inOptional: readonly Overload[] = [
   global([optionalOf(mapOf(a, b)), a], optionalOf(b), findInOptional),
 ];
 
-/** What the operators mean; `&&`, `||` and `?:` decide themselves what they look at, and have only their types here. */
+/**
+ * The operators. `&&`, `||` and `?:` are here only for their types, because the planner short-circuits them.
+ */
 export const operatorLibrary: Library = {
   [operators.conditional]: [global([bool, a, a], a, (condition, yes, no) => (condition ? yes : no))],
   [operators.and]: [global([bool, bool], bool, (x, y) => x && y)],
@@ -116,7 +118,7 @@ export const operatorLibrary: Library = {
     global([a, listOf(a)], bool, (x, list) => [...list].some((one) => equalValues(x, one)), searchCost),
     global([a, mapOf(a, b)], bool, (key, map) => map.get(key) !== undefined),
   ],
-  // What transformMap() and transformMapEntry() become.
+  // The expansion of the transformMap() and transformMapEntry() macros.
   [operators.insert]: [
     global([mapOf(a, b), a, b], mapOf(a, b), (map, key, value) => inserted(map, [[key, value]])),
     global([mapOf(a, b), mapOf(a, b)], mapOf(a, b), (map, other) => inserted(map, entriesOf(other))),
@@ -148,7 +150,10 @@ function notZero(value: bigint, message: string): bigint {
   return value;
 }
 
-/** Numbers are ordered with numbers of any type, everything else with its own. */
+/**
+ * Defines the overloads of an ordering operator. Numbers compare across numeric types, and other values only
+ * within their type.
+ */
 function orders(holds: (order: number) => boolean): readonly Overload[] {
   const compare = (x: Value, y: Value): boolean => {
     const order = compareValues(x, y);
@@ -164,7 +169,11 @@ function orders(holds: (order: number) => boolean): readonly Overload[] {
   ];
 }
 
-/** `container[key]` @throws EvaluationError when there is none */
+/**
+ * Evaluates `container[key]`.
+ *
+ * @throws EvaluationError if there is no such element
+ */
 export function elementAt(container: Value, key: Value): Value {
   const found = find(container, key);
   if (found !== undefined) return found;
@@ -172,10 +181,10 @@ export function elementAt(container: Value, key: Value): Value {
   throw new EvaluationError(`no such key: ${shownKey(key)}`);
 }
 
-/** The same, or undefined. */
+/** Like `elementAt`, but returns undefined for a missing element. */
 export function find(container: Value, key: Value): Value | undefined {
   if (container instanceof Mapping) return container.get(key);
-  // Null has no fields, rather than being the wrong thing to ask: `has(oldObject.spec)` is false for what is new.
+  // Selecting from null is not an error, so that `has(oldObject.spec)` is false on create.
   if (!(container instanceof List)) return undefined;
   if (!isNumber(key)) throw new EvaluationError(`unsupported index type in list: ${shownKey(key)}`);
   const index = Number(key instanceof Uint ? key.value : key);
@@ -187,7 +196,10 @@ function entriesOf(map: Mapping): (readonly [Value, Value])[] {
   return Array.from(map.keys(), (key) => [key, map.get(key)!] as const);
 }
 
-/** No source can call this: `map` is the empty literal that the macro began with, and nobody else sees it yet. */
+/**
+ * Inserts in place. This is safe because only macros call it, on an accumulator that nothing else can
+ * reference yet.
+ */
 function inserted(map: Mapping, entries: readonly (readonly [Value, Value])[]): Mapping {
   assert(map instanceof PlainMap, 'a macro folds into a map of its own');
   for (const [key, value] of entries) {

@@ -8,7 +8,7 @@ import { find } from './operators.ts';
 
 const a = typeParameter('A');
 
-/** Optional values: `optional.of(x)`, `.orValue(y)`. */
+/** Functions on optional values, such as `optional.of(x)` and `.orValue(y)`. */
 export const optionalLibrary: Library = {
   'optional.of': [global([a], optionalOf(a), (value) => new Optional(value))],
   'optional.ofNonZeroValue': [
@@ -26,7 +26,7 @@ export const optionalLibrary: Library = {
   last: [member([listOf(a)], optionalOf(a), (list) => new Optional(find(list, BigInt(list.length - 1))))],
   'optional.unwrap': [global([listOf(optionalOf(a))], listOf(a), unwrap)],
   unwrapOpt: [member([listOf(optionalOf(a))], listOf(a), unwrap)],
-  // The planner looks at the alternative only when it is needed.
+  // The planner evaluates the alternative only if it is needed.
   or: [member([optionalOf(a), optionalOf(a)], optionalOf(a), (x, y) => (x.value === undefined ? y : x))],
   orValue: [member([optionalOf(a), a], a, ({ value }, other) => value ?? (value === null ? null : other))],
 };

@@ -12,7 +12,7 @@ import { Foreign } from '../values.ts';
 /** A semantic version (semver.org). */
 class Semver extends Foreign {
   readonly typeName = 'kubernetes.Semver';
-  /** Major, minor, patch. */
+  /** The major, minor and patch numbers. */
   readonly numbers: readonly bigint[];
   readonly prerelease: readonly string[];
   constructor(numbers: readonly bigint[], prerelease: readonly string[]) {
@@ -82,7 +82,9 @@ function semverOf(text: string): Semver {
   );
 }
 
-/** `v1.0` → `1.0.0`: without the letter and leading zeros, with what is missing. */
+/**
+ * Normalizes a version such as `v1.0` to `1.0.0`: drops the `v` and leading zeros, and adds missing parts.
+ */
 function normalized(text: string): string {
   const [major = '', minor, ...rest] = text.replace(/^v/, '').split('.');
   const parts = [
@@ -103,7 +105,7 @@ function compare(x: Semver, y: Semver): bigint {
   return BigInt(comparePrereleases(x.prerelease, y.prerelease));
 }
 
-/** A version with a prerelease is before the one without. Numbers come before words. */
+/** A prerelease sorts before its release. Numeric identifiers sort before alphanumeric ones. */
 function comparePrereleases(x: readonly string[], y: readonly string[]): number {
   if (x.length === 0 || y.length === 0) return Math.sign(y.length - x.length);
   for (const [index, part] of x.entries()) {

@@ -20,7 +20,7 @@ import { characterCount, PlainList, sizeOf } from '../values.ts';
 import type { List } from '../values.ts';
 import { formatText } from './format-text.ts';
 
-/** What is looked for costs before the program runs, what is looked at when it does. */
+/** The estimate is based on the affix, and the actual cost on the string that is searched. */
 const affixCost: Cost = { actual: traversal(0).actual, estimate: traversal(1).estimate };
 
 const containsCost: Cost = {
@@ -44,7 +44,10 @@ const splitCost: Cost = {
   }),
 };
 
-/** The largest result: the shortest part that may be replaced, as often as it fits, by the longest there may be. */
+/**
+ * The result is largest if the shortest possible pattern matches as often as it fits and the replacement is
+ * as long as possible.
+ */
 const replaceCost: Cost = {
   actual: traversal(0, 2).actual,
   estimate([text, part, next]) {
@@ -68,7 +71,7 @@ const joinCost: Cost = {
   },
 };
 
-/** At most every character is found by itself. */
+/** In the worst case, every character is a separate match. */
 const foundCost: Cost = {
   actual: regexCost.actual,
   estimate: (parameters) => ({
@@ -77,7 +80,10 @@ const foundCost: Cost = {
   }),
 };
 
-/** The standard's strings, cel-go's extended ones in version 2, and Kubernetes' find() and findAll(). Places count characters, not code units. */
+/**
+ * The standard string functions, version 2 of cel-go's string extension, and Kubernetes' find() and
+ * findAll(). Indexes count code points, not UTF-16 code units.
+ */
 export const stringLibrary: Library = {
   startsWith: [member([string, string], bool, (text, part) => text.startsWith(part), affixCost)],
   endsWith: [member([string, string], bool, (text, part) => text.endsWith(part), affixCost)],
@@ -143,7 +149,7 @@ function findAll(text: string, pattern: string, max: bigint): List {
   return new PlainList(compileRegex(pattern).findAll(text, max < 0n ? Infinity : Number(max)));
 }
 
-/** At worst a search compares most of the part at every place. */
+/** In the worst case, a search compares most of the substring at every position. */
 const pairEffort = 0.002;
 
 function spendOnSearch(text: string, part: string): void {
@@ -159,7 +165,7 @@ function outOfRange(index: bigint): EvaluationError {
   return new EvaluationError(`index out of range: ${index}`);
 }
 
-/** `charAt` may look one past the end. */
+/** Returns a substring. For `charAt` (`isOne`), the index may be one past the end. */
 function slice(text: string, from: bigint, to: bigint | undefined, isOne = false): string {
   const characters = [...text];
   const length = BigInt(characters.length);
@@ -193,13 +199,13 @@ function lastIndexOf(text: string, part: string, from: bigint | undefined): bigi
   return found < 0 ? -1n : BigInt(characterCount(text.slice(0, found)));
 }
 
-/** What Unicode calls white space; JavaScript also takes U+FEFF off, and leaves U+0085. */
+/** Trims Unicode white space. JavaScript's trim() differs: it removes U+FEFF and keeps U+0085. */
 function trim(text: string): string {
-  // A pattern for white space at the end would be tried anew at each blank of a long gap.
+  // A pattern for trailing white space would be retried at each position of a long run of spaces.
   return /\P{White_Space}(?:[^]*\P{White_Space})?/u.exec(text)?.[0] ?? '';
 }
 
-/** At most `count` times; below zero as often as it is there. */
+/** Replaces at most `count` occurrences, or all of them if `count` is negative. */
 function replace(text: string, from: string, to: string, count: bigint): string {
   if (count === 0n) return text;
   spendOnSearch(text, from);

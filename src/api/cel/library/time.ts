@@ -10,7 +10,7 @@ import { Duration, Timestamp } from '../values.ts';
 
 const nanosPerMilli = 1_000_000n;
 const nanosPerSecond = 1_000_000_000n;
-/** 0001-01-01 and 9999-12-31T23:59:59.999999999Z */
+/** The valid range is 0001-01-01 to 9999-12-31T23:59:59.999999999Z. */
 const timestampMin = -62_135_596_800n * nanosPerSecond;
 const timestampMax = 253_402_300_800n * nanosPerSecond - 1n;
 
@@ -21,11 +21,11 @@ export function checkedTimestamp(nanos: bigint): Timestamp {
 
 const rfc3339 = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:[.,](\d{1,9})\d*)?(Z|[+-]\d\d:\d\d)$/;
 
-/** Undefined when `text` is no RFC 3339 time. */
+/** Parses an RFC 3339 time. Returns undefined if it is invalid. */
 export function parseTimestamp(text: string): Timestamp | undefined {
   const match = rfc3339.exec(text);
   const millis = match === null ? Number.NaN : Date.parse(`${match[1]}${match[3]}`);
-  // JavaScript takes 30 February and 24 o'clock for the days after.
+  // Check the round trip, because JavaScript rolls February 30 and 24:00 over to a later day.
   if (Number.isNaN(millis) || !new Date(`${match![1]}Z`).toISOString().startsWith(match![1]!))
     return undefined;
   const fraction = BigInt((match![2] ?? '').padEnd(9, '0'));
@@ -52,13 +52,13 @@ export function parseDuration(text: string): Duration | undefined {
   return nanos === undefined || nanos < intMin || nanos > intMax ? undefined : new Duration(nanos);
 }
 
-/** In seconds: `5400s`, `0.5s`. */
+/** Formats a duration in seconds, such as `5400s` or `0.5s`. */
 export function durationText({ nanos }: Duration): string {
   const size = nanos < 0n ? -nanos : nanos;
   return `${nanos < 0n ? '-' : ''}${size / nanosPerSecond}${fractionText(size % nanosPerSecond)}s`;
 }
 
-/** Of a time on the clocks of a place; 0 = the first where there is something to count from. */
+/** Accessors for the fields of a local time. The month, day of year and day of month are zero-based. */
 const parts: Readonly<Record<string, (local: Date) => number>> = {
   getFullYear: (local) => local.getUTCFullYear(),
   getMonth: (local) => local.getUTCMonth(),
@@ -73,7 +73,7 @@ const parts: Readonly<Record<string, (local: Date) => number>> = {
   getMilliseconds: (local) => local.getUTCMilliseconds(),
 };
 
-/** How many of a unit a duration has, cut. */
+/** The unit of each duration accessor. The result is truncated. */
 const lengths: Readonly<Record<string, bigint>> = {
   getHours: 3600n * nanosPerSecond,
   getMinutes: 60n * nanosPerSecond,
@@ -95,7 +95,10 @@ export const timeLibrary: Library = Object.fromEntries(
   }),
 );
 
-/** A date whose UTC fields are what clocks in `zone` show: a name of the time zone database, or `+02:00`. */
+/**
+ * Returns a Date whose UTC fields are the local time in `zone`, which is an IANA name or an offset such as
+ * `+02:00`.
+ */
 function localDate({ nanos }: Timestamp, zone: string): Date {
   const millis = Number((nanos - floorModulo(nanos, nanosPerMilli)) / nanosPerMilli);
   if (zone === 'UTC' || zone === '') return new Date(millis);
@@ -114,7 +117,7 @@ function localDate({ nanos }: Timestamp, zone: string): Date {
   );
 }
 
-/** Asking the time zone database. */
+/** The effort of one time zone database lookup. */
 const zoneEffort = 500;
 
 const zoneFormat = memoized({ textsMax: 64, lengthMax: 64 }, (zone): Intl.DateTimeFormat => {

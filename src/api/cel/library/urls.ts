@@ -19,7 +19,7 @@ class Url extends Foreign {
     super();
     this.#parts = parts;
   }
-  /** Whoever looks at them may read them all. */
+  /** Charges for all parts, because the caller may read any of them. */
   get parts(): UrlParts {
     for (const part of Object.values(this.#parts)) spendOn(part);
     return this.#parts;
@@ -47,7 +47,7 @@ export const urlLibrary: Library = {
 function urlOf(text: string): Url {
   const parsed = parseUrl(text);
   if (parsed.ok) {
-    // Go checks the text as the target of a request, and then reads it as a link, which may have a fragment.
+    // Go validates the text as a request URI, and then parses it as a URL, which can have a fragment.
     const link = parseUrl(text.split('#', 1)[0]!);
     return new Url(link.ok ? link.value : parsed.value);
   }
@@ -55,7 +55,7 @@ function urlOf(text: string): Url {
   throw new EvaluationError(`URL parse error during conversion from string: ${what}`);
 }
 
-/** What may not stand in a path is written with percent signs. */
+/** Percent-encodes the characters that are not allowed in a path. */
 function escaped(path: string): string {
   return path.replaceAll(/[^-\w.~!$&'()*+,;=:@/%]+/gu, (part) =>
     toHex(encodeUtf8(part)).toUpperCase().replaceAll(/../g, '%$&'),
