@@ -195,7 +195,7 @@ class Planner {
    * elements.
    */
   #dispatch(call: Call, name: string, steps: readonly Step[]): Step {
-    const overloads = must(this.#checked.overloads.get(call), () => `${name} was resolved`);
+    const overloads = must(this.#checked.overloads.get(call), () => `no overloads were resolved for ${name}`);
     return (frame) => {
       const values = steps.map((step) => step(frame));
       const overload = overloads.find((one) => fits(one, values));

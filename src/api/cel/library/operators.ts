@@ -201,7 +201,7 @@ function entriesOf(map: Mapping): (readonly [Value, Value])[] {
  * reference yet.
  */
 function inserted(map: Mapping, entries: readonly (readonly [Value, Value])[]): Mapping {
-  assert(map instanceof PlainMap, 'a macro folds into a map of its own');
+  assert(map instanceof PlainMap, 'the accumulator of a map macro must be a PlainMap');
   for (const [key, value] of entries) {
     if (map.get(key) !== undefined) {
       throw new EvaluationError(`insert failed: key ${shownKey(key)} already exists`);
