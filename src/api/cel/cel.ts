@@ -14,7 +14,7 @@ import { formatIssues } from './format-issues.ts';
 import { issueText, SyntaxIssue, tooComplex } from './issues.ts';
 import type { Issue } from './issues.ts';
 import { jsonOfValue } from './json-values.ts';
-import { mixtureIssues } from './mixture-issues.ts';
+import { mixtureIssues } from './homogeneous-literals.ts';
 import { parse } from './parser.ts';
 import { plan } from './planner.ts';
 import type { Type } from './types.ts';
