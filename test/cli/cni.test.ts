@@ -34,7 +34,7 @@ it('puts containers of others at the bridge', requires('test-hosts'), async () =
     ],
   };
   const input = JSON.stringify({ ...plugins[0], name, cniVersion, bridge, runtimeConfig });
-  /** As containerd does it, within the host. */
+  /** Invokes a plugin as containerd does, in the host's network namespace. */
   const call = (program: string, command: string, id: string): Record<string, unknown> => {
     const namespace = `/run/netns/${machines.prefix}-${id}`;
     const { status, stdout } = spawnSync('nsenter', [`--net=${host}`, program], {

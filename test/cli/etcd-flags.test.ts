@@ -20,7 +20,7 @@ import { call, runDrydock } from '../e2e/etcd-tools.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 
-/** What a command line of `drydock etcd` comes to. */
+/** Parses a command line of `drydock etcd`. */
 function read(...args: readonly string[]): EtcdFlags {
   const command = new Command('etcd').exitOverride().configureOutput({ writeErr: () => {} });
   addEtcdFlags(command);
@@ -109,7 +109,7 @@ describe('flags that etcd has and that mean nothing here', () => {
       '--enable-pprof has no effect: Go profiles are not available; start Node with --cpu-prof or --inspect',
       '--compaction-batch-limit has no effect: compaction yields to other work automatically',
     ]);
-    // What is so anyway is no news.
+    // Values that match drydock's fixed behavior cause no warning.
     expect(warned('--pre-vote=true', '--socket-reuse-address', '--logger=zap')).toEqual([]);
     vi.stubEnv('ETCD_RAFT_READ_TIMEOUT', '3s');
     vi.stubEnv('ETCD_INITAL_CLUSTER', 'a=http://a:1');

@@ -83,7 +83,7 @@ it('makes the same image of the same files, and leaves nothing', async () => {
   const seen: string[] = [];
   const layouts: string[] = [];
   for (let i = 0; i < 2; i++) {
-    // Reading changes the time of access.
+    // Reading the file changes its access time, which must not affect the image.
     readFileSync(join(directory, 'root/bin/app'));
     await withBuiltLayout(buildOf('app:1'), async (layout) => {
       layouts.push(layout);

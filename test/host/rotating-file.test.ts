@@ -16,7 +16,7 @@ const fail = (error: Error): never => {
 const everything = { bytesMax: 10, backupsMax: Infinity, daysMax: Infinity, compresses: false };
 const open = (bounds: Partial<typeof everything> = {}): RotatingFile =>
   new RotatingFile(join(directory, 'audit.log'), { ...everything, ...bounds }, fail);
-/** Oldest first; the one that is written is last. */
+/** File names, oldest first. The active file sorts last. */
 const files = (): readonly string[] => readdirSync(directory).toSorted();
 const texts = (): readonly string[] => files().map((name) => readFileSync(join(directory, name), 'utf8'));
 
@@ -25,7 +25,7 @@ it('begins a new file before one is too long, and loses nothing', async () => {
   for (const text of ['1234\n', '5678\n', 'a line of its own\n', 'b\n', 'c\n']) log.write(text);
   await vi.waitFor(() => expect(texts()).toEqual(['1234\n5678\n', 'a line of its own\n', 'b\nc\n']));
   expect(files()[0]).toMatch(/^audit-\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}\.log$/);
-  // The next process goes on where this one was.
+  // A new process continues with the existing file and counts its size.
   open().write('1234567\n');
   await vi.waitFor(() => expect(texts().slice(2)).toEqual(['b\nc\n', '1234567\n']));
 });
