@@ -23,7 +23,7 @@ const podSecurityOf = (text: string) => {
   return read({ 'admission-control-config-file': path }).podSecurity;
 };
 
-it('reads what PodSecurity is told, there or in a file beside', () => {
+it('reads the PodSecurity configuration inline or from a relative path', () => {
   const configuration = `{ kind: PodSecurityConfiguration, defaults: { enforce: baseline, warn-version: v1.30 }, exemptions: { namespaces: [kube-system] } }`;
   writeFileSync(join(directory, 'pods.yaml'), configuration);
   const expected = {
@@ -40,7 +40,7 @@ it('reads what PodSecurity is told, there or in a file beside', () => {
     ).toEqual(expected);
 });
 
-it('refuses what it cannot obey', () => {
+it('rejects unsupported or invalid admission configuration', () => {
   const plugin = (text: string) => () =>
     podSecurityOf(`{ kind: AdmissionConfiguration, plugins: [{ ${text} }] }`);
   expect(plugin('name: EventRateLimit')).toThrow('plugin EventRateLimit is not configurable');
@@ -52,7 +52,7 @@ it('refuses what it cannot obey', () => {
   expect(() => podSecurityOf('kind: Pod')).toThrow('is not an AdmissionConfiguration');
 });
 
-it('takes the names of all plugins, the old way', () => {
+it('treats the deprecated --admission-control as the complete list of plugins', () => {
   const { enable, disable, toleratedSeconds } = read({ 'admission-control': 'NamespaceLifecycle,Priority' });
   expect(enable).toEqual(['NamespaceLifecycle', 'Priority']);
   expect(disable).toContain('LimitRanger');

@@ -18,20 +18,20 @@ function read(given: Partial<Record<FlagName, string>>): ReturnType<typeof readA
 
 const issuer = { 'oidc-issuer-url': 'https://issuer', 'oidc-client-id': 'cluster' } as const;
 
-describe('the flags --oidc-…', () => {
+describe('the --oidc-* flags', () => {
   it.each([
     [{}, { claim: 'sub', prefix: 'https://issuer#' }],
     [{ 'oidc-username-claim': 'email' }, { claim: 'email', prefix: '' }],
     [{ 'oidc-username-prefix': '' }, { claim: 'sub', prefix: 'https://issuer#' }],
     [{ 'oidc-username-prefix': '-' }, { claim: 'sub', prefix: '' }],
     [{ 'oidc-username-prefix': 'x:' }, { claim: 'sub', prefix: 'x:' }],
-  ] as const)('make a name of a claim: %j', (more, username) => {
+  ] as const)('map a claim to the user name: %j', (more, username) => {
     expect(read({ ...issuer, ...more }).openId?.issuers).toMatchObject([
       { url: 'https://issuer', audiences: ['cluster'], algorithms: ['RS256'], username },
     ]);
   });
 
-  it('ask for what must be there', () => {
+  it('parse required claims', () => {
     const flags = { ...issuer, 'oidc-required-claim': 'tier=paid,hd=a=b' } as const;
     expect(read(flags).openId?.issuers[0]?.requiredClaims).toEqual({ tier: 'paid', hd: 'a=b' });
   });
@@ -41,16 +41,16 @@ describe('the flags --oidc-…', () => {
     [{ ...issuer, 'oidc-issuer-url': 'http://issuer' }, 'https'],
     [{ ...issuer, 'oidc-signing-algs': 'HS256' }, 'HS256'],
     [{ ...issuer, 'authentication-config': 'file' }, 'mutually exclusive'],
-  ])('are refused: %j', (flags, why) => {
+  ])('reject invalid settings: %j', (flags, why) => {
     expect(() => read(flags)).toThrow(why);
   });
 });
 
-it('takes no issuer for granted', () => {
+it('configures no OpenID issuer by default', () => {
   expect(read({})).toEqual({ anonymousAuth: true });
 });
 
-it('lets no file admit the anonymous whom the flag refuses', () => {
+it('rejects a file that enables anonymous requests when --anonymous-auth is false', () => {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-test-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'authentication.yaml');

@@ -7,7 +7,7 @@ const switchedOff = (config: string): readonly string[] => [
   ...readServedApis({ 'runtime-config': config } as ApiServerFlags).switchedOff!,
 ];
 
-it('reads which APIs are served', () => {
+it('reads the disabled group versions from --runtime-config', () => {
   expect(switchedOff('')).toEqual([]);
   expect(switchedOff('api/all=true,api/v1,api/beta=false,apps/v1=true')).toEqual([]);
   expect(switchedOff('batch/v1=false,metrics.k8s.io/v1beta1=false')).toEqual([
@@ -16,7 +16,7 @@ it('reads which APIs are served', () => {
   ]);
 });
 
-it('refuses what there is not, and what it cannot do without', () => {
+it('rejects unknown APIs, required APIs and invalid values', () => {
   expect(() => switchedOff('apps/v1beta1=true')).toThrow('unknown API "apps/v1beta1"; expected one of ');
   expect(() => switchedOff('v1=false')).toThrow('v1 cannot be disabled because the API server depends on it');
   expect(() => switchedOff('apps/v1=maybe')).toThrow('expected true or false');

@@ -14,7 +14,7 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 const drydock = join(import.meta.dirname, '../../dist/program/cli/drydock.js');
 
-it('puts containers of others at the bridge', requires('test-hosts'), async () => {
+it('connects the containers of an external runtime to the bridge', requires('test-hosts'), async () => {
   using machines = new TestHosts(1);
   const host = machines.hosts[0]!.namespacePath!;
   const flags = ['cni', '--pod-cidr', '10.244.1.0/24', '--bin-dir', directory, '--conf-dir', directory];

@@ -5,7 +5,7 @@ import { selectControllers } from '../../src/cli/commands/controller-manager.ts'
 const namesOf = (flag: string): readonly string[] =>
   selectControllers(flag.split(',')).map(({ name }) => name);
 
-it('--controllers takes what kubeadm says, and runs none of drydock’s own unasked', () => {
+it('--controllers accepts the value that kubeadm passes, and * excludes drydock-specific controllers', () => {
   expect(namesOf('*,bootstrapsigner,tokencleaner')).toEqual(namesOf('*'));
   expect(namesOf('*').join()).not.toMatch(/local-path|serving/);
   expect(namesOf('-job,*')).toEqual(namesOf('*').filter((name) => name !== 'job-controller'));

@@ -51,7 +51,7 @@ describe("etcd's flags", () => {
     });
   });
 
-  it('begin with one dash or two, and take their value with = or without', () => {
+  it('accept one or two dashes, and values with or without =', () => {
     for (const args of [
       ['--name', 'a', '--client-cert-auth', '--snapshot-count', '7'],
       ['-name', 'a', '-client-cert-auth', '-snapshot-count', '7'],
@@ -70,7 +70,7 @@ describe("etcd's flags", () => {
     ]);
   });
 
-  it('can be environment variables, which the command line outdoes', () => {
+  it('can be set by environment variables, which the command line overrides', () => {
     vi.stubEnv('ETCD_NAME', 'from-environment');
     vi.stubEnv('ETCD_STRICT_RECONFIG_CHECK', 'false');
     vi.stubEnv('ETCD_SNAPSHOT_COUNT', '5');
@@ -81,7 +81,7 @@ describe("etcd's flags", () => {
     });
   });
 
-  it('are known by their former names too', () => {
+  it('accept their former names as aliases', () => {
     expect(read('--experimental-watch-progress-notify-interval', '3s')).toMatchObject({
       'watch-progress-notify-interval': '3s',
     });
@@ -93,7 +93,7 @@ describe("etcd's flags", () => {
   });
 });
 
-describe('flags that etcd has and that mean nothing here', () => {
+describe('etcd flags that drydock does not implement', () => {
   const warned = (...args: readonly string[]): readonly string[] => {
     const warnings: string[] = [];
     const command = new Command('etcd').exitOverride();
@@ -103,7 +103,7 @@ describe('flags that etcd has and that mean nothing here', () => {
     return warnings;
   };
 
-  it('are taken with a warning when nobody is misled', () => {
+  it('log a warning if they can be safely ignored', () => {
     expect(warned('--max-wals', '3', '--experimental-compaction-batch-limit=10', '-enable-pprof')).toEqual([
       '--max-wals has no effect: WAL files are removed as soon as they are no longer needed',
       '--enable-pprof has no effect: Go profiles are not available; start Node with --cpu-prof or --inspect',
@@ -119,7 +119,7 @@ describe('flags that etcd has and that mean nothing here', () => {
     ]);
   });
 
-  it('are refused with a reason when somebody counts on them', () => {
+  it('are rejected with a reason if the user would rely on them', () => {
     for (const [args, sentence] of [
       [['--pre-vote=false'], /^--pre-vote false: pre-vote is always enabled/],
       [
@@ -141,7 +141,7 @@ describe('flags that etcd has and that mean nothing here', () => {
     });
   });
 
-  it('are all that a real etcd knows, but for those that 3.6 has no more', requires('etcd'), () => {
+  it('cover every flag of a real etcd, except those removed in 3.6', requires('etcd'), () => {
     const etcd = findTool('etcd')!;
     const help = spawnSync(etcd, ['--help'], { encoding: 'utf8' });
     const theirs = [...`${help.stdout}${help.stderr}`.matchAll(/^ {2}--([a-z0-9-]+)/gm)].map(
@@ -163,7 +163,7 @@ describe('the configuration file', () => {
     return read('--config-file', path, ...args);
   };
 
-  it('is etcd’s, and says everything', () => {
+  it("uses etcd's format and overrides all other flags", () => {
     const flags = readFile(
       `name: m1
 data-dir:
@@ -202,7 +202,7 @@ self-signed-cert-validity: 1
     });
   });
 
-  it('is refused with its name and what is wrong', () => {
+  it('is rejected with its path and the problem', () => {
     for (const [text, sentence] of [
       ['nmae: a', /etcd\.conf\.yml: "nmae" is not a flag of etcd 3\.6/],
       ['- a', /expected a mapping of flag names to values/],
@@ -218,8 +218,8 @@ self-signed-cert-validity: 1
   });
 });
 
-describe('the values of flags', () => {
-  it('are durations as Go writes them', () => {
+describe('flag values', () => {
+  it('parse Go durations', () => {
     expect(['10m', '1h30m', '500ms', '1.5s', '0'].map((text) => durationMillis('f', text))).toEqual([
       600_000, 5_400_000, 500, 1500, 0,
     ]);
@@ -230,7 +230,7 @@ describe('the values of flags', () => {
     }
   });
 
-  it('are URLs, of hosts, addresses and ports', () => {
+  it('parse URLs with host names and IP addresses', () => {
     expect(readUrls('f', 'http://a:1, https://[::1]:65535/')).toEqual([
       { text: 'http://a:1', secure: false, address: { host: 'a', port: 1 } },
       { text: 'https://[::1]:65535', secure: true, address: { host: '::1', port: 65_535 } },
@@ -242,7 +242,7 @@ describe('the values of flags', () => {
     }
   });
 
-  it('are the first members, each with one URL or several', () => {
+  it('parse the initial cluster, with one or more URLs per member', () => {
     const members = readInitialCluster('a=http://a:1,b=http://b:1,a=http://a:2');
     expect([...members].map(([name, urls]) => [name, urls.map(({ text }) => text)])).toEqual([
       ['a', ['http://a:1', 'http://a:2']],
@@ -252,7 +252,7 @@ describe('the values of flags', () => {
       expect(() => readInitialCluster(wrong)).toThrow(/^invalid --initial-cluster /);
   });
 
-  it('are what is kept of the history', () => {
+  it('parse the auto compaction retention', () => {
     expect(readAutoCompaction('periodic', '0')).toBeUndefined();
     expect(readAutoCompaction('periodic', '2')).toEqual({ mode: 'periodic', retentionMillis: 7_200_000 });
     expect(readAutoCompaction('periodic', '5m')).toEqual({ mode: 'periodic', retentionMillis: 300_000 });
@@ -262,7 +262,7 @@ describe('the values of flags', () => {
 });
 
 describe('drydock etcd', () => {
-  it('refuses wrong flags with one sentence and exit code 2', async () => {
+  it('rejects invalid flags with a one-line error and exit code 2', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'drydock-flags-'));
     const data = join(folder, 'data');
     try {
@@ -300,7 +300,7 @@ describe('drydock etcd', () => {
     }
   }, 60_000);
 
-  it('refuses tokens that make no sense when the member is there already, and lets it go', async () => {
+  it('rejects an invalid --auth-token after the member has started, and still exits', async () => {
     const member = await EtcdProcess.create({ flavour: 'drydock', flags: ['--auth-token', 'bogus'] });
     try {
       await expect(member.start()).rejects.toThrow(
@@ -312,7 +312,7 @@ describe('drydock etcd', () => {
     }
   });
 
-  it('ends when it is asked to while it still waits for the others', async () => {
+  it('exits on SIGTERM while it is still waiting for its peers', async () => {
     const member = await EtcdProcess.create({
       flavour: 'drydock',
       name: 'b',
@@ -329,7 +329,7 @@ describe('drydock etcd', () => {
     }
   });
 
-  it('takes its flags from the environment', async () => {
+  it('reads its flags from the environment', async () => {
     vi.stubEnv('ETCD_LISTEN_METRICS_URLS', 'http://127.0.0.1:0');
     vi.stubEnv('ETCD_MAX_TXN_OPS', '1');
     const member = await EtcdProcess.start({ flavour: 'drydock' });

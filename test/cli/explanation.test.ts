@@ -39,7 +39,7 @@ const record: DecisionRecord = {
 
 const rows = (text: string): readonly string[] => text.split('\n').map((line) => line.trimEnd());
 
-it('tells what spoke for a node, and what against the others', () => {
+it('shows the scores of feasible nodes and the reasons for rejecting the others', () => {
   expect(rows(formatExplanation(record))).toEqual([
     'default/web: a, decided now by default-scheduler. 2 of 9 nodes are feasible, and this one has the best score. ' +
       '2 were not evaluated, because enough feasible nodes had been found.',
@@ -53,14 +53,14 @@ it('tells what spoke for a node, and what against the others', () => {
   ]);
 });
 
-it('tells why a pod has no node', () => {
+it('explains an unschedulable pod', () => {
   const lost = { ...record, nodeCount: 5, node: null, feasibleCount: 0, tieCount: 0, scored: [] };
   expect(rows(formatExplanation(lost))[0]).toBe(
     'default/web: none of 5 nodes is feasible, decided now by default-scheduler.',
   );
 });
 
-it('finds the last decision about a pod, also in what was put aside, and in the logs of several schedulers', async () => {
+it("finds the latest decision for a pod across rotated files and several schedulers' logs", async () => {
   const [first, second] = ['first.jsonl', 'second.jsonl'].map((name) => join(folder, name)) as [
     string,
     string,

@@ -24,7 +24,7 @@ function read(yaml: string, flags: Partial<Record<FlagName, string>> = {}): Sche
 const type = 'apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n';
 
 describe("a scheduler's configuration file", () => {
-  it('says which file and which field is wrong', () => {
+  it('names the file and the field in errors', () => {
     expect(() => read(`${type}podMaxBackoffSeconds: soon`)).toThrow(
       'config.yaml: podMaxBackoffSeconds: not in valid range',
     );
@@ -32,7 +32,7 @@ describe("a scheduler's configuration file", () => {
     expect(() => read(type, { policy: 'fgd' })).toThrow('set `policy` in a profile');
   });
 
-  it('gives way to flags, and brings in what is in files beside it', () => {
+  it('is overridden by flags, and inlines TLS files from relative paths', () => {
     writeFileSync(join(directory, 'ca.crt'), 'the authority');
     const extender = 'extenders: [{urlPrefix: "https://a", tlsConfig: {caFile: ca.crt}}]';
     const { extenders, leaderElection, kubeconfig } = read(`${type}${extender}`, {

@@ -41,7 +41,7 @@ const buildOf = (name: string) => ({
   config,
 });
 
-it('makes an image of a folder, which a node takes', requires('root'), async () => {
+it('builds an image from a directory that a node can import', requires('root'), async () => {
   const images = await ImageStore.open(createOsPlatform({ hostname: 'build' }), {
     directory: join(directory, 'images'),
     architecture: 'amd64',
@@ -79,7 +79,7 @@ it(
   },
 );
 
-it('makes the same image of the same files, and leaves nothing', async () => {
+it('builds reproducibly and removes its temporary files', async () => {
   const seen: string[] = [];
   const layouts: string[] = [];
   for (let i = 0; i < 2; i++) {
@@ -95,7 +95,7 @@ it('makes the same image of the same files, and leaves nothing', async () => {
   await expect(withBuiltLayout(buildOf('App'), async () => {})).rejects.toThrow('not the name of an image');
 });
 
-it('takes commands as words or as a list', () => {
+it('parses a command as words or as a JSON array', () => {
   expect(parseWords('/bin/app  --port 80')).toEqual(['/bin/app', '--port', '80']);
   expect(parseWords('["say", "two words"]')).toEqual(['say', 'two words']);
   expect(() => parseWords('["say", 2]')).toThrow('no list of words');

@@ -20,7 +20,7 @@ const open = (bounds: Partial<typeof everything> = {}): RotatingFile =>
 const files = (): readonly string[] => readdirSync(directory).toSorted();
 const texts = (): readonly string[] => files().map((name) => readFileSync(join(directory, name), 'utf8'));
 
-it('begins a new file before one is too long, and loses nothing', async () => {
+it('rotates before a file exceeds its size limit, without losing writes', async () => {
   const log = open();
   for (const text of ['1234\n', '5678\n', 'a line of its own\n', 'b\n', 'c\n']) log.write(text);
   await vi.waitFor(() => expect(texts()).toEqual(['1234\n5678\n', 'a line of its own\n', 'b\nc\n']));
@@ -30,7 +30,7 @@ it('begins a new file before one is too long, and loses nothing', async () => {
   await vi.waitFor(() => expect(texts().slice(2)).toEqual(['b\nc\n', '1234567\n']));
 });
 
-it('keeps as many old files as it may, and none that are too old', async () => {
+it('deletes backups beyond the count and age limits', async () => {
   const others = ['audit-2020-01-01.log', 'audit.log.1', 'other-2020-01-01T00-00-00.000.log'];
   for (const name of [...others, 'audit-2020-01-01T00-00-00.000.log']) {
     writeFileSync(join(directory, name), name);
@@ -43,7 +43,7 @@ it('keeps as many old files as it may, and none that are too old', async () => {
   expect(files()).toEqual(expect.arrayContaining(others));
 });
 
-it('compresses old files if it is told to, those of an earlier life, too', async () => {
+it('compresses backups, including those left by an earlier process', async () => {
   const left = 'audit-2026-01-01T00-00-00.000.log';
   writeFileSync(join(directory, left), 'left over\n');
   const log = open({ compresses: true, backupsMax: 2 });
