@@ -23,7 +23,7 @@ interface StringValue {
    * Creates the error for an unpaired surrogate, which JSON allows and protobuf does not. The node's reader
    * throws it.
    */
-  readonly flaw: (() => JsonError) | undefined;
+  readonly surrogateError: (() => JsonError) | undefined;
 }
 
 export type JsonString = Pick<JsonNode, 'text' | 'place'> & StringValue;
@@ -38,7 +38,7 @@ export class JsonError extends Error {
 
 const nestingMax = 1000;
 /** The length of an escape such as `\udc00`. */
-const otherHalfLength = 6;
+const escapeLength = 6;
 const numberPattern = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y;
 const escapes: Readonly<Record<string, string>> = {
   '"': '"',
@@ -61,7 +61,7 @@ export class JsonReader {
    */
   #start = 0;
   /** The offset just after the first unpaired surrogate in the string that was read last. */
-  #halfAt: number | undefined;
+  #unpairedAt: number | undefined;
 
   constructor(bytes: Uint8Array) {
     this.#text = decodeUtf8(bytes);
@@ -79,13 +79,13 @@ export class JsonReader {
     if (nesting > nestingMax) throw new JsonError('exceeded max depth');
     this.#skipSpace();
     const from = this.#at;
-    const place = this.#place(from);
+    const place = this.#position(from);
     const node = (): { readonly text: string; readonly place: string } => ({
       text: this.#text.slice(from, this.#at),
       place,
     });
-    const letter = this.#peek();
-    switch (letter) {
+    const char = this.#peek();
+    switch (char) {
       case '{': {
         const members = this.#members(nesting);
         return { type: 'object', members, ...node() };
@@ -106,8 +106,7 @@ export class JsonReader {
         this.#literal('null');
         return { type: 'null', ...node() };
       default:
-        if (letter !== '-' && (letter < '0' || letter > '9'))
-          this.#unexpected('looking for beginning of value');
+        if (char !== '-' && (char < '0' || char > '9')) this.#unexpected('looking for beginning of value');
         this.#number();
         return { type: 'number', ...node() };
     }
@@ -115,25 +114,25 @@ export class JsonReader {
 
   #stringNode(): JsonString {
     const from = this.#at;
-    const place = this.#place(from);
-    this.#halfAt = undefined;
+    const place = this.#position(from);
+    this.#unpairedAt = undefined;
     const string = this.#string();
-    const half = this.#halfAt;
+    const unpairedAt = this.#unpairedAt;
     return {
       type: 'string',
       string,
       text: this.#text.slice(from, this.#at),
       place,
-      flaw: half === undefined ? undefined : () => this.#halfError(half, place),
+      surrogateError: unpairedAt === undefined ? undefined : () => this.#surrogateError(unpairedAt, place),
     };
   }
 
   /**
    * Returns the error of Go's protojson, which expects the low surrogate in the next six bytes of the value.
    */
-  #halfError(at: number, place: string): JsonError {
-    if (this.#at - at < otherHalfLength) return new JsonError('proto: unexpected EOF');
-    const other = JSON.stringify(this.#text.slice(at, at + otherHalfLength));
+  #surrogateError(at: number, place: string): JsonError {
+    if (this.#at - at < escapeLength) return new JsonError('proto: unexpected EOF');
+    const other = JSON.stringify(this.#text.slice(at, at + escapeLength));
     return new JsonError(`proto: syntax error (line ${place}): invalid escape code ${other} in string`);
   }
 
@@ -154,10 +153,10 @@ export class JsonReader {
       this.#at++;
       members.push([name, this.#value(nesting + 1)]);
       this.#skipSpace();
-      const letter = this.#peek();
-      if (letter !== ',' && letter !== '}') this.#unexpected('after object key:value pair');
+      const char = this.#peek();
+      if (char !== ',' && char !== '}') this.#unexpected('after object key:value pair');
       this.#at++;
-      if (letter === '}') return members;
+      if (char === '}') return members;
     }
   }
 
@@ -172,10 +171,10 @@ export class JsonReader {
     for (;;) {
       items.push(this.#value(nesting + 1));
       this.#skipSpace();
-      const letter = this.#peek();
-      if (letter !== ',' && letter !== ']') this.#unexpected('after array element');
+      const char = this.#peek();
+      if (char !== ',' && char !== ']') this.#unexpected('after array element');
       this.#at++;
-      if (letter === ']') return items;
+      if (char === ']') return items;
     }
   }
 
@@ -187,17 +186,17 @@ export class JsonReader {
       const from = this.#at;
       while (isPlain(this.#text.charCodeAt(this.#at))) this.#at++;
       string += this.#text.slice(from, this.#at);
-      const letter = this.#peek();
-      if (letter < ' ') this.#unexpected('in string literal');
+      const char = this.#peek();
+      if (char < ' ') this.#unexpected('in string literal');
       this.#at++;
-      if (letter === '"') return string;
+      if (char === '"') return string;
       string += this.#escape();
     }
   }
 
   #escape(): string {
-    const letter = this.#peek();
-    if (letter === 'u') {
+    const char = this.#peek();
+    if (char === 'u') {
       const digits = this.#text.slice(this.#at + 1, this.#at + 5);
       const good = /^[0-9a-fA-F]*/.exec(digits)![0].length;
       if (good < 4) {
@@ -207,23 +206,23 @@ export class JsonReader {
       this.#at += 5;
       const unit = Number.parseInt(digits, 16);
       if (!isSurrogate(unit)) return String.fromCharCode(unit);
-      const other = /^\\u(d[c-f][0-9a-f]{2})/i.exec(this.#text.slice(this.#at, this.#at + otherHalfLength));
+      const other = /^\\u(d[c-f][0-9a-f]{2})/i.exec(this.#text.slice(this.#at, this.#at + escapeLength));
       if (unit >= 0xdc00 || other === null) {
-        this.#halfAt ??= this.#at;
+        this.#unpairedAt ??= this.#at;
         return '\uFFFD';
       }
-      this.#at += otherHalfLength;
+      this.#at += escapeLength;
       return String.fromCharCode(unit, Number.parseInt(other[1]!, 16));
     }
-    const plain = escapes[letter];
+    const plain = escapes[char];
     if (plain === undefined) this.#unexpected('in string escape code');
     this.#at++;
     return plain;
   }
 
   #literal(word: string): void {
-    for (const letter of word) {
-      if (this.#peek() !== letter) this.#unexpected(`in literal ${word} (expecting '${letter}')`);
+    for (const char of word) {
+      if (this.#peek() !== char) this.#unexpected(`in literal ${word} (expecting '${char}')`);
       this.#at++;
     }
   }
@@ -244,19 +243,18 @@ export class JsonReader {
 
   /** Returns the next code unit. @throws JsonError at the end of the text, which no caller expects */
   #peek(): string {
-    const letter = this.#text[this.#at];
-    if (letter === undefined) throw new JsonError('unexpected EOF');
-    return letter;
+    const char = this.#text[this.#at];
+    if (char === undefined) throw new JsonError('unexpected EOF');
+    return char;
   }
 
   #unexpected(where: string): never {
-    const letter = this.#peek();
-    const shown =
-      letter === "'" ? `'\\''` : letter === '"' ? `'"'` : `'${JSON.stringify(letter).slice(1, -1)}'`;
+    const char = this.#peek();
+    const shown = char === "'" ? `'\\''` : char === '"' ? `'"'` : `'${JSON.stringify(char).slice(1, -1)}'`;
     throw new JsonError(`invalid character ${shown} ${where}`);
   }
 
-  #place(at: number): string {
+  #position(at: number): string {
     const before = this.#text.slice(this.#start, at).split('\n');
     return `${before.length}:${before.at(-1)!.length + 1}`;
   }

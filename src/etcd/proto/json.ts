@@ -59,11 +59,11 @@ export function fromJson<T extends object>(type: MessageType<T>, node: JsonNode)
   const value: Record<string, unknown> = {};
   const set = new Set<string>();
   for (const [name, member] of node.members) {
-    if (name.flaw !== undefined) throw name.flaw();
-    const { string: called } = name;
-    const field = type.fields.find((known) => known.protoName === called || known.property === called);
+    if (name.surrogateError !== undefined) throw name.surrogateError();
+    const { string: fieldName } = name;
+    const field = type.fields.find((known) => known.protoName === fieldName || known.property === fieldName);
     if (field === undefined) {
-      passOver(member);
+      validateIgnored(member);
       continue;
     }
     if (set.has(field.property))
@@ -92,19 +92,19 @@ export function fromJson<T extends object>(type: MessageType<T>, node: JsonNode)
 }
 
 /** Validates the value of an unknown field, which must be well-formed even though it is ignored. */
-function passOver(node: JsonNode): void {
-  if (node.type === 'string' && node.flaw !== undefined) throw node.flaw();
-  if (node.type === 'array') node.items.forEach(passOver);
+function validateIgnored(node: JsonNode): void {
+  if (node.type === 'string' && node.surrogateError !== undefined) throw node.surrogateError();
+  if (node.type === 'array') node.items.forEach(validateIgnored);
   if (node.type !== 'object') return;
   for (const [name, member] of node.members) {
-    passOver(name);
-    passOver(member);
+    validateIgnored(name);
+    validateIgnored(member);
   }
 }
 
 /** Converts one field value. Returns undefined for an unknown enum name, which is ignored. */
 function oneFromJson(field: TableField, node: JsonNode): unknown {
-  if (node.type === 'string' && node.flaw !== undefined) throw node.flaw();
+  if (node.type === 'string' && node.surrogateError !== undefined) throw node.surrogateError();
   const message = messageOf(field);
   if (message !== undefined) return fromJson(message, node);
   const enumeration = enumOf(field);
@@ -175,7 +175,7 @@ function invalid({ protoName }: TableField, node: JsonNode, type: string): JsonE
 }
 
 function unexpected(node: JsonNode): JsonError {
-  if (node.type === 'string' && node.flaw !== undefined) return node.flaw();
+  if (node.type === 'string' && node.surrogateError !== undefined) return node.surrogateError();
   return new JsonError(`proto: syntax error (line ${node.place}): unexpected token ${tokenOf(node)}`);
 }
 

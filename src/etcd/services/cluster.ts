@@ -52,7 +52,7 @@ export function clusterService(context: ServiceContext): GrpcMethods {
       '/etcdserverpb.Cluster/MemberAdd',
       unary(async (bytes, call) => {
         const { peerURLs, isLearner } = MemberAddRequest.decode(bytes);
-        const urls = checkedUrls(peerURLs);
+        const urls = validateUrls(peerURLs);
         checkAdmin(call);
         const added = await member.memberAdd(urls, isLearner);
         return MemberAddResponse.encode({
@@ -77,7 +77,7 @@ export function clusterService(context: ServiceContext): GrpcMethods {
         const { ID, peerURLs } = MemberUpdateRequest.decode(bytes);
         checkAdmin(call);
         const id = idOf(ID);
-        await member.memberUpdate(id, checkedUrls(peerURLs));
+        await member.memberUpdate(id, validateUrls(peerURLs));
         return MemberUpdateResponse.encode({ header: header(), members: members() });
       }),
     ],
@@ -112,7 +112,7 @@ export function clusterService(context: ServiceContext): GrpcMethods {
  * Returns the URLs sorted. @throws EtcdError unless there is at least one, each has a host and port, and all
  * differ
  */
-function checkedUrls(urls: readonly string[]): readonly string[] {
+function validateUrls(urls: readonly string[]): readonly string[] {
   const sorted = urls.toSorted(compareStrings);
   const valid = urls.length > 0 && urls.every((url) => addressOf(url) !== undefined);
   if (!valid || sorted.some((url, i) => url === sorted[i + 1])) throw badMemberUrlsError();

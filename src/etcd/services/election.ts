@@ -52,13 +52,13 @@ export function electionService(context: ServiceContext): GrpcMethods {
     pb.ProclaimRequest,
     pb.ProclaimResponse,
     async ({ leader, value }, call) => {
-      const { queue, place, lease } = claim(context, call, leader);
+      const { queue, place, lease } = parseClaim(context, call, leader);
       return { facts: await proclaim(queue, place, lease, value) };
     },
   );
 
   const resignMethod = asClient(context, pb.ResignRequest, pb.ResignResponse, async ({ leader }, call) => {
-    const { queue, place } = claim(context, call, leader);
+    const { queue, place } = parseClaim(context, call, leader);
     return { facts: await resign(queue, place) };
   });
 
@@ -86,7 +86,7 @@ interface Claim {
 }
 
 /** Parses the leadership that a client claims. @throws EtcdError if `leader` is missing */
-function claim(context: ServiceContext, call: ServerCall, leader: LeaderKey | undefined): Claim {
+function parseClaim(context: ServiceContext, call: ServerCall, leader: LeaderKey | undefined): Claim {
   if (leader === undefined) throw new EtcdError('unknown', '"leader" field must be provided');
   return {
     queue: new PrefixQueue(context, call, byteStringOf(leader.name)),
@@ -123,7 +123,7 @@ async function resign(queue: PrefixQueue, { key, revision }: Place): Promise<Hea
 
 interface Observed {
   readonly kv: KeyValue;
-  readonly facts: HeaderFacts;
+  readonly header: HeaderFacts;
 }
 
 /**
@@ -134,7 +134,7 @@ interface Observed {
 class Observation implements CallEvents {
   readonly #context: ServiceContext;
   readonly #call: ServerCall;
-  readonly #gone = new AbortController();
+  readonly #cancelled = new AbortController();
   #queue: PrefixQueue | undefined;
   #waiting: Observed[] = [];
   #blocked = false;
@@ -145,13 +145,13 @@ class Observation implements CallEvents {
   }
 
   message(bytes: Uint8Array): void {
-    if (this.#gone.signal.aborted || this.#queue !== undefined) return;
+    if (this.#cancelled.signal.aborted || this.#queue !== undefined) return;
     try {
       const { name } = pb.LeaderRequest.decode(bytes);
       requireServing(this.#context, this.#call);
       this.#queue = new PrefixQueue(this.#context, this.#call, byteStringOf(name));
     } catch (error) {
-      this.#gone.abort();
+      this.#cancelled.abort();
       this.#call.end(streamStatusOf(error));
       return;
     }
@@ -161,7 +161,7 @@ class Observation implements CallEvents {
   halfClosed(): void {}
 
   cancelled(): void {
-    this.#gone.abort();
+    this.#cancelled.abort();
   }
 
   drained(): void {
@@ -174,13 +174,13 @@ class Observation implements CallEvents {
       for (;;) {
         const leader = await this.#leader(queue);
         if (leader === undefined) continue;
-        this.#tell(leader);
-        await this.#reign(queue, leader);
+        this.#publish(leader);
+        await this.#watchLeader(queue, leader);
       }
     } catch (error) {
       ignoreEtcdError(error);
-      if (this.#gone.signal.aborted) return;
-      this.#gone.abort();
+      if (this.#cancelled.signal.aborted) return;
+      this.#cancelled.abort();
       this.#call.end();
     }
   }
@@ -190,35 +190,40 @@ class Observation implements CallEvents {
    */
   async #leader(queue: PrefixQueue): Promise<Observed | undefined> {
     const { kv, facts } = await queue.head();
-    if (kv !== undefined) return { kv, facts };
+    if (kv !== undefined) return { kv, header: facts };
     let entered: KeyValue | undefined;
-    await queue.until(queue.range(), facts.revision, this.#gone.signal, (event) => {
+    await queue.until(queue.range(), facts.revision, this.#cancelled.signal, (event) => {
       if (event.type === 'put') entered = event.kv;
       return event.type === 'put';
     });
-    return entered && { kv: entered, facts: { ...facts, revision: entered.modRevision } };
+    return entered && { kv: entered, header: { ...facts, revision: entered.modRevision } };
   }
 
   /** Streams the leader's values, and resolves when its key is deleted. */
-  #reign(queue: PrefixQueue, leader: Observed): Promise<void> {
-    return queue.until({ key: leader.kv.key }, leader.facts.revision, this.#gone.signal, ({ type, kv }) => {
-      if (type === 'put') this.#tell({ kv, facts: presentFacts(this.#context.member) });
-      return type === 'delete';
-    });
+  #watchLeader(queue: PrefixQueue, leader: Observed): Promise<void> {
+    return queue.until(
+      { key: leader.kv.key },
+      leader.header.revision,
+      this.#cancelled.signal,
+      ({ type, kv }) => {
+        if (type === 'put') this.#publish({ kv, header: presentFacts(this.#context.member) });
+        return type === 'delete';
+      },
+    );
   }
 
-  #tell(observed: Observed): void {
+  #publish(observed: Observed): void {
     if (this.#waiting.length >= observedWaitingMax) this.#waiting = [];
     this.#waiting.push(observed);
     this.#flush();
   }
 
   #flush(): void {
-    while (!this.#blocked && !this.#gone.signal.aborted) {
+    while (!this.#blocked && !this.#cancelled.signal.aborted) {
       const next = this.#waiting.shift();
       if (next === undefined) return;
-      const answer = { body: { kv: toTable(next.kv) }, facts: next.facts };
-      this.#blocked = !this.#call.send(encodeAnswer(this.#context, pb.LeaderResponse, answer));
+      const result = { body: { kv: toTable(next.kv) }, facts: next.header };
+      this.#blocked = !this.#call.send(encodeAnswer(this.#context, pb.LeaderResponse, result));
     }
   }
 }

@@ -34,12 +34,12 @@ export function healthService(): GrpcMethods {
 
 /** Sends the status once. It does not change while the connection lasts. */
 function watchHealth(call: ServerCall): CallEvents {
-  let asked = false;
+  let requested = false;
   return {
     message(bytes) {
       // Only the first request is answered, so that a client cannot make responses pile up.
-      if (asked) return;
-      asked = true;
+      if (requested) return;
+      requested = true;
       try {
         const { service } = HealthCheckRequest.decode(bytes);
         const status = service === wholeServer ? SERVING : SERVICE_UNKNOWN;

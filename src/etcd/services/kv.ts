@@ -20,7 +20,7 @@ import { statusOf, unary, type ServiceContext } from './service.ts';
 /** Returns the methods of etcdserverpb.KV. */
 export function kvService(context: ServiceContext): GrpcMethods {
   const { member, header, options } = context;
-  const facts = (): { revision: number; raftTerm: number } => ({
+  const currentHeader = (): { revision: number; raftTerm: number } => ({
     revision: member.store.revision,
     raftTerm: member.term,
   });
@@ -48,9 +48,9 @@ export function kvService(context: ServiceContext): GrpcMethods {
     if (member.learner) throw notSupportedForLearnerError();
     requireLeader(member, call);
     const auth = context.authenticate(call);
-    const refusal = refusalForSpace(member, request);
-    if (refusal !== undefined) {
-      void refusal.then((error) => call.fail(statusOf(error)));
+    const rejection = refusalForSpace(member, request);
+    if (rejection !== undefined) {
+      void rejection.then((error) => call.fail(statusOf(error)));
       return;
     }
     member.submit(request, { auth, encoded }, {
@@ -68,8 +68,8 @@ export function kvService(context: ServiceContext): GrpcMethods {
 
   const put = unary((bytes, call) => {
     const request = decodePutRequest(bytes);
-    const refusal = checkPut(request);
-    if (refusal !== undefined) throw fromMvccError(refusal);
+    const rejection = checkPut(request);
+    if (rejection !== undefined) throw fromMvccError(rejection);
     write(call, { type: 'put', request }, bytes, ({ response, revision, raftTerm }) =>
       encodePutResponse(header, { revision, raftTerm }, response),
     );
@@ -85,8 +85,8 @@ export function kvService(context: ServiceContext): GrpcMethods {
 
   const deleteRange = unary((bytes, call) => {
     const request = decodeDeleteRangeRequest(bytes);
-    const refusal = checkDeleteRange(request);
-    if (refusal !== undefined) throw fromMvccError(refusal);
+    const rejection = checkDeleteRange(request);
+    if (rejection !== undefined) throw fromMvccError(rejection);
     write(call, { type: 'delete-range', request }, bytes, ({ response, revision, raftTerm }) =>
       encodeDeleteRangeResponse(header, { revision, raftTerm }, response),
     );
@@ -94,8 +94,8 @@ export function kvService(context: ServiceContext): GrpcMethods {
 
   const txn = unary((bytes, call) => {
     const request = decodeTxnRequest(bytes);
-    const refusal = checkTxn(request, options.txnOpsMax);
-    if (refusal !== undefined) throw fromMvccError(refusal);
+    const rejection = checkTxn(request, options.txnOpsMax);
+    if (rejection !== undefined) throw fromMvccError(rejection);
     if (!isReadOnly(request)) {
       write(call, { type: 'txn', request }, bytes, ({ response, revision, raftTerm }) =>
         encodeTxnResponse(header, { revision, raftTerm }, response),
@@ -114,7 +114,7 @@ export function kvService(context: ServiceContext): GrpcMethods {
       // A read-only txn changes nothing, so it runs on the local store without a log entry.
       const result = member.store.txn(request);
       if (!result.ok) throw fromMvccError(result.error.code);
-      call.reply(encodeTxnResponse(header, facts(), result.value));
+      call.reply(encodeTxnResponse(header, currentHeader(), result.value));
     });
   });
 
@@ -130,9 +130,9 @@ export function kvService(context: ServiceContext): GrpcMethods {
       { auth },
       {
         ok: ({ revision: applied, raftTerm }) => {
-          const answer = (): void => call.reply(header.alone(applied, raftTerm));
-          if (physical) void member.compacted().then(answer);
-          else answer();
+          const respond = (): void => call.reply(header.alone(applied, raftTerm));
+          if (physical) void member.compacted().then(respond);
+          else respond();
         },
         failed: (error) => call.fail(statusOf(error)),
       },

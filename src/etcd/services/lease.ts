@@ -27,17 +27,17 @@ export function ttlSecondsMin(member: Pick<EtcdServer, 'electionTimeoutMillis'>)
  */
 export async function grantLease(
   { member }: ServiceContext,
-  asked: { readonly id: LeaseId; readonly ttlSeconds: number },
+  requested: { readonly id: LeaseId; readonly ttlSeconds: number },
   auth: RequestAuth | undefined,
 ): Promise<Answer<{ readonly ID: bigint; readonly TTL: number }>> {
-  refuse(member.auth.checkNamed(auth));
-  const id = asked.id === noLease ? member.newLeaseId() : asked.id;
-  const ttlSeconds = Math.max(asked.ttlSeconds, ttlSecondsMin(member));
+  throwIfDenied(member.auth.checkNamed(auth));
+  const id = requested.id === noLease ? member.newLeaseId() : requested.id;
+  const ttlSeconds = Math.max(requested.ttlSeconds, ttlSecondsMin(member));
   const request = { type: 'lease-grant', id, ttlSeconds } as const;
-  const refusal = refusalForSpace(member, request);
-  if (refusal !== undefined) throw await refusal;
-  const facts = await member.propose(request, { auth });
-  return { body: { ID: id, TTL: ttlSeconds }, facts };
+  const rejection = refusalForSpace(member, request);
+  if (rejection !== undefined) throw await rejection;
+  const header = await member.propose(request, { auth });
+  return { body: { ID: id, TTL: ttlSeconds }, facts: header };
 }
 
 /**
@@ -49,7 +49,7 @@ export function leaseService(context: ServiceContext): GrpcMethods {
 
   function requireNamed(call: ServerCall): RequestAuth | undefined {
     const auth = context.authenticate(call);
-    refuse(member.auth.checkNamed(auth));
+    throwIfDenied(member.auth.checkNamed(auth));
     return auth;
   }
 
@@ -75,7 +75,7 @@ export function leaseService(context: ServiceContext): GrpcMethods {
       const body = { ID, TTL: Math.trunc(remainingTtl), grantedTTL: grantedTtl };
       if (!keys) return { body };
       // Permissions are checked after the wait, against the keys that are attached now.
-      refuse(member.auth.checkLeaseKeys(id, requireNamed(call), member.store));
+      throwIfDenied(member.auth.checkLeaseKeys(id, requireNamed(call), member.store));
       const held = member.store.leaseKeys(id) ?? [];
       return { body: { ...body, keys: held.map(bytesOfByteString) } };
     },
@@ -107,7 +107,7 @@ class KeepAliveStream implements CallEvents {
   /** Set while the client is not reading responses. Further renewals wait until it does. */
   #blocked = false;
   #halfClosed = false;
-  #over = false;
+  #ended = false;
 
   constructor(context: ServiceContext, call: ServerCall) {
     this.#context = context;
@@ -120,7 +120,7 @@ class KeepAliveStream implements CallEvents {
   }
 
   message(bytes: Uint8Array): void {
-    if (this.#over) return;
+    if (this.#ended) return;
     if (this.#waiting.length >= keepAlivesWaitingMax) {
       this.#end(tooManyRequestsError());
       return;
@@ -135,12 +135,12 @@ class KeepAliveStream implements CallEvents {
   }
 
   cancelled(): void {
-    this.#over = true;
+    this.#ended = true;
     this.#waiting.length = 0;
   }
 
   drained(): void {
-    if (!this.#blocked || this.#over) return;
+    if (!this.#blocked || this.#ended) return;
     this.#blocked = false;
     if (!this.#working) void this.#work();
   }
@@ -149,9 +149,9 @@ class KeepAliveStream implements CallEvents {
     this.#working = true;
     try {
       for (let bytes = this.#waiting.shift(); bytes !== undefined; bytes = this.#waiting.shift()) {
-        const answer = await this.#renew(bytes);
-        if (this.#over) return;
-        if (this.#call.send(answer)) continue;
+        const response = await this.#renew(bytes);
+        if (this.#ended) return;
+        if (this.#call.send(response)) continue;
         this.#blocked = true;
         return;
       }
@@ -167,28 +167,28 @@ class KeepAliveStream implements CallEvents {
   async #renew(bytes: Uint8Array): Promise<Uint8Array> {
     const { member } = this.#context;
     const { ID } = pb.LeaseKeepAliveRequest.decode(bytes);
-    refuse(member.auth.checkNamed(this.#context.authenticate(this.#call)));
+    throwIfDenied(member.auth.checkNamed(this.#context.authenticate(this.#call)));
     // The header is read before the renewal, so that a client never sees a lease alive at a revision where it
     // was revoked.
-    const facts = presentFacts(member);
+    const header = presentFacts(member);
     const TTL = await member.leaseKeepAlive(ID as LeaseId);
-    return encodeAnswer(this.#context, pb.LeaseKeepAliveResponse, { body: { ID, TTL }, facts });
+    return encodeAnswer(this.#context, pb.LeaseKeepAliveResponse, { body: { ID, TTL }, facts: header });
   }
 
   #finish(): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#ended) return;
+    this.#ended = true;
     this.#call.end();
   }
 
   #end(error: unknown): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#ended) return;
+    this.#ended = true;
     this.#waiting.length = 0;
     this.#call.end(streamStatusOf(error));
   }
 }
 
-function refuse(code: AuthErrorCode | undefined): void {
+function throwIfDenied(code: AuthErrorCode | undefined): void {
   if (code !== undefined) throw fromAuthError(code);
 }

@@ -22,9 +22,9 @@ export function lockService(context: ServiceContext): GrpcMethods {
       enterQueue(key, emptyBytes, session, [{ type: 'range', request: queue.headRequest() }]),
     );
     const place = placeIn(key, entered);
-    const answer = { key: bytesOfByteString(key) };
+    const response = { key: bytesOfByteString(key) };
     if (firstOf(entered.responses[1]).createRevision === place.revision) {
-      return { body: answer, facts: entered.facts };
+      return { body: response, facts: entered.facts };
     }
     try {
       await queue.waitFor(place, signalOf(call));
@@ -35,7 +35,7 @@ export function lockService(context: ServiceContext): GrpcMethods {
     // The lease may have expired during the wait, which deletes the key (found by Jepsen in 2020).
     const own = await queue.get(key);
     if (own.kv === undefined) throw new EtcdError('unknown', 'mutex: session is expired');
-    return { body: answer, facts: own.facts };
+    return { body: response, facts: own.facts };
   });
 
   const unlock = asClient(context, pb.UnlockRequest, pb.UnlockResponse, async ({ key }, call) => {

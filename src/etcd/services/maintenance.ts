@@ -50,12 +50,12 @@ export function maintenanceService(context: ServiceContext): GrpcMethods {
     raftTerm: member.term as number,
   });
 
-  const refuse = (denied: AuthErrorCode | undefined): void => {
+  const throwIfDenied = (denied: AuthErrorCode | undefined): void => {
     if (denied !== undefined) throw fromAuthError(denied);
   };
   const checkAdmin = (call: ServerCall): void => {
     if (member.learner) throw notSupportedForLearnerError();
-    refuse(member.auth.checkAdmin(context.authenticate(call)));
+    throwIfDenied(member.auth.checkAdmin(context.authenticate(call)));
   };
 
   const alarm = unary(async (bytes, call) => {
@@ -63,40 +63,40 @@ export function maintenanceService(context: ServiceContext): GrpcMethods {
     if (member.learner) throw notSupportedForLearnerError();
     // Any authenticated user may list alarms (etcd 3.5.29). `etcdctl endpoint health` does so, and would
     // otherwise report the member as unhealthy.
-    if (action === actions.get) refuse(member.auth.checkNamed(context.authenticate(call)));
+    if (action === actions.get) throwIfDenied(member.auth.checkNamed(context.authenticate(call)));
     else checkAdmin(call);
-    const answer = (alarms: readonly Alarm[]): Uint8Array =>
+    const respond = (alarms: readonly Alarm[]): Uint8Array =>
       AlarmResponse.encode({ header: header(), alarms: alarms.map(encodeAlarm) });
     if (action === actions.get) {
-      return answer(member.alarms().filter((one) => number === 0 || alarmNumbers[one.alarm] === number));
+      return respond(member.alarms().filter((one) => number === 0 || alarmNumbers[one.alarm] === number));
     }
     const type = alarmTypes.find((one) => alarmNumbers[one] === number);
     // NONE changes nothing. Neither does an unknown type or action, which crashes etcd.
     if (type === undefined || (action !== actions.activate && action !== actions.deactivate))
-      return answer([]);
+      return respond([]);
     // A request without a member ID activates or deactivates only the alarm of `noMember`.
-    const named: Alarm = { memberId: memberIdOfBig(memberID) ?? noMember, alarm: type };
+    const target: Alarm = { memberId: memberIdOfBig(memberID) ?? noMember, alarm: type };
     if (action === actions.activate) {
-      await member.propose({ type: 'alarm', action: 'activate', ...named });
-      return answer([named]);
+      await member.propose({ type: 'alarm', action: 'activate', ...target });
+      return respond([target]);
     }
     await member.linearizableRead();
-    if (!member.alarms().some((one) => one.alarm === type && one.memberId === named.memberId))
-      return answer([]);
-    await member.propose({ type: 'alarm', action: 'deactivate', ...named });
-    return answer([named]);
+    if (!member.alarms().some((one) => one.alarm === type && one.memberId === target.memberId))
+      return respond([]);
+    await member.propose({ type: 'alarm', action: 'deactivate', ...target });
+    return respond([target]);
   });
 
   const status = unary((bytes, call) => {
     StatusRequest.decode(bytes);
     // As with alarms, any authenticated user may request the status (etcd#21666).
-    refuse(member.auth.checkNamed(context.authenticate(call)));
+    throwIfDenied(member.auth.checkNamed(context.authenticate(call)));
     const errors: string[] = [];
     if (member.leader === noMember) errors.push('etcdserver: no leader');
     for (const { memberId, alarm: type } of member.alarms()) {
       // etcd prints the protobuf message as text, which omits a member ID of 0.
-      const whose = memberId === noMember ? '' : `memberID:${bigOfId(memberId)} `;
-      errors.push(`${whose}alarm:${alarmNames[alarmNumbers[type]]} `);
+      const memberField = memberId === noMember ? '' : `memberID:${bigOfId(memberId)} `;
+      errors.push(`${memberField}alarm:${alarmNames[alarmNumbers[type]]} `);
     }
     const { enabled, targetVersion } = member.downgrade;
     return StatusResponse.encode({
