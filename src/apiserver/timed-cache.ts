@@ -1,9 +1,9 @@
 import type { Clock } from '../platform/clock.ts';
 
-/** Clients choose parts of keys: under a longer one nothing is remembered. */
+/** Longer keys are not cached, because clients control parts of keys. */
 export const keyCharsMax = 8_192;
 
-/** Answers of others that count for a while. Full, it forgets them all: then each is asked for again. */
+/** A cache whose entries expire. When it is full, it is cleared entirely. */
 export class TimedCache<Value> {
   readonly #clock: Clock;
   readonly #entriesMax: number;

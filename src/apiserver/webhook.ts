@@ -6,21 +6,24 @@ import type { ForeignTls } from '../platform/http.ts';
 import type { Platform } from '../platform/platform.ts';
 import { readResponseText, httpsTarget } from './outbound-http.ts';
 
-/** Somebody else who judges reviews or hears of events, as a kubeconfig says where he is. */
+/** The connection settings of an authentication, authorization or audit webhook, from a kubeconfig. */
 export interface Webhook {
   /** `https://HOST:PORT/PATH`. */
   readonly url: string;
-  /** Who signs its certificate, as PEM; empty: those whom the system trusts. */
+  /** The PEM CA bundle for its serving certificate. If empty, the system's roots are used. */
   readonly ca: string;
-  /** By which this server shows who it is; empty: not by a token. */
+  /** The bearer token that this server presents, or '' for none. */
   readonly token: string;
-  /** The certificate by which it does. */
+  /** The client certificate that this server presents. */
   readonly client?: NonNullable<ForeignTls['client']>;
 }
 
 const timeoutMillis = 10_000;
 
-/** The status that the webhook gives to a review. Rejects with NetworkError when there is no answer that could be read. */
+/**
+ * Sends a review and returns the status in the response. Rejects with NetworkError if there is no valid
+ * response.
+ */
 export async function askWebhook(
   platform: Platform,
   webhook: Webhook,
@@ -34,7 +37,7 @@ export async function askWebhook(
   }
 }
 
-/** What the webhook answers to `json`. Rejects with NetworkError when it does not take it. */
+/** Posts `json` and returns the response body. Rejects with NetworkError unless the status is 2xx. */
 export async function postToWebhook(
   { network }: Platform,
   { url, ca, token, client }: Webhook,

@@ -19,12 +19,15 @@ import { customPatchTypes, strategicPatchType } from '../requests/patch-body.ts'
 import { mediaTypeOf } from '../serialization/negotiation.ts';
 import type { SubresourceHandler } from './handler.ts';
 
-/** Stands for replicas that a custom resource does not have, so that a patch that says none is told from one that says 0. */
+/**
+ * A sentinel for a custom resource without a replicas field, so that a patch that leaves it unset can be
+ * distinguished from one that sets 0.
+ */
 const unset = -(2 ** 31);
 
 const metaRules = { namespaced: true, nameProblems: dnsSubdomainProblems };
 
-/** How many there should be, apart from everything else (autoscaling/v1 Scale). */
+/** Handles the `scale` subresource (autoscaling/v1 Scale). */
 export const scale: SubresourceHandler = async (call, kind) => {
   const { info, registry } = call;
   const scaling = must(registry.resource.scaling, () => `${registry.resource.resource} do not scale`);
@@ -58,10 +61,10 @@ export const scale: SubresourceHandler = async (call, kind) => {
         ...shown,
         metadata: { ...shown.metadata, managedFields: ownersOfScale(owners, scaling.specReplicas) },
       }) as Scale;
-      // Absent is 0, as Go's decoder has it.
+      // A missing value is 0, as in Go's decoder.
       const replicas = (wanted as Partial<Scale>).spec?.replicas ?? 0;
       if (replicas === unset && lacksReplicas(scaled)) throw badRequest(`${field} cannot be empty`);
-      // A custom resource refuses bad replicas itself, and names its own field.
+      // A custom resource validates the replicas itself, and its error names its own field.
       const problems = isCustom ? [] : problemsOf(wanted, replicas);
       if (problems.length > 0) throw invalid(kind, call.name, problems);
       const {
@@ -91,7 +94,7 @@ export const scale: SubresourceHandler = async (call, kind) => {
   return call.respondWith(scaleOf(object.object, scaling));
 };
 
-/** Nothing of the metadata is kept, but Kubernetes' own kinds check it all the same. */
+/** Validates a Scale. Its metadata is discarded, but built-in kinds validate it anyway. */
 function problemsOf(wanted: Scale, replicas: number): readonly FieldError[] {
   const errors = new FieldErrors();
   errors.addAll(validateObjectMeta(mapOf(wanted), metaRules));
@@ -157,7 +160,7 @@ const columns = (
   priority: 0,
 }));
 
-/** How scales stand in a Table, whatever is scaled. */
+/** The Table columns of a Scale, for any scaled resource. */
 export const scaleTable: Tabular = {
   group: 'autoscaling',
   version: 'v1',

@@ -16,14 +16,14 @@ import type { SubresourceHandler } from './handler.ts';
 
 const v4Protocols = ['v4.channel.k8s.io', 'v4.base64.channel.k8s.io'] as const;
 const commandProtocols = ['v5.channel.k8s.io', ...v4Protocols, 'channel.k8s.io', 'base64.channel.k8s.io', ''];
-/** Two channels each, and a byte to tell them apart. */
+/** Each port needs two channels, and the channel number is one byte. */
 const portsMax = 127;
-/** There it is a digit. */
+/** In the base64 protocol, the channel number is one digit. */
 const base64PortsMax = 5;
-/** SPDY as it is, in the messages of a WebSocket. */
+/** Raw SPDY, tunnelled in WebSocket messages. */
 const tunnelProtocol = 'SPDY/3.1+portforward.k8s.io';
 
-/** What clients call the streams that they want, and what kubelets do. */
+/** The query parameter for each stream, in the client's request and in the kubelet's. */
 const streamParameters = [
   ['stdin', 'input'],
   ['stdout', 'output'],
@@ -31,7 +31,10 @@ const streamParameters = [
   ['tty', 'tty'],
 ] as const;
 
-/** `pods/exec` and `pods/attach`: the kubelet runs the program, or has it; streams go through here. @throws ApiError */
+/**
+ * Handles `pods/exec` and `pods/attach` by relaying the streams between the client and the kubelet. Rejects
+ * with ApiError.
+ */
 export const command: SubresourceHandler = async (call, { name: root }) => {
   await requireCreate(call);
   const { query } = call.info;
@@ -60,12 +63,15 @@ export const command: SubresourceHandler = async (call, { name: root }) => {
       socket.protocol,
     ),
   );
-  // In SPDY v5 is v4.
+  // Over SPDY, v5 is the same as v4.
   await upgradeKubelet(call, node, path, 'v4.channel.k8s.io', relay.kubelet);
   return { status: 101, headers: socket.headers, body: emptyBytes, upgrade: relay.client };
 };
 
-/** `pods/portforward`: kubectl names its ports in SPDY, other clients in the query. @throws ApiError */
+/**
+ * Handles `pods/portforward`. kubectl names its ports inside SPDY, and other clients name them in the query.
+ * Rejects with ApiError.
+ */
 export const portForward: SubresourceHandler = async (call) => {
   await requireCreate(call);
   const ports = portsOf(call.info.query);
@@ -97,7 +103,7 @@ export const portForward: SubresourceHandler = async (call) => {
   };
 };
 
-/** @throws ApiError BadRequest */
+/** Parses the `ports` parameter. Throws ApiError BadRequest. */
 function portsOf(query: URLSearchParams): readonly number[] {
   const texts = query.getAll('ports').flatMap((list) => list.split(','));
   if (texts.length > portsMax) throw badRequest(`at most ${portsMax} ports can be forwarded at once`);
@@ -109,13 +115,16 @@ function portsOf(query: URLSearchParams): readonly number[] {
   });
 }
 
-/** A WebSocket begins with a GET, and who may only read everything must not get a shell by it (as Kubernetes since 1.35). */
+/**
+ * Requires the `create` permission, as Kubernetes does since 1.35. A WebSocket starts with a GET, which would
+ * otherwise give read-only users a shell.
+ */
 export async function requireCreate({ parts, user, info }: ResourceCall): Promise<void> {
   const refusal = await parts.authorization.denialOf({ ...attributesOf(user, info), verb: 'create' });
   if (refusal !== undefined) throw refusal;
 }
 
-/** A client that speaks SPDY is connected with the kubelet as it is. */
+/** Connects a SPDY client directly to the kubelet. */
 async function tunnel(call: ResourceCall, node: Node, path: string): Promise<HttpResponse> {
   const { headers } = call.request;
   if (headers['upgrade']?.toLowerCase() !== 'spdy/3.1') throw badRequest('Upgrade request required');
@@ -137,7 +146,7 @@ function upgradeKubelet(
   return parts.kubelets.requestExpecting(node, request, 101, { accept });
 }
 
-/** The client's end of a tunnel whose bytes travel in messages. */
+/** Returns the client's end of a tunnel whose bytes travel in WebSocket messages. */
 function inMessages(bytes: Tunnel, stream: ByteStream): StreamEvents {
   return new WebSocket(stream, (socket) => {
     const events = bytes.second({

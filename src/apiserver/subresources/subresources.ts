@@ -9,7 +9,7 @@ import { command, portForward } from './streams.ts';
 import { token } from './token.ts';
 import type { SubresourceHandler } from './handler.ts';
 
-/** By `RESOURCE/NAME`, or by NAME where all kinds have the same. */
+/** Keyed by `RESOURCE/NAME`, or by NAME if the handler is the same for all resources. */
 export const subresourceHandlers: Readonly<Record<string, SubresourceHandler | undefined>> = {
   'certificatesigningrequests/approval': part,
   'namespaces/finalize': part,

@@ -18,7 +18,7 @@ const defaultSeconds = 3_600;
 const secondsMin = 600;
 const secondsMax = 2 ** 32;
 
-/** POST serviceaccounts/NAME/token: a token by which its holder is the account, for a while. */
+/** Handles POST serviceaccounts/NAME/token, which issues a time-limited token for the account. */
 export const token: SubresourceHandler = async (call) => {
   const { name, info, parts } = call;
   const { namespace = '' } = info;
@@ -74,7 +74,10 @@ function lifetimeProblems(seconds: number): FieldError[] {
   return seconds > secondsMax ? problem('may not specify a duration larger than 2^32 seconds') : [];
 }
 
-/** The object that the token ends with; a pod brings its node along. Rejects with ApiError. */
+/**
+ * Resolves the objects that the token is bound to. A token for a pod also records the pod's node. Rejects
+ * with ApiError.
+ */
 async function boundTo({ parts, info, name }: ResourceCall, ref: JsonMap): Promise<readonly Bound[]> {
   const { registries } = parts;
   const [apiVersion, refKind, refName] = ['apiVersion', 'kind', 'name'].map((key) => textOf(ref[key]));
@@ -85,7 +88,7 @@ async function boundTo({ parts, info, name }: ResourceCall, ref: JsonMap): Promi
     const why = `the UID in the bound object reference (${textOf(ref['uid'])}) does not match the UID in record. The object might have been deleted and then recreated`;
     throw conflict({ group: '', resource: refKind! }, refName!, why);
   };
-  // The version has no say, and may be left out.
+  // The version is ignored and may be omitted.
   const { group, version } = splitGroupVersion(apiVersion!);
   const isCore = group === '';
   if (isCore && refKind === 'Secret')
@@ -108,7 +111,7 @@ async function boundTo({ parts, info, name }: ResourceCall, ref: JsonMap): Promi
       { kind: 'pod', object: pod },
     ];
   } catch (error) {
-    // The pod outlives its node for a while.
+    // A pod can outlive its node for a while.
     if (!isApiError(error, 'NotFound')) throw error;
     return [{ kind: 'pod', object: pod }];
   }
