@@ -33,7 +33,7 @@ export async function askWebhook(
   try {
     return mapOf(mapOf(JSON.parse(text))['status']);
   } catch (error) {
-    throw new NetworkError('EOTHER', `${webhook.url} answered no JSON`, { cause: error });
+    throw new NetworkError('EOTHER', `${webhook.url} returned invalid JSON`, { cause: error });
   }
 }
 
@@ -44,7 +44,7 @@ export async function postToWebhook(
   json: string,
 ): Promise<string> {
   const target = httpsTarget(url);
-  if (target === undefined) throw new NetworkError('EOTHER', `${url} is no https URL`);
+  if (target === undefined) throw new NetworkError('EOTHER', `${url} is not an https URL`);
   const headers = {
     'content-type': 'application/json',
     accept: 'application/json',
@@ -58,7 +58,7 @@ export async function postToWebhook(
   );
   const text = await readResponseText(response.body);
   if (response.status < 200 || response.status >= 300) {
-    throw new NetworkError('EOTHER', `${url} answered ${response.status}`);
+    throw new NetworkError('EOTHER', `${url} returned status ${response.status}`);
   }
   return text;
 }

@@ -30,7 +30,10 @@ const metaRules = { namespaced: true, nameProblems: dnsSubdomainProblems };
 /** Handles the `scale` subresource (autoscaling/v1 Scale). */
 export const scale: SubresourceHandler = async (call, kind) => {
   const { info, registry } = call;
-  const scaling = must(registry.resource.scaling, () => `${registry.resource.resource} do not scale`);
+  const scaling = must(
+    registry.resource.scaling,
+    () => `${registry.resource.resource} has no scale subresource`,
+  );
   const isCustom = registry.resource.isCustom === true;
   const lacksReplicas = (object: ApiObject): boolean =>
     isCustom && numberAt(object, scaling.specReplicas) === undefined;
@@ -51,7 +54,7 @@ export const scale: SubresourceHandler = async (call, kind) => {
     info.namespace,
     call.name,
     (current) => {
-      const scaled = must(current, () => 'only what exists is scaled');
+      const scaled = must(current, () => 'cannot scale an object that does not exist');
       const shown = {
         ...scaleOf(scaled, scaling),
         ...(lacksReplicas(scaled) && { spec: { replicas: unset } }),
