@@ -10,7 +10,7 @@ import { tieBreaks } from '../../src/scheduler/framework.ts';
 import { scoredBy } from '../../src/scheduler/policies/policy.ts';
 import { policies } from '../../src/scheduler/policies/registry.ts';
 import { loadPolicy } from './load-policy.ts';
-import { usualFaults } from './replay/faults.ts';
+import { defaultFaults } from './replay/faults.ts';
 import { replay } from './replay/replay.ts';
 import { readTraceSource } from './traces/registry.ts';
 
@@ -121,7 +121,7 @@ export async function runReplay(options: RunReplayOptions = {}): Promise<ReplayR
     {
       profile: { ...profile, tieBreak: tieBreak ?? profile.tieBreak },
       seed,
-      ...(faults && { faults: usualFaults }),
+      ...(faults && { faults: defaultFaults }),
       ...(lateAfterMillis !== undefined && { patienceMillis: lateAfterMillis }),
     },
   );

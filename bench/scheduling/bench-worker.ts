@@ -1,7 +1,7 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { parentPort } from 'node:worker_threads';
 
-import { perform, type RunPlan } from './replay/run.ts';
+import { runPlan, type RunPlan } from './replay/run.ts';
 import type { ReplayReport } from './replay/replay.ts';
 import { must } from '../../src/base/assert.ts';
 import { UserError } from '../../src/base/user-error.ts';
@@ -32,7 +32,7 @@ port.on('message', ({ plan, decisionsFile }: BenchWork) => {
     if (file !== undefined) closeSync(file);
     port.postMessage(sent);
   };
-  void perform(plan, loadPolicy, {
+  void runPlan(plan, loadPolicy, {
     warn: (line) => warnings.push(line),
     ...(file !== undefined && { write: (line: string) => void writeSync(file, line) }),
   }).then(

@@ -42,7 +42,7 @@ function nameOf(path: string): string {
 }
 
 /** The exports of a policy file. */
-export interface OwnPolicy {
+export interface PolicyFile {
   readonly policy: Plugin;
   readonly examples: readonly PolicyExample[];
 }
@@ -52,9 +52,9 @@ export interface OwnPolicy {
  * other files or packages.
  * @throws UserError (exit code 2)
  */
-export async function readPolicy(path: string): Promise<OwnPolicy> {
-  const refuse = (why: string): never => {
-    throw new UserError(`cannot load policy ${path}: ${why}`, { exitCode: 2 });
+export async function readPolicy(path: string): Promise<PolicyFile> {
+  const fail = (reason: string): never => {
+    throw new UserError(`cannot load policy ${path}: ${reason}`, { exitCode: 2 });
   };
   let code: string;
   try {
@@ -64,7 +64,7 @@ export async function readPolicy(path: string): Promise<OwnPolicy> {
       code = transformSync(code, { mode: 'strip-only' }).code;
     }
   } catch (error) {
-    return refuse((error as Error).message);
+    return fail((error as Error).message);
   }
   let exported: { readonly policy?: Partial<Plugin>; readonly examples?: readonly PolicyExample[] };
   try {
@@ -72,11 +72,11 @@ export async function readPolicy(path: string): Promise<OwnPolicy> {
       `data:text/javascript;base64,${Buffer.from(code).toString('base64')}`
     )) as typeof exported;
   } catch (error) {
-    return refuse((error as Error).message);
+    return fail((error as Error).message);
   }
   const { policy, examples = [] } = exported;
   if (policy?.score === undefined && policy?.preScore === undefined)
-    return refuse(
+    return fail(
       'it must export a `policy` with a `score` function; `drydock policy new NAME` writes a template',
     );
   return { policy: { ...policy, name: policy.name ?? nameOf(path) }, examples };

@@ -19,9 +19,9 @@ export interface PolicyExample {
   readonly best: string;
 }
 
-const situations = 200;
-const nodesEach = 12;
-const podsEach = 40;
+const caseCount = 200;
+const nodesPerCase = 12;
+const podsPerCase = 40;
 
 /**
  * Returns a message for each problem of a policy. A policy must be pure, score within range, be independent
@@ -30,12 +30,12 @@ const podsEach = 40;
 export function checkPolicy(plugin: Plugin, examples: readonly PolicyExample[] = []): readonly string[] {
   const problems = new Set<string>();
   const trace = syntheticTrace(
-    { ...syntheticDefaults, nodes: nodesEach * situations, jobs: podsEach * situations },
+    { ...syntheticDefaults, nodes: nodesPerCase * caseCount, jobs: podsPerCase * caseCount },
     1,
   );
-  for (let i = 0; i < situations && problems.size === 0; i++) {
-    const nodes = trace.nodes.slice(i * nodesEach, (i + 1) * nodesEach);
-    const pods = trace.jobs.slice(i * podsEach, (i + 1) * podsEach).map(({ pod }) => pod);
+  for (let i = 0; i < caseCount && problems.size === 0; i++) {
+    const nodes = trace.nodes.slice(i * nodesPerCase, (i + 1) * nodesPerCase);
+    const pods = trace.jobs.slice(i * podsPerCase, (i + 1) * podsPerCase).map(({ pod }) => pod);
     try {
       const [once, again, backwards] = [nodes, nodes, nodes.toReversed()].map((each) =>
         decide(plugin, each, pods),
@@ -85,15 +85,15 @@ function decisionOf(
 
 function choiceOf(plugin: Plugin, { pod, nodes }: PolicyExample): string | undefined {
   const entries = Object.entries(nodes);
-  const made = entries.map(([name, [cores]]) =>
+  const exampleNodes = entries.map(([name, [cores]]) =>
     traceNode(name, { milliCpu: cores * 1000, memoryMib: 1_048_576 }),
   );
   const podOf = (name: string, cores: number): Pod =>
     tracePod(name, { milliCpu: cores * 1000, memoryMib: 1 });
-  const given = entries.map(([name, [, cores]]) => podOf(`on-${name}`, cores));
+  const allocated = entries.map(([name, [, cores]]) => podOf(`on-${name}`, cores));
   // decisionOf places the pods in reverse order.
   const names = entries.map(([name]) => name).toReversed();
-  const decision = decisionOf(plugin, made, [...given, podOf('pod', pod)], (i) => must(names[i]));
+  const decision = decisionOf(plugin, exampleNodes, [...allocated, podOf('pod', pod)], (i) => must(names[i]));
   return decision.type === 'scheduled' ? decision.node : undefined;
 }
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { usualFaults } from '../../bench/scheduling/replay/faults.ts';
+import { defaultFaults } from '../../bench/scheduling/replay/faults.ts';
 import { replay, type ReplayOptions, type ReplayReport } from '../../bench/scheduling/replay/replay.ts';
 import { writeResults } from '../../bench/scheduling/report/results-directory.ts';
 import { holm, pairedDifference } from '../../bench/scheduling/statistics/paired-difference.ts';
@@ -52,7 +52,7 @@ describe('replay', () => {
   });
 
   it('restarts jobs on failed nodes, which increases completion time', () => {
-    const faults = { ...usualFaults, nodeFailuresPerDay: 20, leaderLossesPerDay: 100 };
+    const faults = { ...defaultFaults, nodeFailuresPerDay: 20, leaderLossesPerDay: 100 };
     const [calm, stormy] = [play(), play({ faults })];
     expect(stormy.jobs.reduce((sum, { restarts }) => sum + restarts, 0)).toBeGreaterThan(0);
     expect(stormy.metrics['wasted']).toBeGreaterThan(0);

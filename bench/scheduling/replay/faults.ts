@@ -1,4 +1,4 @@
-import { Draw } from '../statistics/random-stream.ts';
+import { RandomStream } from '../statistics/random-stream.ts';
 
 /** The faults that are injected during a replay. */
 export interface Faults {
@@ -16,7 +16,7 @@ export interface Faults {
  * The faults of `--faults`. The rates are elevated: a thousand-node cluster sees a typical year's failures
  * within weeks.
  */
-export const usualFaults: Faults = {
+export const defaultFaults: Faults = {
   nodeFailuresPerDay: 0.1,
   nodeDownMillis: 600_000,
   leaderLossesPerDay: 4,
@@ -32,18 +32,18 @@ export interface Outage {
 }
 
 /** Generates random, ordered, non-overlapping outages of one component. `stream` seeds the generator. */
-export function outagesOf(
+export function generateOutages(
   stream: string,
   perDay: number,
-  lastMillis: number,
+  durationMillis: number,
   endMillis: number,
 ): readonly Outage[] {
   const outages: Outage[] = [];
   if (perDay <= 0) return outages;
-  const draw = new Draw(stream);
-  for (let at = draw.exponential(dayMillis / perDay); at < endMillis;) {
-    outages.push({ fromMillis: at, toMillis: at + lastMillis });
-    at += lastMillis + draw.exponential(dayMillis / perDay);
+  const random = new RandomStream(stream);
+  for (let at = random.exponential(dayMillis / perDay); at < endMillis;) {
+    outages.push({ fromMillis: at, toMillis: at + durationMillis });
+    at += durationMillis + random.exponential(dayMillis / perDay);
   }
   return outages;
 }

@@ -1,5 +1,5 @@
 import { meanOf } from '../statistics/paired-difference.ts';
-import type { Means } from './utilization.ts';
+import type { UtilizationMeans } from './utilization.ts';
 
 /** The outcome of one job. Times are in milliseconds of simulated time. */
 export interface JobRecord {
@@ -16,10 +16,10 @@ export interface JobRecord {
 }
 
 /** The raw results of a replay, from which metrics are computed. */
-export interface Played {
+export interface ReplayOutcome {
   readonly jobs: readonly JobRecord[];
   /** The means from the first job submission to the last. */
-  readonly means: Means;
+  readonly means: UtilizationMeans;
   readonly preemptions: number;
   /** The pod-milliseconds of work that restarts discarded. */
   readonly wastedPodMillis: number;
@@ -34,7 +34,7 @@ export interface Metric {
   readonly about: string;
   readonly better: 'more' | 'less';
   /** Returns undefined if the metric does not apply, such as a mean over no jobs. */
-  of(played: Played): number | undefined;
+  of(outcome: ReplayOutcome): number | undefined;
 }
 
 /**
@@ -57,15 +57,19 @@ export const metrics: readonly Metric[] = [
     'less',
     'energyKwh',
   ),
-  ofStarted('wait', 's', 'mean time from submission to start', waitOf, meanOf),
-  ofStarted('wait-p99', 's', '99th percentile of the time from submission to start', waitOf, (values) =>
+  startedJobsMetric('wait', 's', 'mean time from submission to start', waitOf, meanOf),
+  startedJobsMetric(
+    'wait-p99',
+    's',
+    '99th percentile of the time from submission to start',
+    waitOf,
+    (values) => quantile(values, 0.99),
+  ),
+  completedJobsMetric('jct', 's', 'mean job completion time, from submission to end', completionOf, meanOf),
+  completedJobsMetric('jct-p99', 's', '99th percentile of the job completion time', completionOf, (values) =>
     quantile(values, 0.99),
   ),
-  ofEnded('jct', 's', 'mean job completion time, from submission to end', completionOf, meanOf),
-  ofEnded('jct-p99', 's', '99th percentile of the job completion time', completionOf, (values) =>
-    quantile(values, 0.99),
-  ),
-  ofEnded(
+  completedJobsMetric(
     'slowdown',
     '×',
     'mean bounded slowdown: completion time divided by run time (at least 10 s)',
@@ -156,32 +160,38 @@ function slowdownOf(job: Ended): number {
   return Math.max(1, completionOf(job) / run);
 }
 
-function mean(name: string, unit: string, about: string, better: Metric['better'], key: keyof Means): Metric {
+function mean(
+  name: string,
+  unit: string,
+  about: string,
+  better: Metric['better'],
+  key: keyof UtilizationMeans,
+): Metric {
   return { name, unit, about, better, of: ({ means }) => means[key] };
 }
 
-function ofStarted(
+function startedJobsMetric(
   name: string,
   unit: string,
   about: string,
   valueOf: (job: Started) => number,
   sum: (values: readonly number[]) => number,
 ): Metric {
-  const of = ({ jobs }: Played): number | undefined => {
+  const of = ({ jobs }: ReplayOutcome): number | undefined => {
     const values = jobs.filter(hasStarted).map(valueOf);
     return values.length === 0 ? undefined : sum(values);
   };
   return { name, unit, about, better: 'less', of };
 }
 
-function ofEnded(
+function completedJobsMetric(
   name: string,
   unit: string,
   about: string,
   valueOf: (job: Ended) => number,
   sum: (values: readonly number[]) => number,
 ): Metric {
-  const of = ({ jobs }: Played): number | undefined => {
+  const of = ({ jobs }: ReplayOutcome): number | undefined => {
     const values = jobs.filter(hasEnded).map(valueOf);
     return values.length === 0 ? undefined : sum(values);
   };

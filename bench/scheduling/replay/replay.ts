@@ -10,8 +10,8 @@ import { PodViews, type PodView } from '../../../src/scheduler/pod-view.ts';
 import { expecting } from '../../../src/scheduler/policies/policy.ts';
 import { typicalPodsOf } from '../../../src/scheduler/typical-pods.ts';
 import { DecisionLog } from './decision-log.ts';
-import { outagesOf, type Faults } from './faults.ts';
-import { Meters, type Means, type Sample } from './utilization.ts';
+import { generateOutages, type Faults } from './faults.ts';
+import { UtilizationTracker, type UtilizationMeans, type Sample } from './utilization.ts';
 import { metrics, type JobRecord } from './metrics.ts';
 import type { Job, Trace } from './trace.ts';
 
@@ -61,11 +61,11 @@ const quietMillisMax = 600_000;
 
 /** Replays a trace through the real scheduler core in simulated time, without an API server. */
 export function replay(trace: Trace, options: ReplayOptions): ReplayReport {
-  return new Replay(trace, options).play();
+  return new Replay(trace, options).run();
 }
 
 /** The state of a job between its submission and its end. */
-interface Run {
+interface JobState {
   readonly job: Job;
   attempt: number;
   restarts: number;
@@ -77,21 +77,21 @@ interface Run {
   isOver: boolean;
 }
 
-interface Happening {
+interface TimedEvent {
   readonly atMillis: number;
   readonly sequence: number;
-  readonly happen: () => void;
+  readonly fire: () => void;
 }
 
 class Replay {
   readonly #trace: Trace;
   readonly #options: ReplayOptions;
   readonly #core: SchedulerCore;
-  readonly #meters: Meters;
+  readonly #utilization: UtilizationTracker;
   readonly #log: DecisionLog;
-  readonly #runs: readonly Run[];
-  readonly #byPod = new Map<string, Run>();
-  readonly #happenings = new Heap<Happening>(
+  readonly #runs: readonly JobState[];
+  readonly #byPod = new Map<string, JobState>();
+  readonly #events = new Heap<TimedEvent>(
     (a, b) => a.atMillis < b.atMillis || (a.atMillis === b.atMillis && a.sequence < b.sequence),
   );
   readonly #downNodes = new Set<string>();
@@ -100,7 +100,7 @@ class Replay {
   #nowMillis: number;
   #submitted = 0;
   /** The means over the period in which jobs were submitted. */
-  #means: Means | undefined;
+  #means: UtilizationMeans | undefined;
   #nextSampleMillis: number;
   #isLeaderless = false;
   #overCount = 0;
@@ -125,8 +125,8 @@ class Replay {
       seed,
       ...(onDecision === undefined ? {} : { onDecision }),
     });
-    for (const node of trace.nodes) this.#tell({ type: 'node', node });
-    this.#meters = new Meters(this.#core.snapshot(), typicalPods, this.#nowMillis);
+    for (const node of trace.nodes) this.#send({ type: 'node', node });
+    this.#utilization = new UtilizationTracker(this.#core.snapshot(), typicalPods, this.#nowMillis);
     this.#runs = trace.jobs.map((job) => ({
       job,
       attempt: 0,
@@ -139,7 +139,7 @@ class Replay {
     }));
   }
 
-  play(): ReplayReport {
+  run(): ReplayReport {
     const { jobs } = this.#trace;
     const lastMillis = jobs.at(-1)?.submitMillis ?? 0;
     const firstMillis = this.#nowMillis;
@@ -149,23 +149,22 @@ class Replay {
     for (;;) {
       const next = Math.min(
         jobs[this.#submitted]?.submitMillis ?? Infinity,
-        this.#happenings.peek()?.atMillis ?? Infinity,
+        this.#events.peek()?.atMillis ?? Infinity,
         this.#isLeaderless ? Infinity : (this.#core.nextWakeMillis() ?? Infinity),
       );
-      const isChanging = this.#submitted < jobs.length || this.#happenings.size > 0;
+      const isChanging = this.#submitted < jobs.length || this.#events.size > 0;
       if (isChanging) quietSinceMillis = next;
       else if (next > quietSinceMillis + quietMillisMax) break;
       for (; this.#nextSampleMillis <= next && this.#nextSampleMillis <= lastMillis;) {
-        this.#samples.push(this.#meters.sample(this.#nextSampleMillis));
+        this.#samples.push(this.#utilization.sample(this.#nextSampleMillis));
         this.#nextSampleMillis += sampleMillis;
       }
       this.#nowMillis = Math.max(this.#nowMillis, next);
-      while ((this.#happenings.peek()?.atMillis ?? Infinity) <= this.#nowMillis)
-        this.#happenings.pop().happen();
+      while ((this.#events.peek()?.atMillis ?? Infinity) <= this.#nowMillis) this.#events.pop().fire();
       while ((jobs[this.#submitted]?.submitMillis ?? Infinity) <= this.#nowMillis) this.#submit();
       if (!this.#isLeaderless) this.#decideAll();
-      this.#meters.pending.set(this.#pendingPods, this.#nowMillis);
-      if (this.#submitted === jobs.length) this.#means ??= this.#meters.means(this.#nowMillis);
+      this.#utilization.pending.set(this.#pendingPods, this.#nowMillis);
+      if (this.#submitted === jobs.length) this.#means ??= this.#utilization.means(this.#nowMillis);
       if (this.#overCount === jobs.length) break;
     }
     this.#options.onProgress?.(jobs.length, jobs.length);
@@ -178,15 +177,15 @@ class Replay {
       const { name, tenant, podCount, submitMillis } = job;
       return { name, tenant, podCount, submitMillis, startMillis, endMillis, restarts };
     });
-    const played = {
+    const outcome = {
       jobs,
-      means: this.#means ?? this.#meters.means(this.#nowMillis),
+      means: this.#means ?? this.#utilization.means(this.#nowMillis),
       preemptions: this.#preemptions,
       wastedPodMillis: this.#wastedPodMillis,
       patienceMillis,
     };
     const values = metrics.flatMap((metric): [string, number][] => {
-      const value = metric.of(played);
+      const value = metric.of(outcome);
       return value === undefined ? [] : [[metric.name, value]];
     });
     return {
@@ -216,7 +215,7 @@ class Replay {
     const { nodeFailuresPerDay, nodeDownMillis, leaderLossesPerDay, leaderLossMillis } = faults;
     for (const node of this.#trace.nodes) {
       const { name } = node.metadata;
-      for (const outage of outagesOf(
+      for (const outage of generateOutages(
         `${seed} node ${name}`,
         nodeFailuresPerDay,
         nodeDownMillis,
@@ -227,12 +226,17 @@ class Replay {
           () => this.#nodeFailed(name),
           () => {
             this.#downNodes.delete(name);
-            this.#tellLate({ type: 'node', node });
+            this.#sendDelayed({ type: 'node', node });
           },
         );
       }
     }
-    for (const outage of outagesOf(`${seed} leader`, leaderLossesPerDay, leaderLossMillis, spanMillis)) {
+    for (const outage of generateOutages(
+      `${seed} leader`,
+      leaderLossesPerDay,
+      leaderLossMillis,
+      spanMillis,
+    )) {
       plan(
         outage,
         () => (this.#isLeaderless = true),
@@ -241,8 +245,8 @@ class Replay {
     }
   }
 
-  #at(atMillis: number, happen: () => void): void {
-    this.#happenings.push({ atMillis, sequence: this.#sequence++, happen });
+  #at(atMillis: number, fire: () => void): void {
+    this.#events.push({ atMillis, sequence: this.#sequence++, fire });
   }
 
   #submit(): void {
@@ -250,13 +254,13 @@ class Replay {
     if (this.#submitted % jobsPerProgress === 0)
       this.#options.onProgress?.(this.#submitted, this.#runs.length);
     this.#submitted++;
-    this.#begin(run);
+    this.#startAttempt(run);
     const { leavesAtMillis } = run.job;
     if (leavesAtMillis !== undefined) this.#at(leavesAtMillis, () => this.#end(run, false));
   }
 
   /** Starts a new attempt by creating the job's pods as pending. */
-  #begin(run: Run): void {
+  #startAttempt(run: JobState): void {
     const { job } = run;
     const { name, podCount, pod } = job;
     run.attempt++;
@@ -269,58 +273,65 @@ class Replay {
       const podName = podCount > 1 ? `${name}-${i}` : name;
       const uid = `${podName}/${run.attempt}`;
       const metadata = { ...pod.metadata, name: podName, uid, creationTimestamp, ...(labels && { labels }) };
-      const made = { ...pod, metadata };
-      run.pods.set(uid, { pod: made, view: undefined, node: undefined });
+      const created = { ...pod, metadata };
+      run.pods.set(uid, { pod: created, view: undefined, node: undefined });
       this.#byPod.set(uid, run);
       this.#pendingPods++;
-      this.#tellLate({ type: 'pod', pod: made });
+      this.#sendDelayed({ type: 'pod', pod: created });
     }
   }
 
   /** Deletes all pods of the job. */
-  #clear(run: Run): void {
+  #deletePods(run: JobState): void {
     for (const [uid, { pod, view, node }] of run.pods) {
       this.#byPod.delete(uid);
-      this.#tellLate({ type: 'pod-gone', pod });
+      this.#sendDelayed({ type: 'pod-gone', pod });
       if (view === undefined || node === undefined) this.#pendingPods--;
-      else this.#meters.moved(view.shape, this.#core.snapshot().node(node), node, -1, this.#nowMillis);
+      else
+        this.#utilization.recordPodChange(
+          view.shape,
+          this.#core.snapshot().node(node),
+          node,
+          -1,
+          this.#nowMillis,
+        );
     }
     run.pods.clear();
   }
 
-  #end(run: Run, isDone: boolean): void {
+  #end(run: JobState, isDone: boolean): void {
     if (run.isOver) return;
     run.isOver = true;
     this.#overCount++;
     if (isDone) run.endMillis = this.#nowMillis;
-    this.#clear(run);
+    this.#deletePods(run);
   }
 
   /** Restarts a job after an eviction or a node failure. */
-  #restart(run: Run): void {
+  #restart(run: JobState): void {
     if (run.startMillis !== null)
       this.#wastedPodMillis += run.job.podCount * (this.#nowMillis - run.startMillis);
-    this.#clear(run);
+    this.#deletePods(run);
     run.restarts++;
     run.startMillis = null;
-    this.#begin(run);
+    this.#startAttempt(run);
   }
 
   #nodeFailed(name: string): void {
     this.#downNodes.add(name);
-    const hit = new Set<Run>();
-    for (const [uid, run] of this.#byPod) if (run.pods.get(uid)?.node === name) hit.add(run);
-    for (const run of hit) this.#restart(run);
-    this.#tellLate({ type: 'node-gone', name });
+    const affected = new Set<JobState>();
+    for (const [uid, run] of this.#byPod) if (run.pods.get(uid)?.node === name) affected.add(run);
+    for (const run of affected) this.#restart(run);
+    this.#sendDelayed({ type: 'node-gone', name });
   }
 
-  #tellLate(news: News): void {
+  #sendDelayed(news: News): void {
     const lagMillis = this.#options.faults?.watchLagMillis ?? 0;
-    if (lagMillis === 0) this.#tell(news);
-    else this.#at(this.#nowMillis + lagMillis, () => this.#tell(news));
+    if (lagMillis === 0) this.#send(news);
+    else this.#at(this.#nowMillis + lagMillis, () => this.#send(news));
   }
 
-  #tell(news: News): readonly Action[] {
+  #send(news: News): readonly Action[] {
     const startedMillis = performance.now();
     const actions = this.#core.step({ ...news, atMillis: this.#nowMillis });
     this.#coreMillis += performance.now() - startedMillis;
@@ -333,16 +344,16 @@ class Replay {
       if (change?.atDecision === this.#decisions) {
         if (change.profile !== undefined)
           this.#core.useProfiles(new Map([['default-scheduler', change.profile]]));
-        for (const news of change.news ?? []) this.#tell(news);
+        for (const news of change.news ?? []) this.#send(news);
       }
-      const actions = this.#tell({ type: 'decide' });
+      const actions = this.#send({ type: 'decide' });
       if (actions.length === 0) return;
       this.#decisions++;
-      for (const action of actions) this.#act(action);
+      for (const action of actions) this.#applyAction(action);
     }
   }
 
-  #act(action: Action): void {
+  #applyAction(action: Action): void {
     const { key: pod, uid } = action.type === 'evict' ? action.preemptor : action.pod;
     switch (action.type) {
       case 'bind': {
@@ -368,16 +379,16 @@ class Replay {
     const run = this.#byPod.get(uid);
     // The scheduler decided on stale state: the pod or the node no longer exists.
     if (run === undefined || this.#downNodes.has(node)) {
-      this.#tell({ type: 'binding-failed', uid });
+      this.#send({ type: 'binding-failed', uid });
       return;
     }
     const placed = must(run.pods.get(uid));
     placed.view = view;
     placed.node = node;
     this.#pendingPods--;
-    this.#tell({ type: 'bound', uid });
-    this.#tell({ type: 'pod', pod: { ...placed.pod, spec: { ...placed.pod.spec, nodeName: node } } });
-    this.#meters.moved(view.shape, this.#core.snapshot().node(node), node, 1, this.#nowMillis);
+    this.#send({ type: 'bound', uid });
+    this.#send({ type: 'pod', pod: { ...placed.pod, spec: { ...placed.pod.spec, nodeName: node } } });
+    this.#utilization.recordPodChange(view.shape, this.#core.snapshot().node(node), node, 1, this.#nowMillis);
     if (++run.placedCount < run.job.podCount) return;
     run.startMillis = this.#nowMillis;
     const { attempt } = run;

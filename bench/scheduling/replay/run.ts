@@ -1,7 +1,7 @@
 import type { Profile } from '../../../src/scheduler/framework.ts';
 import type { DecisionRecord } from '../../../src/scheduler/decision-record.ts';
 import { readTraceSource, type TraceSource } from '../traces/registry.ts';
-import { usualFaults } from './faults.ts';
+import { defaultFaults } from './faults.ts';
 import { replay, type ReplayOptions, type ReplayReport } from './replay.ts';
 import type { Trace } from './trace.ts';
 
@@ -25,7 +25,7 @@ export interface RunHooks extends Pick<ReplayOptions, 'write' | 'onProgress' | '
 let last: { readonly key: string; readonly trace: Trace } | undefined;
 
 /** Runs the replay that the plan describes. @throws UserError if the trace or the policy cannot be loaded */
-export async function perform(
+export async function runPlan(
   { trace: source, policy, tieBreak, seed, withFaults, patienceMillis }: RunPlan,
   loadPolicy: (name: string) => Promise<Profile>,
   { warn, ...hooks }: RunHooks,
@@ -38,7 +38,7 @@ export async function perform(
     ...hooks,
     profile: tieBreak === undefined ? profile : { ...profile, tieBreak },
     seed,
-    ...(withFaults && { faults: usualFaults }),
+    ...(withFaults && { faults: defaultFaults }),
     ...(patienceMillis !== undefined && { patienceMillis }),
   });
   return { report, trace };

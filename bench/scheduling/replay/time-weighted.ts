@@ -15,7 +15,7 @@ export class TimeWeighted {
   }
 
   set(value: number, atMillis: number): void {
-    this.#cover(atMillis);
+    this.#advanceTo(atMillis);
     this.#value = value;
   }
 
@@ -25,7 +25,7 @@ export class TimeWeighted {
 
   /** Returns the integral up to `atMillis`, in value-milliseconds. */
   area(atMillis: number): number {
-    this.#cover(atMillis);
+    this.#advanceTo(atMillis);
     return this.#area;
   }
 
@@ -34,7 +34,7 @@ export class TimeWeighted {
     return elapsed > 0 ? this.area(atMillis) / elapsed : this.#value;
   }
 
-  #cover(atMillis: number): void {
+  #advanceTo(atMillis: number): void {
     if (atMillis <= this.#sinceMillis) return;
     this.#area += this.#value * (atMillis - this.#sinceMillis);
     this.#sinceMillis = atMillis;

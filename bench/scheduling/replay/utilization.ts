@@ -22,7 +22,7 @@ export interface Sample {
   readonly pendingPods: number;
 }
 
-export interface Means extends Omit<Sample, 'atMillis'> {
+export interface UtilizationMeans extends Omit<Sample, 'atMillis'> {
   readonly nodesOn: number;
   readonly energyKwh: number;
 }
@@ -31,7 +31,7 @@ export interface Means extends Omit<Sample, 'atMillis'> {
  * Tracks the cluster's utilization exactly, by updating after every change. It counts requests, not actual
  * usage.
  */
-export class Meters {
+export class UtilizationTracker {
   readonly cpu: TimeWeighted;
   readonly memory: TimeWeighted;
   readonly gpu: TimeWeighted;
@@ -46,20 +46,20 @@ export class Meters {
   #gpuMilli = 0;
 
   constructor(snapshot: NodeSnapshot, typicalPods: readonly TypicalPod[], fromMillis: number) {
-    const meter = (): TimeWeighted => new TimeWeighted(fromMillis);
-    [this.cpu, this.memory, this.gpu] = [meter(), meter(), meter()];
-    [this.fragmented, this.pending, this.nodesOn] = [meter(), meter(), meter()];
+    const gauge = (): TimeWeighted => new TimeWeighted(fromMillis);
+    [this.cpu, this.memory, this.gpu] = [gauge(), gauge(), gauge()];
+    [this.fragmented, this.pending, this.nodesOn] = [gauge(), gauge(), gauge()];
     this.#typicalPods = typicalPods;
     for (const node of snapshot.nodes) {
       this.#milliCpu += node.allocatable.milliCpu;
       this.#memoryBytes += node.allocatable.memoryBytes;
       this.#gpuMilli += totalMilliLeft(node.gpus);
     }
-    for (const node of snapshot.nodes) this.#look(node, fromMillis);
+    for (const node of snapshot.nodes) this.#updateFragmentation(node, fromMillis);
   }
 
   /** Records that a pod was added to a node (`by` is 1) or removed from it (`by` is -1). */
-  moved(
+  recordPodChange(
     { requests, gpu }: PodShape,
     node: NodeView | undefined,
     nodeName: string,
@@ -72,7 +72,7 @@ export class Meters {
     const pods = (this.#podsOn.get(nodeName) ?? 0) + by;
     this.#podsOn.set(nodeName, pods);
     if (pods === 0 || (pods === 1 && by === 1)) this.nodesOn.add(by, atMillis);
-    if (node !== undefined) this.#look(node, atMillis);
+    if (node !== undefined) this.#updateFragmentation(node, atMillis);
   }
 
   sample(atMillis: number): Sample {
@@ -88,9 +88,9 @@ export class Meters {
   }
 
   /** Returns the time-weighted means up to `atMillis`. */
-  means(atMillis: number): Means {
-    const percent = (meter: TimeWeighted, of: number): number =>
-      of === 0 ? 0 : (100 * meter.mean(atMillis)) / of;
+  means(atMillis: number): UtilizationMeans {
+    const percent = (gauge: TimeWeighted, of: number): number =>
+      of === 0 ? 0 : (100 * gauge.mean(atMillis)) / of;
     const perNode = this.#milliCpu / Math.max(1, this.#fragmentation.size);
     const wattMillis =
       idleWatts * this.nodesOn.area(atMillis) + ((busyWatts - idleWatts) * this.cpu.area(atMillis)) / perNode;
@@ -105,7 +105,7 @@ export class Meters {
     };
   }
 
-  #look(node: NodeView, atMillis: number): void {
+  #updateFragmentation(node: NodeView, atMillis: number): void {
     const before = this.#fragmentation.get(node.name) ?? 0;
     const now = this.#gpuMilli === 0 ? 0 : nodeFragmentation(node, this.#typicalPods);
     this.#fragmentation.set(node.name, now);

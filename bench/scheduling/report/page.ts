@@ -13,10 +13,12 @@ const style = `
   small { color: #666 } svg { max-width: 100%; height: auto }`;
 
 /** Renders a self-contained HTML report with tables and charts. The same runs always give the same page. */
-export function pageOf(manifest: Manifest, reports: readonly ReplayReport[]): string {
+export function renderReportPage(manifest: Manifest, reports: readonly ReplayReport[]): string {
   const policies = [...new Set(reports.map(({ policy }) => policy))];
-  const told = metrics.filter(({ name }) => reports.some((report) => report.metrics[name] !== undefined));
-  const rows = told.map(({ name, unit, about, better }) => {
+  const applicable = metrics.filter(({ name }) =>
+    reports.some((report) => report.metrics[name] !== undefined),
+  );
+  const rows = applicable.map(({ name, unit, about, better }) => {
     const cells = policies.map((policy) => {
       const values = reports.flatMap((report) =>
         report.policy === policy ? (report.metrics[name] ?? []) : [],

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { parquetWriteBuffer } from 'hyparquet-writer';
 
 import type { ReplayReport } from '../replay/replay.ts';
-import { pageOf } from './page.ts';
+import { renderReportPage } from './page.ts';
 
 /** The inputs that produced a results directory. */
 export interface Manifest {
@@ -25,10 +25,10 @@ export interface Manifest {
  * Writes the results of replays: `manifest.json`, `metrics.csv`, `report.html`, and `jobs` and `samples` as
  * both CSV and Parquet. Decision logs are written during the replays instead.
  */
-export function writeResults(folder: string, manifest: Manifest, reports: readonly ReplayReport[]): void {
-  mkdirSync(folder, { recursive: true });
+export function writeResults(directory: string, manifest: Manifest, reports: readonly ReplayReport[]): void {
+  mkdirSync(directory, { recursive: true });
   const write = (name: string, content: string | Uint8Array): void =>
-    writeFileSync(join(folder, name), content);
+    writeFileSync(join(directory, name), content);
   const hashes = reports.map(({ policy, seed, decisionHash }) => ({ policy, seed, decisionHash }));
   write('manifest.json', `${JSON.stringify({ ...manifest, decisions: hashes }, null, 2)}\n`);
   write(
@@ -49,7 +49,7 @@ export function writeResults(folder: string, manifest: Manifest, reports: readon
     write(`${name}.csv`, csvOf(rows));
     write(`${name}.parquet`, parquetOf(rows));
   }
-  write('report.html', pageOf(manifest, reports));
+  write('report.html', renderReportPage(manifest, reports));
 }
 
 type Cell = string | number | null;

@@ -1,4 +1,4 @@
-import { Draw } from './random-stream.ts';
+import { RandomStream } from './random-stream.ts';
 
 /** The difference between two samples whose values are paired by seed. */
 export interface PairedDifference {
@@ -11,7 +11,7 @@ export interface PairedDifference {
 }
 
 const resamples = 10_000;
-const inside = 0.95;
+const confidence = 0.95;
 /** Up to this many pairs, the test enumerates all sign flips instead of sampling them. */
 const exactPairsMax = 13;
 
@@ -22,31 +22,36 @@ const exactPairsMax = 13;
 export function pairedDifference(a: readonly number[], b: readonly number[]): PairedDifference {
   const differences = a.map((value, i) => value - b[i]!);
   const mean = meanOf(differences);
-  const draw = new Draw('bootstrap');
+  const random = new RandomStream('bootstrap');
   const means = Array.from({ length: resamples }, () =>
-    meanOf(differences.map(() => draw.oneOf(differences))),
+    meanOf(differences.map(() => random.oneOf(differences))),
   ).toSorted((x, y) => x - y);
   const at = (share: number): number => means[Math.min(resamples - 1, Math.floor(share * resamples))]!;
-  return { mean, from: at((1 - inside) / 2), to: at((1 + inside) / 2), p: signFlip(differences, mean, draw) };
+  return {
+    mean,
+    from: at((1 - confidence) / 2),
+    to: at((1 + confidence) / 2),
+    p: signFlip(differences, mean, random),
+  };
 }
 
 /** Returns the fraction of sign assignments whose mean is at least as far from zero as the observed one. */
-function signFlip(differences: readonly number[], mean: number, draw: Draw): number {
+function signFlip(differences: readonly number[], mean: number, random: RandomStream): number {
   const sizes = differences.map(Math.abs);
-  const isAsFar = (sum: number): boolean => Math.abs(sum / sizes.length) >= Math.abs(mean) - 1e-12;
+  const isAsExtreme = (sum: number): boolean => Math.abs(sum / sizes.length) >= Math.abs(mean) - 1e-12;
   const isExact = sizes.length <= exactPairsMax;
   const tries = isExact ? 2 ** sizes.length : resamples;
-  let asFar = 0;
+  let extremeCount = 0;
   for (let i = 0; i < tries; i++) {
     let sum = 0;
     for (const [bit, size] of sizes.entries()) {
-      const isNegative = isExact ? (i >> bit) & 1 : draw.integer(2);
+      const isNegative = isExact ? (i >> bit) & 1 : random.integer(2);
       sum += isNegative === 1 ? -size : size;
     }
-    if (isAsFar(sum)) asFar++;
+    if (isAsExtreme(sum)) extremeCount++;
   }
   // When sampling, the observed assignment counts as one more sample.
-  return isExact ? asFar / tries : (asFar + 1) / (tries + 1);
+  return isExact ? extremeCount / tries : (extremeCount + 1) / (tries + 1);
 }
 
 /** Applies the Holm-Bonferroni correction for multiple comparisons. The result is in the order of `ps`. */
@@ -66,7 +71,7 @@ export function meanOf(values: readonly number[]): number {
 }
 
 /** Returns the sample standard deviation, or 0 for a single value. */
-export function deviationOf(values: readonly number[]): number {
+export function standardDeviation(values: readonly number[]): number {
   if (values.length < 2) return 0;
   const mean = meanOf(values);
   return Math.sqrt(values.reduce((sum, value) => sum + (value - mean) ** 2, 0) / (values.length - 1));

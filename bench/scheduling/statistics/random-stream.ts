@@ -3,7 +3,7 @@ import seedrandom from 'seedrandom';
 import { assert, must } from '../../../src/base/assert.ts';
 
 /** A random number generator that is seeded by the name of its use. */
-export class Draw {
+export class RandomStream {
   readonly #random: () => number;
 
   constructor(stream: string) {
@@ -25,7 +25,7 @@ export class Draw {
   }
 
   /** Picks one of `values` with a probability equal to its share. The shares must sum to 1. */
-  byShare<T extends { readonly share: number }>(values: readonly T[]): T {
+  weighted<T extends { readonly share: number }>(values: readonly T[]): T {
     let left = this.#random();
     for (const value of values) {
       left -= value.share;

@@ -25,8 +25,8 @@ export function readAlibaba2020(path: string): Rows<Job> {
     (row) => {
       // The plan_* columns for CPU and GPU are percentages: 600 is six cores. Tasks that never started have
       // no times.
-      const number = (column: string, otherwise: number): number =>
-        row.text(column) === '' ? otherwise : row.number(column);
+      const number = (column: string, fallback: number): number =>
+        row.text(column) === '' ? fallback : row.number(column);
       const [start, end] = [number('start_time', 0), number('end_time', 0)];
       const podCount = number('inst_num', 1);
       if (podCount < 1) throw new RowError(`inst_num is ${podCount}`);

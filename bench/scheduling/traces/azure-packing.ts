@@ -12,9 +12,9 @@ import { readCsv, RowError, type Rows } from './rows.ts';
 const machine = { milliCpu: 64_000, memoryMib: 524_288 };
 const dayMillis = 86_400_000;
 
-export function readAzurePacking(folder: string): Rows<Job> {
+export function readAzurePacking(directory: string): Rows<Job> {
   const types = new Map<string, { core: number; memory: number }>();
-  const typeTable = readCsv(join(folder, 'vmType.csv'), ['vmTypeId', 'core', 'memory'], (row) => {
+  const typeTable = readCsv(join(directory, 'vmType.csv'), ['vmTypeId', 'core', 'memory'], (row) => {
     return { id: row.text('vmTypeId'), core: row.number('core'), memory: row.number('memory') };
   });
   for (const { id, core, memory } of typeTable.rows) {
@@ -22,7 +22,7 @@ export function readAzurePacking(folder: string): Rows<Job> {
     types.set(id, { core: Math.min(known.core, core), memory: Math.min(known.memory, memory) });
   }
   const read = readCsv(
-    join(folder, 'vm.csv'),
+    join(directory, 'vm.csv'),
     ['vmId', 'tenantId', 'vmTypeId', 'starttime', 'endtime'],
     (row): Job => {
       const type = types.get(row.text('vmTypeId'));

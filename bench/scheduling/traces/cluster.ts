@@ -7,7 +7,7 @@ import { traceNode } from './objects.ts';
  * plus sign separates node types.
  * @throws UserError
  */
-export function clusterOf(text: string): readonly Node[] {
+export function parseCluster(text: string): readonly Node[] {
   return text.split('+').flatMap((part, kind) => {
     const match = /^([1-9]\d*)x(\d+)c(\d+)g(?:(\d+)gpu)?$/.exec(part);
     if (match === null) {

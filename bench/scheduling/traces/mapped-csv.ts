@@ -4,8 +4,8 @@ import { tracePod } from './objects.ts';
 import { readCsv, RowError, type Rows } from './rows.ts';
 
 /** The job fields that can be mapped to columns. */
-const meanings = ['submit', 'run', 'end', 'cpu', 'memory', 'gpus', 'pods', 'tenant'] as const;
-type Meaning = (typeof meanings)[number];
+const fields = ['submit', 'run', 'end', 'cpu', 'memory', 'gpus', 'pods', 'tenant'] as const;
+type Field = (typeof fields)[number];
 
 /**
  * Reads any CSV file with a header through a mapping such as `submit=arrival_time,run=duration,cpu=cores`.
@@ -13,21 +13,23 @@ type Meaning = (typeof meanings)[number];
  * which the job is deleted, whether or not it has started.
  */
 export function readMappedCsv(path: string, mapping: Readonly<Record<string, string>>): Rows<Job> {
-  const known = mapping as Readonly<Partial<Record<Meaning, string>>>;
-  const strange = Object.keys(mapping).find((name) => !meanings.includes(name as Meaning));
-  if (strange !== undefined || known.submit === undefined || (known.run ?? known.end) === undefined) {
+  const known = mapping as Readonly<Partial<Record<Field, string>>>;
+  const unknownField = Object.keys(mapping).find((name) => !fields.includes(name as Field));
+  if (unknownField !== undefined || known.submit === undefined || (known.run ?? known.end) === undefined) {
     const problem =
-      strange === undefined ? 'submit, and either run or end, are required' : `unknown field ${strange}`;
+      unknownField === undefined
+        ? 'submit, and either run or end, are required'
+        : `unknown field ${unknownField}`;
     throw new UserError(
-      `invalid column mapping for ${path}: ${problem}; expected FIELD=COLUMN with the fields ${meanings.join(', ')}`,
+      `invalid column mapping for ${path}: ${problem}; expected FIELD=COLUMN with the fields ${fields.join(', ')}`,
       {
         exitCode: 2,
       },
     );
   }
   const read = readCsv(path, Object.values(mapping), (row) => {
-    const number = (meaning: Meaning, otherwise: number): number =>
-      known[meaning] === undefined ? otherwise : row.number(known[meaning]);
+    const number = (field: Field, fallback: number): number =>
+      known[field] === undefined ? fallback : row.number(known[field]);
     const submitMillis = number('submit', 0) * 1000;
     const gpus = number('gpus', 0);
     const podCount = number('pods', 1);

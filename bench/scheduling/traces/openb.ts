@@ -20,21 +20,21 @@ const podListName = /^openb_pod_list_(.+)\.csv$/;
  * Returns the names of the pod lists in a directory, such as `default` and `cpu050`. @throws UserError if
  * there are none
  */
-export function openbPodLists(folder: string): readonly string[] {
-  const names = existsSync(folder) ? readdirSync(folder) : [];
+export function openbPodLists(directory: string): readonly string[] {
+  const names = existsSync(directory) ? readdirSync(directory) : [];
   const lists = names.flatMap((name) => podListName.exec(name)?.[1] ?? []).toSorted();
   if (lists.length > 0) return lists;
   throw new UserError(
-    `no openb_pod_list_*.csv in ${folder}: download the csv directory of cluster-trace-gpu-v2023 from github.com/alibaba/clusterdata`,
+    `no openb_pod_list_*.csv in ${directory}: download the csv directory of cluster-trace-gpu-v2023 from github.com/alibaba/clusterdata`,
   );
 }
 
-export function podListPath(folder: string, list: string): string {
-  return join(folder, `openb_pod_list_${list}.csv`);
+export function podListPath(directory: string, list: string): string {
+  return join(directory, `openb_pod_list_${list}.csv`);
 }
 
-export function nodeListPath(folder: string, which: 'gpu' | 'all'): string {
-  return join(folder, `openb_node_list_${which}_node.csv`);
+export function nodeListPath(directory: string, which: 'gpu' | 'all'): string {
+  return join(directory, `openb_node_list_${which}_node.csv`);
 }
 
 export function readOpenbNodes(path: string): Rows<Node> {

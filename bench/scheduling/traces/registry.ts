@@ -4,11 +4,11 @@ import { join } from 'node:path';
 
 import { UserError } from '../../../src/base/user-error.ts';
 import type { Node } from '../../../src/api/types/node.ts';
-import { Draw } from '../statistics/random-stream.ts';
+import { RandomStream } from '../statistics/random-stream.ts';
 import type { Job, Trace } from '../replay/trace.ts';
 import { readAlibaba2020 } from './alibaba-2020.ts';
 import { readAzurePacking } from './azure-packing.ts';
-import { clusterOf } from './cluster.ts';
+import { parseCluster } from './cluster.ts';
 import { readGoogleV3 } from './google-v3.ts';
 import { readMappedCsv } from './mapped-csv.ts';
 import { nodeListPath, podListPath, readOpenbJobs, readOpenbNodes } from './openb.ts';
@@ -47,14 +47,14 @@ export const traceFormats: readonly TraceFormat[] = [
     about: 'Microsoft Philly: philly.csv from the Sia artifact (SOSP 2023)',
     files: itself,
     read: readPhilly,
-    nodes: () => clusterOf('300x32c256g8gpu'),
+    nodes: () => parseCluster('300x32c256g8gpu'),
   },
   {
     name: 'swf',
     about: 'a Parallel Workloads Archive log (.swf or .swf.gz), with one pod per processor',
     files: itself,
     read: readSwf,
-    nodes: (path) => clusterOf(`${Math.ceil((processorsOf(path) ?? 1024) / 16)}x16c64g`),
+    nodes: (path) => parseCluster(`${Math.ceil((processorsOf(path) ?? 1024) / 16)}x16c64g`),
   },
   {
     name: 'csv',
@@ -115,7 +115,7 @@ export function readTraceSource(
   );
   const { rows, bad } = format.read(path, own);
   if (bad.count > 0) warn(`${path}: skipped ${bad.count} invalid rows: ${bad.examples.join('; ')}`);
-  const nodes = cluster === undefined ? format.nodes?.(path, own) : clusterOf(cluster);
+  const nodes = cluster === undefined ? format.nodes?.(path, own) : parseCluster(cluster);
   if (nodes === undefined)
     throw new UserError(`trace ${head} does not specify its nodes: add --cluster, such as 300x32c256g8gpu`, {
       exitCode: 2,
@@ -160,7 +160,7 @@ function chosen(jobs: readonly Job[], options: Options, seed: number): readonly 
   };
   const first = count('first');
   const all = first === undefined ? jobs : jobs.slice(0, first);
-  const draw = new Draw(`trace ${seed}`);
+  const draw = new RandomStream(`trace ${seed}`);
   const window = count('window');
   if (window !== undefined && window < all.length) {
     const from = draw.integer(all.length - window + 1);
@@ -171,7 +171,7 @@ function chosen(jobs: readonly Job[], options: Options, seed: number): readonly 
 }
 
 /** Returns `count` jobs sampled with replacement, with Poisson arrivals at the trace's mean rate. */
-function resampled(jobs: readonly Job[], count: number, draw: Draw): readonly Job[] {
+function resampled(jobs: readonly Job[], count: number, draw: RandomStream): readonly Job[] {
   const spanMillis = jobs.at(-1)!.submitMillis - jobs[0]!.submitMillis;
   let atMillis = 0;
   return Array.from({ length: count }, (_, i) => {

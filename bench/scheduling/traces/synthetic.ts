@@ -2,7 +2,7 @@ import { must } from '../../../src/base/assert.ts';
 import type { Node, Taint, Toleration } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { listedAmounts } from '../../../src/scheduler/amounts.ts';
-import { Draw } from '../statistics/random-stream.ts';
+import { RandomStream } from '../statistics/random-stream.ts';
 import type { Job, Trace } from '../replay/trace.ts';
 
 /** The parameters of a generated workload. */
@@ -68,7 +68,7 @@ const toleratesBatch: Toleration = { key: 'dedicated', value: 'batch', effect: '
  * pods, some with node selectors.
  */
 export function syntheticTrace(options: SyntheticOptions, seed: number): Trace {
-  const draw = new Draw(`scheduling workload ${seed}`);
+  const draw = new RandomStream(`scheduling workload ${seed}`);
   const nodes = Array.from({ length: options.nodes }, (_, i) => makeNode(i, draw));
   const drawn = Array.from({ length: options.jobs }, (_, i) => ({
     pod: makePod(i, draw),
@@ -108,8 +108,8 @@ function intensity(arrivals: SyntheticOptions['arrivals'], atMillis: number): nu
   return 1 / 3 + (4 / 3) * (1 - Math.abs(2 * hour - 1));
 }
 
-function makeNode(index: number, draw: Draw): Node {
-  const shape = draw.byShare(nodeShapes);
+function makeNode(index: number, draw: RandomStream): Node {
+  const shape = draw.weighted(nodeShapes);
   const taints: Taint[] = [];
   if (draw.chance(0.1)) taints.push(batchTaint);
   if (draw.chance(0.1)) taints.push(spotTaint);
@@ -126,8 +126,8 @@ function makeNode(index: number, draw: Draw): Node {
   };
 }
 
-function makePod(index: number, draw: Draw): Pod {
-  const milliCpu = draw.oneOf(draw.byShare(podSizes).milliCpu);
+function makePod(index: number, draw: RandomStream): Pod {
+  const milliCpu = draw.oneOf(draw.weighted(podSizes).milliCpu);
   const memoryMib = (milliCpu * draw.oneOf(memoryGibPerCore) * 1024) / 1000;
   const nodeSelector: Record<string, string> = {};
   if (draw.chance(0.1)) nodeSelector['disk'] = 'ssd';

@@ -21,7 +21,7 @@ export interface Arrivals {
  * requests more, random pods are removed. A seed gives exactly the sequence that it gave the authors. Pods
  * and nodes must be sorted by name.
  */
-export function drawArrivals(
+export function generateArrivals(
   seed: number,
   pods: readonly GpuDemand[],
   nodeCount: number,
@@ -32,21 +32,21 @@ export function drawArrivals(
   random.int63();
   const order = [...pods.keys()];
   random.shuffle(order);
-  let asked = 0;
-  for (const { totalMilli } of pods) asked += totalMilli;
-  assert(asked > 0, 'at least one pod must request a GPU');
-  if (asked > demandMilli) {
-    while (asked > demandMilli) {
-      const [left] = order.splice(random.intn(order.length), 1);
-      asked -= pods[left!]!.totalMilli;
+  let requested = 0;
+  for (const { totalMilli } of pods) requested += totalMilli;
+  assert(requested > 0, 'at least one pod must request a GPU');
+  if (requested > demandMilli) {
+    while (requested > demandMilli) {
+      const [removed] = order.splice(random.intn(order.length), 1);
+      requested -= pods[removed!]!.totalMilli;
     }
-  } else if (asked < demandMilli) {
+  } else if (requested < demandMilli) {
     for (;;) {
       const index = random.intn(pods.length);
       const { eachMilli, totalMilli } = pods[index]!;
       // The authors' program counts only one GPU here, regardless of how many the pod requests.
-      if (asked + eachMilli > demandMilli) break;
-      asked += totalMilli;
+      if (requested + eachMilli > demandMilli) break;
+      requested += totalMilli;
       order.push(index);
     }
   }

@@ -24,7 +24,7 @@ export class Curve {
 
   add(sample: Sample): void {
     const percent = roundHalfEven(sample.arrivedPercent);
-    const bin = (this.#bins[percent] ??= nothing(percent));
+    const bin = (this.#bins[percent] ??= emptySums(percent));
     addTo(bin, sample, 1);
   }
 
@@ -35,7 +35,7 @@ export class Curve {
   columns(): readonly Column[] {
     const columns: Column[] = [];
     for (let percent = 0; percent < this.#bins.length; percent++) {
-      const sums = nothing(percent);
+      const sums = emptySums(percent);
       const own = this.#bins[percent];
       const bins = own === undefined ? [this.#bins[percent - 1], this.#bins[percent + 1]] : [own];
       for (const bin of bins) if (bin !== undefined) addTo(sums, bin, bin.count);
@@ -45,7 +45,7 @@ export class Curve {
   }
 }
 
-function nothing(arrivedPercent: number): Sums {
+function emptySums(arrivedPercent: number): Sums {
   return {
     arrivedPercent,
     allocatedPercent: 0,

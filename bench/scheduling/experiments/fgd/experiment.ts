@@ -11,9 +11,9 @@ import type { NodeView } from '../../../../src/scheduler/node-view.ts';
 import { PodViews, type PodView } from '../../../../src/scheduler/pod-view.ts';
 import { expecting } from '../../../../src/scheduler/policies/policy.ts';
 import { typicalPodsOf, type TypicalPod } from '../../../../src/scheduler/typical-pods.ts';
-import { Draw } from '../../statistics/random-stream.ts';
+import { RandomStream } from '../../statistics/random-stream.ts';
 import { DecisionLog } from '../../replay/decision-log.ts';
-import { drawArrivals } from './arrivals.ts';
+import { generateArrivals } from './arrivals.ts';
 import { Curve, type Column } from './curves.ts';
 
 /** The pods' total GPU request as a multiple of the cluster's capacity. */
@@ -61,12 +61,12 @@ export function runFgd(trace: FgdTrace, policy: Profile, seed: number): FgdRun {
     eachMilli: gpu?.milli ?? 0,
     totalMilli: (gpu?.milli ?? 0) * (gpu?.count ?? 0),
   }));
-  const { order, nodeRanks } = drawArrivals(seed, demands, nodes.length, demandRatio * gpuMilli);
+  const { order, nodeRanks } = generateArrivals(seed, demands, nodes.length, demandRatio * gpuMilli);
   const cache = new SchedulerCache();
   for (const [i, node] of nodes.entries()) cache.setNode(withRank(node, nodeRanks[i]!));
   const snapshot = cache.snapshot();
-  const draw = new Draw(`fgd ties ${seed}`);
-  const cycle = new SchedulingCycle(expecting(policy, typicalPods), (bound) => draw.integer(bound));
+  const random = new RandomStream(`fgd ties ${seed}`);
+  const cycle = new SchedulingCycle(expecting(policy, typicalPods), (bound) => random.integer(bound));
 
   const log = new DecisionLog();
   const curve = new Curve();

@@ -33,11 +33,11 @@ export class GoRandom {
 
   /** Returns an integer in [0, bound). `bound` must be at most 2^31 - 1. */
   intn(bound: number): number {
-    const draw = (): number => Number(this.int63() >> 32n);
-    if ((bound & (bound - 1)) === 0) return draw() & (bound - 1);
+    const sample = (): number => Number(this.int63() >> 32n);
+    if ((bound & (bound - 1)) === 0) return sample() & (bound - 1);
     const last = 2 ** 31 - 1 - (2 ** 31 % bound);
-    let value = draw();
-    while (value > last) value = draw();
+    let value = sample();
+    while (value > last) value = sample();
     return value % bound;
   }
 
@@ -55,17 +55,17 @@ export class GoRandom {
   /** Shuffles in place. It consumes random numbers differently from `perm`. */
   shuffle<T>(items: T[]): void {
     for (let i = items.length - 1; i > 0; i--) {
-      const j = this.#multiplied(i + 1);
+      const j = this.#lemire(i + 1);
       [items[i], items[j]] = [items[j]!, items[i]!];
     }
   }
 
   /** Returns an integer in [0, bound) by Lemire's multiplication method. */
-  #multiplied(bound: number): number {
-    const draw = (): bigint => (this.int63() >> 31n) * BigInt(bound);
+  #lemire(bound: number): number {
+    const sample = (): bigint => (this.int63() >> 31n) * BigInt(bound);
     const least = 2 ** 32 % bound;
-    let product = draw();
-    while (Number(product & 0xffff_ffffn) < least) product = draw();
+    let product = sample();
+    while (Number(product & 0xffff_ffffn) < least) product = sample();
     return Number(product >> 32n);
   }
 }

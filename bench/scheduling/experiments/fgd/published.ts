@@ -38,10 +38,10 @@ export interface PublishedRun {
 type Curves = Record<Figure, ReadonlyMap<number, number>>;
 
 /** @throws UserError if a table is missing or has the wrong format */
-export function readPublishedRuns(folder: string): readonly PublishedRun[] {
+export function readPublishedRuns(directory: string): readonly PublishedRun[] {
   const runs = new Map<string, PublishedRun & { readonly curves: Curves }>();
   for (const { file, field } of figures) {
-    const { rows } = readCsv(join(folder, file), ['workload', 'sc_policy', 'seed'], readRun);
+    const { rows } = readCsv(join(directory, file), ['workload', 'sc_policy', 'seed'], readRun);
     for (const { curve, ...run } of rows) {
       const key = `${run.list} ${run.policy} ${run.seed}`;
       const known = runs.get(key) ?? { ...run, curves: noCurves() };

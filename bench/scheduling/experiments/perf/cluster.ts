@@ -28,22 +28,22 @@ export async function measureCluster(
   const count = (full: number): number => Math.ceil(full * scale);
   const bound = new Set<string>();
   const informer = createInformer(client, platform, pods);
-  const note = ({ metadata: { uid }, spec }: Pod): void => {
+  const recordBinding = ({ metadata: { uid }, spec }: Pod): void => {
     if (spec.nodeName !== undefined) bound.add(uid);
   };
-  informer.addHandler({ added: note, updated: (_before, pod) => note(pod) });
+  informer.addHandler({ added: recordBinding, updated: (_before, pod) => recordBinding(pod) });
   const stop = new AbortController();
   const watching = informer.run(stop.signal);
 
   const nodeClient = client.resource(nodes);
   const nodeCount = count(workload.nodeCount);
   const churn = async (i: number): Promise<void> => {
-    const node = await nodeClient.create(asSent(workload.node(nodeCount + i)));
+    const node = await nodeClient.create(withoutServerFields(workload.node(nodeCount + i)));
     await nodeClient.delete(node.metadata.name);
   };
-  const make = (total: number, pod: (index: number) => Pod): Promise<void> =>
+  const createPods = (total: number, pod: (index: number) => Pod): Promise<void> =>
     inParallel(total, async (i) => {
-      await client.resource(pods).create(asSent(pod(i)));
+      await client.resource(pods).create(withoutServerFields(pod(i)));
       if (workload.churnEvery !== undefined && i % workload.churnEvery === 0) await churn(i);
     });
   /** Waits until `wanted` pods are bound or binding stops making progress. */
@@ -59,9 +59,12 @@ export async function measureCluster(
   const [firstCount, podCount] = [count(workload.firstCount), count(workload.podCount)];
   const somePods = [...(firstCount > 0 ? [workload.first(0)] : []), workload.pod(0)];
   for (const name of new Set(somePods.map(({ metadata }) => metadata.namespace ?? '')))
-    await makeNamespace(client, name);
-  await inParallel(nodeCount, async (i) => void (await nodeClient.create(asSent(workload.node(i)))));
-  await make(firstCount, workload.first);
+    await ensureNamespace(client, name);
+  await inParallel(
+    nodeCount,
+    async (i) => void (await nodeClient.create(withoutServerFields(workload.node(i)))),
+  );
+  await createPods(firstCount, workload.first);
   await settle(firstCount, () => {});
 
   const before = bound.size;
@@ -76,7 +79,7 @@ export async function measureCluster(
     if (bound.size > sampleBound) rates.push(((bound.size - sampleBound) * 1000) / (now - sampleAt));
     [sampleAt, sampleBound] = [now, bound.size];
   };
-  await Promise.all([make(podCount, workload.pod), settle(before + podCount, sample)]);
+  await Promise.all([createPods(podCount, workload.pod), settle(before + podCount, sample)]);
   stop.abort();
   await watching;
   return throughputOf(rates, ((bound.size - before) * 1000) / Math.max(1, endedMillis - startedMillis));
@@ -90,7 +93,7 @@ async function inParallel(total: number, act: (index: number) => Promise<void>):
   await Promise.all(Array.from({ length: inFlightMax }, work));
 }
 
-async function makeNamespace(client: ApiClient, name: string): Promise<void> {
+async function ensureNamespace(client: ApiClient, name: string): Promise<void> {
   try {
     await client.resource(namespaces).create({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
   } catch (error) {
@@ -99,7 +102,7 @@ async function makeNamespace(client: ApiClient, name: string): Promise<void> {
 }
 
 /** Removes the metadata that the API server sets. */
-function asSent<T extends ApiObject>({ metadata, ...object }: T): NewObject<T> {
-  const { uid: _uid, resourceVersion: _version, creationTimestamp: _time, ...said } = metadata;
-  return { ...object, metadata: said } as unknown as NewObject<T>;
+function withoutServerFields<T extends ApiObject>({ metadata, ...object }: T): NewObject<T> {
+  const { uid: _uid, resourceVersion: _version, creationTimestamp: _time, ...rest } = metadata;
+  return { ...object, metadata: rest } as unknown as NewObject<T>;
 }

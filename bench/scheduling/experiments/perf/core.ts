@@ -18,21 +18,21 @@ export function measureCore(workload: PerfWorkload, sampling: Sampling, scale: n
   const core = new SchedulerCore({ profiles: new Map([['default-scheduler', profile]]), seed: 1 });
   const count = (full: number): number => Math.ceil(full * scale);
   let nowMillis = 0;
-  const tell = (news: News) => core.step({ ...news, atMillis: nowMillis });
+  const send = (event: News) => core.step({ ...event, atMillis: nowMillis });
   const pods = new Map<string, Pod>();
   /** Schedules until no more pods can be placed, and returns the number that were bound. */
   const settle = (): number => {
     for (let bound = 0; ;) {
-      const actions = tell({ type: 'decide' });
+      const actions = send({ type: 'decide' });
       if (actions.length === 0) return bound;
       for (const action of actions) {
         if (action.type === 'bind') {
           bound++;
           const pod = must(pods.get(action.pod.uid));
-          tell({ type: 'bound', uid: action.pod.uid });
-          tell({ type: 'pod', pod: { ...pod, spec: { ...pod.spec, nodeName: action.node } } });
+          send({ type: 'bound', uid: action.pod.uid });
+          send({ type: 'pod', pod: { ...pod, spec: { ...pod.spec, nodeName: action.node } } });
         } else if (action.type === 'evict') {
-          for (const { uid } of action.victims) tell({ type: 'pod-gone', pod: must(pods.get(uid)) });
+          for (const { uid } of action.victims) send({ type: 'pod-gone', pod: must(pods.get(uid)) });
           // Advance past the preemptor's backoff, so that it is retried.
           nowMillis += 10_000;
         }
@@ -41,25 +41,25 @@ export function measureCore(workload: PerfWorkload, sampling: Sampling, scale: n
   };
   const submit = (pod: Pod): void => {
     pods.set(pod.metadata.uid, pod);
-    tell({ type: 'pod', pod });
+    send({ type: 'pod', pod });
   };
   const nodeCount = count(workload.nodeCount);
-  for (let i = 0; i < nodeCount; i++) tell({ type: 'node', node: workload.node(i) });
+  for (let i = 0; i < nodeCount; i++) send({ type: 'node', node: workload.node(i) });
   for (let i = 0; i < count(workload.firstCount); i++) submit(workload.first(i));
   settle();
-  const made = Array.from({ length: count(workload.podCount) }, (_, i) =>
+  const measuredPods = Array.from({ length: count(workload.podCount) }, (_, i) =>
     workload.pod(i % workload.podCount),
   );
   const rates: number[] = [];
   const startedMillis = performance.now();
   let bound = 0;
   let [sampleAt, sampleBound] = [startedMillis, 0];
-  for (const [i, pod] of made.entries()) {
+  for (const [i, pod] of measuredPods.entries()) {
     submit(pod);
     if (workload.churnEvery !== undefined && i % workload.churnEvery === 0) {
       const node = workload.node(nodeCount + i);
-      tell({ type: 'node', node });
-      tell({ type: 'node-gone', name: node.metadata.name });
+      send({ type: 'node', node });
+      send({ type: 'node-gone', name: node.metadata.name });
     }
     bound += settle();
     if (bound - sampleBound < samplePods) continue;

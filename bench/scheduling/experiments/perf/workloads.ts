@@ -41,7 +41,7 @@ function nodeIn(zones: readonly string[]): (index: number) => Node {
   };
 }
 
-interface PodMake {
+interface PodTemplate {
   readonly name?: string;
   readonly color?: string;
   readonly namespace?: string;
@@ -55,7 +55,7 @@ function podsOf({
   namespace = 'default',
   spec,
   requests = { cpu: '100m', memory: '500Mi' },
-}: PodMake) {
+}: PodTemplate) {
   return (index: number): Pod => ({
     apiVersion: 'v1',
     kind: 'Pod',

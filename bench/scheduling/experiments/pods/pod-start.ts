@@ -29,24 +29,24 @@ export async function measurePodStart(
   const startedAt = new Map<string, number>();
   const durations = new Map<string, number>();
   const informer = createInformer(client, platform, pods, { labelSelector: 'drydock.dev/bench=pods' });
-  const note = ({ metadata: { name }, status }: Pod): void => {
+  const recordRunning = ({ metadata: { name }, status }: Pod): void => {
     const since = startedAt.get(name);
     if (status?.phase === 'Running' && since !== undefined && !durations.has(name))
       durations.set(name, clock.monotonicMillis() - since);
   };
-  informer.addHandler({ added: note, updated: (_before, pod) => note(pod) });
+  informer.addHandler({ added: recordRunning, updated: (_before, pod) => recordRunning(pod) });
   const stop = new AbortController();
   const watching = informer.run(stop.signal);
   await informer.waitForSync(stop.signal);
-  const own = client.resource(pods);
+  const podClient = client.resource(pods);
   const remove = (name: string): Promise<unknown> =>
-    own.delete(name, { namespace: 'default' }).catch(unlessGone);
+    podClient.delete(name, { namespace: 'default' }).catch(ignoreNotFound);
   const names = Array.from({ length: atOnce }, (_, i) => `bench-${Math.round(clock.wallMillis())}-${i}`);
   try {
     await Promise.all(
       names.map(async (name) => {
         startedAt.set(name, clock.monotonicMillis());
-        await own.create({
+        await podClient.create({
           apiVersion: 'v1',
           kind: 'Pod',
           metadata: { name, namespace: 'default', labels: { 'drydock.dev/bench': 'pods' } },
@@ -71,6 +71,6 @@ export async function measurePodStart(
 }
 
 /** Ignores NotFound, because a retried delete may find that the first attempt succeeded. */
-function unlessGone(error: unknown): void {
+function ignoreNotFound(error: unknown): void {
   if (!isApiError(error, 'NotFound')) throw error;
 }

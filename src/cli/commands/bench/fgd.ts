@@ -13,7 +13,7 @@ import {
   readPublishedRuns,
   type PublishedRun,
 } from '../../../../bench/scheduling/experiments/fgd/published.ts';
-import { deviationOf, meanOf } from '../../../../bench/scheduling/statistics/paired-difference.ts';
+import { standardDeviation, meanOf } from '../../../../bench/scheduling/statistics/paired-difference.ts';
 import {
   nodeListPath,
   openbPodLists,
@@ -176,7 +176,7 @@ function render(runs: readonly NamedRun[]): string {
 /** `95.39 ± 0.08`: mean and standard deviation. */
 function withSpread(values: readonly number[]): string {
   const mean = meanOf(values).toFixed(2);
-  return values.length === 1 ? mean : `${mean} ± ${deviationOf(values).toFixed(2)}`;
+  return values.length === 1 ? mean : `${mean} ± ${standardDeviation(values).toFixed(2)}`;
 }
 
 function curvesOf(runs: readonly NamedRun[]): string {

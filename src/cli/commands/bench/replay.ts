@@ -4,7 +4,7 @@ import { metrics, type Metric } from '../../../../bench/scheduling/replay/metric
 import type { ReplayReport } from '../../../../bench/scheduling/replay/replay.ts';
 import {
   holm,
-  deviationOf,
+  standardDeviation,
   meanOf,
   pairedDifference,
 } from '../../../../bench/scheduling/statistics/paired-difference.ts';
@@ -178,5 +178,7 @@ function signed(value: number): string {
 
 function withSpread(values: readonly number[]): string {
   if (values.length === 0) return '-';
-  return values.length === 1 ? short(values[0]!) : `${short(meanOf(values))} ± ${short(deviationOf(values))}`;
+  return values.length === 1
+    ? short(values[0]!)
+    : `${short(meanOf(values))} ± ${short(standardDeviation(values))}`;
 }

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 
 import { metrics } from '../../../../bench/scheduling/replay/metrics.ts';
-import { perform, type RunHooks } from '../../../../bench/scheduling/replay/run.ts';
-import { clusterOf } from '../../../../bench/scheduling/traces/cluster.ts';
+import { runPlan, type RunHooks } from '../../../../bench/scheduling/replay/run.ts';
+import { parseCluster } from '../../../../bench/scheduling/traces/cluster.ts';
 import type { News } from '../../../scheduler/core.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../../host/options.ts';
@@ -42,7 +42,7 @@ Examples:
       const play = async (more: Partial<RunHooks>): Promise<Played> => {
         const decisions: string[] = [];
         const write = (line: string): void => void decisions.push(line.trimEnd());
-        const { report, trace } = await perform(plan!, loadPolicy, { warn, write, ...more });
+        const { report, trace } = await runPlan(plan!, loadPolicy, { warn, write, ...more });
         return { report, trace, decisions };
       };
       const before = await play({});
@@ -55,7 +55,7 @@ Examples:
     });
 }
 
-type Played = Awaited<ReturnType<typeof perform>> & { readonly decisions: readonly string[] };
+type Played = Awaited<ReturnType<typeof runPlan>> & { readonly decisions: readonly string[] };
 
 function newsOf({ remove, add }: WhatIfOptions, nodes: readonly string[]): readonly News[] {
   const gone = (remove?.split(',') ?? []).flatMap((pattern) => {
@@ -66,7 +66,7 @@ function newsOf({ remove, add }: WhatIfOptions, nodes: readonly string[]): reado
       throw new UserError(`--remove ${pattern}: there is no such node; one is ${nodes[0]}`, { exitCode: 2 });
     return found;
   });
-  const more = add === undefined ? [] : clusterOf(add);
+  const more = add === undefined ? [] : parseCluster(add);
   return [
     ...gone.map((name): News => ({ type: 'node-gone', name })),
     ...more.map(({ metadata, ...node }): News => {
