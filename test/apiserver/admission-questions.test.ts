@@ -227,7 +227,7 @@ describe('a policy about admission itself', () => {
 });
 
 describe('mutating policies', () => {
-  /** Each named by its place. */
+  /** Creates a ConfigMap under these policies, which are named by their index, and returns its data. */
   async function dataAfter(...specs: readonly Json[]): Promise<Json> {
     const h = await Harness.start();
     const matchConstraints = { resourceRules: [ruleOf('', 'v1', 'configmaps')] };

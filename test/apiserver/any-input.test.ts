@@ -10,7 +10,10 @@ import { arbitraryObject } from '../api/schema/arbitrary-object.ts';
 import type { HttpResponse } from '../../src/platform/http.ts';
 import { configMap, Harness, pod, readText, type Json } from './harness.ts';
 
-/** Whatever comes, the server answers, soon, and goes on: it blames who asked, not itself. */
+/**
+ * Fuzzes the server. For any input it must respond promptly and keep serving, and errors must be 4xx and not
+ * 5xx.
+ */
 
 const objects: readonly Json[] = [
   pod('p', {
@@ -45,7 +48,7 @@ const contentTypes = [
   'application/strategic-merge-patch+json',
   'application/apply-patch+yaml',
 ] as const;
-/** They reach for a node, which is not there: that is nobody's fault. */
+/** These need a node, and there is none, so a 5xx is legitimate. */
 const streamed: ReadonlySet<string> = new Set(['attach', 'exec', 'log', 'portforward', 'proxy']);
 const accepted = [
   '*/*',
@@ -64,7 +67,7 @@ const paths = builtinResources.flatMap(({ group, version, resource, namespaced, 
   return ['', '/p', '/m', '/p/nothing', '/%', '/..', ...below].map((rest) => collection + rest);
 });
 
-/** Cuts something out of the middle and puts something else there. */
+/** Replaces a few bytes at a random position. */
 const splice = fc
   .tuple(fc.double({ min: 0, max: 1, noNaN: true }), fc.nat(8), fc.uint8Array({ maxLength: 8 }))
   .map(([at, cut, put]) => (bytes: Uint8Array): Uint8Array => {
@@ -102,7 +105,7 @@ const query = fc.dictionary(
   { maxKeys: 3 },
 );
 
-/** The real server blames itself for these, too. */
+/** kube-apiserver also returns 500 for these. */
 const asRealServer = /strconv\.ParseUint|resourceVersion should not be set on objects to be created/;
 
 async function expectNoBlame({ status, body: answer }: HttpResponse): Promise<void> {
@@ -139,7 +142,7 @@ it('never blames itself for what was sent', async () => {
   );
 }, 120_000);
 
-/** Objects that have the right types, and else whatever comes, with the path of their collection. */
+/** Generates objects with correct types and arbitrary values, together with the path of their collection. */
 const odd = fc
   .constantFrom(...builtinResources.keys())
   .map((index) => builtinResources[index]!)

@@ -140,7 +140,7 @@ describe('API services', () => {
     expect(paths['/apis/metrics.k8s.io/v1beta1/pods']).toEqual({ get: description.get });
     expect(definitions).toMatchObject({ PodMetrics: { type: 'object' }, 'io.k8s.api.core.v1.Pod': {} });
 
-    // A description that is deeper than the stack is none.
+    // An OpenAPI document that is nested too deeply is ignored.
     schemas = `{"paths":{"/apis/metrics.k8s.io/v1beta1/pods":${'['.repeat(20_000)}${']'.repeat(20_000)}}}`;
     await harness.platform.clock.advance(120_000);
     expect((await harness.get('/openapi/v2')).status).toBe(200);

@@ -31,7 +31,7 @@ const template = (containers: readonly Json[]): Json => ({
   spec: { containers },
 });
 
-/** `MANAGER OPERATION[/SUBRESOURCE]: FIELDS` of each entry. */
+/** Returns `MANAGER OPERATION[/SUBRESOURCE]: FIELDS` for each managedFields entry. */
 function ownersOf({ json }: Answer): string[] {
   return ((json['metadata'].managedFields ?? []) as Json[]).map(
     ({ manager, operation, subresource, fieldsV1 }) =>
@@ -381,7 +381,7 @@ describe('managers who know different versions of a kind', () => {
     await apply(`${scalers('v1')}/web`, old(50));
     const { metrics: _, ...rest } = metrics(0);
     const less = await apply(`${scalers('v2')}/web`, scaler('v2', { ...rest, minReplicas: 2 }));
-    // What is there is the default again.
+    // The field has its default again.
     expect(less.json['spec'].metrics[0].resource.target.averageUtilization).toBe(80);
     expect(ownersOf(less)).toHaveLength(1);
   });

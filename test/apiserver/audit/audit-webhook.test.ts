@@ -7,7 +7,7 @@ import { configMap, configMaps, Harness } from '../harness.ts';
 import type { Json } from '../harness.ts';
 import { settle, testPlatform } from '../test-platform.ts';
 
-/** One event for each request: at the end, or as it comes. */
+/** Records one event per request: on completion, or on receipt in strict mode. */
 const policyFor = (mode: AuditWebhookOptions['mode']) =>
   new AuditPolicy({
     apiVersion: 'audit.k8s.io/v1',
@@ -16,7 +16,10 @@ const policyFor = (mode: AuditWebhookOptions['mode']) =>
     rules: [{ level: 'Request', resources: [{ group: '', resources: ['configmaps'] }] }],
   });
 
-/** The lists that the sink has got; `answer` is its status, 0 = it is away, never = it says nothing. */
+/**
+ * Records the event lists that it receives. `status` is its response: 0 refuses the connection and `never`
+ * hangs.
+ */
 class Sink {
   answer: number | 'never' = 200;
   readonly lists: Json[][] = [];
@@ -89,7 +92,7 @@ it('holds no request up while the sink hangs, and keeps no more events than it m
   const { h, sink } = await start({ batchMax: 1 });
   sink.answer = 'never';
   await ask(h, 40);
-  // 15 are on their way and 10 wait.
+  // 15 are in flight and 10 are buffered.
   expect(sink.lists).toHaveLength(15);
   expect(await lostOf(h)).toBe(15);
 });
