@@ -12,7 +12,7 @@ function account(name: string, fields: Json = {}): Json {
 }
 
 describe('ServiceAccount', () => {
-  it('refuses pods of accounts that nobody made', async () => {
+  it('rejects a pod whose service account does not exist', async () => {
     const { call } = await start();
     const answer = await call('POST', pods, pod('p', { spec: { serviceAccountName: 'nobody' } }));
     expect(answer.status).toBe(403);
@@ -24,7 +24,7 @@ describe('ServiceAccount', () => {
   });
 
   it.each(['true', 'True'])(
-    'keeps pods and their ephemeral containers to listed secrets, if that is %s',
+    'limits pods and ephemeral containers to the listed secrets if enforcement is %s',
     async (value) => {
       const h = await Harness.start({ admission: {} });
       const annotations = { 'kubernetes.io/enforce-mountable-secrets': value };
@@ -43,7 +43,7 @@ describe('ServiceAccount', () => {
     },
   );
 
-  it('mounts a token where clients look for it, and hands on the secrets for pulling', async () => {
+  it('mounts a token at the standard path and copies the image pull secrets', async () => {
     const { must } = await start();
     await must('POST', accounts, account('bot', { imagePullSecrets: [{ name: 'registry' }] }));
     const { spec } = await must('POST', pods, pod('p', { spec: { serviceAccountName: 'bot' } }));
@@ -58,7 +58,7 @@ describe('ServiceAccount', () => {
     expect(spec.imagePullSecrets).toEqual([{ name: 'registry' }]);
   });
 
-  it('mounts none where the account or the pod does not want it', async () => {
+  it('mounts no token if the account or the pod disables automounting', async () => {
     const { must } = await start();
     await must('POST', accounts, account('bot', { automountServiceAccountToken: false }));
     const quiet = await must('POST', pods, pod('a', { spec: { serviceAccountName: 'bot' } }));
@@ -69,7 +69,7 @@ describe('ServiceAccount', () => {
 });
 
 describe('LimitRanger', () => {
-  it('fills in what containers leave out, and says so', async () => {
+  it('applies default resources and records them in an annotation', async () => {
     const { must } = await start({ disable: ['ServiceAccount'] });
     await must(
       'POST',
@@ -87,7 +87,7 @@ describe('LimitRanger', () => {
     });
   });
 
-  it('refuses what is more than the most', async () => {
+  it('rejects a limit above the maximum', async () => {
     const { call, must } = await start({ disable: ['ServiceAccount'] });
     await must('POST', '/api/v1/namespaces/default/limitranges', limits({ max: { cpu: '2' } }));
     const containers = [{ name: 'c', image: 'i', resources: { limits: { cpu: '3' } } }];
@@ -99,7 +99,7 @@ describe('LimitRanger', () => {
 });
 
 describe('Priority', () => {
-  it('writes the value of the class on the pod', async () => {
+  it('sets the pod priority from its class', async () => {
     const { call, must } = await start({ disable: ['ServiceAccount'] });
     const classes = '/apis/scheduling.k8s.io/v1/priorityclasses';
     const of = (name: string, value: number): Json => ({
@@ -122,7 +122,7 @@ describe('Priority', () => {
 });
 
 describe('RuntimeClass', () => {
-  it('sees no conflict with a label that the pod does not ask for, whatever it is called', async () => {
+  it('reports no conflict for a selector key that the pod lacks, even one named "constructor"', async () => {
     const h = await start();
     const nodeSelector = { constructor: 'a' };
     const runtimeClass = { metadata: { name: 'a' }, handler: 'a', scheduling: { nodeSelector } };
@@ -132,7 +132,7 @@ describe('RuntimeClass', () => {
     expect(made['spec'].nodeSelector).toEqual(nodeSelector);
   });
 
-  it('adds its tolerations, and leaves none that a wider one makes needless', async () => {
+  it('adds its tolerations and drops those that a broader one covers', async () => {
     const h = await start();
     const wide = { operator: 'Exists', effect: 'NoExecute' };
     const other = { key: 'a', operator: 'Exists', effect: 'NoSchedule' };
@@ -165,7 +165,7 @@ describe('ResourceQuota', () => {
     return h;
   }
 
-  it('lets in what fits, in whatever hurry', async () => {
+  it('admits exactly the quota under concurrent creates', async () => {
     const h = await withQuota({ configmaps: '5' });
     const answers = await Promise.all(
       Array.from({ length: 12 }, (_, i) => h.call('POST', configMaps, configMap(`c${i}`))),
@@ -183,13 +183,13 @@ describe('ResourceQuota', () => {
     });
   });
 
-  it('asks the containers of a pod with a budget of its own for nothing', async () => {
+  it('requires no container resources from a pod with pod-level resources', async () => {
     const h = await withQuota({ 'requests.cpu': '1' });
     const spec = { resources: { limits: { memory: '1Gi' } } };
     expect((await h.call('POST', pods, pod('p', { spec }))).status).toBe(201);
   });
 
-  it('wants containers to say what they need of what is limited', async () => {
+  it('requires containers to specify the limited resources', async () => {
     const h = await withQuota({ 'requests.cpu': '1' });
     expect((await h.call('POST', pods, pod('p'))).json['message']).toBe(
       'pods "p" is forbidden: failed quota: q: must specify requests.cpu for: c',
@@ -203,7 +203,7 @@ describe('ResourceQuota', () => {
     );
   });
 
-  it('charges a pod that comes into its scope', async () => {
+  it('charges a pod that an update brings into its scope', async () => {
     const h = await withQuota({ pods: '1' }, { scopes: ['Terminating'] });
     for (const name of ['p', 'q']) await h.must('POST', pods, pod(name));
     const ending = (name: string, activeDeadlineSeconds: number) =>
@@ -230,7 +230,7 @@ describe('ResourceQuota', () => {
     expect([await claiming('gold'), await claiming('tin')]).toEqual([403, 201]);
   });
 
-  it('counts the devices that a claim may get', async () => {
+  it('counts the maximum number of devices that a claim can get', async () => {
     const devices = 'gpu.deviceclass.resource.k8s.io/devices';
     const h = await withQuota({ [devices]: '1' });
     const of = (name: string, count: number): Json => ({ name, deviceClassName: 'gpu', count });
@@ -244,7 +244,7 @@ describe('ResourceQuota', () => {
     expect(answer.json['message']).toContain(`exceeded quota: q, requested: ${devices}=39,`);
   });
 
-  it('lets nothing in that nobody has counted yet', async () => {
+  it('rejects objects until the quota has a status', async () => {
     const h = await Harness.start();
     await h.must('POST', quotas, {
       apiVersion: 'v1',
@@ -266,7 +266,7 @@ describe('PodSecurity', () => {
   });
   const label = 'pod-security.kubernetes.io';
 
-  it('holds pods to the standard of their namespace, and warns of what makes them', async () => {
+  it('enforces the standard on pods and warns about workloads', async () => {
     const h = await Harness.start();
     await h.must('POST', '/api/v1/namespaces', namespace({ [`${label}/enforce`]: 'baseline' }));
     const privileged = { containers: [{ name: 'c', image: 'i', securityContext: { privileged: true } }] };
@@ -298,7 +298,7 @@ describe('PodSecurity', () => {
       { livenessProbe: { tcpSocket: { host: '127.0.0.1', port: 1 } } },
       'uses probe or lifecycle host "127.0.0.1"',
     ],
-  ])('refuses as %s %j', async (level, container, violation) => {
+  ])('rejects at level %s: %j', async (level, container, violation) => {
     const h = await Harness.start();
     await h.must('POST', '/api/v1/namespaces', namespace({ [`${label}/enforce`]: level }));
     const spec = { hostUsers: false, containers: [{ name: 'c', image: 'i', ...container }] };
@@ -306,7 +306,7 @@ describe('PodSecurity', () => {
     expect(answer.json['message']).toContain(violation);
   });
 
-  it('tells the audit log what breaks the standard that is audited', async () => {
+  it('adds an audit annotation for violations of the audit level', async () => {
     const lines: string[] = [];
     const policy = new AuditPolicy({
       apiVersion: 'audit.k8s.io/v1',
@@ -321,7 +321,7 @@ describe('PodSecurity', () => {
     );
   });
 
-  it('tells of pods that are there when a namespace becomes stricter', async () => {
+  it('warns about existing pods when a namespace becomes stricter', async () => {
     const h = await Harness.start();
     await h.must('POST', '/api/v1/namespaces', namespace({}));
     await h.must('POST', '/api/v1/namespaces/n/pods', pod('p', { spec: { hostNetwork: true } }));
@@ -335,7 +335,7 @@ describe('PodSecurity', () => {
     expect(wrong.json['message']).toContain('must be one of privileged, baseline, restricted');
   });
 
-  it('has a standard for namespaces that name none, and exceptions', async () => {
+  it('applies the configured defaults and exemptions', async () => {
     const lax = { level: 'privileged', version: 'latest' } as const;
     const enforce = { level: 'baseline', version: 'v1.30' } as const;
     const podSecurity = {
@@ -379,8 +379,8 @@ async function start(admission: { disable?: string[] } = {}) {
   return { call: harness.call.bind(harness), must: harness.must.bind(harness) };
 }
 
-describe('what is sent to subresources', () => {
-  it('is judged like objects: a policy can forbid to run programs in pods', async () => {
+describe('admission of subresource requests', () => {
+  it('lets a policy deny exec', async () => {
     const h = await Harness.start();
     await h.must('POST', pods, pod('p'));
     const api = '/apis/admissionregistration.k8s.io/v1';
@@ -410,7 +410,7 @@ describe('what is sent to subresources', () => {
     expect(await exec('ls')).toBe('pod p does not have a host assigned');
   });
 
-  it('tells a pod the zone of the node that it is bound to', async () => {
+  it('copies the zone label of the node to a pod on binding', async () => {
     const h = await Harness.start();
     const zone = { 'topology.kubernetes.io/zone': 'z1' };
     await h.must('POST', '/api/v1/nodes', {

@@ -34,8 +34,8 @@ async function bind(h: Harness, spec: Json, validationActions = ['Deny']): Promi
   await settle();
 }
 
-describe('who knows one version of a kind', () => {
-  it('judges writes of every other in it, unless he wants to be exact', async () => {
+describe('matchPolicy Equivalent', () => {
+  it('validates other versions in the matched version, unless the match policy is Exact', async () => {
     const h = await Harness.start();
     const matchConstraints = { resourceRules: [ruleOf('autoscaling', 'v2', 'horizontalpodautoscalers')] };
     const expression =
@@ -53,7 +53,7 @@ describe('who knows one version of a kind', () => {
     expect((await h.call('POST', scalers, scaler('b'))).status).toBe(201);
   });
 
-  it('changes them in it, and its client gets what he asked for', async () => {
+  it('mutates in the matched version and responds in the requested one', async () => {
     const reviews: Json[] = [];
     const answer = async (_: unknown, { body }: HttpRequest): Promise<HttpResponse> => {
       const { request } = JSON.parse(new TextDecoder().decode(body)) as Json;
@@ -90,8 +90,8 @@ describe('who knows one version of a kind', () => {
   });
 });
 
-describe('the rules of a policy', () => {
-  it('ask what somebody may do', async () => {
+describe('the expressions of a policy', () => {
+  it('can call the authorizer', async () => {
     const h = await Harness.start();
     const matchConstraints = { resourceRules: [ruleOf('', 'v1', 'configmaps')] };
     const may = "authorizer.group('').resource('secrets').namespace('default').check('get')";
@@ -120,7 +120,7 @@ describe('the rules of a policy', () => {
     expect(refused.json['message']).toContain('denied request: who may not read secrets: true');
   });
 
-  it('are known before they run', async () => {
+  it('are type-checked when the policy is created', async () => {
     const h = await Harness.start();
     const validations = [{ expression: "authorizer.group('').check('get')" }];
     const spec = { matchConstraints: { resourceRules: [ruleOf('', 'v1', 'configmaps')] }, validations };
@@ -131,7 +131,7 @@ describe('the rules of a policy', () => {
     expect(answer.json['message']).toContain("found no matching overload for 'check'");
   });
 
-  it('tell the audit log what they are told to, and what they only noticed', async () => {
+  it('add audit annotations and record audited violations', async () => {
     const events: Json[] = [];
     const policy = new AuditPolicy({
       apiVersion: 'audit.k8s.io/v1',
@@ -193,13 +193,13 @@ describe('a mutating webhook', () => {
     return { h, reviews };
   }
 
-  it.each(['v1', 'v1beta1'])('may refuse a deletion, in %s', async (version) => {
+  it.each(['v1', 'v1beta1'])('can deny a deletion with review version %s', async (version) => {
     const { h, reviews } = await asking('DELETE', 'replicationcontrollers', version, { allowed: false });
     expect((await h.call('DELETE', `${controllers}/web`)).json['message']).toContain('denied the request');
     expect(reviews[0]).toMatchObject({ apiVersion: `admission.k8s.io/${version}` });
   });
 
-  it('sees a Scale where one is written, and may change it', async () => {
+  it('receives and can change the Scale of a scale request', async () => {
     const patch = btoa(JSON.stringify([{ op: 'replace', path: '/spec/replicas', value: 3 }]));
     const { h, reviews } = await asking('UPDATE', 'replicationcontrollers/scale', 'v1', {
       allowed: true,
@@ -213,8 +213,8 @@ describe('a mutating webhook', () => {
   });
 });
 
-describe('a policy about admission itself', () => {
-  it('holds for webhook configurations, and not for policies', async () => {
+describe('a policy on admission configuration', () => {
+  it('applies to webhook configurations but not to policies', async () => {
     const h = await Harness.start();
     const resourceRules = [{ ...ruleOf('admissionregistration.k8s.io', 'v1', '*'), operations: ['*'] }];
     await bind(h, { matchConstraints: { resourceRules }, validations: [{ expression: 'false' }] });
@@ -248,7 +248,7 @@ describe('mutating policies', () => {
     patch: `[JSONPatch{op: 'add', path: '/data/trace', value: object.data.trace + '${letter}'}]`,
   });
 
-  it('change nothing by a patch whose test fails', async () => {
+  it('ignore a patch whose test operation fails', async () => {
     const patch =
       "[JSONPatch{op: 'add', path: '/data/a', value: 'b'}, JSONPatch{op: 'test', path: '/data/a', value: 'c'}]";
     expect(await dataAfter({ patch })).toEqual({ trace: '' });
@@ -259,7 +259,7 @@ describe('mutating policies', () => {
     expect(await dataAfter({ patch })).toEqual({ trace: 'a~1~0b' });
   });
 
-  it('see what those before them made, and later changes if they want to', async () => {
+  it('see earlier mutations, and later ones if they are reinvoked', async () => {
     const matchConditions = [{ name: 'after', expression: "object.data.trace.contains('b')" }];
     const again = { reinvocationPolicy: 'IfNeeded' };
     const specs = [{ ...adding('a'), ...again }, adding('b'), { ...adding('c'), matchConditions }];

@@ -24,11 +24,11 @@ const notReady = fiveMinutes('node.kubernetes.io/not-ready');
 const unreachable = fiveMinutes('node.kubernetes.io/unreachable');
 
 describe('DefaultTolerationSeconds', () => {
-  it('lets a pod stay for five minutes on a node that is not ready or not reachable', () => {
+  it('adds five-minute tolerations for not-ready and unreachable nodes', () => {
     expect(admitted()).toEqual([notReady, unreachable]);
   });
 
-  it('adds to what the pod says, and only what it does not say itself', () => {
+  it('adds only the tolerations that the pod lacks', () => {
     const own: Toleration = {
       key: notReady.key!,
       operator: 'Exists',
@@ -40,7 +40,7 @@ describe('DefaultTolerationSeconds', () => {
     expect(admitted([other])).toEqual([other, notReady, unreachable]);
   });
 
-  it('leaves a pod alone that tolerates everything', () => {
+  it('does not change a pod that tolerates everything', () => {
     const all: Toleration = { operator: 'Exists' };
     expect(admitted([all])).toEqual([all]);
   });

@@ -120,7 +120,7 @@ beforeAll(async () => {
     await server.must('POST', `/api/v1/namespaces/default/${object['kind'].toLowerCase()}s`, object);
 });
 
-it('never blames itself for what was sent', async () => {
+it('never returns a server error for malformed input', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.constantFrom('GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'),
@@ -158,7 +158,7 @@ const odd = fc
     });
   });
 
-it('bears odd objects of every kind, new and written over others', async () => {
+it('handles creates and updates with arbitrary objects of every kind', async () => {
   await fc.assert(
     fc.asyncProperty(odd, fc.constantFrom(...accepted), async ({ path, object }, accept) => {
       for (const [method, place] of [

@@ -45,8 +45,8 @@ const answers: Readonly<Record<string, Json>> = {
   },
 };
 
-describe('API services', () => {
-  it('say what this server serves', async () => {
+describe('APIServices', () => {
+  it('exist for the group versions that this server serves', async () => {
     const harness = await Harness.start();
     const { items } = await harness.must('GET', apiServices);
     const names = (items as Json[]).map(({ metadata }) => metadata.name as string);
@@ -67,7 +67,7 @@ describe('API services', () => {
     });
   });
 
-  it('are checked', async () => {
+  it('are validated', async () => {
     const harness = await Harness.start();
     const service = { namespace: '', name: 'x', port: 0 };
     const answer = await harness.call('POST', apiServices, apiService({ version: 'v2', service }));
@@ -76,7 +76,7 @@ describe('API services', () => {
     );
   });
 
-  it('lead to other servers, once these answer', async () => {
+  it('proxy to an extension server once it is available', async () => {
     const seen: [Address, HttpRequest][] = [];
     let schemas: string | undefined;
     const remote = async (address: Address, request: HttpRequest): Promise<HttpResponse> => {

@@ -40,7 +40,7 @@ function ownersOf({ json }: Answer): string[] {
 }
 
 describe('server-side apply', () => {
-  it('makes what is not there, changes what is its own, and refuses what is somebody else’s', async () => {
+  it('creates a missing object, updates its own fields and conflicts on those of other managers', async () => {
     const made = await apply(`${configMaps}/a`, configMap('a', { x: '1', y: '1' }));
     expect([made.status, ownersOf(made)]).toEqual([201, ['me Apply: {"f:data":{"f:x":{},"f:y":{}}}']]);
     await h.patch(`${configMaps}/a?fieldManager=other`, { data: { y: '2' } });
@@ -61,7 +61,7 @@ describe('server-side apply', () => {
     expect(less.json['data']).toEqual({ x: '2' });
   });
 
-  it('names several conflicts by their managers', async () => {
+  it('groups several conflicts by manager', async () => {
     await apply(`${configMaps}/a`, configMap('a', { x: '1', y: '1' }), 'fieldManager=a');
     await apply(`${configMaps}/a`, configMap('a', { z: '1' }), 'fieldManager=b');
     const refused = await apply(`${configMaps}/a`, configMap('a', { x: '2', y: '2', z: '2' }));
@@ -70,14 +70,14 @@ describe('server-side apply', () => {
     );
   });
 
-  it('writes nothing when it says what is so already', async () => {
+  it('writes nothing if the configuration is unchanged', async () => {
     const first = await apply(`${configMaps}/a`, configMap('a', { x: '1' }));
     await h.platform.clock.advance(60_000);
     const again = await apply(`${configMaps}/a`, configMap('a', { x: '1' }));
     expect(again.json).toEqual(first.json);
   });
 
-  it('merges containers by name and owns only what it says', async () => {
+  it('merges containers by name and owns only the applied fields', async () => {
     const spec = {
       selector: { matchLabels: { app: 'web' } },
       template: template([{ name: 'a', image: 'i:1' }]),
@@ -105,12 +105,12 @@ describe('server-side apply', () => {
       409,
       'uid mismatch: the provided object specified uid u, and no existing object',
     ],
-  ])('refuses %j with %d', async (body, status, words) => {
+  ])('rejects %j with %d', async (body, status, words) => {
     const answer = await apply(`${configMaps}/a`, body);
     expect([answer.status, answer.json['message']]).toEqual([status, expect.stringContaining(words)]);
   });
 
-  it('refuses items that are named twice or not at all', async () => {
+  it('rejects list items with duplicate or missing keys', async () => {
     const secrets = [{ name: 'a' }, { name: 'a' }, { kind: 'Secret' }];
     const account = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'a' }, secrets };
     const answer = await apply('/api/v1/namespaces/default/serviceaccounts/a', account);
@@ -121,7 +121,7 @@ describe('server-side apply', () => {
     );
   });
 
-  it('takes the empty text for a key that Go always writes, and leaves the item to the rules of its kind', async () => {
+  it('defaults a missing key that Go always serializes to "", and leaves it to validation', async () => {
     const answer = await apply(`${deployments}/web`, deployment({ template: template([{ image: 'k' }]) }));
     expect([answer.status, answer.json['message']]).toEqual([
       422,
@@ -129,7 +129,7 @@ describe('server-side apply', () => {
     ]);
   });
 
-  it('needs a manager, and knows no force but its own', async () => {
+  it('requires a field manager, and allows force only for apply', async () => {
     const nobody = await apply(`${configMaps}/a`, configMap('a'), '');
     expect([nobody.status, nobody.json['message']]).toEqual([
       422,
@@ -139,7 +139,7 @@ describe('server-side apply', () => {
     expect(forced.json['message']).toContain('force: Forbidden: may not be specified for non-apply patch');
   });
 
-  it('needs the right to create what is not there', async () => {
+  it('requires the create permission for a missing object', async () => {
     const rule = { apiGroups: [''], resources: ['configmaps'], verbs: ['patch'] };
     const rbac = '/apis/rbac.authorization.k8s.io/v1';
     await h.must('POST', `${rbac}/clusterroles`, { metadata: { name: 'patcher' }, rules: [rule] });
@@ -162,10 +162,10 @@ describe('server-side apply', () => {
   });
 });
 
-describe("kubectl's change to server-side apply", () => {
+describe("kubectl's upgrade to server-side apply", () => {
   const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
 
-  it('takes over what it applied on its side, and keeps the annotation true', async () => {
+  it('takes over fields from client-side apply and updates the annotation', async () => {
     const text = JSON.stringify(configMap('a', { x: '1', y: '1' }));
     await h.must(
       'POST',
@@ -179,7 +179,7 @@ describe("kubectl's change to server-side apply", () => {
     expect(JSON.parse(taken.json['metadata'].annotations[lastApplied])).toEqual(configMap('a', { x: '2' }));
   });
 
-  it('writes the annotation as kubectl does, which compares the texts', async () => {
+  it('encodes the annotation exactly as kubectl does, because kubectl compares the text', async () => {
     await h.must('POST', configMaps, configMap('a', {}, { annotations: { [lastApplied]: '{}' } }));
     const { json } = await apply(
       `${configMaps}/a`,
@@ -189,7 +189,7 @@ describe("kubectl's change to server-side apply", () => {
     expect(json['metadata'].annotations[lastApplied]).toContain(String.raw`"x":"\u003c\u0026\u003e\u2028"`);
   });
 
-  it('lets it hand its fields from one manager to another', async () => {
+  it('allows moving fields from one manager to another', async () => {
     const made = await h.must(
       'POST',
       `${configMaps}?fieldManager=kubectl-client-side-apply`,
@@ -214,7 +214,7 @@ describe("kubectl's change to server-side apply", () => {
 });
 
 describe('managed fields', () => {
-  it('tell who changed what, and when something changed', async () => {
+  it('record which manager changed which fields, and when', async () => {
     await h.must('POST', `${configMaps}?fieldManager=a`, configMap('m', { x: '1', y: '1' }));
     const before = await h.get(`${configMaps}/m`);
     await h.platform.clock.advance(60_000);
@@ -232,7 +232,7 @@ describe('managed fields', () => {
     ]);
   });
 
-  it('are forgotten on request, and then nobody owns anything until somebody applies', async () => {
+  it('can be reset, and are then not tracked until the next apply', async () => {
     await h.must('POST', configMaps, configMap('m', { x: '1' }));
     await h.patch(`${configMaps}/m`, { metadata: { managedFields: [{}] } });
     expect(ownersOf(await h.patch(`${configMaps}/m`, { data: { y: '1' } }))).toEqual([]);
@@ -242,12 +242,12 @@ describe('managed fields', () => {
     ]);
   });
 
-  it('are forgotten for an empty list too, whatever the manual says', async () => {
+  it('are also reset by an empty list, contrary to the documentation', async () => {
     await h.must('POST', configMaps, configMap('m', { x: '1' }));
     expect(ownersOf(await h.patch(`${configMaps}/m`, { metadata: { managedFields: [] } }))).toEqual([]);
   });
 
-  it('that a client writes are put in order, without those of nothing or of no version', async () => {
+  it('from a client are sorted, and empty entries and unknown versions are dropped', async () => {
     const { metadata } = await h.must('POST', configMaps, configMap('m', { x: '1' }));
     const edits = [{ manager: 'b' }, { manager: 'a' }, { manager: 'c', fieldsV1: {} }, { apiVersion: 'v0' }];
     const managedFields = edits.map((edit) => ({ ...metadata.managedFields[0], ...edit }));
@@ -255,13 +255,13 @@ describe('managed fields', () => {
     expect(json['metadata'].managedFields).toEqual([managedFields[1], managedFields[0]]);
   });
 
-  it('are not written for their times alone', async () => {
+  it('are not written if only their timestamps change', async () => {
     const made = await h.must('POST', configMaps, configMap('m', { x: '1' }));
     const managedFields = [{ ...made['metadata'].managedFields[0], time: '2001-01-01T00:00:00Z' }];
     expect((await h.patch(`${configMaps}/m`, { metadata: { managedFields } })).json).toEqual(made);
   });
 
-  it('keep ten updaters apart and fold the oldest', async () => {
+  it('keep ten update managers and merge the oldest', async () => {
     await h.must('POST', `${configMaps}?fieldManager=m0`, configMap('m', { k0: '1' }));
     let last: Answer | undefined;
     for (let i = 1; i <= 12; i++) {
@@ -275,7 +275,7 @@ describe('managed fields', () => {
     );
   });
 
-  it('know a status from the object, and who scales it', async () => {
+  it('track the status and scale subresources separately', async () => {
     const spec = {
       replicas: 1,
       selector: { matchLabels: { app: 'web' } },
@@ -297,7 +297,7 @@ describe('managed fields', () => {
   it.each([
     requestTooLargeError(),
     new EtcdError('resource-exhausted', 'grpc: received message larger than max (2304490 vs. 2097152)'),
-  ])('are left out where the object would be too large with them: $message', async (refusal) => {
+  ])('are dropped if the object is too large with them: $message', async (refusal) => {
     let isRefused = false;
     h.etcd.beforeTxn = ({ success }) => {
       const [put] = success;
@@ -311,7 +311,7 @@ describe('managed fields', () => {
     expect(applied.status).toBe(413);
   });
 
-  it('are none of a binding’s business', async () => {
+  it('are not changed by a binding', async () => {
     const pods = '/api/v1/namespaces/default/pods';
     await h.must('POST', pods, {
       metadata: { name: 'p' },
@@ -326,14 +326,14 @@ describe('managed fields', () => {
   });
 });
 
-it('names an owner once, and says so', async () => {
+it('removes a duplicate owner reference with a warning', async () => {
   const owner = { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: 'u' };
   const made = await h.call('POST', configMaps, configMap('o', {}, { ownerReferences: [owner, owner] }));
   expect(made.json['metadata'].ownerReferences).toEqual([owner]);
   expect(made.headers['warning']).toContain('duplicate UID(s) observed: [u]');
 });
 
-describe('managers who know different versions of a kind', () => {
+describe('managers that use different versions of a kind', () => {
   const scalers = (version: string): string =>
     `/apis/autoscaling/${version}/namespaces/default/horizontalpodautoscalers`;
   const scaler = (version: string, spec: Json): Json => ({
@@ -354,7 +354,7 @@ describe('managers who know different versions of a kind', () => {
   const old = (targetCPUUtilizationPercentage: number): Json =>
     scaler('v1', { maxReplicas: 3, targetCPUUtilizationPercentage });
 
-  it('own the same by other names', async () => {
+  it('conflict on the same field under different names', async () => {
     const made = await apply(`${scalers('v1')}/web`, old(50), 'fieldManager=old');
     expect(made.status).toBe(201);
     const refused = await apply(`${scalers('v2')}/web`, scaler('v2', metrics(60)), 'fieldManager=new');
@@ -370,14 +370,14 @@ describe('managers who know different versions of a kind', () => {
     expect(ownersOf(forced)[1]).toContain('f:maxReplicas');
   });
 
-  it('lose what others write, whatever they call it', async () => {
+  it('lose a field that another manager writes in another version', async () => {
     await apply(`${scalers('v1')}/web`, old(50), 'fieldManager=old');
     const changed = await h.patch(`${scalers('v2')}/web?fieldManager=new`, { spec: metrics(70) });
     expect(ownersOf(changed)[0]).not.toContain('targetCPUUtilizationPercentage');
     expect(ownersOf(changed)[1]).toMatch(/^new Update: .*f:metrics/);
   });
 
-  it('take away in one version what they applied in another', async () => {
+  it('remove in one version what they applied in another', async () => {
     await apply(`${scalers('v1')}/web`, old(50));
     const { metrics: _, ...rest } = metrics(0);
     const less = await apply(`${scalers('v2')}/web`, scaler('v2', { ...rest, minReplicas: 2 }));
@@ -400,7 +400,7 @@ it.each([
     },
   ],
 ])(
-  'to apply the same to %s again writes nothing, though it is stored in other words',
+  'applying the same configuration to %s again writes nothing, although it is stored normalized',
   async (plural, body) => {
     const path = `/api/v1/namespaces/default/${plural}/a`;
     const first = await apply(path, body);
@@ -410,7 +410,7 @@ it.each([
   },
 );
 
-it('items with the same key outlast an apply of others, and are owned together', async () => {
+it('items with duplicate keys survive an apply of other items, and are owned together', async () => {
   const withEnv = (...env: readonly Json[]): Json =>
     deployment({
       selector: { matchLabels: { app: 'web' } },
@@ -427,7 +427,7 @@ it('items with the same key outlast an apply of others, and are owned together',
   expect(envOf(forced)).toEqual([first, other]);
 });
 
-it('items that an apply puts in another order let those of others go first', async () => {
+it('an apply that reorders items puts the items of other managers first', async () => {
   const withFinalizers = (...names: readonly string[]): Json =>
     configMap('a', {}, { finalizers: names.map((name) => `a.io/${name}`) });
   await h.must('POST', configMaps, withFinalizers('a', 'b', 'c'));
@@ -435,7 +435,7 @@ it('items that an apply puts in another order let those of others go first', asy
   expect(json).toMatchObject({ metadata: withFinalizers('b', 'c', 'a')['metadata'] });
 });
 
-it('who replaces a DaemonSet without the count of its templates owns that count', async () => {
+it('replacing a DaemonSet without its template generation takes ownership of that annotation', async () => {
   const path = '/apis/apps/v1/namespaces/default/daemonsets';
   const spec = { selector: { matchLabels: { app: 'web' } }, template: template([{ name: 'c', image: 'i' }]) };
   const body = { metadata: { name: 'a' }, spec };
@@ -447,7 +447,7 @@ it('who replaces a DaemonSet without the count of its templates owns that count'
   expect(metadata.annotations).toEqual(replaced.json['metadata'].annotations);
 });
 
-it('a null that is applied is no default in a key, and an empty text in the annotation of kubectl', async () => {
+it('an applied null is not defaulted in a key, and is "" in the kubectl annotation', async () => {
   const path = '/api/v1/namespaces/default/services/a';
   const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
   const spec = { ports: [{ port: 80, protocol: null }] };
@@ -459,7 +459,7 @@ it('a null that is applied is no default in a key, and an empty text in the anno
   expect(again.json['metadata'].annotations[lastApplied]).toContain('"annotations":{"a":""}');
 });
 
-it('who has applied replicas to a scale keeps them as long as he applies anything to it', async () => {
+it('a manager that applied replicas to a scale keeps them while it applies anything to it', async () => {
   const selector = { matchLabels: { app: 'web' } };
   await h.must(
     'POST',
@@ -475,7 +475,7 @@ it('who has applied replicas to a scale keeps them as long as he applies anythin
   );
 });
 
-it('an apply that changes nothing but its time is written if that moves it behind another one', async () => {
+it('an apply that changes only its timestamp is written if that reorders the managers', async () => {
   const path = `${configMaps}/a`;
   const first = configMap('a', { x: '1' }, { finalizers: [] });
   await apply(path, first);

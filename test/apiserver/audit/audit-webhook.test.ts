@@ -64,7 +64,7 @@ const lostOf = async (h: Harness): Promise<number> =>
     /^apiserver_audit_error_total\{plugin="webhook"\} (\d+)$/m.exec((await h.get('/metrics')).text)?.[1],
   );
 
-it('sends events together: as many as may be, or those that have waited long enough', async () => {
+it('sends a batch when it is full or has waited long enough', async () => {
   const { h, sink } = await start();
   await ask(h, 5);
   await settle();
@@ -76,7 +76,7 @@ it('sends events together: as many as may be, or those that have waited long eno
   expect(sink.lists[0]![0]).toMatchObject({ stage: 'ResponseComplete', verb: 'list' });
 });
 
-it('tries again, and counts what is lost at last', async () => {
+it('retries, and counts the events that are finally lost', async () => {
   const { h, sink } = await start();
   sink.answer = 503;
   await ask(h, 4);
@@ -88,7 +88,7 @@ it('tries again, and counts what is lost at last', async () => {
   expect(await lostOf(h)).toBe(4);
 });
 
-it('holds no request up while the sink hangs, and keeps no more events than it may', async () => {
+it('blocks no request while the sink hangs, and bounds its buffer', async () => {
   const { h, sink } = await start({ batchMax: 1 });
   sink.answer = 'never';
   await ask(h, 40);
@@ -97,7 +97,7 @@ it('holds no request up while the sink hangs, and keeps no more events than it m
   expect(await lostOf(h)).toBe(15);
 });
 
-it('sends no faster than it may', async () => {
+it('throttles batches', async () => {
   const { h, sink } = await start({ batchMax: 1, throttle: { burst: 2, perSecond: 1 } });
   await ask(h, 5);
   await settle();
@@ -106,7 +106,7 @@ it('sends no faster than it may', async () => {
   expect(sink.lists).toHaveLength(4);
 });
 
-it('shortens events that are too long', async () => {
+it('truncates events that are too long', async () => {
   const { h, sink } = await start({ batchMax: 1, sizes: { eventBytesMax: 1_500, batchBytesMax: 10_000 } });
   await h.must('POST', configMaps, configMap('small', { a: 'b' }));
   await h.must('POST', configMaps, configMap('large', { a: 'b'.repeat(2_000) }));
@@ -117,7 +117,7 @@ it('shortens events that are too long', async () => {
   expect(large['requestObject']).toBeUndefined();
 });
 
-it('lets nothing be done that nobody hears of, when it is strict', async () => {
+it('fails a request whose event cannot be delivered in strict mode', async () => {
   const { h, sink } = await start({ mode: 'blocking-strict', initialBackoffMillis: 1_000 });
   await h.must('POST', configMaps, configMap('seen'));
   sink.answer = 0;
@@ -132,7 +132,7 @@ it('lets nothing be done that nobody hears of, when it is strict', async () => {
   expect(sink.sizes).toEqual([1, 1, 1, 1, 1, 1, 1]);
 });
 
-it('sends what still waits when the server stops', async () => {
+it('flushes buffered events when the server stops', async () => {
   const { h, sink } = await start();
   await ask(h, 2);
   await h.server.stop();

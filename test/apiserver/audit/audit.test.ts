@@ -14,7 +14,7 @@ async function serverWith(policy: AuditPolicy): Promise<{ h: Harness; events: Js
 }
 
 describe('the audit log', () => {
-  it('tells who asked for what, how it was judged and answered', async () => {
+  it('records the user, the request, the authorization decision and the response', async () => {
     const { h, events } = await serverWith(policyOf([{ level: 'Metadata' }]));
     const headers = { 'impersonate-user': 'eve', 'audit-id': 'a-1', 'user-agent': 'test/1' };
     const answer = await h.call('GET', `${configMaps}/x`, undefined, { headers });
@@ -47,7 +47,7 @@ describe('the audit log', () => {
     });
   });
 
-  it('has no objects in events that would be too long', async () => {
+  it('omits objects from events that would be too long', async () => {
     const events: Json[] = [];
     const policy = policyOf([{ level: 'RequestResponse' }], { omitStages: ['RequestReceived'] });
     const write = (line: string) => void events.push(JSON.parse(line) as Json);
@@ -64,7 +64,7 @@ describe('the audit log', () => {
     expect((await h.get('/metrics')).text).toContain('apiserver_audit_error_total{plugin="log"} 1');
   });
 
-  it('has what the policy wants of each request, and no more', async () => {
+  it('records each request at the level that the policy specifies', async () => {
     const { h, events } = await serverWith(
       policyOf(
         [
@@ -93,7 +93,7 @@ describe('the audit log', () => {
     expect(JSON.stringify(events)).not.toContain('managedFields');
   });
 
-  it('has the beginning of a watch, and its end', async () => {
+  it('records the start and the end of a watch', async () => {
     const { h, events } = await serverWith(policyOf([{ level: 'Metadata', verbs: ['watch'] }]));
     const watch = await h.watch(`${configMaps}?watch=true`);
     expect(events.map(({ stage }) => stage as string)).toEqual(['RequestReceived', 'ResponseStarted']);
@@ -101,7 +101,7 @@ describe('the audit log', () => {
     expect(events.at(-1)).toMatchObject({ stage: 'ResponseComplete' });
   });
 
-  it('has a long list like a short one', async () => {
+  it('records a long list like a short one', async () => {
     const policy = policyOf([{ level: 'RequestResponse', verbs: ['list'] }], { omitManagedFields: true });
     const { h, events } = await serverWith(policy);
     await h.must('POST', configMaps, configMap('long', { a: 'b'.repeat(100_000) }));
@@ -113,13 +113,13 @@ describe('the audit log', () => {
     expect(JSON.stringify(events).includes('managedFields')).toBe(false);
   });
 
-  it('is refused a policy that says nothing', () => {
-    expect(() => policyOf([])).toThrow('it has no rules');
+  it('rejects an empty or invalid policy', () => {
+    expect(() => policyOf([])).toThrow('the policy has no rules');
     expect(() => policyOf([{ level: 'All' }])).toThrow('rules[0].level');
   });
 });
 
-it('takes a rule for all below a resource for one about the resource too', async () => {
+it('matches a resource with the rule "resource/*"', async () => {
   const resources = [{ group: '', resources: ['configmaps/*'] }];
   const { h, events } = await serverWith(
     policyOf([{ level: 'None', resources }, { level: 'RequestResponse' }]),
@@ -128,7 +128,7 @@ it('takes a rule for all below a resource for one about the resource too', async
   expect(events).toEqual([]);
 });
 
-it('tells of a request whose token is wrong', async () => {
+it('records a request with an invalid token', async () => {
   const { h, events } = await serverWith(policyOf([{ level: 'Metadata' }]));
   await h.call('GET', configMaps, undefined, { identity: null, headers: { authorization: 'Bearer guess' } });
   expect(events).toMatchObject([
@@ -137,14 +137,14 @@ it('tells of a request whose token is wrong', async () => {
   expect(events[0]!['user']).toEqual({});
 });
 
-it('has no body of a request that was forbidden', async () => {
+it('omits the body of a forbidden request', async () => {
   const { h, events } = await serverWith(policyOf([{ level: 'Request' }]));
   await h.call('POST', configMaps, configMap('c', { a: 'flood' }), { identity: null });
   expect(events).toHaveLength(2);
   expect(JSON.stringify(events)).not.toContain('flood');
 });
 
-it('has the operations of a JSON patch', async () => {
+it('records the operations of a JSON patch', async () => {
   const { h, events } = await serverWith(policyOf([{ level: 'Request' }], { omitManagedFields: true }));
   await h.must('POST', configMaps, configMap('c', { a: 'b' }));
   const patch = [{ op: 'replace', path: '/data/a', value: 'c' }];
@@ -152,7 +152,7 @@ it('has the operations of a JSON patch', async () => {
   expect(events.at(-1)!['requestObject']).toEqual(patch);
 });
 
-it('has the addresses that a request came through', async () => {
+it('records the source IPs of a forwarded request', async () => {
   const { h, events } = await serverWith(policyOf([{ level: 'Metadata' }]));
   await h.get(configMaps, { 'x-forwarded-for': '1.2.3.4, nowhere, 5.6.7.8', 'x-real-ip': '9.9.9.9' });
   expect(events[0]!['sourceIPs']).toEqual(['1.2.3.4', '5.6.7.8', '9.9.9.9', '127.0.0.1']);
