@@ -8,7 +8,7 @@ import type { TokenProvider } from '../auth/token-provider.ts';
 import { fromAuthError } from '../errors.ts';
 import type { EtcdServer } from '../member/etcd-server.ts';
 import * as pb from '../proto/rpc.ts';
-import { type Answer, byTable } from './unary-method.ts';
+import { type MethodResult, tableMethod } from './unary-method.ts';
 import type { ServiceContext } from './service.ts';
 
 /**
@@ -44,8 +44,11 @@ function authMethods(context: ServiceContext, options: AuthServiceOptions): Meth
       requireAdmin(context, call);
       return { enabled: member.auth.enabled, authRevision: member.auth.revision };
     }),
-    Authenticate: byTable(context, pb.AuthenticateRequest, pb.AuthenticateResponse, ({ name, password }) =>
-      authenticate(member, options, name, password),
+    Authenticate: tableMethod(
+      context,
+      pb.AuthenticateRequest,
+      pb.AuthenticateResponse,
+      ({ name, password }) => authenticate(member, options, name, password),
     ),
   };
 }
@@ -179,7 +182,7 @@ function mutation<Q extends object>(
   toChange: (request: Q, call: ServerCall) => AuthRequest | Promise<AuthRequest>,
 ): GrpcMethod {
   const { member } = context;
-  return byTable(context, request, response, async (decoded, call) => {
+  return tableMethod(context, request, response, async (decoded, call) => {
     // Rejects anonymous callers first, so that they cannot make the server hash a password.
     throwIfDenied(member.auth.checkNamed(context.authenticate(call)));
     const change = await toChange(decoded, call);
@@ -195,7 +198,7 @@ function query<Q extends object, S extends object>(
   response: MessageType<S>,
   read: (request: Q, call: ServerCall) => Partial<S>,
 ): GrpcMethod {
-  return byTable(context, request, response, async (decoded, call) => {
+  return tableMethod(context, request, response, async (decoded, call) => {
     await context.member.linearizableRead();
     return { body: read(decoded, call) };
   });
@@ -218,7 +221,7 @@ async function authenticate(
   { passwords, tokens }: AuthServiceOptions,
   name: string,
   password: string,
-): Promise<Answer<{ readonly token: string }>> {
+): Promise<MethodResult<{ readonly token: string }>> {
   await member.linearizableRead();
   for (let attempt = 1; ; attempt++) {
     const checked = member.auth.revision;

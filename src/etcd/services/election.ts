@@ -5,8 +5,16 @@ import type { KeyValue, LeaseId } from '../../mvcc/types.ts';
 import { EtcdError } from '../errors.ts';
 import * as pb from '../proto/concurrency.ts';
 import type { HeaderFacts } from '../wire/responses.ts';
-import { encodeAnswer, presentFacts, requireServing } from './unary-method.ts';
-import { asClient, enterQueue, firstOf, placeIn, type Place, PrefixQueue, signalOf } from './prefix-queue.ts';
+import { encodeResult, currentHeader, requireServing } from './unary-method.ts';
+import {
+  clientSideMethod,
+  enterQueue,
+  firstOf,
+  entryOf,
+  type QueueEntry,
+  PrefixQueue,
+  signalOf,
+} from './prefix-queue.ts';
 import { type ServiceContext, streamStatusOf } from './service.ts';
 
 /** The maximum number of updates queued for a slow observer. Beyond it, only the newest is retained. */
@@ -17,7 +25,7 @@ const observedWaitingMax = 1000;
  * the leader.
  */
 export function electionService(context: ServiceContext): GrpcMethods {
-  const campaign = asClient(
+  const campaign = clientSideMethod(
     context,
     pb.CampaignRequest,
     pb.CampaignResponse,
@@ -26,7 +34,7 @@ export function electionService(context: ServiceContext): GrpcMethods {
       const session = await queue.session(lease as LeaseId);
       const key = queue.keyOf(session);
       const entered = await queue.txn(enterQueue(key, value, session, []));
-      const place = placeIn(key, entered);
+      const place = entryOf(key, entered);
       if (!entered.succeeded && !equalBytes(firstOf(entered.responses[0]).value, value)) {
         try {
           await proclaim(queue, place, session, value);
@@ -43,11 +51,11 @@ export function electionService(context: ServiceContext): GrpcMethods {
         throw error;
       }
       const leader = { name, key: bytesOfByteString(key), rev: place.revision, lease: session };
-      return { body: { leader }, facts: entered.facts };
+      return { body: { leader }, facts: entered.header };
     },
   );
 
-  const proclaimMethod = asClient(
+  const proclaimMethod = clientSideMethod(
     context,
     pb.ProclaimRequest,
     pb.ProclaimResponse,
@@ -57,16 +65,26 @@ export function electionService(context: ServiceContext): GrpcMethods {
     },
   );
 
-  const resignMethod = asClient(context, pb.ResignRequest, pb.ResignResponse, async ({ leader }, call) => {
-    const { queue, place } = parseClaim(context, call, leader);
-    return { facts: await resign(queue, place) };
-  });
+  const resignMethod = clientSideMethod(
+    context,
+    pb.ResignRequest,
+    pb.ResignResponse,
+    async ({ leader }, call) => {
+      const { queue, place } = parseClaim(context, call, leader);
+      return { facts: await resign(queue, place) };
+    },
+  );
 
-  const leaderMethod = asClient(context, pb.LeaderRequest, pb.LeaderResponse, async ({ name }, call) => {
-    const { kv, facts } = await new PrefixQueue(context, call, byteStringOf(name)).head();
-    if (kv === undefined) throw new EtcdError('unknown', 'election: no leader');
-    return { body: { kv: toTable(kv) }, facts };
-  });
+  const leaderMethod = clientSideMethod(
+    context,
+    pb.LeaderRequest,
+    pb.LeaderResponse,
+    async ({ name }, call) => {
+      const { kv, header: facts } = await new PrefixQueue(context, call, byteStringOf(name)).head();
+      if (kv === undefined) throw new EtcdError('unknown', 'election: no leader');
+      return { body: { kv: toTable(kv) }, facts };
+    },
+  );
 
   return new Map([
     ['/v3electionpb.Election/Campaign', campaign],
@@ -81,7 +99,7 @@ type LeaderKey = NonNullable<(typeof pb.LeaderKey)['value']>;
 
 interface Claim {
   readonly queue: PrefixQueue;
-  readonly place: Place;
+  readonly place: QueueEntry;
   readonly lease: LeaseId;
 }
 
@@ -98,11 +116,11 @@ function parseClaim(context: ServiceContext, call: ServerCall, leader: LeaderKey
 /** Sets the leader's value, provided that it is still the leader. */
 async function proclaim(
   queue: PrefixQueue,
-  { key, revision }: Place,
+  { key, revision }: QueueEntry,
   lease: LeaseId,
   value: Uint8Array,
 ): Promise<HeaderFacts> {
-  const { succeeded, facts } = await queue.txn({
+  const { succeeded, header: facts } = await queue.txn({
     compare: [{ key, target: 'create', createRevision: revision, result: 'equal' }],
     success: [{ type: 'put', request: { key, value, lease } }],
     failure: [],
@@ -112,8 +130,8 @@ async function proclaim(
 }
 
 /** Leaves the queue. Does nothing if the key has since been deleted or recreated. */
-async function resign(queue: PrefixQueue, { key, revision }: Place): Promise<HeaderFacts> {
-  const { facts } = await queue.txn({
+async function resign(queue: PrefixQueue, { key, revision }: QueueEntry): Promise<HeaderFacts> {
+  const { header: facts } = await queue.txn({
     compare: [{ key, target: 'create', createRevision: revision, result: 'equal' }],
     success: [{ type: 'delete-range', request: { key } }],
     failure: [],
@@ -189,7 +207,7 @@ class Observation implements CallEvents {
    * Returns the current leader, or waits for the first candidate if there is none. Undefined means try again.
    */
   async #leader(queue: PrefixQueue): Promise<Observed | undefined> {
-    const { kv, facts } = await queue.head();
+    const { kv, header: facts } = await queue.head();
     if (kv !== undefined) return { kv, header: facts };
     let entered: KeyValue | undefined;
     await queue.until(queue.range(), facts.revision, this.#cancelled.signal, (event) => {
@@ -206,7 +224,7 @@ class Observation implements CallEvents {
       leader.header.revision,
       this.#cancelled.signal,
       ({ type, kv }) => {
-        if (type === 'put') this.#publish({ kv, header: presentFacts(this.#context.member) });
+        if (type === 'put') this.#publish({ kv, header: currentHeader(this.#context.member) });
         return type === 'delete';
       },
     );
@@ -223,7 +241,7 @@ class Observation implements CallEvents {
       const next = this.#waiting.shift();
       if (next === undefined) return;
       const result = { body: { kv: toTable(next.kv) }, facts: next.header };
-      this.#blocked = !this.#call.send(encodeAnswer(this.#context, pb.LeaderResponse, result));
+      this.#blocked = !this.#call.send(encodeResult(this.#context, pb.LeaderResponse, result));
     }
   }
 }

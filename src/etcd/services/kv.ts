@@ -12,9 +12,9 @@ import {
 } from '../wire/requests.ts';
 import { encodeDeleteRangeResponse, encodePutResponse, encodeTxnResponse } from '../wire/responses.ts';
 import { requireLeader } from './leader.ts';
-import { refusalForSpace } from './quota.ts';
+import { checkQuota } from './quota.ts';
 import { RangeStream } from './range-stream.ts';
-import { answerRange, decodeCheckedRange } from './range.ts';
+import { serveRange, decodeCheckedRange } from './range.ts';
 import { statusOf, unary, type ServiceContext } from './service.ts';
 
 /** Returns the methods of etcdserverpb.KV. */
@@ -48,7 +48,7 @@ export function kvService(context: ServiceContext): GrpcMethods {
     if (member.learner) throw notSupportedForLearnerError();
     requireLeader(member, call);
     const auth = context.authenticate(call);
-    const rejection = refusalForSpace(member, request);
+    const rejection = checkQuota(member, request);
     if (rejection !== undefined) {
       void rejection.then((error) => call.fail(statusOf(error)));
       return;
@@ -79,7 +79,7 @@ export function kvService(context: ServiceContext): GrpcMethods {
     const request = decodeCheckedRange(member, bytes, call);
     const auth = context.authenticate(call);
     whenReadable(call, request.serializable ?? false, () => {
-      call.reply(answerRange(context, auth, request));
+      call.reply(serveRange(context, auth, request));
     });
   });
 
@@ -130,7 +130,7 @@ export function kvService(context: ServiceContext): GrpcMethods {
       { auth },
       {
         ok: ({ revision: applied, raftTerm }) => {
-          const respond = (): void => call.reply(header.alone(applied, raftTerm));
+          const respond = (): void => call.reply(header.headerOnly(applied, raftTerm));
           if (physical) void member.compacted().then(respond);
           else respond();
         },

@@ -6,8 +6,14 @@ import { fromAuthError, tooManyRequestsError } from '../errors.ts';
 import type { EtcdServer } from '../member/etcd-server.ts';
 import * as pb from '../proto/rpc.ts';
 import type { RequestAuth } from '../member/request.ts';
-import { type Answer, byTable, encodeAnswer, presentFacts, requireServing } from './unary-method.ts';
-import { refusalForSpace } from './quota.ts';
+import {
+  type MethodResult,
+  tableMethod,
+  encodeResult,
+  currentHeader,
+  requireServing,
+} from './unary-method.ts';
+import { checkQuota } from './quota.ts';
 import { type ServiceContext, streamStatusOf } from './service.ts';
 
 /** The maximum number of queued renewals per stream. */
@@ -29,12 +35,12 @@ export async function grantLease(
   { member }: ServiceContext,
   requested: { readonly id: LeaseId; readonly ttlSeconds: number },
   auth: RequestAuth | undefined,
-): Promise<Answer<{ readonly ID: bigint; readonly TTL: number }>> {
+): Promise<MethodResult<{ readonly ID: bigint; readonly TTL: number }>> {
   throwIfDenied(member.auth.checkNamed(auth));
   const id = requested.id === noLease ? member.newLeaseId() : requested.id;
   const ttlSeconds = Math.max(requested.ttlSeconds, ttlSecondsMin(member));
   const request = { type: 'lease-grant', id, ttlSeconds } as const;
-  const rejection = refusalForSpace(member, request);
+  const rejection = checkQuota(member, request);
   if (rejection !== undefined) throw await rejection;
   const header = await member.propose(request, { auth });
   return { body: { ID: id, TTL: ttlSeconds }, facts: header };
@@ -53,15 +59,20 @@ export function leaseService(context: ServiceContext): GrpcMethods {
     return auth;
   }
 
-  const grant = byTable(context, pb.LeaseGrantRequest, pb.LeaseGrantResponse, ({ ID, TTL }, call) =>
+  const grant = tableMethod(context, pb.LeaseGrantRequest, pb.LeaseGrantResponse, ({ ID, TTL }, call) =>
     grantLease(context, { id: ID as LeaseId, ttlSeconds: TTL }, context.authenticate(call)),
   );
 
-  const revoke = byTable(context, pb.LeaseRevokeRequest, pb.LeaseRevokeResponse, async ({ ID }, call) => ({
-    facts: await member.propose({ type: 'lease-revoke', id: ID as LeaseId }, { auth: requireNamed(call) }),
-  }));
+  const revoke = tableMethod(
+    context,
+    pb.LeaseRevokeRequest,
+    pb.LeaseRevokeResponse,
+    async ({ ID }, call) => ({
+      facts: await member.propose({ type: 'lease-revoke', id: ID as LeaseId }, { auth: requireNamed(call) }),
+    }),
+  );
 
-  const timeToLive = byTable(
+  const timeToLive = tableMethod(
     context,
     pb.LeaseTimeToLiveRequest,
     pb.LeaseTimeToLiveResponse,
@@ -81,7 +92,7 @@ export function leaseService(context: ServiceContext): GrpcMethods {
     },
   );
 
-  const leases = byTable(context, pb.LeaseLeasesRequest, pb.LeaseLeasesResponse, async (_, call) => {
+  const leases = tableMethod(context, pb.LeaseLeasesRequest, pb.LeaseLeasesResponse, async (_, call) => {
     requireNamed(call);
     return { body: { leases: member.leases().map(({ id }) => ({ ID: id })) } };
   });
@@ -170,9 +181,9 @@ class KeepAliveStream implements CallEvents {
     throwIfDenied(member.auth.checkNamed(this.#context.authenticate(this.#call)));
     // The header is read before the renewal, so that a client never sees a lease alive at a revision where it
     // was revoked.
-    const header = presentFacts(member);
+    const header = currentHeader(member);
     const TTL = await member.leaseKeepAlive(ID as LeaseId);
-    return encodeAnswer(this.#context, pb.LeaseKeepAliveResponse, { body: { ID, TTL }, facts: header });
+    return encodeResult(this.#context, pb.LeaseKeepAliveResponse, { body: { ID, TTL }, facts: header });
   }
 
   #finish(): void {

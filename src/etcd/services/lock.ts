@@ -4,7 +4,7 @@ import type { GrpcMethods, ServerCall } from '../../grpc/service.ts';
 import type { Key, LeaseId } from '../../mvcc/types.ts';
 import { EtcdError, fromMvccError } from '../errors.ts';
 import * as pb from '../proto/concurrency.ts';
-import { asClient, enterQueue, firstOf, placeIn, PrefixQueue, signalOf } from './prefix-queue.ts';
+import { clientSideMethod, enterQueue, firstOf, entryOf, PrefixQueue, signalOf } from './prefix-queue.ts';
 import type { ServiceContext } from './service.ts';
 
 /**
@@ -14,17 +14,17 @@ import type { ServiceContext } from './service.ts';
 export function lockService(context: ServiceContext): GrpcMethods {
   const { member } = context;
 
-  const lock = asClient(context, pb.LockRequest, pb.LockResponse, async ({ name, lease }, call) => {
+  const lock = clientSideMethod(context, pb.LockRequest, pb.LockResponse, async ({ name, lease }, call) => {
     const queue = new PrefixQueue(context, call, byteStringOf(name));
     const session = await queue.session(lease as LeaseId);
     const key = queue.keyOf(session);
     const entered = await queue.txn(
       enterQueue(key, emptyBytes, session, [{ type: 'range', request: queue.headRequest() }]),
     );
-    const place = placeIn(key, entered);
+    const place = entryOf(key, entered);
     const response = { key: bytesOfByteString(key) };
     if (firstOf(entered.responses[1]).createRevision === place.revision) {
-      return { body: response, facts: entered.facts };
+      return { body: response, facts: entered.header };
     }
     try {
       await queue.waitFor(place, signalOf(call));
@@ -35,10 +35,10 @@ export function lockService(context: ServiceContext): GrpcMethods {
     // The lease may have expired during the wait, which deletes the key (found by Jepsen in 2020).
     const own = await queue.get(key);
     if (own.kv === undefined) throw new EtcdError('unknown', 'mutex: session is expired');
-    return { body: response, facts: own.facts };
+    return { body: response, facts: own.header };
   });
 
-  const unlock = asClient(context, pb.UnlockRequest, pb.UnlockResponse, async ({ key }, call) => {
+  const unlock = clientSideMethod(context, pb.UnlockRequest, pb.UnlockResponse, async ({ key }, call) => {
     if (key.length === 0) throw fromMvccError('key-not-provided');
     return { facts: await remove(call, byteStringOf(key)) };
   });

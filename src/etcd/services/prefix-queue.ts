@@ -16,7 +16,7 @@ import {
 import type { MessageType } from '../../grpc/message-type.ts';
 import { EtcdError, fromAuthError, fromMvccError } from '../errors.ts';
 import type { HeaderFacts } from '../wire/responses.ts';
-import { type Answer, byTable, presentFacts } from './unary-method.ts';
+import { type MethodResult, tableMethod, currentHeader } from './unary-method.ts';
 import { grantLease } from './lease.ts';
 import type { ServiceContext } from './service.ts';
 
@@ -26,15 +26,15 @@ import type { ServiceContext } from './service.ts';
 const sessionTtlSeconds = 60;
 
 /** A key in the queue, and the revision that created it. */
-export interface Place {
+export interface QueueEntry {
   readonly key: Key;
   readonly revision: number;
 }
 
 /** The result of reading one key, and the revision at which it was read. */
-export interface Read {
+export interface ReadResult {
   readonly kv: KeyValue | undefined;
-  readonly facts: HeaderFacts;
+  readonly header: HeaderFacts;
 }
 
 /**
@@ -69,21 +69,21 @@ export class PrefixQueue {
     return must(body?.ID) as LeaseId;
   }
 
-  async txn(request: TxnRequest): Promise<TxnResponse & { readonly facts: HeaderFacts }> {
+  async txn(request: TxnRequest): Promise<TxnResponse & { readonly header: HeaderFacts }> {
     const { response, revision, raftTerm } = await this.#context.member.propose(
       { type: 'txn', request },
       { auth: this.#auth() },
     );
-    return { ...response, facts: { revision, raftTerm } };
+    return { ...response, header: { revision, raftTerm } };
   }
 
   /** Reads a key linearizably. */
-  get(key: Key): Promise<Read> {
+  get(key: Key): Promise<ReadResult> {
     return this.#first({ key });
   }
 
   /** Reads the first key in the queue. */
-  head(): Promise<Read> {
+  head(): Promise<ReadResult> {
     return this.#first(this.headRequest());
   }
 
@@ -95,15 +95,15 @@ export class PrefixQueue {
    * Resolves when no key older than `entry` is left in the queue. Rejects if `signal` aborts. The caller
    * should then check its own key, because its lease may have expired during the wait.
    */
-  async waitFor(place: Place, signal: AbortSignal): Promise<void> {
-    if (place.revision <= 1) return;
+  async waitFor(entry: QueueEntry, signal: AbortSignal): Promise<void> {
+    if (entry.revision <= 1) return;
     const before = this.#range({
       sort: { target: 'create', order: 'descend' },
       limit: 1,
-      maxCreateRevision: place.revision - 1,
+      maxCreateRevision: entry.revision - 1,
     });
     for (;;) {
-      const { kv, facts } = await this.#first(before);
+      const { kv, header: facts } = await this.#first(before);
       if (kv === undefined) return;
       await this.until({ key: kv.key }, facts.revision, signal, ({ type }) => type === 'delete');
     }
@@ -118,11 +118,11 @@ export class PrefixQueue {
     range: KeyRange,
     revision: number,
     signal: AbortSignal,
-    enough: (event: Event) => boolean,
+    predicate: (event: Event) => boolean,
   ): Promise<void> {
     const { member } = this.#context;
-    const refusal = member.auth.checkRead(range, this.#auth());
-    if (refusal !== undefined) return Promise.reject(fromAuthError(refusal));
+    const denied = member.auth.checkRead(range, this.#auth());
+    if (denied !== undefined) return Promise.reject(fromAuthError(denied));
     if (signal.aborted) return Promise.reject(canceledError());
     return new Promise((resolve, reject) => {
       const watch = member.watch(
@@ -130,7 +130,7 @@ export class PrefixQueue {
         {
           created: () => {},
           events: (events) => {
-            if (events.some(enough)) end(resolve);
+            if (events.some(predicate)) end(resolve);
           },
           progress: () => {},
           closed: ({ compactRevision, reason }) =>
@@ -156,14 +156,14 @@ export class PrefixQueue {
     return { ...this.range(), ...request };
   }
 
-  async #first(request: RangeRequest): Promise<Read> {
+  async #first(request: RangeRequest): Promise<ReadResult> {
     const { member } = this.#context;
     await member.linearizableRead();
-    const refusal = member.auth.checkRead(request, this.#auth());
-    if (refusal !== undefined) throw fromAuthError(refusal);
+    const denied = member.auth.checkRead(request, this.#auth());
+    if (denied !== undefined) throw fromAuthError(denied);
     const result = member.store.range(request);
     if (!result.ok) throw fromMvccError(result.error.code);
-    return { kv: result.value.kvs[0], facts: presentFacts(member) };
+    return { kv: result.value.kvs[0], header: currentHeader(member) };
   }
 
   #auth(): ReturnType<ServiceContext['authenticate']> {
@@ -184,20 +184,20 @@ export function enterQueue(
   key: Key,
   value: Uint8Array,
   lease: LeaseId,
-  besides: readonly RequestOp[],
+  extraOps: readonly RequestOp[],
 ): TxnRequest {
   return {
     compare: [{ key, target: 'create', createRevision: 0, result: 'equal' }],
-    success: [{ type: 'put', request: { key, value, lease } }, ...besides],
-    failure: [{ type: 'range', request: { key } }, ...besides],
+    success: [{ type: 'put', request: { key, value, lease } }, ...extraOps],
+    failure: [{ type: 'range', request: { key } }, ...extraOps],
   };
 }
 
 /** Returns the entry that the txn of `enterQueue` created or found. */
-export function placeIn(
+export function entryOf(
   key: Key,
-  { succeeded, responses, facts }: TxnResponse & { readonly facts: HeaderFacts },
-): Place {
+  { succeeded, responses, header: facts }: TxnResponse & { readonly header: HeaderFacts },
+): QueueEntry {
   if (succeeded) return { key, revision: facts.revision };
   return { key, revision: firstOf(responses[0]).createRevision };
 }
@@ -213,15 +213,15 @@ export function firstOf(response: TxnResponse['responses'][number] | undefined):
  * Builds a method that etcd implements as a client of its own store. There, client errors have no gRPC
  * status, so they are returned as `unknown` with their original text.
  */
-export function asClient<Q extends object, S extends object>(
+export function clientSideMethod<Q extends object, S extends object>(
   context: ServiceContext,
   request: MessageType<Q>,
   response: MessageType<S>,
-  handle: (request: Q, call: ServerCall) => Promise<Answer<S>>,
+  handle: (request: Q, call: ServerCall) => Promise<MethodResult<S>>,
 ): GrpcMethod {
-  return byTable(context, request, response, async (asked, call) => {
+  return tableMethod(context, request, response, async (decoded, call) => {
     try {
-      return await handle(asked, call);
+      return await handle(decoded, call);
     } catch (error) {
       throw error instanceof EtcdError ? new EtcdError('unknown', error.message, { cause: error }) : error;
     }

@@ -12,7 +12,7 @@ const leaseBytes = 64;
  * Otherwise raises the cluster's NOSPACE alarm, and resolves with the error once the alarm is in the log, so
  * that the rejected client is sure to find it.
  */
-export function refusalForSpace(member: EtcdServer, request: Request): Promise<EtcdError> | undefined {
+export function checkQuota(member: EtcdServer, request: Request): Promise<EtcdError> | undefined {
   if (member.quotaBytes === 0) return undefined;
   const cost = costOf(request);
   if (cost === 0 || member.dbSizeInUseBytes + cost < member.quotaBytes) return undefined;

@@ -10,7 +10,7 @@ import { streamStatusOf, type ServiceContext } from './service.ts';
 const firstChunkKeys = 10;
 
 /** The part of the range that has not been sent yet. */
-interface Rest {
+interface Remaining {
   readonly request: RangeCall;
   readonly auth: RequestAuth | undefined;
   key: string;
@@ -28,9 +28,9 @@ interface Rest {
 export class RangeStream implements CallEvents {
   readonly #context: ServiceContext;
   readonly #call: ServerCall;
-  #asked = false;
-  #rest: Rest | undefined;
-  #over = false;
+  #requested = false;
+  #remaining: Remaining | undefined;
+  #ended = false;
 
   constructor(context: ServiceContext, call: ServerCall) {
     this.#context = context;
@@ -38,9 +38,9 @@ export class RangeStream implements CallEvents {
   }
 
   message(bytes: Uint8Array): void {
-    if (this.#asked) return;
-    this.#asked = true;
-    this.#guard(() => this.#ask(bytes));
+    if (this.#requested) return;
+    this.#requested = true;
+    this.#guard(() => this.#handleRequest(bytes));
   }
 
   halfClosed(): void {
@@ -49,15 +49,15 @@ export class RangeStream implements CallEvents {
   }
 
   cancelled(): void {
-    this.#over = true;
-    this.#rest = undefined;
+    this.#ended = true;
+    this.#remaining = undefined;
   }
 
   drained(): void {
     this.#guard(() => this.#send());
   }
 
-  #ask(bytes: Uint8Array): void {
+  #handleRequest(bytes: Uint8Array): void {
     const { member, authenticate } = this.#context;
     const request = decodeCheckedRange(member, bytes, this.#call);
     const auth = authenticate(this.#call);
@@ -71,7 +71,7 @@ export class RangeStream implements CallEvents {
     // A range that needs sorting, or is only counted, is sent as one chunk.
     const whole =
       countOnly === true || (sort !== undefined && (sort.target !== 'key' || sort.order !== 'ascend'));
-    this.#rest = {
+    this.#remaining = {
       request: { ...request, revision: revision > 0 ? revision : this.#context.member.store.revision },
       auth,
       key: request.key,
@@ -84,25 +84,30 @@ export class RangeStream implements CallEvents {
 
   #send(): void {
     const { member, header, options } = this.#context;
-    for (let rest = this.#rest; rest !== undefined && !this.#over; rest = this.#rest) {
-      const keys = Math.min(rest.chunkKeys, rest.limit);
-      const request = { ...rest.request, key: rest.key, limit: keys === Infinity ? 0 : keys };
-      const found = readRuns(member, rest.auth, request);
-      rest.count ??= found.count;
-      rest.limit -= found.kvCount;
-      if (!found.more || rest.limit <= 0 || found.kvCount === 0) {
+    for (
+      let remaining = this.#remaining;
+      remaining !== undefined && !this.#ended;
+      remaining = this.#remaining
+    ) {
+      const keys = Math.min(remaining.chunkKeys, remaining.limit);
+      const request = { ...remaining.request, key: remaining.key, limit: keys === Infinity ? 0 : keys };
+      const found = readRuns(member, remaining.auth, request);
+      remaining.count ??= found.count;
+      remaining.limit -= found.kvCount;
+      if (!found.more || remaining.limit <= 0 || found.kvCount === 0) {
         const facts = { revision: member.store.revision, raftTerm: member.term };
-        const response = encodeRangeRuns(header, facts, { ...found, count: rest.count });
-        this.#rest = undefined;
-        this.#over = true;
+        const response = encodeRangeRuns(header, facts, { ...found, count: remaining.count });
+        this.#remaining = undefined;
+        this.#ended = true;
         this.#call.send(encodeRangeStreamResponse(response));
         this.#call.end();
         return;
       }
       const chunk = encodeRangeChunk(found);
-      if (chunk.length < options.requestBytesMax / 2) rest.chunkKeys *= 2;
-      else if (chunk.length > options.requestBytesMax * 2) rest.chunkKeys = Math.ceil(rest.chunkKeys / 2);
-      rest.key = `${found.lastKey}\0`;
+      if (chunk.length < options.requestBytesMax / 2) remaining.chunkKeys *= 2;
+      else if (chunk.length > options.requestBytesMax * 2)
+        remaining.chunkKeys = Math.ceil(remaining.chunkKeys / 2);
+      remaining.key = `${found.lastKey}\0`;
       if (!this.#call.send(encodeRangeStreamResponse(chunk))) return;
     }
   }
@@ -117,7 +122,7 @@ export class RangeStream implements CallEvents {
 
   #fail(error: unknown): void {
     const status = streamStatusOf(error);
-    if (this.#over) return;
+    if (this.#ended) return;
     this.cancelled();
     this.#call.end(status);
   }

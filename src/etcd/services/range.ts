@@ -17,8 +17,8 @@ import type { ServiceContext } from './service.ts';
  */
 export function decodeCheckedRange(member: EtcdServer, bytes: Uint8Array, call: ServerCall): RangeCall {
   const request = decodeRangeRequest(bytes);
-  const refusal = checkRange(request);
-  if (refusal !== undefined) throw fromMvccError(refusal);
+  const invalid = checkRange(request);
+  if (invalid !== undefined) throw fromMvccError(invalid);
   if (member.learner && request.serializable !== true) throw notSupportedForLearnerError();
   requireLeader(member, call);
   return request;
@@ -29,7 +29,7 @@ export function decodeCheckedRange(member: EtcdServer, bytes: Uint8Array, call: 
  *
  * @throws EtcdError if permission is denied or the revision is unavailable
  */
-export function answerRange(
+export function serveRange(
   { member, header }: ServiceContext,
   auth: RequestAuth | undefined,
   request: RangeCall,

@@ -72,8 +72,8 @@ function reflect(version: Version, files: DescriptorFiles, call: ServerCall): Ca
     message(bytes) {
       try {
         const request = version.ServerReflectionRequest.decode(bytes);
-        const answer = answerTo(request, files);
-        if (answer === undefined) {
+        const response = respondTo(request, files);
+        if (response === undefined) {
           call.end({ code: grpcCode.invalidArgument, message: 'invalid MessageRequest' });
           return;
         }
@@ -81,7 +81,7 @@ function reflect(version: Version, files: DescriptorFiles, call: ServerCall): Ca
           version.ServerReflectionResponse.encode({
             validHost: request.host,
             originalRequest: request,
-            ...answer,
+            ...response,
           }),
         );
         if (call.queuedBytes > queuedBytesMax) {
@@ -103,7 +103,7 @@ type Request = NonNullable<Version['ServerReflectionRequest']['value']>;
 type Response = NonNullable<Version['ServerReflectionResponse']['value']>;
 
 /** Returns the response to a request, or undefined if the request has no known field set. */
-function answerTo(request: Request, files: DescriptorFiles): Partial<Response> | undefined {
+function respondTo(request: Request, files: DescriptorFiles): Partial<Response> | undefined {
   const notFound = (errorMessage: string): Partial<Response> => ({
     errorResponse: { errorCode: grpcCode.notFound, errorMessage },
   });

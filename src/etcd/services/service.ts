@@ -60,11 +60,11 @@ export function unary(
   return {
     handle(request, call) {
       try {
-        const answer = handle(request, call);
-        if (answer === undefined) return;
-        if (answer instanceof Uint8Array) call.reply(answer);
+        const response = handle(request, call);
+        if (response === undefined) return;
+        if (response instanceof Uint8Array) call.reply(response);
         else {
-          answer.then(
+          response.then(
             (message) => call.reply(message),
             (error: unknown) => call.fail(statusOf(error)),
           );

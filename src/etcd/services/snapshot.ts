@@ -21,7 +21,7 @@ export class SnapshotStream implements CallEvents {
   #view: BackendView | undefined;
   #blobs: Iterator<Uint8Array> | undefined;
   #remaining = 0;
-  #over = false;
+  #ended = false;
 
   constructor(context: ServiceContext, call: ServerCall) {
     this.#context = context;
@@ -56,7 +56,7 @@ export class SnapshotStream implements CallEvents {
       this.#blobs = blobs;
       this.#send();
     } catch (error) {
-      if (this.#over) return;
+      if (this.#ended) return;
       this.#finish();
       this.#call.end(streamStatusOf(error));
     }
@@ -64,7 +64,7 @@ export class SnapshotStream implements CallEvents {
 
   /** Sends blobs until the stream applies backpressure. As in etcd, the responses have no header. */
   #send(): void {
-    while (!this.#over && this.#blobs !== undefined) {
+    while (!this.#ended && this.#blobs !== undefined) {
       const next = this.#blobs.next();
       if (next.done === true) {
         const blob = this.#hash.digest();
@@ -90,8 +90,8 @@ export class SnapshotStream implements CallEvents {
   }
 
   #finish(): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#ended) return;
+    this.#ended = true;
     this.#view?.close();
   }
 }

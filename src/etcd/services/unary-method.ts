@@ -10,7 +10,7 @@ import { type ServiceContext, unary } from './service.ts';
  * A method's result: the response fields other than the header, and the header's values if they are not the
  * current ones.
  */
-export interface Answer<T> {
+export interface MethodResult<T> {
   readonly body?: Partial<T>;
   readonly facts?: HeaderFacts;
 }
@@ -18,16 +18,16 @@ export interface Answer<T> {
 /**
  * Builds a unary method that uses the table-driven codecs, for calls off the hot path. Learners reject it.
  */
-export function byTable<Q extends object, S extends object>(
+export function tableMethod<Q extends object, S extends object>(
   context: ServiceContext,
   request: MessageType<Q>,
   response: MessageType<S>,
-  handle: (request: Q, call: ServerCall) => Promise<Answer<S>>,
+  handle: (request: Q, call: ServerCall) => Promise<MethodResult<S>>,
 ): GrpcMethod {
   return unary((bytes, call) => {
     const decoded = request.decode(bytes);
     requireServing(context, call);
-    return handle(decoded, call).then((answer) => encodeAnswer(context, response, answer));
+    return handle(decoded, call).then((result) => encodeResult(context, response, result));
   });
 }
 
@@ -38,15 +38,15 @@ export function requireServing({ member }: ServiceContext, call: ServerCall): vo
 }
 
 /** Encodes a response with its header, which is field 1 of every response. */
-export function encodeAnswer<S extends object>(
+export function encodeResult<S extends object>(
   { member, header }: ServiceContext,
   response: MessageType<S>,
-  { body, facts }: Answer<S>,
+  { body, facts }: MethodResult<S>,
 ): Uint8Array {
-  const { revision, raftTerm } = facts ?? presentFacts(member);
-  return concatBytes([header.alone(revision, raftTerm), response.encode(body ?? {})]);
+  const { revision, raftTerm } = facts ?? currentHeader(member);
+  return concatBytes([header.headerOnly(revision, raftTerm), response.encode(body ?? {})]);
 }
 
-export function presentFacts(member: ServiceContext['member']): HeaderFacts {
+export function currentHeader(member: ServiceContext['member']): HeaderFacts {
   return { revision: member.store.revision, raftTerm: member.term };
 }

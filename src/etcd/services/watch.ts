@@ -93,7 +93,7 @@ class WatchStream implements CallEvents {
   readonly #watches = new Map<WatchId, StreamWatch>();
   #nextId = 0;
   #paused = false;
-  #over = false;
+  #ended = false;
   #leaderTimer: Timer | undefined;
   #leaderless = 0;
 
@@ -102,13 +102,13 @@ class WatchStream implements CallEvents {
     this.#shared = shared;
     this.#call = call;
     if (context.member.learner) this.#end(notSupportedForLearnerError());
-    if (this.#over || !wantsLeader(call)) return;
+    if (this.#ended || !wantsLeader(call)) return;
     if (context.member.leader === noMember) this.#end(noLeaderError());
     else this.#watchLeader();
   }
 
   message(bytes: Uint8Array): void {
-    if (this.#over) return;
+    if (this.#ended) return;
     let request: WatchCall | undefined;
     try {
       request = decodeWatchRequest(bytes);
@@ -125,7 +125,7 @@ class WatchStream implements CallEvents {
         this.#cancel(request.watchId);
         return;
       case 'progress':
-        this.#progressOfAll();
+        this.#sendStreamProgress();
         return;
       case undefined:
         return;
@@ -152,12 +152,12 @@ class WatchStream implements CallEvents {
     let auth: RequestAuth | undefined;
     // A rejection is deferred like a successful creation. It has no watch ID, so clients rely on the order of
     // responses.
-    const refuse = (cancelReason: string): void =>
+    const reject = (cancelReason: string): void =>
       queueMicrotask(() =>
         this.#notify(member.store.revision, { watchId: -1, created: true, canceled: true, cancelReason }),
       );
     if (request.startRevision < 0) {
-      refuse(compactedReason);
+      reject(compactedReason);
       return;
     }
     // etcd treats an empty key as the smallest key.
@@ -169,15 +169,15 @@ class WatchStream implements CallEvents {
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       const code = goCodes[error.code] ?? 'Unknown';
-      refuse(`rpc error: code = ${code} desc = ${error.message}`);
+      reject(`rpc error: code = ${code} desc = ${error.message}`);
       return;
     }
     if (!isSingleKey(range) && endOf(range) <= range.key) {
-      refuse('mvcc: watcher range is empty');
+      reject('mvcc: watcher range is empty');
       return;
     }
     if (request.watchId !== 0 && this.#watches.has(request.watchId)) {
-      refuse('mvcc: duplicate watch ID provided on the WatchStream');
+      reject('mvcc: duplicate watch ID provided on the WatchStream');
       return;
     }
     const id = request.watchId === 0 ? this.#freeId() : request.watchId;
@@ -241,7 +241,7 @@ class WatchStream implements CallEvents {
     entry.busy = true;
     if (entry.fragment) {
       const { requestBytesMax } = this.#context.options;
-      const parts = divide(events as readonly StoreEvent[], requestBytesMax + fragmentOverheadBytes);
+      const parts = splitFragments(events as readonly StoreEvent[], requestBytesMax + fragmentOverheadBytes);
       for (const [i, part] of parts.entries()) this.#sendBatch(id, part, i < parts.length - 1);
     } else this.#sendBatch(id, events, false);
   }
@@ -255,7 +255,7 @@ class WatchStream implements CallEvents {
   }
 
   #notify(revision: number, head: WatchResponseHead): void {
-    if (this.#over) return;
+    if (this.#ended) return;
     const { header, member } = this.#context;
     this.#sent(this.#call.send(encodeWatchNotice(header, { revision, raftTerm: member.term }, head)));
   }
@@ -264,8 +264,8 @@ class WatchStream implements CallEvents {
    * Pauses all watches on backpressure. A slow client later catches up from the store, so nothing is buffered
    * for it.
    */
-  #sent(taken: boolean): void {
-    if (taken || this.#paused || this.#over) return;
+  #sent(accepted: boolean): void {
+    if (accepted || this.#paused || this.#ended) return;
     this.#paused = true;
     for (const { watch } of this.#watches.values()) watch.pause();
   }
@@ -274,10 +274,10 @@ class WatchStream implements CallEvents {
    * Sends one progress response for the whole stream if every watch is synced, and otherwise none (etcd's
    * RequestProgressAll). It is sent after the events that are already queued (etcd#15220).
    */
-  #progressOfAll(): void {
+  #sendStreamProgress(): void {
     const { member } = this.#context;
     queueMicrotask(() => {
-      if (this.#over || this.#watches.size === 0) return;
+      if (this.#ended || this.#watches.size === 0) return;
       const { revision } = member.store;
       for (const { watch, startRevision } of this.#watches.values()) {
         if (!watch.synced || revision + 1 < startRevision) return;
@@ -307,20 +307,20 @@ class WatchStream implements CallEvents {
   }
 
   #end(error: EtcdError): void {
-    if (this.#over) return;
+    if (this.#ended) return;
     this.#finish();
     this.#call.end({ code: grpcCodes.indexOf(error.code), message: error.message });
   }
 
   #finish(): void {
-    this.#over = true;
+    this.#ended = true;
     this.#leaderTimer?.cancel();
     for (const [id, entry] of this.#watches) this.#drop(id, entry);
   }
 }
 
 /** Splits events into fragments of at most `bytesMax` encoded bytes. Each fragment has at least one event. */
-function divide(events: readonly StoreEvent[], bytesMax: number): StoreEvent[][] {
+function splitFragments(events: readonly StoreEvent[], bytesMax: number): StoreEvent[][] {
   const parts: StoreEvent[][] = [];
   let part: StoreEvent[] = [];
   let bytes = 0;

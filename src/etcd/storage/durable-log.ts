@@ -95,9 +95,9 @@ export class DurableLog {
     try {
       const walDirectory = `${directory}/wal`;
       if (!(await Wal.exists(disk, walDirectory))) {
-        await refuseLeftovers(platform, directory);
+        await rejectBackendWithoutLog(platform, directory);
         const wal = await Wal.create(disk, walDirectory, { ...walOptions, metadata: encode(identity) });
-        return { ...(await DurableLog.#begin(platform, backends, options, wal, lock)), cutBytes: 0 };
+        return { ...(await DurableLog.#initialize(platform, backends, options, wal, lock)), cutBytes: 0 };
       }
       const { wal, metadata, records, cutBytes } = await Wal.open(disk, walDirectory, walOptions);
       checkIdentity(directory, decode<DataIdentity>(metadata), identity);
@@ -105,8 +105,8 @@ export class DurableLog {
       // again.
       const opened =
         records.length === 0
-          ? await DurableLog.#begin(platform, backends, options, wal, lock)
-          : await DurableLog.#resume(platform, backends, directory, wal, records, lock);
+          ? await DurableLog.#initialize(platform, backends, options, wal, lock)
+          : await DurableLog.#recover(platform, backends, directory, wal, records, lock);
       if (cutBytes > 0) platform.logger.info('truncated torn write at the end of the log', { cutBytes });
       return { ...opened, cutBytes };
     } catch (error) {
@@ -116,7 +116,7 @@ export class DurableLog {
   }
 
   /** Creates the first backend with the founders in it, then writes the first record of an empty log. */
-  static async #begin(
+  static async #initialize(
     platform: Platform,
     backends: Backends,
     { directory, founders }: DurableLogOptions,
@@ -139,7 +139,7 @@ export class DurableLog {
     return { log, backend, applied: start.metadata };
   }
 
-  static async #resume(
+  static async #recover(
     platform: Platform,
     backends: Backends,
     directory: string,
@@ -206,12 +206,12 @@ export class DurableLog {
       this.#wal.append([entryRecord(entry, this.#head.bytes)]);
     }
     if (hardState !== undefined) this.#wal.append([hardStateRecord(hardState)]);
-    if (mustSync) return this.#wal.sync().then(() => this.#show(entries, hardState));
-    this.#show(entries, hardState);
+    if (mustSync) return this.#wal.sync().then(() => this.#updateStorage(entries, hardState));
+    this.#updateStorage(entries, hardState);
     return settled;
   }
 
-  #show(entries: readonly Entry[], hardState: HardState | undefined): void {
+  #updateStorage(entries: readonly Entry[], hardState: HardState | undefined): void {
     if (entries.length > 0) this.storage.append(entries);
     if (hardState !== undefined) this.storage.setHardState(hardState);
   }
@@ -316,7 +316,7 @@ async function lockDirectory(platform: Platform, directory: string): Promise<Dis
  * Rejects a directory that has a backend but no log. Files were removed, and a fresh start would lose
  * acknowledged writes.
  */
-async function refuseLeftovers(platform: Platform, directory: string): Promise<void> {
+async function rejectBackendWithoutLog(platform: Platform, directory: string): Promise<void> {
   const names = await platform.disk.list(directory);
   if (!names.some((name) => name.startsWith('db-'))) return;
   throw new DataDirectoryError(

@@ -50,7 +50,7 @@ export class HeaderEncoder {
   }
 
   /** Encodes a response that has only a header. */
-  alone(revision: number, raftTerm: number): Uint8Array {
+  headerOnly(revision: number, raftTerm: number): Uint8Array {
     const bytes = new Uint8Array(this.length(revision, raftTerm));
     this.write(bytes, 0, revision, raftTerm);
     return bytes;

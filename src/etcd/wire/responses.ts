@@ -204,7 +204,7 @@ function writeOp(op: Exclude<ResponseOp, { type: 'txn' }>): void {
 }
 
 function headerContent(header: HeaderEncoder, facts: HeaderFacts): Uint8Array {
-  return header.alone(facts.revision, facts.raftTerm).subarray(2);
+  return header.headerOnly(facts.revision, facts.raftTerm).subarray(2);
 }
 
 // ── Watch ─────────────────────────────────────────────────────────────────────────────────────────
