@@ -188,7 +188,7 @@ export class ApiServer {
       reportsLargeBodies: true,
     });
     const { host, port } = this.#listener.address;
-    logger.info('API server listens', { host, port });
+    logger.info('API server is listening', { host, port });
     return this.#listener;
   }
 

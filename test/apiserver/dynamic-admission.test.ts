@@ -3,7 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { configMaps } from '../../src/api/kinds/configmaps.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { AdmissionContext } from '../../src/apiserver/admission/plugin.ts';
-import type { AdmissionRequest, MutationRound, ObjectRequest } from '../../src/apiserver/admission/attributes.ts';
+import type {
+  AdmissionRequest,
+  MutationRound,
+  ObjectRequest,
+} from '../../src/apiserver/admission/attributes.ts';
 import { mutatingAdmissionPolicy } from '../../src/apiserver/admission/dynamic/mutating-admission-policy.ts';
 import { validatingAdmissionPolicy } from '../../src/apiserver/admission/dynamic/validating-admission-policy.ts';
 import {

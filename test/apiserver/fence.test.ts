@@ -47,7 +47,7 @@ describe('a write in the name of a leader', () => {
     for (const { status, json } of late) {
       expect([status, json['reason']]).toEqual([409, 'Conflict']);
       expect(json['message']).toBe(
-        'Operation cannot be fulfilled on leases.coordination.k8s.io "boss": the write belongs to a turn of its leader that is over',
+        'Operation cannot be fulfilled on leases.coordination.k8s.io "boss": the write belongs to a leadership term that has ended',
       );
     }
     expect((await h.get(`${maps}/one`)).json['data']).toEqual({ k: 'v' });
@@ -76,7 +76,7 @@ describe('a write in the name of a leader', () => {
     const wrong = await h.call('POST', maps, named('two'), { headers: { [fencingTokenHeader]: 'boss' } });
     expect([wrong.status, wrong.json['message']]).toEqual([
       400,
-      'no turn of a lease: "boss"; NAMESPACE/NAME/TRANSITIONS/HOLDER is one',
+      'invalid fencing token "boss": expected NAMESPACE/NAME/TRANSITIONS/HOLDER',
     ]);
   });
 });

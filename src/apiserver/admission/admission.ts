@@ -44,7 +44,7 @@ export class Admission implements AdmissionChain {
     const round = {
       isRepeated: false,
       isWanted: false,
-      asked: new Set<string>(),
+      reinvocable: new Set<string>(),
       due: new Set<string>(),
       seen: undefined,
     };

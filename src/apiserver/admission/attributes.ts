@@ -42,7 +42,7 @@ export interface MutationRound {
   /** Set by a plugin to request the second round. */
   isWanted: boolean;
   /** The webhooks and policies that have run and want to be reinvoked after later changes. */
-  readonly asked: Set<string>;
+  readonly reinvocable: Set<string>;
   /** The subset of `reinvocable` that has not seen all changes. */
   readonly due: Set<string>;
   /** The object after the first round. */

@@ -21,8 +21,6 @@ import { namespaces } from './cached-objects.ts';
 import { isAbout, forbiddenRequest } from './requests.ts';
 import type { PodSecurityOptions } from './pod-security-options.ts';
 
-export type { PodSecurityOptions };
-
 const pods = { group: '', version: 'v1', resource: 'pods' } as const;
 
 /** The pod subresources that cannot change a pod's privileges. */

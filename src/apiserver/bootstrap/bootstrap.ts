@@ -38,12 +38,12 @@ export async function bootstrap(
   const steps: Readonly<Record<string, () => Promise<void>>> = {
     'node ports': () => repairNodePorts(etcd),
     'system namespaces': () => ensureAll(namespaces),
-    'roles and their bindings': () => ensureRbacPolicy(registries, platform.random),
+    'roles and bindings': () => ensureRbacPolicy(registries, platform.random),
     'priority classes': () => ensureAll(priorityClasses),
     'priority levels and flow schemas': () => ensureAll(flowControlObjects),
-    "the cluster's own objects": () => ensureAll(own),
+    'cluster-specific objects': () => ensureAll(own),
   };
-  for (const [what, ensure] of Object.entries(steps)) {
+  for (const [step, ensure] of Object.entries(steps)) {
     for (;;) {
       try {
         await ensure();
@@ -51,11 +51,11 @@ export async function bootstrap(
       } catch (error) {
         // Store errors and admission errors may be transient. Anything else is a bug.
         if (!(error instanceof EtcdError || error instanceof ApiError)) throw error;
-        logger.warn(`${what} cannot be made yet`, { error: error.message });
+        logger.warn('bootstrap step failed, retrying', { step, error: error.message });
       }
       if (signal.aborted || !(await clock.sleep(retryMillis, signal))) return false;
     }
-    logger.info(`${what} are there`);
+    logger.info('bootstrap step finished', { step });
   }
   return true;
 }

@@ -33,7 +33,8 @@ export function mutatingAdmissionPolicy(context: AdmissionContext): AdmissionPlu
       let { object } = request;
       const { round } = request;
       // If other plugins changed the object since the first round, reinvoke all reinvocable policies.
-      if (round.isRepeated && !equalJson(round.seen, object)) for (const id of round.asked) round.due.add(id);
+      if (round.isRepeated && !equalJson(round.seen, object))
+        for (const id of round.reinvocable) round.due.add(id);
       for await (const bound of boundPolicies(context, request, 'mutating')) {
         const { id, spec } = bound;
         if (round.isRepeated && !round.due.has(id)) continue;
@@ -42,9 +43,9 @@ export function mutatingAdmissionPolicy(context: AdmissionContext): AdmissionPlu
         if (!equalJson(changed, object)) {
           object = changed;
           round.isWanted = true;
-          for (const other of round.asked) round.due.add(other);
+          for (const other of round.reinvocable) round.due.add(other);
         }
-        if (spec['reinvocationPolicy'] === 'IfNeeded') round.asked.add(id);
+        if (spec['reinvocationPolicy'] === 'IfNeeded') round.reinvocable.add(id);
       }
       return object;
     },

@@ -31,7 +31,7 @@ export function mutatingAdmissionWebhook(context: AdmissionContext): AdmissionPl
       const { round } = request;
       // If other plugins changed the object since the first round, reinvoke all reinvocable webhooks.
       if (round.isRepeated && !equalJson(round.seen, object))
-        for (const name of round.asked) round.due.add(name);
+        for (const name of round.reinvocable) round.due.add(name);
       for (const [index, { id, configuration, webhook }] of (
         await webhooksOf(context, 'mutating')
       ).entries()) {
@@ -61,10 +61,10 @@ export function mutatingAdmissionWebhook(context: AdmissionContext): AdmissionPl
           object = changed;
           if (!round.isRepeated) {
             round.isWanted = true;
-            for (const name of round.asked) round.due.add(name);
+            for (const name of round.reinvocable) round.due.add(name);
           }
         }
-        if (response !== undefined && webhook['reinvocationPolicy'] === 'IfNeeded') round.asked.add(id);
+        if (response !== undefined && webhook['reinvocationPolicy'] === 'IfNeeded') round.reinvocable.add(id);
       }
       return object;
     },

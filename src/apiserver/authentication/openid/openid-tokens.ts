@@ -10,8 +10,6 @@ import { userOfClaims } from './claim-mappings.ts';
 import { PublishedKeys } from './published-keys.ts';
 import type { OpenIdIssuer } from './issuer.ts';
 
-export type { OpenIdIssuer };
-
 /** A token is accepted this long before its `nbf` time, to allow for clock skew. */
 const notBeforeLeewaySeconds = 300;
 
