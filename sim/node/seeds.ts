@@ -31,7 +31,7 @@ export function* seedsIn({ from, to, index, of }: Seeds): Generator<number> {
 }
 
 /** Returns the number of seeds, which is Infinity if only a time limit ends the sweep. */
-export function countOf({ from, to, index, of }: Seeds): number {
+export function seedCount({ from, to, index, of }: Seeds): number {
   return Math.max(0, Math.ceil((to - from - index + 1) / of));
 }
 

@@ -6,7 +6,7 @@ import type { Counts } from '../scenario/simulation.ts';
 import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
 import { SimulationThread } from './simulation-thread.ts';
 import type { TimedReport } from './scenario-run.ts';
-import { countOf, seedsIn, type Seeds } from './seeds.ts';
+import { seedCount, seedsIn, type Seeds } from './seeds.ts';
 import type { ScenarioSource } from './source.ts';
 
 export interface SweepOptions {
@@ -45,16 +45,16 @@ export interface SweepReport {
 }
 
 /** The maximum number of failure reports that a sweep retains. */
-const failedKeptMax = 100;
+const failureReportsMax = 100;
 /** The interval between progress lines when standard error is not a terminal. */
-const sayEveryMillis = 10_000;
+const progressIntervalMillis = 10_000;
 
 /** Runs a scenario, or generated swarm scenarios, with many seeds in parallel. */
 export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const startedAt = performance.now();
   const cpuBefore = process.cpuUsage();
   const totals = new Totals();
-  const total = countOf(options.seeds);
+  const total = seedCount(options.seeds);
   const progress = new Progress(total, options.millisMax);
   const remaining = seedsIn(options.seeds);
   const overdue = (): boolean => performance.now() - startedAt >= (options.millisMax ?? Infinity);
@@ -106,7 +106,7 @@ class Totals {
     if (report.verdict === 'passed') return;
     this.failures++;
     this.failed.push(report);
-    this.failed = this.failed.toSorted((a, b) => a.seed - b.seed).slice(0, failedKeptMax);
+    this.failed = this.failed.toSorted((a, b) => a.seed - b.seed).slice(0, failureReportsMax);
   }
 
   report(cpuMillis: number, realMillis: number): SweepReport {
@@ -148,7 +148,7 @@ class Progress {
   readonly #total: number;
   readonly #millisMax: number | undefined;
   readonly #startedAt = performance.now();
-  #saidAt = performance.now();
+  #printedAt = performance.now();
 
   constructor(total: number, millisMax: number | undefined) {
     this.#total = total;
@@ -171,8 +171,8 @@ class Progress {
       return;
     }
     const now = performance.now();
-    if (seeds !== this.#total && now - this.#saidAt < sayEveryMillis) return;
-    this.#saidAt = now;
+    if (seeds !== this.#total && now - this.#printedAt < progressIntervalMillis) return;
+    this.#printedAt = now;
     const of = Number.isFinite(this.#total) ? `/${this.#total}` : '';
     process.stderr.write(
       `${seeds}${of} seeds, ${failures} failed, ${rate} seeds/s${left && `, ${left} left`}\n`,

@@ -27,7 +27,7 @@ const data = referenceData;
  * Tolerances in percentage points. The authors rounded to hundredths, and rounded allocation before averaging
  * it.
  */
-const pointsMax = { allocatedPercent: 0.01, fragmentedPercent: 0.00501, fragmentedOfFreePercent: 0.00501 };
+const tolerances = { allocatedPercent: 0.01, fragmentedPercent: 0.00501, fragmentedOfFreePercent: 0.00501 };
 
 describe('the experiment of "Beware of Fragmentation"', requires('reference-data'), () => {
   let nodes: readonly Node[];
@@ -46,11 +46,11 @@ describe('the experiment of "Beware of Fragmentation"', requires('reference-data
     ['fgd', 'multigpu50'],
   ])('reproduces the published curves for policy %s and pod list %s', (name, list) => {
     const policy = must(policies.find((each) => each.name === name));
-    const theirs = published.find((run) => run.list === list && run.policy === name && run.seed === 42);
+    const expected = published.find((run) => run.list === list && run.policy === name && run.seed === 42);
     const trace = prepareTrace(nodes, readOpenbPods(podListPath(join(data, 'openb'), list)).rows);
     const { columns } = runFgd(trace, policy, 42);
     for (const figure of ['allocatedPercent', 'fragmentedPercent', 'fragmentedOfFreePercent'] as const) {
-      expect(distance(columns, must(theirs), figure), figure).toBeLessThanOrEqual(pointsMax[figure]);
+      expect(distance(columns, must(expected), figure), figure).toBeLessThanOrEqual(tolerances[figure]);
     }
   });
 });

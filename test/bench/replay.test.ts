@@ -15,12 +15,12 @@ import { leastAllocated } from '../../src/scheduler/policies/least-allocated.ts'
 import { mostAllocated } from '../../src/scheduler/policies/most-allocated.ts';
 import { policies } from '../../src/scheduler/policies/registry.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'drydock-bench-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), 'drydock-bench-'));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 const small = { ...syntheticDefaults, nodes: 20, jobs: 400 };
 
-function play(options: Partial<ReplayOptions> = {}, seed = 1): ReplayReport {
+function runReplay(options: Partial<ReplayOptions> = {}, seed = 1): ReplayReport {
   return replay(syntheticTrace(small, seed), { profile: leastAllocated, seed: 1, ...options });
 }
 
@@ -31,12 +31,12 @@ function withoutClock({ decisionsPerSecond, ...report }: ReplayReport): unknown 
 
 describe('replay', () => {
   it('is deterministic for a seed, and differs between seeds', () => {
-    expect(withoutClock(play())).toEqual(withoutClock(play()));
-    expect(play().decisionHash).not.toBe(play({}, 2).decisionHash);
+    expect(withoutClock(runReplay())).toEqual(withoutClock(runReplay()));
+    expect(runReplay().decisionHash).not.toBe(runReplay({}, 2).decisionHash);
   });
 
   it.each(policies)('runs the jobs without overcommitting the cluster, with policy $name', (profile) => {
-    const { jobs, samples, metrics } = play({ profile });
+    const { jobs, samples, metrics } = runReplay({ profile });
     expect(jobs).toHaveLength(small.jobs);
     // One or two jobs fit on no node.
     expect(metrics['not-started']).toBeLessThan(3);
@@ -53,31 +53,31 @@ describe('replay', () => {
 
   it('restarts jobs on failed nodes, which increases completion time', () => {
     const faults = { ...defaultFaults, nodeFailuresPerDay: 20, leaderLossesPerDay: 100 };
-    const [calm, stormy] = [play(), play({ faults })];
-    expect(stormy.jobs.reduce((sum, { restarts }) => sum + restarts, 0)).toBeGreaterThan(0);
-    expect(stormy.metrics['wasted']).toBeGreaterThan(0);
-    expect(stormy.metrics['jct']).toBeGreaterThan(calm.metrics['jct']!);
-    expect(withoutClock(stormy)).toEqual(withoutClock(play({ faults })));
+    const [baseline, faulty] = [runReplay(), runReplay({ faults })];
+    expect(faulty.jobs.reduce((sum, { restarts }) => sum + restarts, 0)).toBeGreaterThan(0);
+    expect(faulty.metrics['wasted']).toBeGreaterThan(0);
+    expect(faulty.metrics['jct']).toBeGreaterThan(baseline.metrics['jct']!);
+    expect(withoutClock(faulty)).toEqual(withoutClock(runReplay({ faults })));
   });
 
   it('makes the same decisions up to a what-if change', () => {
     const linesOf = (options: Partial<ReplayOptions>): string[] => {
       const lines: string[] = [];
-      play({ ...options, write: (line) => lines.push(line) });
+      runReplay({ ...options, write: (line) => lines.push(line) });
       return lines;
     };
     const before = linesOf({});
     const after = linesOf({ change: { atDecision: 200, profile: mostAllocated } });
-    const parting = before.findIndex((line, i) => line !== after[i]);
-    expect(parting).toBeGreaterThanOrEqual(200);
+    const firstDifference = before.findIndex((line, i) => line !== after[i]);
+    expect(firstDifference).toBeGreaterThanOrEqual(200);
   });
 });
 
 describe('trace readers', () => {
   const read = (format: string, files: Readonly<Record<string, string>>, more = '') => {
-    for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
     const [first] = Object.keys(files);
-    const path = format === 'azure' ? folder : join(folder, first!);
+    const path = format === 'azure' ? directory : join(directory, first!);
     const warnings: string[] = [];
     const source = { text: `${format}:${path}${more}`, cluster: '2x8c32g2gpu' };
     const trace = readTraceSource(source, 1, (line) => warnings.push(line));
@@ -130,7 +130,7 @@ describe('trace readers', () => {
     const mapping = ',submit=at,run=took';
     const { warnings, trace } = read('csv', { 'few.csv': `x,at,took\n${good}b,soon,2\n` }, mapping);
     expect(warnings).toEqual([
-      `${join(folder, 'few.csv')}: skipped 1 invalid rows: line 202: at is "soon", not a number`,
+      `${join(directory, 'few.csv')}: skipped 1 invalid rows: line 202: at is "soon", not a number`,
     ]);
     expect(trace.sha256).toMatch(/^[0-9a-f]{64}$/);
     expect(() => read('csv', { 'many.csv': 'x,at,took\nb,soon,2\na,1,2\n' }, mapping)).toThrow(
@@ -154,7 +154,7 @@ it('computes paired differences and the Holm correction', () => {
 });
 
 it('writes identical results for identical runs', async () => {
-  const reports = [play(), play({ profile: mostAllocated })];
+  const reports = [runReplay(), runReplay({ profile: mostAllocated })];
   const manifest = {
     command: 'drydock bench replay',
     drydock: '0',
@@ -168,20 +168,20 @@ it('writes identical results for identical runs', async () => {
   };
   const texts: string[] = [];
   for (const name of ['one', 'two']) {
-    await writeResults(join(folder, name), manifest, reports);
-    texts.push(readFileSync(join(folder, name, 'report.html'), 'utf8'));
+    await writeResults(join(directory, name), manifest, reports);
+    texts.push(readFileSync(join(directory, name, 'report.html'), 'utf8'));
   }
   expect(texts[0]).toBe(texts[1]);
   expect(texts[0]).toContain('<svg');
-  expect(readFileSync(join(folder, 'one/jobs.parquet')).subarray(0, 4).toString()).toBe('PAR1');
-  expect(readFileSync(join(folder, 'one/jobs.csv'), 'utf8').trim().split('\n')).toHaveLength(
+  expect(readFileSync(join(directory, 'one/jobs.parquet')).subarray(0, 4).toString()).toBe('PAR1');
+  expect(readFileSync(join(directory, 'one/jobs.csv'), 'utf8').trim().split('\n')).toHaveLength(
     1 + 2 * small.jobs,
   );
 });
 
 describe('a policy file', () => {
   const write = async (body: string) => {
-    const path = join(folder, `mine-${body.length}.ts`);
+    const path = join(directory, `mine-${body.length}.ts`);
     writeFileSync(
       path,
       `export const policy = { name: 'mine', score(pod: any, node: any): number { ${body} } };\n`,
@@ -191,7 +191,7 @@ describe('a policy file', () => {
 
   it('is loaded and replayed', async () => {
     const profile = await write('return node.pods.size > 50 ? 0 : 50;');
-    expect(play({ profile }).metrics['not-started']).toBeLessThan(3);
+    expect(runReplay({ profile }).metrics['not-started']).toBeLessThan(3);
     await expect(loadPolicy('./nowhere.ts')).rejects.toThrow('cannot load policy ./nowhere.ts');
   });
 

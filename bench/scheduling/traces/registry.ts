@@ -31,7 +31,7 @@ interface TraceFormat {
   nodes?(path: string, options: Options): readonly Node[];
 }
 
-const itself = (path: string): readonly string[] => [path];
+const singleFile = (path: string): readonly string[] => [path];
 
 /** The trace formats other than `synthetic`. To add one, write its reader and add an entry here. */
 export const traceFormats: readonly TraceFormat[] = [
@@ -45,30 +45,30 @@ export const traceFormats: readonly TraceFormat[] = [
   {
     name: 'philly',
     about: 'Microsoft Philly: philly.csv from the Sia artifact (SOSP 2023)',
-    files: itself,
+    files: singleFile,
     read: readPhilly,
     nodes: () => parseCluster('300x32c256g8gpu'),
   },
   {
     name: 'swf',
     about: 'a Parallel Workloads Archive log (.swf or .swf.gz), with one pod per processor',
-    files: itself,
+    files: singleFile,
     read: readSwf,
     nodes: (path) => parseCluster(`${Math.ceil((processorsOf(path) ?? 1024) / 16)}x16c64g`),
   },
   {
     name: 'csv',
     about: 'any CSV file: map submit=COLUMN, run= or end=, and optionally cpu, memory, gpus, pods, tenant',
-    files: itself,
+    files: singleFile,
     read: readMappedCsv,
   },
   {
     name: 'alibaba-2020',
     about: 'Alibaba gpu-v2020: pai_task_table.csv',
-    files: itself,
+    files: singleFile,
     read: readAlibaba2020,
   },
-  { name: 'google-v3', about: 'Google 2019: instance_events as CSV', files: itself, read: readGoogleV3 },
+  { name: 'google-v3', about: 'Google 2019: instance_events as CSV', files: singleFile, read: readGoogleV3 },
   {
     name: 'azure',
     about: 'Azure packing 2020: the directory with vm.csv and vmType.csv',
@@ -85,7 +85,7 @@ export interface TraceSource {
 }
 
 /** The options that select jobs, which apply to every format. */
-const common = ['first', 'window', 'resample'] as const;
+const selectionOptions = ['first', 'window', 'resample'] as const;
 
 /**
  * Reads or generates a trace. `seed` determines a synthetic trace entirely. For a recorded trace it affects
@@ -99,8 +99,8 @@ export function readTraceSource(
   warn: (line: string) => void,
 ): Trace {
   const [head = '', ...rest] = text.split(',');
-  const options = Object.fromEntries(rest.map(optionOf));
-  if (head === 'synthetic') return syntheticOf(options, seed);
+  const options = Object.fromEntries(rest.map(parseOption));
+  if (head === 'synthetic') return generateSynthetic(options, seed);
   const at = head.indexOf(':');
   const format = traceFormats.find(({ name }) => name === head.slice(0, at));
   if (at < 0 || format === undefined) {
@@ -110,47 +110,47 @@ export function readTraceSource(
     });
   }
   const path = head.slice(at + 1);
-  const own = Object.fromEntries(
-    Object.entries(options).filter(([name]) => !common.includes(name as 'first')),
+  const formatOptions = Object.fromEntries(
+    Object.entries(options).filter(([name]) => !selectionOptions.includes(name as 'first')),
   );
-  const { rows, bad } = format.read(path, own);
+  const { rows, bad } = format.read(path, formatOptions);
   if (bad.count > 0) warn(`${path}: skipped ${bad.count} invalid rows: ${bad.examples.join('; ')}`);
-  const nodes = cluster === undefined ? format.nodes?.(path, own) : parseCluster(cluster);
+  const nodes = cluster === undefined ? format.nodes?.(path, formatOptions) : parseCluster(cluster);
   if (nodes === undefined)
     throw new UserError(`trace ${head} does not specify its nodes: add --cluster, such as 300x32c256g8gpu`, {
       exitCode: 2,
     });
   const hash = createHash('sha256');
-  for (const file of format.files(path, own)) hash.update(readFileSync(file));
-  return { name: text, nodes, jobs: chosen(rows, options, seed), sha256: hash.digest('hex') };
+  for (const file of format.files(path, formatOptions)) hash.update(readFileSync(file));
+  return { name: text, nodes, jobs: selectJobs(rows, options, seed), sha256: hash.digest('hex') };
 }
 
-function optionOf(text: string): readonly [string, string] {
+function parseOption(text: string): readonly [string, string] {
   const at = text.indexOf('=');
   if (at > 0) return [text.slice(0, at), text.slice(at + 1)];
   throw new UserError(`invalid --trace option ${JSON.stringify(text)}: expected NAME=VALUE`, { exitCode: 2 });
 }
 
-function syntheticOf(options: Options, seed: number): Trace {
-  const made: Record<string, unknown> = { ...syntheticDefaults };
+function generateSynthetic(options: Options, seed: number): Trace {
+  const settings: Record<string, unknown> = { ...syntheticDefaults };
   for (const [name, value] of Object.entries(options)) {
-    const usual = made[name];
-    if (usual === undefined)
+    const defaultValue = settings[name];
+    if (defaultValue === undefined)
       throw new UserError(
-        `unknown --trace option ${JSON.stringify(name)} for synthetic: expected one of ${Object.keys(made).join(', ')}`,
+        `unknown --trace option ${JSON.stringify(name)} for synthetic: expected one of ${Object.keys(settings).join(', ')}`,
         {
           exitCode: 2,
         },
       );
-    made[name] = typeof usual === 'number' ? Number(value) : value;
-    if (Number.isNaN(made[name]))
+    settings[name] = typeof defaultValue === 'number' ? Number(value) : value;
+    if (Number.isNaN(settings[name]))
       throw new UserError(`invalid --trace option "${name}=${value}": expected a number`, { exitCode: 2 });
   }
-  return syntheticTrace(made as unknown as SyntheticOptions, seed);
+  return syntheticTrace(settings as unknown as SyntheticOptions, seed);
 }
 
-function chosen(jobs: readonly Job[], options: Options, seed: number): readonly Job[] {
-  const count = (name: (typeof common)[number]): number | undefined => {
+function selectJobs(jobs: readonly Job[], options: Options, seed: number): readonly Job[] {
+  const count = (name: (typeof selectionOptions)[number]): number | undefined => {
     const value = options[name];
     if (value === undefined) return undefined;
     if (/^[1-9]\d*$/.test(value)) return Number(value);
@@ -160,27 +160,27 @@ function chosen(jobs: readonly Job[], options: Options, seed: number): readonly 
   };
   const first = count('first');
   const all = first === undefined ? jobs : jobs.slice(0, first);
-  const draw = new RandomStream(`trace ${seed}`);
+  const random = new RandomStream(`trace ${seed}`);
   const window = count('window');
   if (window !== undefined && window < all.length) {
-    const from = draw.integer(all.length - window + 1);
+    const from = random.integer(all.length - window + 1);
     return all.slice(from, from + window);
   }
   const wanted = count('resample');
-  return wanted === undefined ? all : resampled(all, wanted, draw);
+  return wanted === undefined ? all : resample(all, wanted, random);
 }
 
 /** Returns `count` jobs sampled with replacement, with Poisson arrivals at the trace's mean rate. */
-function resampled(jobs: readonly Job[], count: number, draw: RandomStream): readonly Job[] {
+function resample(jobs: readonly Job[], count: number, random: RandomStream): readonly Job[] {
   const spanMillis = jobs.at(-1)!.submitMillis - jobs[0]!.submitMillis;
   let atMillis = 0;
   return Array.from({ length: count }, (_, i) => {
-    const job = draw.oneOf(jobs);
-    atMillis += draw.exponential(spanMillis / jobs.length);
-    const stay =
+    const job = random.oneOf(jobs);
+    atMillis += random.exponential(spanMillis / jobs.length);
+    const departure =
       job.leavesAtMillis === undefined
         ? {}
         : { leavesAtMillis: atMillis + job.leavesAtMillis - job.submitMillis };
-    return { ...job, ...stay, name: `job-${i}`, submitMillis: atMillis };
+    return { ...job, ...departure, name: `job-${i}`, submitMillis: atMillis };
   });
 }

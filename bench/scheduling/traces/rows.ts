@@ -59,7 +59,7 @@ export function readCsv<T>(
       `${path} has no column ${missing.join(', ')}: check that the file matches the trace format`,
     );
   }
-  return goodRows(
+  return parseRows(
     path,
     records.map(({ info, record }) => ({ line: info.lines, read: () => read(new CsvRow(record)) })),
   );
@@ -69,7 +69,7 @@ export function readCsv<T>(
  * Parses rows and skips those whose `read` throws a RowError. @throws UserError if too many are invalid or
  * none is valid
  */
-export function goodRows<T>(path: string, lines: readonly { line: number; read: () => T }[]): Rows<T> {
+export function parseRows<T>(path: string, lines: readonly { line: number; read: () => T }[]): Rows<T> {
   const rows: T[] = [];
   const examples: string[] = [];
   let count = 0;

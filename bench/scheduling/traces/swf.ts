@@ -1,6 +1,6 @@
 import type { Job } from '../replay/trace.ts';
 import { tracePod } from './objects.ts';
-import { goodRows, readTrace, RowError, type Rows } from './rows.ts';
+import { parseRows, readTrace, RowError, type Rows } from './rows.ts';
 
 /**
  * Reads the Standard Workload Format, version 2.2 (Parallel Workloads Archive). Each job is a line of 18
@@ -8,7 +8,7 @@ import { goodRows, readTrace, RowError, type Rows } from './rows.ts';
  */
 
 /** Zero-based field positions. */
-const fields = { submit: 1, run: 3, usedProcessors: 4, askedProcessors: 7, user: 11 } as const;
+const fields = { submit: 1, run: 3, usedProcessors: 4, requestedProcessors: 7, user: 11 } as const;
 const memoryMib = 1024;
 
 export function readSwf(path: string): Rows<Job> {
@@ -16,7 +16,7 @@ export function readSwf(path: string): Rows<Job> {
   const rows = lines.flatMap((text, i) =>
     text.trim() === '' || text.startsWith(';') ? [] : [{ line: i + 1, read: () => jobOf(text) }],
   );
-  const read = goodRows(path, rows);
+  const read = parseRows(path, rows);
   return {
     ...read,
     rows: read.rows
@@ -36,7 +36,7 @@ function jobOf(text: string): Job {
   if (cells.length < 18) throw new RowError(`it has ${cells.length} fields, not 18`);
   const numbers = cells.map(Number);
   if (numbers.some(Number.isNaN)) throw new RowError('it has a non-numeric field');
-  const podCount = Math.max(numbers[fields.usedProcessors]!, numbers[fields.askedProcessors]!);
+  const podCount = Math.max(numbers[fields.usedProcessors]!, numbers[fields.requestedProcessors]!);
   if (podCount <= 0) throw new RowError('its processor count is unknown');
   return {
     name: `job-${cells[0]!}`,

@@ -68,31 +68,31 @@ const toleratesBatch: Toleration = { key: 'dedicated', value: 'batch', effect: '
  * pods, some with node selectors.
  */
 export function syntheticTrace(options: SyntheticOptions, seed: number): Trace {
-  const draw = new RandomStream(`scheduling workload ${seed}`);
-  const nodes = Array.from({ length: options.nodes }, (_, i) => makeNode(i, draw));
-  const drawn = Array.from({ length: options.jobs }, (_, i) => ({
-    pod: makePod(i, draw),
-    podCount: draw.chance(options.gangs) ? draw.oneOf(gangSizes) : 1,
-    tenant: draw.oneOf(tenants),
+  const random = new RandomStream(`scheduling workload ${seed}`);
+  const nodes = Array.from({ length: options.nodes }, (_, i) => generateNode(i, random));
+  const templates = Array.from({ length: options.jobs }, (_, i) => ({
+    pod: generatePod(i, random),
+    podCount: random.chance(options.gangs) ? random.oneOf(gangSizes) : 1,
+    tenant: random.oneOf(tenants),
   }));
-  const coresOf = ({ spec }: Pod): number =>
+  const milliCpuOf = ({ spec }: Pod): number =>
     listedAmounts(must(spec.containers[0]?.resources?.requests)).milliCpu;
   const capacity = nodes.reduce(
     (sum, node) => sum + listedAmounts(must(node.status?.allocatable)).milliCpu,
     0,
   );
-  const asked = drawn.reduce((sum, { pod, podCount }) => sum + podCount * coresOf(pod), 0);
-  const jobsAtOnce = (capacity * options.load) / (asked / drawn.length);
+  const requested = templates.reduce((sum, { pod, podCount }) => sum + podCount * milliCpuOf(pod), 0);
+  const jobsAtOnce = (capacity * options.load) / (requested / templates.length);
   // By Little's law, this mean run time keeps `jobsAtOnce` jobs in the system.
   const meanRunMillis = jobsAtOnce * interarrivalMillis;
   let atMillis = 0;
-  const jobs = drawn.map((each, i): Job => {
+  const jobs = templates.map((each, i): Job => {
     const speed = i < jobsAtOnce ? fillSpeed : 1;
-    atMillis += draw.exponential(interarrivalMillis / speed / intensity(options.arrivals, atMillis));
+    atMillis += random.exponential(interarrivalMillis / speed / intensity(options.arrivals, atMillis));
     const runMillis =
       options.runs === 'exponential'
-        ? draw.exponential(meanRunMillis)
-        : draw.pareto(meanRunMillis, paretoMeansMax);
+        ? random.exponential(meanRunMillis)
+        : random.pareto(meanRunMillis, paretoMeansMax);
     return { name: each.pod.metadata.name, ...each, submitMillis: atMillis, runMillis };
   });
   return { name: 'synthetic', nodes, jobs };
@@ -104,18 +104,18 @@ export function syntheticTrace(options: SyntheticOptions, seed: number): Trace {
  */
 function intensity(arrivals: SyntheticOptions['arrivals'], atMillis: number): number {
   if (arrivals === 'poisson') return 1;
-  const hour = (atMillis % dayMillis) / dayMillis;
-  return 1 / 3 + (4 / 3) * (1 - Math.abs(2 * hour - 1));
+  const dayFraction = (atMillis % dayMillis) / dayMillis;
+  return 1 / 3 + (4 / 3) * (1 - Math.abs(2 * dayFraction - 1));
 }
 
-function makeNode(index: number, draw: RandomStream): Node {
-  const shape = draw.weighted(nodeShapes);
+function generateNode(index: number, random: RandomStream): Node {
+  const shape = random.weighted(nodeShapes);
   const taints: Taint[] = [];
-  if (draw.chance(0.1)) taints.push(batchTaint);
-  if (draw.chance(0.1)) taints.push(spotTaint);
+  if (random.chance(0.1)) taints.push(batchTaint);
+  if (random.chance(0.1)) taints.push(spotTaint);
   const labels = {
-    'topology.kubernetes.io/zone': draw.oneOf(zones),
-    ...(draw.chance(0.3) ? { disk: 'ssd' } : {}),
+    'topology.kubernetes.io/zone': random.oneOf(zones),
+    ...(random.chance(0.3) ? { disk: 'ssd' } : {}),
   };
   return {
     apiVersion: 'v1',
@@ -126,12 +126,12 @@ function makeNode(index: number, draw: RandomStream): Node {
   };
 }
 
-function makePod(index: number, draw: RandomStream): Pod {
-  const milliCpu = draw.oneOf(draw.weighted(podSizes).milliCpu);
-  const memoryMib = (milliCpu * draw.oneOf(memoryGibPerCore) * 1024) / 1000;
+function generatePod(index: number, random: RandomStream): Pod {
+  const milliCpu = random.oneOf(random.weighted(podSizes).milliCpu);
+  const memoryMib = (milliCpu * random.oneOf(memoryGibPerCore) * 1024) / 1000;
   const nodeSelector: Record<string, string> = {};
-  if (draw.chance(0.1)) nodeSelector['disk'] = 'ssd';
-  if (draw.chance(0.05)) nodeSelector['topology.kubernetes.io/zone'] = draw.oneOf(zones);
+  if (random.chance(0.1)) nodeSelector['disk'] = 'ssd';
+  if (random.chance(0.05)) nodeSelector['topology.kubernetes.io/zone'] = random.oneOf(zones);
   const requests = { cpu: `${milliCpu}m`, memory: `${memoryMib}Mi` };
   return {
     apiVersion: 'v1',
@@ -140,7 +140,7 @@ function makePod(index: number, draw: RandomStream): Pod {
     spec: {
       containers: [{ name: 'main', image: 'main', resources: { requests } }],
       nodeSelector,
-      tolerations: draw.chance(0.15) ? [toleratesBatch] : [],
+      tolerations: random.chance(0.15) ? [toleratesBatch] : [],
     },
   };
 }

@@ -25,7 +25,7 @@ import type { Rows } from '../../../../bench/scheduling/traces/rows.ts';
 import type { Profile } from '../../../scheduler/framework.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { policiesNamed, policyNames } from '../../../../bench/scheduling/load-policy.ts';
-import { countOf, parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
+import { seedCount, parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
 import { textTable } from '../../output/tables.ts';
 import { tieBreakNamed, tieBreakOption } from './tie-break-option.ts';
 
@@ -115,7 +115,7 @@ function runAll({ trace: folder, ...options }: FgdOptions): readonly NamedRun[] 
     ? new SingleBar({ format: '{name} {bar} {percentage} %, {eta_formatted} to go', clearOnComplete: true })
     : undefined;
   const runs: NamedRun[] = [];
-  bar?.start(lists.length * policies.length * countOf(seeds), 0, { name: '' });
+  bar?.start(lists.length * policies.length * seedCount(seeds), 0, { name: '' });
   try {
     for (const [list, pods] of podLists) {
       const trace = prepareTrace(nodes, pods);
