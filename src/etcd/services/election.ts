@@ -4,7 +4,7 @@ import type { CallEvents, GrpcMethods, ServerCall } from '../../grpc/service.ts'
 import type { KeyValue, LeaseId } from '../../mvcc/types.ts';
 import { EtcdError } from '../errors.ts';
 import * as pb from '../proto/concurrency.ts';
-import type { HeaderFacts } from '../wire/responses.ts';
+import type { HeaderFields } from '../wire/responses.ts';
 import { encodeResult, currentHeader, requireServing } from './unary-method.ts';
 import {
   clientSideMethod,
@@ -119,7 +119,7 @@ async function proclaim(
   { key, revision }: QueueEntry,
   lease: LeaseId,
   value: Uint8Array,
-): Promise<HeaderFacts> {
+): Promise<HeaderFields> {
   const { succeeded, header: facts } = await queue.txn({
     compare: [{ key, target: 'create', createRevision: revision, result: 'equal' }],
     success: [{ type: 'put', request: { key, value, lease } }],
@@ -130,7 +130,7 @@ async function proclaim(
 }
 
 /** Leaves the queue. Does nothing if the key has since been deleted or recreated. */
-async function resign(queue: PrefixQueue, { key, revision }: QueueEntry): Promise<HeaderFacts> {
+async function resign(queue: PrefixQueue, { key, revision }: QueueEntry): Promise<HeaderFields> {
   const { header: facts } = await queue.txn({
     compare: [{ key, target: 'create', createRevision: revision, result: 'equal' }],
     success: [{ type: 'delete-range', request: { key } }],
@@ -141,7 +141,7 @@ async function resign(queue: PrefixQueue, { key, revision }: QueueEntry): Promis
 
 interface Observed {
   readonly kv: KeyValue;
-  readonly header: HeaderFacts;
+  readonly header: HeaderFields;
 }
 
 /**

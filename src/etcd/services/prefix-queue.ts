@@ -15,7 +15,7 @@ import {
 } from '../../mvcc/types.ts';
 import type { MessageType } from '../../grpc/message-type.ts';
 import { EtcdError, fromAuthError, fromMvccError } from '../errors.ts';
-import type { HeaderFacts } from '../wire/responses.ts';
+import type { HeaderFields } from '../wire/responses.ts';
 import { type MethodResult, tableMethod, currentHeader } from './unary-method.ts';
 import { grantLease } from './lease.ts';
 import type { ServiceContext } from './service.ts';
@@ -34,7 +34,7 @@ export interface QueueEntry {
 /** The result of reading one key, and the revision at which it was read. */
 export interface ReadResult {
   readonly kv: KeyValue | undefined;
-  readonly header: HeaderFacts;
+  readonly header: HeaderFields;
 }
 
 /**
@@ -69,7 +69,7 @@ export class PrefixQueue {
     return must(body?.ID) as LeaseId;
   }
 
-  async txn(request: TxnRequest): Promise<TxnResponse & { readonly header: HeaderFacts }> {
+  async txn(request: TxnRequest): Promise<TxnResponse & { readonly header: HeaderFields }> {
     const { response, revision, raftTerm } = await this.#context.member.propose(
       { type: 'txn', request },
       { auth: this.#auth() },
@@ -196,7 +196,7 @@ export function enterQueue(
 /** Returns the entry that the txn of `enterQueue` created or found. */
 export function entryOf(
   key: Key,
-  { succeeded, responses, header: facts }: TxnResponse & { readonly header: HeaderFacts },
+  { succeeded, responses, header: facts }: TxnResponse & { readonly header: HeaderFields },
 ): QueueEntry {
   if (succeeded) return { key, revision: facts.revision };
   return { key, revision: firstOf(responses[0]).createRevision };

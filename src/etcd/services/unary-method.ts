@@ -2,7 +2,7 @@ import { concatBytes } from '../../base/bytes.ts';
 import type { GrpcMethod, ServerCall } from '../../grpc/service.ts';
 import type { MessageType } from '../../grpc/message-type.ts';
 import { notSupportedForLearnerError } from '../errors.ts';
-import type { HeaderFacts } from '../wire/responses.ts';
+import type { HeaderFields } from '../wire/responses.ts';
 import { requireLeader } from './leader.ts';
 import { type ServiceContext, unary } from './service.ts';
 
@@ -12,7 +12,7 @@ import { type ServiceContext, unary } from './service.ts';
  */
 export interface MethodResult<T> {
   readonly body?: Partial<T>;
-  readonly facts?: HeaderFacts;
+  readonly facts?: HeaderFields;
 }
 
 /**
@@ -47,6 +47,6 @@ export function encodeResult<S extends object>(
   return concatBytes([header.headerOnly(revision, raftTerm), response.encode(body ?? {})]);
 }
 
-export function currentHeader(member: ServiceContext['member']): HeaderFacts {
+export function currentHeader(member: ServiceContext['member']): HeaderFields {
   return { revision: member.store.revision, raftTerm: member.term };
 }

@@ -20,7 +20,7 @@ import type { HeaderEncoder } from './header.ts';
 import type { WatchId } from './ids.ts';
 
 /** The variable fields of a response header. */
-export interface HeaderFacts {
+export interface HeaderFields {
   readonly revision: number;
   readonly raftTerm: number;
 }
@@ -35,14 +35,14 @@ const countTag = 4 * 8;
 /** Encodes a RangeResponse. The stored records are copied in without re-encoding. */
 export function encodeRangeResponse(
   header: HeaderEncoder,
-  facts: HeaderFacts,
+  fields: HeaderFields,
   { records, count, more }: RangeRecords,
 ): Uint8Array {
-  const headerLength = header.length(facts.revision, facts.raftTerm);
+  const headerLength = header.length(fields.revision, fields.raftTerm);
   let length = headerLength + rangeTailLength(count, more);
   for (const record of records) length += 1 + varintBytes(record.length) + record.length;
   const bytes = slab.take(length);
-  let at = header.write(bytes, 0, facts.revision, facts.raftTerm);
+  let at = header.write(bytes, 0, fields.revision, fields.raftTerm);
   for (const record of records) {
     bytes[at] = kvsTag;
     at = putVarint(bytes, at + 1, record.length);
@@ -72,13 +72,13 @@ function putRangeTail(bytes: Uint8Array, start: number, count: number, more: boo
 /** Encodes a RangeResponse around runs of encoded kvs, without copying them. */
 export function encodeRangeRuns(
   header: HeaderEncoder,
-  facts: HeaderFacts,
+  fields: HeaderFields,
   { runs, length, count, more }: RangeRuns,
 ): MessagePieces {
-  const headerLength = header.length(facts.revision, facts.raftTerm);
+  const headerLength = header.length(fields.revision, fields.raftTerm);
   const tailLength = rangeTailLength(count, more);
   const own = slab.take(headerLength + tailLength);
-  header.write(own, 0, facts.revision, facts.raftTerm);
+  header.write(own, 0, fields.revision, fields.raftTerm);
   putRangeTail(own, headerLength, count, more);
   const pieces = [own.subarray(0, headerLength), ...runs, own.subarray(headerLength)];
   return { pieces, length: headerLength + length + tailLength };
@@ -99,15 +99,15 @@ export function encodeRangeStreamResponse(part: MessagePieces): MessagePieces {
 
 export function encodePutResponse(
   header: HeaderEncoder,
-  facts: HeaderFacts,
+  fields: HeaderFields,
   { prevKv }: PutResponse,
 ): Uint8Array {
-  const headerLength = header.length(facts.revision, facts.raftTerm);
+  const headerLength = header.length(fields.revision, fields.raftTerm);
   const record = prevKv && encodeKeyValue(prevKv);
   const bytes = slab.take(
     headerLength + (record === undefined ? 0 : 1 + varintBytes(record.length) + record.length),
   );
-  const at = header.write(bytes, 0, facts.revision, facts.raftTerm);
+  const at = header.write(bytes, 0, fields.revision, fields.raftTerm);
   if (record !== undefined) {
     bytes[at] = kvsTag;
     bytes.set(record, putVarint(bytes, at + 1, record.length));
@@ -117,10 +117,10 @@ export function encodePutResponse(
 
 export function encodeDeleteRangeResponse(
   header: HeaderEncoder,
-  facts: HeaderFacts,
+  fields: HeaderFields,
   response: DeleteRangeResponse,
 ): Uint8Array {
-  writer.elementBytes(1, headerContent(header, facts));
+  writer.elementBytes(1, headerContent(header, fields));
   writeDeleteRange(response);
   return writer.finish();
 }
@@ -136,11 +136,11 @@ function writeDeleteRange({ deleted, prevKvs }: DeleteRangeResponse): void {
  */
 export function encodeTxnResponse(
   header: HeaderEncoder,
-  facts: HeaderFacts,
+  fields: HeaderFields,
   response: TxnResponse,
 ): Uint8Array {
-  writer.elementBytes(1, headerContent(header, facts));
-  writeTxn(response, facts.revision, !response.responses.some(hasChanged));
+  writer.elementBytes(1, headerContent(header, fields));
+  writeTxn(response, fields.revision, !response.responses.some(hasChanged));
   return writer.finish();
 }
 
@@ -203,8 +203,8 @@ function writeOp(op: Exclude<ResponseOp, { type: 'txn' }>): void {
   }
 }
 
-function headerContent(header: HeaderEncoder, facts: HeaderFacts): Uint8Array {
-  return header.headerOnly(facts.revision, facts.raftTerm).subarray(2);
+function headerContent(header: HeaderEncoder, fields: HeaderFields): Uint8Array {
+  return header.headerOnly(fields.revision, fields.raftTerm).subarray(2);
 }
 
 // ── Watch ─────────────────────────────────────────────────────────────────────────────────────────
@@ -223,10 +223,10 @@ const watchEventsTag = 11 * 8 + 2;
 /** Encodes a WatchResponse without events. */
 export function encodeWatchNotice(
   header: HeaderEncoder,
-  facts: HeaderFacts,
+  fields: HeaderFields,
   head: WatchResponseHead,
 ): Uint8Array {
-  writer.elementBytes(1, headerContent(header, facts));
+  writer.elementBytes(1, headerContent(header, fields));
   writer.exact(2, head.watchId);
   writer.bool(3, head.created ?? false);
   writer.bool(4, head.canceled ?? false);
@@ -256,19 +256,19 @@ export function encodeEvents(events: readonly StoreEvent[]): Uint8Array {
  */
 export function encodeWatchHead(
   header: HeaderEncoder,
-  facts: HeaderFacts,
+  fields: HeaderFields,
   watchId: WatchId,
   fragment: boolean,
 ): Uint8Array {
   if (typeof watchId === 'bigint' || watchId < 0) {
-    return encodeWatchNotice(header, facts, { watchId, fragment });
+    return encodeWatchNotice(header, fields, { watchId, fragment });
   }
   const bytes = slab.take(
-    header.length(facts.revision, facts.raftTerm) +
+    header.length(fields.revision, fields.raftTerm) +
       (watchId === 0 ? 0 : 1 + varintBytes(watchId)) +
       (fragment ? 2 : 0),
   );
-  let at = header.write(bytes, 0, facts.revision, facts.raftTerm);
+  let at = header.write(bytes, 0, fields.revision, fields.raftTerm);
   if (watchId !== 0) {
     bytes[at] = 2 * 8;
     at = putVarint(bytes, at + 1, watchId);
