@@ -134,7 +134,7 @@ class Checker {
       case 'identifier':
         return (
           this.#named(expression, expression.name) ??
-          this.#say(expression.at, `undeclared reference to '${expression.name}' (in container '')`)
+          this.#report(expression.at, `undeclared reference to '${expression.name}' (in container '')`)
         );
       case 'select':
         return this.#select(expression);
@@ -151,7 +151,7 @@ class Checker {
     }
   }
 
-  #say(at: number, message: string): Type {
+  #report(at: number, message: string): Type {
     this.#issues.push({ at, message });
     return errorType;
   }
@@ -191,9 +191,9 @@ class Checker {
       case 'map':
         return operand.value;
       case 'object':
-        return operand.fields.get(field) ?? this.#say(at, `undefined field '${field}'`);
+        return operand.fields.get(field) ?? this.#report(at, `undefined field '${field}'`);
       default:
-        return this.#say(at, `type '${typeText(operand)}' does not support field selection`);
+        return this.#report(at, `type '${typeText(operand)}' does not support field selection`);
     }
   }
 
@@ -213,7 +213,7 @@ class Checker {
     }
     const targetType = this.check(target);
     if (!Object.hasOwn(this.#environment.functions, name)) {
-      return this.#say(at, `undeclared reference to '${name}' (in container '')`);
+      return this.#report(at, `undeclared reference to '${name}' (in container '')`);
     }
     return this.#apply(call, name, [targetType, ...types], true);
   }
@@ -231,26 +231,26 @@ class Checker {
   #apply(call: Call, name: string, given: readonly Type[], isMember: boolean): Type {
     const { functions } = this.#environment;
     if (!Object.hasOwn(functions, name)) {
-      return this.#say(call.at, `undeclared reference to '${name}' (in container '')`);
+      return this.#report(call.at, `undeclared reference to '${name}' (in container '')`);
     }
-    const fitting: Overload[] = [];
+    const candidates: Overload[] = [];
     let result: Type | undefined;
     for (const overload of functions[name]!) {
       if (overload.isMember !== isMember) continue;
       const [own, ...wanted] = this.#instantiate([overload.result, ...overload.parameters]);
       if (!this.#substitution.accepts(wanted, given)) continue;
-      fitting.push(overload);
+      candidates.push(overload);
       const type = this.#resolved(own!);
       if (result === undefined) result = type;
       else if (!isSameType(result, type)) result = dyn;
     }
     if (result !== undefined) {
-      this.#overloads.set(call, fitting);
+      this.#overloads.set(call, candidates);
       return result;
     }
     const shown = given.map((type) => typeText(this.#substitution.resolve(type, true)));
     const signature = isMember ? `${shown[0]}.(${shown.slice(1).join(', ')})` : `(${shown.join(', ')})`;
-    return this.#say(call.at, `found no matching overload for '${name}' applied to '${signature}'`);
+    return this.#report(call.at, `found no matching overload for '${name}' applied to '${signature}'`);
   }
 
   /** Replaces the type parameters of a signature with fresh ones. */
@@ -304,7 +304,7 @@ class Checker {
     if (isDynamic(resolved)) return resolved;
     return (
       unwrapped(resolved) ??
-      this.#say(
+      this.#report(
         value.at,
         `expected type '${typeText(optionalOf(resolved))}' but found '${typeText(resolved)}'`,
       )
@@ -317,21 +317,21 @@ class Checker {
     if (this.#substitution.accepts([previous], [next])) return isDynamic(next) ? next : previous;
     if (this.#formatDepth > 0) return dyn;
     const [wanted, found] = [previous, next].map((type) => typeText(this.#substitution.resolve(type, true)));
-    this.#say(at, `expected type '${wanted}' but found '${found}'`);
+    this.#report(at, `expected type '${wanted}' but found '${found}'`);
     return previous;
   }
 
   #struct({ name, fields, at }: StructExpression): Type {
     const type = this.#environment.findStruct?.(name);
-    if (type === undefined) this.#say(at, `undeclared reference to '${name}' (in container '')`);
+    if (type === undefined) this.#report(at, `undeclared reference to '${name}' (in container '')`);
     for (const field of fields) {
       const given = this.#element(field.value, field.isOptional);
       if (type === undefined) continue;
       const wanted = type.fields.get(field.name);
-      if (wanted === undefined) this.#say(field.at, `undefined field '${field.name}'`);
+      if (wanted === undefined) this.#report(field.at, `undefined field '${field.name}'`);
       else if (!this.#substitution.accepts([wanted], [given])) {
         const found = typeText(this.#resolved(given));
-        this.#say(
+        this.#report(
           field.at,
           `expected type of field '${field.name}' is '${typeText(wanted)}' but provided type is '${found}'`,
         );
@@ -371,7 +371,7 @@ class Checker {
         return [dyn, dyn];
       default: {
         const what = `expression of type '${typeText(range)}'`;
-        this.#say(at, `${what} cannot be range of a comprehension (must be list, map, or dynamic)`);
+        this.#report(at, `${what} cannot be range of a comprehension (must be list, map, or dynamic)`);
         return [errorType, errorType];
       }
     }
@@ -381,7 +381,7 @@ class Checker {
     const given = this.#types.get(expression)!;
     if (this.#substitution.accepts([wanted], [given])) return;
     const [expected, found] = [this.#resolved(wanted), this.#resolved(given)].map(typeText);
-    this.#say(expression.at, `expected type '${expected}' but found '${found}'`);
+    this.#report(expression.at, `expected type '${expected}' but found '${found}'`);
   }
 
   #resolved(type: Type): Type {

@@ -23,8 +23,8 @@ function issueOf({ at, target, parameters: [list] }: Call, checked: Checked): Is
     used++;
     const problem = clauseProblem(precision, verb);
     if (problem !== undefined) return { at, message: `could not parse formatting clause: ${problem}` };
-    const unfit = unfitIssue(element.value, verb, checked);
-    if (unfit !== undefined) return unfit;
+    const issue = typeIssue(element.value, verb, checked);
+    if (issue !== undefined) return issue;
   }
   const { length } = list.elements;
   if (used === length) return undefined;
@@ -39,14 +39,14 @@ function clauseProblem(precision: string | undefined, verb: string): string | un
 }
 
 /** Returns an issue for the value, or the first of its elements, whose type the clause does not accept. */
-function unfitIssue(value: Expression, verb: string, checked: Checked): Issue | undefined {
-  const [kinds, sentence] = clauses[verb]!;
+function typeIssue(value: Expression, verb: string, checked: Checked): Issue | undefined {
+  const [kinds, message] = clauses[verb]!;
   const type = checked.types.get(value)!;
   if (type.kind !== 'dyn' && !kinds.split(' ').includes(type.kind))
     return {
       at: value.at,
-      message: `error during formatting: ${sentence}, was given ${typeNameOfType(type)}`,
+      message: `error during formatting: ${message}, was given ${typeNameOfType(type)}`,
     };
   const parts = value.kind === 'list' ? value.elements : value.kind === 'map' ? value.entries : [];
-  return parts.map((part) => unfitIssue(part.value, verb, checked)).find((issue) => issue !== undefined);
+  return parts.map((part) => typeIssue(part.value, verb, checked)).find((issue) => issue !== undefined);
 }

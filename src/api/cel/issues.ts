@@ -42,9 +42,9 @@ export function issueText(source: string, issues: readonly Issue[]): string {
       const before = source.slice(0, at).split('\n');
       const column = characterCount(before.at(-1)!);
       const line = lines[before.length - 1]!;
-      const place = `ERROR: <input>:${before.length}:${column + 1}: ${message}`;
-      if (line.length > shownLineLengthMax) return place;
-      return `${place}\n | ${line.replaceAll('\t', ' ')}\n | ${'.'.repeat(column)}^`;
+      const heading = `ERROR: <input>:${before.length}:${column + 1}: ${message}`;
+      if (line.length > shownLineLengthMax) return heading;
+      return `${heading}\n | ${line.replaceAll('\t', ' ')}\n | ${'.'.repeat(column)}^`;
     });
   if (issues.length > shown.length) shown.push(`${issues.length - shown.length} more errors were truncated`);
   return shown.join('\n');

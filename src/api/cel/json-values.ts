@@ -104,19 +104,19 @@ class UnorderedList extends List {
   override equals(other: List): boolean {
     if (this.length !== other.length) return false;
     const others = new Map<string, Value[]>();
-    for (const one of other) this.#alike(others, one).push(one);
-    return [...this].every((item) => this.#alike(others, item).some((one) => equalValues(item, one)));
+    for (const one of other) this.#bucket(others, one).push(one);
+    return [...this].every((item) => this.#bucket(others, item).some((one) => equalValues(item, one)));
   }
 
   override concat(other: List): List {
     const items = [...this];
-    const places = new Map<string, number[]>();
-    for (const [place, one] of items.entries()) this.#alike(places, one).push(place);
+    const positions = new Map<string, number[]>();
+    for (const [position, one] of items.entries()) this.#bucket(positions, one).push(position);
     for (const item of other) {
-      const alike = this.#alike(places, item);
-      const place = alike.find((at) => this.#isSame(items[at]!, item));
-      if (place === undefined) alike.push(items.length);
-      items[place ?? items.length] = item;
+      const bucket = this.#bucket(positions, item);
+      const position = bucket.find((at) => this.#isSame(items[at]!, item));
+      if (position === undefined) bucket.push(items.length);
+      items[position ?? items.length] = item;
     }
     return new UnorderedList(new PlainList(items), this.#declaration);
   }
@@ -125,7 +125,7 @@ class UnorderedList extends List {
    * Returns the bucket of `index` for elements that can equal `item`. Hashing is needed because the cost
    * model assumes no linear search.
    */
-  #alike<T>(index: Map<string, T[]>, item: Value): T[] {
+  #bucket<T>(index: Map<string, T[]>, item: Value): T[] {
     const keys = this.#declaration.listMapKeys ?? [];
     const parts = item instanceof Mapping ? keys.map((key) => item.get(key) ?? null) : [item];
     const text = JSON.stringify(

@@ -20,7 +20,7 @@ const quoted =
   /[bB]?(?:"""(?:[^\\]|\\[^])*?"""|'''(?:[^\\]|\\[^])*?'''|"(?:[^\\"\n]|\\.)*"|'(?:[^\\'\n]|\\.)*')/y;
 const rawQuoted = /[bB]?[rR](?:"""[^]*?"""|'''[^]*?'''|"[^"\n]*"|'[^'\n]*')/y;
 
-const words: ReadonlyMap<string, null | boolean> = new Map([
+const keywords: ReadonlyMap<string, null | boolean> = new Map([
   ['true', true],
   ['false', false],
   ['null', null],
@@ -57,16 +57,16 @@ export function tokensOf(source: string): readonly Token[] {
     if (string !== undefined) return { kind: 'literal', at, text: string, value: stringValue(string, at) };
     const word = take(identifier);
     if (word === 'in') return { kind: 'operator', at, text: word };
-    if (word !== undefined && words.has(word)) {
-      return { kind: 'literal', at, text: word, value: words.get(word)! };
+    if (word !== undefined && keywords.has(word)) {
+      return { kind: 'literal', at, text: word, value: keywords.get(word)! };
     }
     if (word !== undefined) return { kind: 'identifier', at, text: word };
     const number = take(numeral);
     if (number !== undefined) return { kind: 'literal', at, text: number, value: numberValue(number, at) };
     const symbol = take(operator);
     if (symbol !== undefined) return { kind: 'operator', at, text: symbol };
-    const stranger = String.fromCodePoint(source.codePointAt(at)!);
-    throw new SyntaxIssue(at, `Syntax error: token recognition error at: '${stranger}'`);
+    const unexpected = String.fromCodePoint(source.codePointAt(at)!);
+    throw new SyntaxIssue(at, `Syntax error: token recognition error at: '${unexpected}'`);
   }
 }
 

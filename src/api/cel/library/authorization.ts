@@ -9,18 +9,18 @@ import { Foreign, Mapping } from '../values.ts';
 import type { Value } from '../values.ts';
 
 /** An authorization check that an expression makes: may the user perform `verb` on the target? */
-export interface AccessQuestion {
+export interface AccessRequest {
   /** The service account to check. Undefined means the user that made the request. */
   readonly serviceAccount: { readonly namespace: string; readonly name: string } | undefined;
   readonly verb: string;
-  readonly of: PathPlace | ResourcePlace;
+  readonly of: PathTarget | ResourceTarget;
 }
 
-export interface PathPlace {
+export interface PathTarget {
   readonly path: string;
 }
 
-export interface ResourcePlace {
+export interface ResourceTarget {
   readonly group: string;
   readonly resource: string;
   readonly subresource: string;
@@ -30,26 +30,26 @@ export interface ResourcePlace {
   readonly labelSelector: string;
 }
 
-export interface AccessAnswer {
+export interface AccessDecision {
   readonly isAllowed: boolean;
   readonly reason: string;
 }
 
 /** Performs an authorization check. An exception other than EvaluationError aborts the run. */
-export type AskAccess = (question: AccessQuestion) => AccessAnswer;
+export type Authorize = (request: AccessRequest) => AccessDecision;
 
 const typeName = (name: string): string => `kubernetes.authorization.${name}`;
 
 /** The `authorizer` variable of admission expressions. */
 export class AccessAuthorizer extends Mapping {
-  readonly #ask: AskAccess;
-  readonly #request: ResourcePlace;
-  readonly #serviceAccount: AccessQuestion['serviceAccount'];
+  readonly #authorize: Authorize;
+  readonly #request: ResourceTarget;
+  readonly #serviceAccount: AccessRequest['serviceAccount'];
 
   /** `request` is the value of `authorizer.requestResource`. */
-  constructor(ask: AskAccess, request: ResourcePlace, serviceAccount?: AccessQuestion['serviceAccount']) {
+  constructor(ask: Authorize, request: ResourceTarget, serviceAccount?: AccessRequest['serviceAccount']) {
     super();
-    this.#ask = ask;
+    this.#authorize = ask;
     this.#request = request;
     this.#serviceAccount = serviceAccount;
   }
@@ -74,20 +74,20 @@ export class AccessAuthorizer extends Mapping {
     if (dnsSubdomainProblems(name).length > 0) throw new EvaluationError('Invalid service account name');
     if (dnsLabelProblems(namespace).length > 0)
       throw new EvaluationError('Invalid service account namespace');
-    return new AccessAuthorizer(this.#ask, this.#request, { namespace, name });
+    return new AccessAuthorizer(this.#authorize, this.#request, { namespace, name });
   }
 
-  at<Place extends PathPlace | ResourcePlace>(place: Place): AccessCheck<Place> {
+  at<Place extends PathTarget | ResourceTarget>(place: Place): AccessCheck<Place> {
     return new AccessCheck(this, place);
   }
 
-  ask(verb: string, of: PathPlace | ResourcePlace): AccessAnswer {
-    return this.#ask({ serviceAccount: this.#serviceAccount, verb, of });
+  ask(verb: string, of: PathTarget | ResourceTarget): AccessDecision {
+    return this.#authorize({ serviceAccount: this.#serviceAccount, verb, of });
   }
 }
 
 /** A path or resource check that has no verb yet. */
-class AccessCheck<Place extends PathPlace | ResourcePlace> extends Foreign {
+class AccessCheck<Place extends PathTarget | ResourceTarget> extends Foreign {
   readonly authorizer: AccessAuthorizer;
   readonly place: Place;
 
@@ -124,9 +124,9 @@ class GroupCheck extends Foreign {
 
 class Decision extends Foreign {
   readonly typeName = typeName('Decision');
-  readonly answer: AccessAnswer;
+  readonly answer: AccessDecision;
 
-  constructor(answer: AccessAnswer) {
+  constructor(answer: AccessDecision) {
     super();
     this.answer = answer;
   }
@@ -136,9 +136,9 @@ class Decision extends Foreign {
   }
 }
 
-const pathCheck: TypeOf<AccessCheck<PathPlace>> = opaque(typeName('PathCheck'));
+const pathCheck: TypeOf<AccessCheck<PathTarget>> = opaque(typeName('PathCheck'));
 const groupCheck: TypeOf<GroupCheck> = opaque(typeName('GroupCheck'));
-const resourceCheck: TypeOf<AccessCheck<ResourcePlace>> = opaque(typeName('ResourceCheck'));
+const resourceCheck: TypeOf<AccessCheck<ResourceTarget>> = opaque(typeName('ResourceCheck'));
 const decision: TypeOf<Decision> = opaque(typeName('Decision'));
 
 export const authorizerType: TypeOf<AccessAuthorizer> & ObjectType = {
@@ -151,12 +151,12 @@ export const authorizerType: TypeOf<AccessAuthorizer> & ObjectType = {
 const checkCost = fixedCost(350_000);
 
 /** Defines a method that sets one attribute of a resource check. */
-const narrowed = (field: Exclude<keyof ResourcePlace, 'group' | 'resource'>) =>
+const narrowed = (field: Exclude<keyof ResourceTarget, 'group' | 'resource'>) =>
   member([resourceCheck, string], resourceCheck, ({ authorizer, place }, value) =>
     authorizer.at({ ...place, [field]: value }),
   );
 
-function decide({ authorizer, place }: AccessCheck<PathPlace | ResourcePlace>, verb: string): Decision {
+function decide({ authorizer, place }: AccessCheck<PathTarget | ResourceTarget>, verb: string): Decision {
   return new Decision(authorizer.ask(verb, place));
 }
 

@@ -10,7 +10,7 @@ import { convertedText } from './conversions.ts';
 /** The maximum precision that JavaScript supports. */
 const precisionMax = 100;
 
-const hexadecimalSentence = 'only integers, byte buffers, and strings can be formatted as hex';
+const hexadecimalMessage = 'only integers, byte buffers, and strings can be formatted as hex';
 
 /** For each verb, the type kinds that it accepts and the error for other types. */
 export const clauses = dictionary<readonly [kinds: string, sentence: string]>({
@@ -23,8 +23,8 @@ export const clauses = dictionary<readonly [kinds: string, sentence: string]>({
   e: ['double string', 'scientific clause can only be used on doubles'],
   b: ['int uint bool', 'only integers and bools can be formatted as binary'],
   o: ['int uint', 'octal clause can only be used on integers'],
-  x: ['int uint string bytes', hexadecimalSentence],
-  X: ['int uint string bytes', hexadecimalSentence],
+  x: ['int uint string bytes', hexadecimalMessage],
+  X: ['int uint string bytes', hexadecimalMessage],
 });
 
 /** Implements `'%s has %d'.format([name, count])`. */
@@ -45,10 +45,10 @@ function formatOne(value: Value, verb: string, precision: number): string {
     case 'd':
       if (typeof value === 'bigint') return String(value);
       if (value instanceof Uint) return String(value.value);
-      throw unfit(verb, value);
+      throw clauseTypeError(verb, value);
     case 'f':
     case 'e':
-      if (typeof value !== 'number') throw unfit(verb, value);
+      if (typeof value !== 'number') throw clauseTypeError(verb, value);
       if (!Number.isFinite(value)) return String(value).replace('Infinity', '∞');
       return verb === 'f' ? fixedPoint(value, precision) : scientific(value);
     case 'b':
@@ -73,7 +73,7 @@ function formatOne(value: Value, verb: string, precision: number): string {
   }
 }
 
-function unfit(verb: string, value: Value): EvaluationError {
+function clauseTypeError(verb: string, value: Value): EvaluationError {
   return new EvaluationError(`error during formatting: ${clauses[verb]![1]}, was given ${typeNameOf(value)}`);
 }
 
@@ -101,7 +101,7 @@ function scientific(value: number): string {
 function based(value: Value, base: number, verb: string): string {
   if (typeof value === 'bigint') return value.toString(base);
   if (value instanceof Uint) return value.value.toString(base);
-  throw unfit(verb, value);
+  throw clauseTypeError(verb, value);
 }
 
 function shown(value: Value, isInside: boolean): string {

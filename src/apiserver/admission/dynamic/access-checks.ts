@@ -1,4 +1,4 @@
-import type { AccessAnswer, AccessQuestion, AskAccess } from '../../../api/cel/library/authorization.ts';
+import type { AccessDecision, AccessRequest, Authorize } from '../../../api/cel/library/authorization.ts';
 import { fieldRequirementsOf } from '../../../api/meta/selector.ts';
 import { DeferredLookups } from '../../deferred-lookups.ts';
 import type { User } from '../../authentication/user.ts';
@@ -8,7 +8,7 @@ import type { Attributes, Authorizer } from '../../authorization/authorizer.ts';
 /** Resolves the authorizer checks of CEL expressions. Each check has a high CEL cost, so there are few. */
 export class AccessChecks {
   readonly #user: User;
-  readonly #answers: DeferredLookups<AccessQuestion, AccessAnswer>;
+  readonly #answers: DeferredLookups<AccessRequest, AccessDecision>;
 
   /** `user` is the user who made the request. */
   constructor(authorizer: Authorizer, user: User) {
@@ -19,7 +19,7 @@ export class AccessChecks {
     });
   }
 
-  get ask(): AskAccess {
+  get ask(): Authorize {
     return this.#answers.lookUp;
   }
 
@@ -28,7 +28,7 @@ export class AccessChecks {
     return this.#answers.settled(evaluate);
   }
 
-  #attributesOf({ serviceAccount, verb, of }: AccessQuestion): Attributes {
+  #attributesOf({ serviceAccount, verb, of }: AccessRequest): Attributes {
     const user =
       serviceAccount === undefined
         ? this.#user
