@@ -15,12 +15,12 @@ import { EtcdProcess, freePorts } from './etcd-process.ts';
 import { drydock } from './live-cluster.ts';
 
 const readyMillisMax = 60_000;
-/** Of what it prints, the end is kept. */
+/** How much of the end of the process's output is retained. */
 const outputCharsMax = 20_000;
 
 export type Flavour = 'drydock' | 'kubernetes';
 
-/** What starts `drydock NAME`, or Kubernetes' own `kube-NAME`. */
+/** Returns the command line that starts `drydock NAME` or the upstream `kube-NAME`. */
 export function commandOf(flavour: Flavour, name: string): readonly [string, ...string[]] {
   return flavour === 'drydock' ? [process.execPath, drydock, name] : [must(findCachedTool(`kube-${name}`))];
 }
@@ -28,20 +28,20 @@ export function commandOf(flavour: Flavour, name: string): readonly [string, ...
 export interface Answer {
   readonly status: number;
   readonly warnings: readonly string[];
-  /** What is not JSON is its `message`. */
+  /** The parsed body. A body that is not JSON is returned as `{ message }`. */
   readonly body: JsonMap;
 }
 
 export interface ApiServerOptions {
-  /** Who serves; default drydock. The store is drydock's either way. */
+  /** The API server implementation. Defaults to drydock. The store is always drydock's. */
   readonly flavour?: Flavour;
-  /** More flags, as on the command line; they take the place of the usual ones of their names. */
+  /** Additional command-line flags. They replace default flags of the same name. */
   readonly flags?: readonly string[];
 }
 
 /**
- * `drydock etcd` and `drydock apiserver` as real processes, with an authority of their own. `directory` holds `ca.crt`, and the
- * certificate and key of `admin`, who is in system:masters, and of whoever else is made a user.
+ * Runs `drydock etcd` and an API server as real processes, with their own CA. `directory` contains `ca.crt`
+ * and the certificates and keys of `admin` (in system:masters) and of every user added with `addUser`.
  */
 export class ApiServerProcess {
   readonly directory = mkdtempSync(join(tmpdir(), 'drydock-apiserver-'));
@@ -54,7 +54,9 @@ export class ApiServerProcess {
 
   private constructor() {}
 
-  /** Started and ready. @throws with its output when it ends instead */
+  /**
+   * Starts the processes and waits until they are ready. Throws with the server's output if it exits first.
+   */
   static async start(options: ApiServerOptions = {}): Promise<ApiServerProcess> {
     const server = new ApiServerProcess();
     try {
@@ -75,22 +77,22 @@ export class ApiServerProcess {
     return this.#child?.pid ?? 0;
   }
 
-  /** How kubectl and its like reach it, as `user`. */
+  /** Returns a kubeconfig that connects to this server as `user`. */
   kubeconfig(user = 'admin'): string {
     return kubeconfigOf(this.url, this.directory, user);
   }
 
-  /** The end of what it printed. */
+  /** The end of the API server's output. */
   get output(): string {
     return this.#output;
   }
 
-  /** The path of a file in `directory`. */
+  /** Returns the path of a file in `directory`. */
   path(name: string): string {
     return join(this.directory, name);
   }
 
-  /** Writes NAME.crt and NAME.key. */
+  /** Issues a certificate and writes NAME.crt and NAME.key. */
   async addUser(name: string, groups: readonly string[], hosts: readonly string[] = []): Promise<void> {
     this.#authority ??= await createAuthority(this.directory);
     const subject = { commonName: name, organizations: groups, hosts };
@@ -99,7 +101,7 @@ export class ApiServerProcess {
     writeFileSync(this.path(`${name}.key`), key);
   }
 
-  /** One request of `admin`, in JSON unless `headers` say otherwise. */
+  /** Sends a request as `admin`. The content type is JSON unless `headers` override it. */
   ask(
     method: string,
     path: string,
@@ -135,14 +137,16 @@ export class ApiServerProcess {
     });
   }
 
-  /** The body of the answer to a request that has to go well. @throws what the server said otherwise */
+  /**
+   * Sends a request that must succeed and returns the response body. Throws the server's message otherwise.
+   */
   async demand(...question: Parameters<ApiServerProcess['ask']>): Promise<JsonMap> {
     const { status, body } = await this.ask(...question);
     if (status >= 300) throw new Error(`${question[0]} ${question[1]}: ${status} ${String(body['message'])}`);
     return body;
   }
 
-  /** Another server takes its place, before the same store and at the same address. */
+  /** Replaces the API server with another one that uses the same store and address. */
   async replace(options: ApiServerOptions): Promise<void> {
     await this.#stop();
     await this.#start(options);
@@ -191,7 +195,7 @@ export class ApiServerProcess {
     const own = Object.entries(flags)
       .filter(([flag]) => !more.some((one) => one.startsWith(`--${flag}=`)))
       .map(([flag, value]) => `--${flag}=${value}`);
-    // The real one refuses to publish an address of the loopback as the Service `kubernetes`.
+    // kube-apiserver refuses to publish a loopback address as the endpoint of the `kubernetes` Service.
     if (flavour === 'kubernetes')
       own.push('--advertise-address=127.0.0.1', '--endpoint-reconciler-type=none');
     const [command, ...args] = commandOf(flavour, 'apiserver');
@@ -210,7 +214,7 @@ export class ApiServerProcess {
     }
   }
 
-  /** As envtest asks: without credentials, whatever the certificate. */
+  /** Probes /readyz as envtest does: without credentials and without verifying the certificate. */
   #isReady(): Promise<boolean> {
     return new Promise((resolve) => {
       get(`${this.url}/readyz`, { rejectUnauthorized: false }, (response) => {
@@ -221,7 +225,7 @@ export class ApiServerProcess {
   }
 }
 
-/** For `user`, whose certificate and key are in `directory` beside `ca.crt`. */
+/** Returns a kubeconfig for `user`, whose certificate and key are in `directory` next to `ca.crt`. */
 export function kubeconfigOf(server: string, directory: string, user: string): string {
   const [ca, cert, key] = ['ca.crt', `${user}.crt`, `${user}.key`].map((name) => join(directory, name));
   return JSON.stringify({

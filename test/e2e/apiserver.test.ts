@@ -11,7 +11,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from './etcd-process.ts';
 import { drydock, eventually } from './live-cluster.ts';
 
-/** As envtest and Kubernetes' test/cmd start a program of this name, which they look for in a folder. */
+/**
+ * envtest and Kubernetes' test/cmd look for a program with this name in a directory, and start it like this.
+ */
 describe('a program named kube-apiserver', () => {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-kube-apiserver-'));
   const program = join(directory, 'kube-apiserver');

@@ -23,8 +23,9 @@ import { shareOf } from '../thorough.ts';
 import { drydock, eventually, runCommand } from './live-cluster.ts';
 
 /**
- * What a wrong flag, a wrong file or a wrong folder is answered with: one sentence that names the thing, the place and
- * the remedy, an exit code that is not 0, no stack, and the data as it was.
+ * An invalid flag, file or data directory must produce one error message that names the object, the location
+ * and the remedy. The exit code must be non-zero, no stack trace may be printed, and the data must be
+ * unchanged.
  */
 
 const basePort = 17_640;
@@ -34,11 +35,11 @@ const template = join(directory, 'template');
 const shape = ['--servers', '1', '--agents', '1', '--base-port', `${basePort}`, '--loopback-block', '128'];
 const started: ChildProcess[] = [];
 
-/** Runs a command to its end; one that goes on, because it did not refuse, is ended after a while. */
+/** Runs a command to completion. A command that wrongly accepts its input is terminated after 20 s. */
 const run = (...args: readonly string[]): ReturnType<typeof runCommand> =>
   runCommand('timeout', ['20', process.execPath, drydock, ...args], directory);
 
-/** Every file's name and contents, without locks and process ids: those are about who runs, not data. */
+/** Hashes the names and contents of all files except locks, PID files and logs, which are not data. */
 function fingerprint(folder: string): string {
   const hash = createHash('sha256');
   const files = statSync(folder, { throwIfNoEntry: false })?.isDirectory()
@@ -52,7 +53,7 @@ function fingerprint(folder: string): string {
   return hash.digest('hex');
 }
 
-/** Runs a command that must be refused with one sentence, which it returns. */
+/** Runs a command that must fail with exactly one error message, and returns that message. */
 async function refusal(code: 1 | 2, args: readonly string[], data?: string): Promise<string> {
   const before = data === undefined ? '' : fingerprint(data);
   const { code: found, stdout, stderr } = await run(...args);
@@ -70,7 +71,7 @@ async function refusal(code: 1 | 2, args: readonly string[], data?: string): Pro
 
 let copies = 0;
 
-/** A copy of a cluster's folder that has run, with its configuration pointing into the copy. */
+/** Copies the data directory of a cluster that has run, and points its configuration at the copy. */
 function copyOfCluster(): string {
   const copy = join(directory, `copy-${++copies}`);
   cpSync(template, copy, { recursive: true });
@@ -89,7 +90,7 @@ function segmentOf(copy: string): string {
   return join(copy, 'server-1/etcd/wal/0000000000000001.wal');
 }
 
-/** Where the frames of a log segment start; its format is told in wal/frame.ts. */
+/** Returns the offsets of the frames in a WAL segment. src/wal/frame.ts defines the format. */
 function frameOffsets(bytes: Buffer): number[] {
   const offsets: number[] = [];
   for (let at = 0; at + 16 <= bytes.length && bytes.readUInt32LE(at) > 0; at += 16 + bytes.readUInt32LE(at)) {
@@ -98,7 +99,7 @@ function frameOffsets(bytes: Buffer): number[] {
   return offsets;
 }
 
-/** Starts a server and waits until it serves; resolves with what it logged so far. */
+/** Starts a server and waits until it is ready. */
 async function startServer(
   copy: string,
 ): Promise<{ readonly child: ChildProcess; readonly log: () => string }> {
@@ -132,7 +133,7 @@ beforeAll(async () => {
   expect(existsSync(drydock), 'run `npm run build` first').toBe(true);
   expect((await run('init', '--data-dir', template, ...shape)).code).toBe(0);
   const { child } = await startServer(template);
-  // Enough records for damage to be in the middle.
+  // Wait for enough records that one in the middle can be corrupted.
   const segment = segmentOf(template);
   await eventually('records', 10_000, () => frameOffsets(readFileSync(segment)).length > 8);
   await stop(child);
@@ -297,7 +298,6 @@ describe('a data directory', () => {
   const serverOf = (copy: string): readonly string[] => ['server', '--data-dir', join(copy, 'server-1')];
   const upOn = (copy: string): readonly string[] => ['up', '--once', '--data-dir', copy, ...shape];
 
-  /** [what is wrong, how it came so, which command, what it says] */
   const cases: readonly (readonly [
     what: string,
     spoil: (copy: string) => void,
@@ -495,7 +495,7 @@ describe('a data directory', () => {
     bytes.writeUInt32LE(0xdead, end);
     writeFileSync(segmentOf(copy), bytes.subarray(0, end + 12));
     const { child } = await startServer(copy);
-    // On other ports, so that it is the folder that is refused.
+    // Use other ports, so that the second server fails on the directory lock.
     const config = readFileSync(join(copy, 'server-1/server.json'), 'utf8');
     edit(join(copy, 'server-1/server.json'), (text) =>
       text.replaceAll('1764', '1766').replaceAll('1765', '1767'),

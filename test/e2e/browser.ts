@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 
-/** Where pictures for the documentation go; set by who makes them anew. */
+/** The directory for documentation screenshots. Set it only to regenerate them. */
 const pictures = process.env['DRYDOCK_PICTURES'];
 
 export async function picture(page: Page, name: string): Promise<void> {

@@ -16,7 +16,7 @@ import { eventually } from './live-cluster.ts';
 
 const namespace = 'default';
 
-/** The client of Kubernetes' own JavaScript users, unchanged. */
+/** Runs the official Kubernetes JavaScript client, unmodified, against the API server. */
 describe('@kubernetes/client-node', () => {
   let server: ApiServerProcess;
   const config = new KubeConfig();
@@ -38,7 +38,7 @@ describe('@kubernetes/client-node', () => {
       setHeaderOptions('Content-Type', PatchStrategy.MergePatch),
     );
     expect(patched.data).toEqual({ sky: 'blue', grass: 'green' });
-    // An update from before the patch is refused.
+    // An update based on the version before the patch conflicts.
     await expect(
       core.replaceNamespacedConfigMap({ namespace, name: 'colours', body: made }),
     ).rejects.toMatchObject({ code: 409 });

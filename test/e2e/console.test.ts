@@ -20,7 +20,7 @@ const executablePath = findChromium();
 
 const ready = (status: 'True' | 'False'): readonly Condition[] => [{ type: 'Ready', status }];
 
-/** A real API server without scheduler and kubelets: what there is, the test says. */
+/** Uses a real API server without a scheduler or kubelets, so the test controls every object. */
 describe('the console', requires('chromium'), () => {
   let server: ApiServerProcess;
   let browser: Browser;
@@ -41,7 +41,7 @@ describe('the console', requires('chromium'), () => {
       await pods.patch(name, { status }, { type: 'merge', namespace: 'default', subresource: 'status' });
   }
 
-  /** A deployment between two of its templates. */
+  /** Creates a Deployment in the middle of a rollout. */
   async function rollOut(): Promise<void> {
     const [name, labels, replicas] = ['shop', { app: 'shop' }, 4];
     const spec = (image: string) => ({
@@ -124,7 +124,7 @@ describe('the console', requires('chromium'), () => {
     await server?.close();
   });
 
-  /** A page that makes no mistake, and asks nobody but its server. */
+  /** Opens the console. Fails the test if the page throws or sends a request to another server. */
   async function open(): Promise<Page> {
     const context = await browser.newContext({
       ignoreHTTPSErrors: true,
@@ -156,7 +156,7 @@ describe('the console', requires('chromium'), () => {
     await enter(page, token);
     await page.waitForSelector('text=2 of 3 nodes ready');
     await page.waitForSelector('text=2 pods ready');
-    // Nobody schedules here: the page itself finds out why.
+    // No scheduler runs here, so the page itself computes the reason.
     await page.click('button:has-text("picky")');
     await page.waitForSelector("aside >> text=node(s) didn't match Pod's node affinity/selector");
     await picture(page, 'console-pod');
@@ -167,7 +167,7 @@ describe('the console', requires('chromium'), () => {
     await page.click('button:has-text("shop")');
     await page.waitForSelector('aside >> text=#2shop:21/2');
     await picture(page, 'console-rollout');
-    // By keyboard: the first node, its second pod.
+    // Select the second pod of the first node with the keyboard.
     await page.focus('canvas');
     for (const key of ['ArrowRight', 'ArrowRight', 'Enter']) await page.keyboard.press(key);
     await page.waitForSelector('aside >> text=default/web-3');
@@ -181,7 +181,7 @@ describe('the console', requires('chromium'), () => {
 
   it('holds a thousand nodes and ten thousand pods', { timeout: 120_000 }, async () => {
     const page = await open();
-    // The lists are the server's, with more in them.
+    // Replace the items of the server's list responses.
     await page.route(/\/api\/v1\/(nodes|pods)\?limit=\d+$/, async (route) => {
       const response = await route.fetch();
       const list = (await response.json()) as object;
@@ -234,7 +234,7 @@ function manyNodes(): readonly Node[] {
   }));
 }
 
-/** Of every hundred one cannot run, and of every two hundred one has not started. */
+/** One pod in 100 is in a crash loop, and one in 200 has not started. */
 function manyPods(): readonly Pod[] {
   const apps = ['web', 'api', 'cache', 'worker', 'batch'];
   return Array.from({ length: 10_000 }, (_, i) => {

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { ApiServerProcess } from './apiserver-process.ts';
 import { EtcdProcess } from './etcd-process.ts';
 
-/** Has the processes of this test contain exceptions as in production, and reject a promise on SIGUSR2. */
+/** Makes child processes contain exceptions as in production, and reject a promise on SIGUSR2. */
 function injectRejections() {
   const script = `process.on('SIGUSR2', () => Promise.reject(new TypeError('injected')))`;
   vi.stubEnv('DRYDOCK_FAIL_ON_EXCEPTION', '');

@@ -10,10 +10,7 @@ import { describeFlavours } from './etcd-flavours.ts';
 import { EtcdProcess } from './etcd-process.ts';
 import { etcdctl } from './etcd-tools.ts';
 
-/**
- * Users by certificate and by signed token, over TLS, with etcdctl. The same expectations hold for a real etcd, which is asked
- * too where there is one.
- */
+/** Tests authentication by client certificate and by JWT over TLS, with etcdctl. */
 
 describeFlavours('users of %s with mutual TLS and JWT', requires('etcdctl'), (flavour) => {
   const folder = mkdtempSync(join(tmpdir(), 'drydock-auth-'));

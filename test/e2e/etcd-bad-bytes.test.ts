@@ -18,23 +18,24 @@ import { base64, call, gateway } from './etcd-tools.ts';
 import { RawConnection } from './raw-connection.ts';
 
 /**
- * Bytes that no client sends, floods of those that one may send, and connections that say nothing, at every port of a real
- * process. It has to give the answer of HTTP, lose nothing but that connection, keep its memory, and serve everybody else.
+ * Sends malformed bytes, floods of valid frames and idle connections to every port of a real process. The
+ * server must respond as HTTP requires, drop at most that connection, bound its memory and keep serving other
+ * clients.
  */
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 const range = '/etcdserverpb.KV/Range';
 const mebibyte = 1024 * 1024;
-/** What a process may grow by while it is flooded: heap that is not collected yet, and what the bounds of src/grpc allow. */
+/** The allowed memory growth during a flood: uncollected heap plus the buffers that src/grpc permits. */
 const growthBytesMax = 160 * mebibyte;
-/** How long somebody else's request may take meanwhile. */
+/** The allowed latency of another client's request during a flood. */
 const othersMillisMax = 2000;
 
 type Parts = readonly (Uint8Array | string)[];
 const post = (...fields: string[]): string =>
   `POST /v3/kv/range HTTP/1.1\r\nhost: x\r\n${fields.join('\r\n')}`;
 
-/** Both answer the same. */
+/** Inputs that drydock and etcd respond to identically, each with the expected outcome. */
 const http1: Readonly<Record<string, readonly [string, Parts]>> = {
   nothing: ['nothing, open', []],
   'no HTTP': ['nothing, closed', ['hello\r\n\r\n']],
@@ -70,7 +71,10 @@ const http1: Readonly<Record<string, readonly [string, Parts]>> = {
   ],
 };
 
-/** drydock gives the RFC's answer; etcd hangs up without a word, or does not mind. */
+/**
+ * Inputs that drydock responds to as the RFC requires, while etcd closes the connection silently or ignores
+ * them.
+ */
 const own: Readonly<Record<string, readonly [string, Parts]>> = {
   zeros: ['nothing, closed', [new Uint8Array(100)]],
   'a TLS hello': ['nothing, closed', [bytes(0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3), new Uint8Array(500)]],
@@ -164,7 +168,7 @@ describe('the clients’ port', { timeout: 120_000 }, () => {
     );
   });
 
-  /** Does something bad for a while, and holds what it does to memory and to others. */
+  /** Runs `disturb` while another client writes, and checks that client's latency and the server's memory. */
   const meanwhile = async (harm: () => Promise<unknown>): Promise<void> => {
     await put(member, 'before');
     const before = member.residentBytes;
@@ -220,7 +224,7 @@ describe('the clients’ port', { timeout: 120_000 }, () => {
 
   it.each(Object.entries(floods))('bears a flood of %s', async (_, [parts, chunk, count]) => {
     await meanwhile(async () => {
-      // One that does not read what it is answered, and one that does.
+      // One connection reads its responses and the other does not.
       const [deaf, hearing] = [await open({ silent: true }), await open()];
       await Promise.all([
         deaf.write(...parts).flood(chunk, count),
@@ -269,7 +273,7 @@ describe('the clients’ port', { timeout: 120_000 }, () => {
     await meanwhile(async () => {
       for (let i = 0; i < 2000; i++) (await open()).write(...beginnings[i % beginnings.length]!);
       expect((await call(`${member.clientUrl}/version`)).status).toBe(200);
-      // Half-closed ones.
+      // Also open half-closed connections.
       for (let i = 0; i < 200; i++) (await open()).write(...beginnings[i % beginnings.length]!).socket.end();
     });
   });
@@ -314,7 +318,10 @@ describe('the members’ port', { timeout: 120_000 }, () => {
 
   afterAll(() => Promise.all(members.map((member) => member.close())));
 
-  /** Says something in MessagePack over a WebSocket; tells what was answered until the other side closed. */
+  /**
+   * Sends messages over a WebSocket, and returns the decoded MessagePack responses once the connection
+   * closes.
+   */
   const say = (
     messages: readonly (Uint8Array | string)[],
     port = members[0]!.ports.peer,
@@ -374,7 +381,7 @@ describe('the members’ port', { timeout: 120_000 }, () => {
     for (const [got, expected] of outcomes) expect.soft(got).toBe(expected);
 
     await Promise.all(junk.map((message) => say([packr.pack(message)])));
-    // Arrays of four thousand million, maps that never end, depths without end, text instead of bytes.
+    // Lengths of 2^32 - 1, unbounded nesting, invalid types, and text instead of binary frames.
     const broken = [
       bytes(0xdd, 0xff, 0xff, 0xff, 0xff),
       bytes(0xdf, 0xff, 0xff, 0xff, 0xff),
@@ -499,7 +506,7 @@ describe('a port with TLS', { timeout: 120_000 }, () => {
         [bytes(0x16, 3, 1, 0xff, 0xff, 1, 2, 3)],
       ]) {
         const outcome = await (await RawConnection.open(port)).write(...parts).outcome(500);
-        // An alert, or nothing, and in any case no more than that.
+        // The server may send a TLS alert, an HTTP 400 or nothing.
         expect
           .soft(outcome, `${port} ${String(parts[0]).slice(0, 20)}`)
           .toMatch(/^(other bytes|nothing|HTTP 400), (closed|open)$/);

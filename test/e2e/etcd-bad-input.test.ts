@@ -15,8 +15,8 @@ import { base64, call, eventually, gateway } from './etcd-tools.ts';
 import { RawConnection } from './raw-connection.ts';
 
 /**
- * Requests that are too big, too many or make no sense, and clients that do not read, against real processes: the answer is etcd's, memory
- * has a bound, and everybody else is served. The same is expected of a real etcd where there is one.
+ * Sends oversized, excessive and invalid requests to real processes, and connects clients that do not read.
+ * The responses must be etcd's, memory must stay bounded, and other clients must be served.
  */
 
 const mebibyte = 1024 * 1024;
@@ -26,7 +26,9 @@ const invalidUtf8 = Uint8Array.from([0xff, 0xfe, 0x80]);
 const putOp = (i: number): Fields => ({ request_put: { key: `many/${i}`, value: 'v' } });
 const ranged = (count: number): Fields => (count === 0 ? {} : { count });
 
-/** What is asked, and what of the answer must be so: `CODE MESSAGE`, or fields; `none` of these may be there. */
+/**
+ * Requests with their expected responses: `CODE MESSAGE`, or fields. `none` lists fields that must be absent.
+ */
 const requests: Readonly<Record<string, readonly [UnaryStep, string | RegExp | Fields]>> = {
   'a request above 1.5 MiB': [
     { call: 'KV.Put', request: { key: 'k', value: x(1.5 * mebibyte) } },
@@ -182,7 +184,7 @@ describe('what a real etcd dies of', { timeout: 120_000 }, () => {
 
 const identity = (bytes: Buffer): Buffer => bytes;
 
-/** A connection of its own, whose streams are read when a test says so. */
+/** Opens a dedicated connection, whose streams are read only when the test reads them. */
 function connect(member: EtcdProcess): Client {
   return new Client(member.endpoint, credentials.createInsecure(), {
     'grpc.use_local_subchannel_pool': 1,
@@ -275,11 +277,11 @@ describeFlavours('clients that ask for much of %s and do not read', {}, (flavour
     }
     await eventually('the quick one to have seen all', async () => expect(quickEvents).toBe(events), 5000);
     const grown = (member.residentBytes - before) / mebibyte;
-    // All that was put is in there once or twice, whatever it is that keeps it, and not thirty times.
+    // The server may hold the written values once or twice, but not once for each of the 30 watchers.
     expect(grown).toBeLessThan(250);
     expect(worstMillis).toBeLessThan(2000);
 
-    // Two of them read now: all comes, in order.
+    // Two watchers resume reading, and must receive all events in order.
     for (const connection of slow.slice(0, 2)) {
       connection.read(1);
       await eventually('all that was missed', async () => {
@@ -289,7 +291,7 @@ describeFlavours('clients that ask for much of %s and do not read', {}, (flavour
         );
       });
     }
-    // What the others missed is compacted: each of them is told, after what was on its way.
+    // Compact the events that the others missed. Each must get a cancellation after its buffered events.
     const { header } = await gateway<{ header: { revision: string } }>(member, '/v3/kv/range', {
       key: base64('s'),
     });
