@@ -208,7 +208,8 @@ export class ApiServerProcess {
     child.stderr.on('data', read);
     const until = Date.now() + readyMillisMax;
     while (!(await this.#isReady())) {
-      if (child.exitCode !== null) throw new Error(`it ended with ${child.exitCode}:\n${this.#output}`);
+      if (child.exitCode !== null)
+        throw new Error(`the API server exited with ${child.exitCode}:\n${this.#output}`);
       if (Date.now() > until) throw new Error(`not ready after ${readyMillisMax} ms:\n${this.#output}`);
       await sleep(50);
     }

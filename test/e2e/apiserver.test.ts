@@ -43,7 +43,7 @@ describe('a program named kube-apiserver', () => {
     );
     server = spawn(program, flags, { stdio: ['ignore', 'ignore', 'pipe'] });
     server.stderr!.on('data', (chunk: Buffer) => (output += chunk.toString()));
-    await eventually('/healthz says ok', 20_000, async () => (await http1('/healthz')).text === 'ok');
+    await eventually('/healthz returns ok', 20_000, async () => (await http1('/healthz')).text === 'ok');
   });
 
   afterAll(() => {
@@ -74,7 +74,7 @@ describe('a program named kube-apiserver', () => {
       asked.once('error', reject).end();
     });
 
-  it('lets in its administrator where nobody says who else, and nobody without a name', async () => {
+  it('admits its generated administrator by default, and rejects anonymous requests', async () => {
     const file = join(directory, 'admin.kubeconfig');
     expect(statSync(file).mode & 0o777).toBe(0o600);
     const config = new KubeConfig();
@@ -84,7 +84,7 @@ describe('a program named kube-apiserver', () => {
     expect((await http1('/api/v1/namespaces')).status).toBe(403);
   });
 
-  it('tells its flags and its version, and ends well', () => {
+  it('prints its flags and its version, and exits with 0', () => {
     const help = spawnSync(program, ['--help'], { encoding: 'utf8' });
     expect(help.status).toBe(0);
     expect(help.stdout).toMatch(/^\s*--secure-port/m);
@@ -92,13 +92,13 @@ describe('a program named kube-apiserver', () => {
     expect(spawnSync(program, ['--version'], { encoding: 'utf8' }).stdout).toMatch(/^Kubernetes v1\.36\.\d/);
   });
 
-  it('refuses flags that kube-apiserver does not have, by name', () => {
+  it('rejects a flag that kube-apiserver does not have, and names it', () => {
     const refused = spawnSync(program, ['--insecure-port=8080'], { encoding: 'utf8' });
     expect(refused.status).toBe(2);
     expect(refused.stderr).toContain("unknown option '--insecure-port=8080'");
   });
 
-  it('serves HTTP/2 to clients that prefer it, with a certificate that it made for itself', async () => {
+  it('serves HTTP/2 with a self-signed certificate', async () => {
     const session = connect(`https://127.0.0.1:${port}`, { ca: ca() });
     const text = await new Promise<string>((resolve, reject) => {
       let read = '';
@@ -110,7 +110,7 @@ describe('a program named kube-apiserver', () => {
     expect(JSON.parse(text)).toMatchObject({ major: '1', minor: '36' });
   });
 
-  it('obeys its flags, and says which change nothing', async () => {
+  it('applies its flags, and logs those that have no effect', async () => {
     const config = new KubeConfig();
     config.loadFromFile(join(directory, 'admin.kubeconfig'));
     const client = config.makeApiClient(CoreV1Api);
@@ -127,7 +127,7 @@ describe('a program named kube-apiserver', () => {
     expect(output.match(/has no effect/g)).toHaveLength(1);
   });
 
-  it('says that it will stop, goes on for a while, and ends', async () => {
+  it('fails /readyz on SIGTERM, serves during the shutdown delay, and exits', async () => {
     const ended = new Promise((resolve) => server.once('exit', resolve));
     server.kill('SIGTERM');
     await eventually('/readyz fails', 2_000, async () => (await http1('/readyz')).status === 500);

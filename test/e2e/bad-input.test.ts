@@ -144,7 +144,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 }, 20_000);
 
-describe.concurrent('wrong usage', () => {
+describe.concurrent('usage errors', () => {
   const cases: readonly (readonly [args: string, sentence: RegExp])[] = [
     ['upp', /unknown command 'upp' \(Did you mean up\?\); see drydock --help$/],
     ['frobnicate', /unknown command 'frobnicate'/],
@@ -178,7 +178,7 @@ describe.concurrent('wrong usage', () => {
     expect(await refusal(2, args.split(' '))).toMatch(sentence);
   });
 
-  it('makes no folder for a cluster that is refused', () => {
+  it('creates no data directory when the flags are rejected', () => {
     expect(existsSync(join(directory, '.drydock'))).toBe(false);
   });
 });
@@ -258,7 +258,7 @@ describe.concurrent('manifests', () => {
   });
 });
 
-describe('busy ports', () => {
+describe('ports in use', () => {
   it.each([
     ['an API port', basePort],
     ['a peer port', basePort + 10],
@@ -279,7 +279,7 @@ describe('busy ports', () => {
   });
 });
 
-describe('busy addresses', () => {
+describe('addresses in use', () => {
   it('a loopback block of another cluster', async () => {
     const server = await occupy(16_439, '127.136.255.254');
     try {
@@ -326,7 +326,7 @@ describe('a data directory', () => {
       /has no server\.json/,
     ],
     [
-      'with half a server.json',
+      'with a truncated server.json',
       (copy) => truncateSync(join(copy, 'server-1/server.json'), 100),
       serverOf,
       /server\.json is damaged .*of `drydock up`, run that or/,
@@ -338,13 +338,13 @@ describe('a data directory', () => {
       /server\.json is damaged \(it must have required property 'clusterToken'\)/,
     ],
     [
-      'with half an agent.json',
+      'with a truncated agent.json',
       (copy) => truncateSync(join(copy, 'agent-1/agent.json'), 50),
       (copy) => ['agent', '--data-dir', join(copy, 'agent-1')],
       /agent\.json is damaged/,
     ],
     [
-      'with half a cluster.json',
+      'with a truncated cluster.json',
       (copy) => truncateSync(join(copy, 'cluster.json'), 20),
       upOn,
       /cluster\.json is damaged .*restore it from a backup, or choose another --data-dir/,
@@ -368,7 +368,7 @@ describe('a data directory', () => {
       /server-1 has no certificate .*drydock up/,
     ],
     [
-      'with half a certificate',
+      'with a truncated certificate',
       (copy) => truncateSync(join(copy, 'server-1/pki/host.crt'), 60),
       serverOf,
       /host\.crt is damaged .*remove .*drydock up/,
@@ -380,17 +380,12 @@ describe('a data directory', () => {
       /host\.key is not the key of host\.crt/,
     ],
     [
-      'with half an authority',
+      'with a truncated CA key',
       (copy) => truncateSync(join(copy, 'pki/ca.key'), 40),
       upOn,
       /holds a damaged authority .*restore/,
     ],
-    [
-      'without the key of its authority',
-      (copy) => rmSync(join(copy, 'pki/ca.key')),
-      upOn,
-      /pki lacks ca\.key/,
-    ],
+    ['without its CA key', (copy) => rmSync(join(copy, 'pki/ca.key')), upOn, /pki lacks ca\.key/],
     [
       'with a backend and no log',
       (copy) => rmSync(join(copy, 'server-1/etcd/wal'), { recursive: true }),
@@ -404,13 +399,13 @@ describe('a data directory', () => {
       /db-0 is missing: restore it as it was, or replace this member/,
     ],
     [
-      'with a backend cut short',
+      'with a truncated backend',
       (copy) => truncateSync(join(copy, 'server-1/etcd/db-0/data.mdb'), 5000),
       serverOf,
       /server-1\/etcd\/db-0.* is cut short: .*replace this member/,
     ],
     [
-      'with an empty folder for its log',
+      'with an empty WAL directory',
       (copy) => {
         rmSync(join(copy, 'server-1/etcd/wal'), { recursive: true });
         mkdirSync(join(copy, 'server-1/etcd/wal'));
@@ -461,21 +456,21 @@ describe('a data directory', () => {
     expect(await refusal(1, args(copy), copy)).toMatch(sentence);
   });
 
-  it('passes on what a server said, as the sentence of `up`', async () => {
+  it('makes `up` report the error of the server that failed', async () => {
     const copy = copyOfCluster();
     truncateSync(segmentOf(copy), 10);
     const sentence = await refusal(1, upOn(copy), join(copy, 'server-1'));
     expect(sentence).toMatch(/server-1 could not go on: the log is damaged: .*replace this member/);
   });
 
-  it('that may not be written', requires('non-root'), async () => {
+  it('that is not writable', requires('non-root'), async () => {
     const parent = join(directory, 'sealed');
     mkdirSync(parent, { mode: 0o500 });
     expect(await refusal(1, upOn(join(parent, 'data')))).toMatch(/cannot make the folder .*--data-dir/);
     chmodSync(parent, 0o700);
   });
 
-  it('of a cluster that does not run has no status, and a dead process is not shown', async () => {
+  it('of a stopped cluster has no status, and a dead process is not shown', async () => {
     const copy = copyOfCluster();
     const status = ['status', '--data-dir', copy];
     const sentence = new RegExp(`no server of ${copy} runs: start the cluster with \`drydock up --data-dir`);
@@ -487,7 +482,7 @@ describe('a data directory', () => {
     expect(await refusal(1, status, copy)).toMatch(silent);
   });
 
-  it('that another server uses; and with a torn end it starts, cutting what was never acknowledged', async () => {
+  it('with a torn WAL tail is truncated and served, and is locked against a second server', async () => {
     const copy = copyOfCluster();
     const bytes = readFileSync(segmentOf(copy));
     const last = frameOffsets(bytes).at(-1)!;
@@ -502,13 +497,13 @@ describe('a data directory', () => {
     );
     expect(await refusal(1, serverOf(copy))).toMatch(/etcd is in use by process \d+: stop it/);
     writeFileSync(join(copy, 'server-1/server.json'), config);
-    await eventually('a record where the torn one was', 10_000, () =>
+    await eventually('a record at the offset of the torn one', 10_000, () =>
       frameOffsets(readFileSync(segmentOf(copy))).includes(end),
     );
     await stop(child);
   });
 
-  it('with half a snapshot that was never installed starts, and forgets it', async () => {
+  it('with a partial snapshot that was never installed is served, and the snapshot is removed', async () => {
     const copy = copyOfCluster();
     const half = join(copy, 'server-1/etcd/db-999');
     mkdirSync(half);

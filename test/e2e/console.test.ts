@@ -142,7 +142,7 @@ describe('the console', requires('chromium'), () => {
     await page.keyboard.press('Enter');
   }
 
-  it('shows nothing to who has no token, and tells who has a wrong one', { timeout: 60_000 }, async () => {
+  it('shows nothing without a token, and reports an invalid one', { timeout: 60_000 }, async () => {
     const page = await open();
     await page.waitForSelector('#token');
     expect(await page.textContent('body')).not.toContain('node-a');
@@ -151,7 +151,7 @@ describe('the console', requires('chromium'), () => {
     expect(await page.context().cookies()).toEqual([]);
   });
 
-  it('shows what is there, what waits and why, and what changes', { timeout: 120_000 }, async () => {
+  it('shows objects, the reason that a pod is pending, and live updates', { timeout: 120_000 }, async () => {
     const page = await open();
     await enter(page, token);
     await page.waitForSelector('text=2 of 3 nodes ready');
@@ -179,7 +179,7 @@ describe('the console', requires('chromium'), () => {
     await page.waitForSelector('#token');
   });
 
-  it('holds a thousand nodes and ten thousand pods', { timeout: 120_000 }, async () => {
+  it('displays 1,000 nodes and 10,000 pods', { timeout: 120_000 }, async () => {
     const page = await open();
     // Replace the items of the server's list responses.
     await page.route(/\/api\/v1\/(nodes|pods)\?limit=\d+$/, async (route) => {
@@ -197,7 +197,7 @@ describe('the console', requires('chromium'), () => {
     await page.waitForSelector('.legend >> text=1850 ready');
   });
 
-  it('shows no more than the token may see', { timeout: 60_000 }, async () => {
+  it('shows only what the token is authorized to read', { timeout: 60_000 }, async () => {
     const account = {
       apiVersion: 'v1',
       kind: 'ServiceAccount',

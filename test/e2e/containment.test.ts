@@ -19,7 +19,7 @@ async function startEtcd() {
   return etcd;
 }
 
-it('ends drydock etcd on SIGTERM although its data directory was removed', async () => {
+it('stops drydock etcd on SIGTERM although its data directory was removed', async () => {
   const etcd = await startEtcd();
   rmSync(etcd.dataDirectory, { recursive: true });
   await etcd.stop('SIGTERM');

@@ -77,7 +77,7 @@ describeFlavours('users of %s with mutual TLS and JWT', requires('etcdctl'), (fl
   const as = (certificate: string, command: string): ReturnType<typeof etcdctl> =>
     etcdctl(member, `--cacert=${ca}`, ...certificates.get(certificate)!, ...command.split(' '));
 
-  it('knows them by the name in their certificate, and lets them do what they may', async () => {
+  it('are identified by the common name of their certificate, and authorized by their roles', async () => {
     expect(await as('alice', 'put k v')).toMatchObject({ stdout: 'OK\n' });
     expect(await as('alice', 'get k')).toMatchObject({ stdout: 'k\nv\n' });
     expect((await as('alice', 'get k --from-key')).output).toContain('etcdserver: permission denied');
@@ -85,7 +85,7 @@ describeFlavours('users of %s with mutual TLS and JWT', requires('etcdctl'), (fl
     expect(await as('root', 'role list')).toMatchObject({ stdout: 'r\n' });
   });
 
-  it('takes a token before a certificate', async () => {
+  it('are identified by a token in preference to a certificate', async () => {
     expect(await as('alice', '--user=root:secret user list')).toMatchObject({ stdout: 'alice\nroot\n' });
     expect((await as('alice', '--user=root:wrong user list')).output).toContain(
       'etcdserver: authentication failed, invalid user ID or password',
@@ -95,7 +95,7 @@ describeFlavours('users of %s with mutual TLS and JWT', requires('etcdctl'), (fl
     );
   });
 
-  it('shows a watch no key beyond those that may be read', async () => {
+  it('cannot watch keys that they may not read', async () => {
     const { output } = await as('alice', 'watch k z');
     expect(output).toContain('etcdserver: permission denied');
   });

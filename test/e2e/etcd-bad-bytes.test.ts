@@ -38,10 +38,10 @@ const post = (...fields: string[]): string =>
 /** Inputs that drydock and etcd respond to identically, each with the expected outcome. */
 const http1: Readonly<Record<string, readonly [string, Parts]>> = {
   nothing: ['nothing, open', []],
-  'no HTTP': ['nothing, closed', ['hello\r\n\r\n']],
+  'not HTTP': ['nothing, closed', ['hello\r\n\r\n']],
   'an unknown path': ['HTTP 404, open', ['GET /nothing HTTP/1.1\r\nhost: x\r\n\r\n']],
   'no host': ['HTTP 400, closed', ['GET /version HTTP/1.1\r\n\r\n']],
-  'a header that is none': ['HTTP 400, closed', ['GET /version HTTP/1.1\r\nhost: x\r\nbad header\r\n\r\n']],
+  'a malformed header': ['HTTP 400, closed', ['GET /version HTTP/1.1\r\nhost: x\r\nbad header\r\n\r\n']],
   'two lengths': ['HTTP 400, closed', [post('content-length: 2', 'content-length: 3', '', '{}')]],
   'a header of 2 MB': [
     'HTTP 431, closed',
@@ -58,7 +58,7 @@ const http1: Readonly<Record<string, readonly [string, Parts]>> = {
   'a preface and no more': ['HTTP/2, open', [preface]],
   'headers of an even stream': ['HTTP/2 goaway 1, closed', [hello, headers(2, range)]],
   'an unknown frame': ['HTTP/2, open', [hello, frame(0x42, 0, 0, new Uint8Array(10))]],
-  'a message that is cut': ['HTTP/2, open', [hello, headers(1, range), data(1, bytes(0, 0, 0, 0, 9, 1))]],
+  'a truncated message': ['HTTP/2, open', [hello, headers(1, range), data(1, bytes(0, 0, 0, 0, 9, 1))]],
   'a message with a bad flag': ['HTTP/2, open', [hello, headers(1, range), data(1, message('', 7))]],
   'a message of 4 GiB': [
     'HTTP/2 reset 0, open',
@@ -83,7 +83,7 @@ const own: Readonly<Record<string, readonly [string, Parts]>> = {
     'HTTP 400, closed',
     [post('content-length: 2', 'transfer-encoding: chunked', '', '0', '', '')],
   ],
-  'a preface that goes wrong': ['HTTP/2 goaway 1, closed', ['PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n']],
+  'a corrupt preface': ['HTTP/2 goaway 1, closed', ['PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n']],
   'no frames': ['HTTP/2 goaway 6, closed', [preface, 'hello, this is no frame at all, but text']],
   'no settings first': ['HTTP/2 goaway 1, closed', [preface, frame(frameType.ping, 0, 0, new Uint8Array(8))]],
   'a frame of 16 MiB': ['HTTP/2 goaway 6, closed', [hello, bytes(0xff, 0xff, 0xff, 0, 0, 0, 0, 0, 1)]],
@@ -92,11 +92,11 @@ const own: Readonly<Record<string, readonly [string, Parts]>> = {
     [hello, headers(1, range), frame(frameType.data, 0, 1, new Uint8Array(16_385))],
   ],
   'a window of 2^31': ['HTTP/2 goaway 3, closed', [hello, settings([4, 0x80000000])]],
-  'windows that add up': [
+  'a window update that overflows': [
     'HTTP/2 goaway 3, closed',
     [hello, frame(frameType.windowUpdate, 0, 0, uint32(0x7fffffff))],
   ],
-  'data of no stream': ['HTTP/2 goaway 1, closed', [hello, frame(frameType.data, 0, 0, new Uint8Array(3))]],
+  'data on stream 0': ['HTTP/2 goaway 1, closed', [hello, frame(frameType.data, 0, 0, new Uint8Array(3))]],
   'data of an idle stream': [
     'HTTP/2 goaway 1, closed',
     [hello, frame(frameType.data, 0, 7, new Uint8Array(3))],
@@ -126,7 +126,7 @@ const own: Readonly<Record<string, readonly [string, Parts]>> = {
 const put = (member: EtcdProcess, key: string): Promise<unknown> =>
   gateway(member, '/v3/kv/put', { key: base64(key), value: base64('v') });
 
-describe('the clients’ port', { timeout: 120_000 }, () => {
+describe('the client port', { timeout: 120_000 }, () => {
   const cleanups: (() => unknown)[] = [];
   let member: EtcdProcess;
 
@@ -149,7 +149,7 @@ describe('the clients’ port', { timeout: 120_000 }, () => {
   const outcomeOf = async (server: EtcdProcess, parts: Parts): Promise<string> =>
     (await RawConnection.open(server.ports.client)).write(...parts).outcome(1500);
 
-  it('answers each of them as HTTP says', async () => {
+  it('responds to each malformed input as HTTP requires', async () => {
     await Promise.all(
       Object.entries({ ...http1, ...own }).map(async ([name, [expected, parts]]) => {
         expect.soft(await outcomeOf(member, parts), name).toBe(expected);
@@ -158,7 +158,7 @@ describe('the clients’ port', { timeout: 120_000 }, () => {
     await put(member, 'after');
   });
 
-  it('answers what a real etcd answers to the most of them', requires('etcd'), async () => {
+  it('of a real etcd responds identically to the common inputs', requires('etcd'), async () => {
     const etcd = await EtcdProcess.start({ flavour: 'etcd' });
     cleanups.push(() => etcd.close());
     await Promise.all(
@@ -222,7 +222,7 @@ describe('the clients’ port', { timeout: 120_000 }, () => {
     ],
   };
 
-  it.each(Object.entries(floods))('bears a flood of %s', async (_, [parts, chunk, count]) => {
+  it.each(Object.entries(floods))('survives a flood of %s', async (_, [parts, chunk, count]) => {
     await meanwhile(async () => {
       // One connection reads its responses and the other does not.
       const [deaf, hearing] = [await open({ silent: true }), await open()];
@@ -233,7 +233,7 @@ describe('the clients’ port', { timeout: 120_000 }, () => {
     });
   });
 
-  it('bears streams that are reset as soon as they are begun', async () => {
+  it('survives streams that are reset immediately', async () => {
     await meanwhile(async () => {
       const connection = (await open()).write(hello);
       for (let from = 0; from < 100_000 && !connection.closed; from += 500) {
@@ -249,7 +249,7 @@ describe('the clients’ port', { timeout: 120_000 }, () => {
     });
   });
 
-  it('bears as many open calls as there may be, and refuses more', async () => {
+  it('accepts the maximum number of concurrent streams, and rejects more', async () => {
     await meanwhile(async () => {
       const connection = (await open()).write(hello);
       for (let from = 0; from < 6000; from += 500) {
@@ -262,7 +262,7 @@ describe('the clients’ port', { timeout: 120_000 }, () => {
     });
   });
 
-  it('bears two thousand connections that say nothing, or half of something', async () => {
+  it('survives 2,000 connections that send nothing or an incomplete request', async () => {
     const beginnings: readonly Parts[] = [
       [],
       [preface.subarray(0, 10)],
@@ -278,7 +278,7 @@ describe('the clients’ port', { timeout: 120_000 }, () => {
     });
   });
 
-  it('bears any bytes after a preface, and any damage to frames that would be good', async () => {
+  it('survives arbitrary bytes after a preface, and arbitrary corruption of valid frames', async () => {
     const good = concatBytes([
       hello,
       headers(1, range),
@@ -309,7 +309,7 @@ describe('the clients’ port', { timeout: 120_000 }, () => {
   });
 });
 
-describe('the members’ port', { timeout: 120_000 }, () => {
+describe('the peer port', { timeout: 120_000 }, () => {
   let members: EtcdProcess[] = [];
 
   beforeAll(async () => {
@@ -362,7 +362,7 @@ describe('the members’ port', { timeout: 120_000 }, () => {
     { type: 'members', protocol: {} },
   ];
 
-  it('turns away what is no WebSocket, no MessagePack, or not what a member says, and goes on', async () => {
+  it('rejects input that is not WebSocket, MessagePack or a peer message, and keeps serving', async () => {
     const { peer } = members[0]!.ports;
     const outcomes = await Promise.all(
       (
@@ -399,7 +399,7 @@ describe('the members’ port', { timeout: 120_000 }, () => {
     expect(members.every(({ running }) => running)).toBe(true);
   });
 
-  it('turns away who says what no member says, once it has said that it is one', async () => {
+  it('rejects invalid messages from a peer that has completed the handshake', async () => {
     const introduced = (await answersTo(packr.pack({ type: 'members', protocol: 'drydock-peer/2' }))) as {
       clusterId: string;
       members: { id: string; name: string }[];
@@ -497,7 +497,7 @@ describe('a port with TLS', { timeout: 120_000 }, () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it('survives those who speak no TLS, half of one, or nothing, and bad bytes within TLS', async () => {
+  it('survives plaintext, partial handshakes, idle connections and malformed bytes inside TLS', async () => {
     for (const port of [member.ports.client, member.ports.peer]) {
       for (const parts of [
         ['GET / HTTP/1.1\r\nhost: x\r\n\r\n'],

@@ -34,7 +34,10 @@ const requests: Readonly<Record<string, readonly [UnaryStep, string | RegExp | F
     { call: 'KV.Put', request: { key: 'k', value: x(1.5 * mebibyte) } },
     '3 etcdserver: request is too large',
   ],
-  'one just below': [{ call: 'KV.Put', request: { key: 'big', value: x(1.5 * mebibyte - 100) } }, {}],
+  'a request just below 1.5 MiB': [
+    { call: 'KV.Put', request: { key: 'big', value: x(1.5 * mebibyte - 100) } },
+    {},
+  ],
   'a message above 2 MiB': [
     { call: 'KV.Put', request: { key: 'k', value: x(2_200_000) } },
     '8 grpc: received message larger than max (2200008 vs. 2097152)',
@@ -55,7 +58,7 @@ const requests: Readonly<Record<string, readonly [UnaryStep, string | RegExp | F
     { call: 'KV.Put', request: { key: 'k', value: 'v' }, raw: '\xf8\x07\x05\xfa\x07\x03abc' },
     {},
   ],
-  'a field cut short': [{ call: 'KV.Put', raw: '\x0a\x05a' }, /^13 grpc: error unmarshalling request: .*EOF/],
+  'a truncated field': [{ call: 'KV.Put', raw: '\x0a\x05a' }, /^13 grpc: error unmarshalling request: .*EOF/],
   'no key': [{ call: 'KV.Range', request: {} }, '3 etcdserver: key is not provided'],
   'a limit of -1': [
     { call: 'KV.Range', request: { key: 'many/', range_end: 'many0', limit: -1 } },
@@ -73,23 +76,23 @@ const requests: Readonly<Record<string, readonly [UnaryStep, string | RegExp | F
     { call: 'KV.DeleteRange', request: { key: 'z', range_end: 'a' } },
     { none: ['deleted'] },
   ],
-  'a revision that will be': [
+  'a future revision': [
     { call: 'KV.Range', request: { key: 'k', revision: 2n ** 63n - 1n } },
     '11 etcdserver: mvcc: required revision is a future revision',
   ],
-  'a time to live above the greatest': [
+  'a TTL above the maximum': [
     { call: 'Lease.LeaseGrant', request: { TTL: 9_000_000_001 } },
     '11 etcdserver: too large lease TTL',
   ],
-  'the greatest time to live': [
+  'the maximum TTL': [
     { call: 'Lease.LeaseGrant', request: { TTL: 9_000_000_000, ID: 77 } },
     { TTL: 9_000_000_000 },
   ],
-  'a time to live of -5': [
+  'a TTL of -5': [
     { call: 'Lease.LeaseGrant', request: { TTL: -5, ID: 78 } },
     { ID: 78, TTL: 2 },
   ],
-  'the least time to live': [
+  'the minimum TTL': [
     { call: 'Lease.LeaseGrant', request: { TTL: -(2n ** 63n), ID: 79 } },
     { ID: 79, TTL: 2 },
   ],
@@ -97,17 +100,17 @@ const requests: Readonly<Record<string, readonly [UnaryStep, string | RegExp | F
     { call: 'KV.Put', request: { key: 'k', value: 'v', lease: -1 } },
     '5 etcdserver: requested lease not found',
   ],
-  'a name that is no text': [{ call: 'Auth.UserAdd', request: { name: invalidUtf8, password: 'x' } }, {}],
-  'a URL that is no text': [
+  'a name that is not UTF-8': [{ call: 'Auth.UserAdd', request: { name: invalidUtf8, password: 'x' } }, {}],
+  'a URL that is not UTF-8': [
     { call: 'Cluster.MemberAdd', request: { peerURLs: [invalidUtf8] } },
     '3 etcdserver: given member URLs are invalid',
   ],
-  'a compaction of the future': [
+  'a compaction at a future revision': [
     { call: 'KV.Compact', request: { revision: 2n ** 63n - 1n } },
     '11 etcdserver: mvcc: required revision is a future revision',
   ],
-  'a method that is none': [{ call: '/etcdserverpb.KV/Nothing' }, /^12 unknown method Nothing/],
-  'a service that is none': [{ call: '/nothing.Nothing/Nothing' }, /^12 unknown service nothing.Nothing/],
+  'an unknown method': [{ call: '/etcdserverpb.KV/Nothing' }, /^12 unknown method Nothing/],
+  'an unknown service': [{ call: '/nothing.Nothing/Nothing' }, /^12 unknown service nothing.Nothing/],
 };
 
 const said = (answer: Answer): string | Fields =>
@@ -122,7 +125,7 @@ describeFlavours('bad requests to %s', { timeout: 120_000 }, (flavour) => {
 
   afterAll(() => side?.close());
 
-  it('are answered as etcd answers them', async () => {
+  it('get the same responses as from etcd', async () => {
     for (const [name, [step, expected]] of Object.entries(requests)) {
       const answer = said(await side.unary(step));
       if (typeof expected === 'string') expect.soft(answer, name).toBe(expected);
@@ -136,7 +139,7 @@ describeFlavours('bad requests to %s', { timeout: 120_000 }, (flavour) => {
     expect(side.process.running).toBe(true);
   });
 
-  it('that ask for watches that cannot be are told so on the stream, which goes on', async () => {
+  it('for invalid watches are rejected on the stream, which stays open', async () => {
     side.open('w', 'Watch.Watch');
     for (const request of [
       { key: 'z', range_end: 'a' },
@@ -149,7 +152,7 @@ describeFlavours('bad requests to %s', { timeout: 120_000 }, (flavour) => {
     }
     side.send('w', { cancel_request: { watch_id: 2n ** 63n - 1n } });
     const messages = (): readonly Fields[] => side.streams.get('w')!.messages;
-    await eventually('five answers', async () => expect(messages().length).toBe(5));
+    await eventually('five responses', async () => expect(messages().length).toBe(5));
     expect(
       messages().map(({ watch_id: id, canceled, cancel_reason: reason }) => [
         id ?? 0,
@@ -169,8 +172,8 @@ describeFlavours('bad requests to %s', { timeout: 120_000 }, (flavour) => {
   });
 });
 
-describe('what a real etcd dies of', { timeout: 120_000 }, () => {
-  it('drydock answers', async () => {
+describe('requests that crash a real etcd', { timeout: 120_000 }, () => {
+  it('do not crash drydock', async () => {
     const side = await Side.start({ flavour: 'drydock' });
     try {
       for (const step of deadly) if ('call' in step) await side.unary(step);
@@ -202,7 +205,7 @@ const eventsOf = (bytes: Uint8Array): readonly { readonly kv: Fields }[] =>
   (decode('WatchResponse', bytes)['events'] ?? []) as unknown as readonly { readonly kv: Fields }[];
 const create = (request: Fields): Buffer => encode('WatchRequest', { create_request: request });
 
-describeFlavours('clients that ask for much of %s and do not read', {}, (flavour) => {
+describeFlavours('demanding and slow clients of %s', {}, (flavour) => {
   let member: EtcdProcess;
   const clients: Client[] = [];
   const deafConnection = (): Promise<RawConnection> =>
@@ -225,7 +228,7 @@ describeFlavours('clients that ask for much of %s and do not read', {}, (flavour
   const put = (key: string, value: string): Promise<unknown> =>
     gateway(member, '/v3/kv/put', { key: base64(key), value: base64(value) });
 
-  it('ten thousand watches on one stream: every event comes to each, in bounded memory', async () => {
+  it('10,000 watches on one stream each receive every event, in bounded memory', async () => {
     const watches = 10_000;
     await put('k', 'warm');
     const before = member.residentBytes;
@@ -242,7 +245,7 @@ describeFlavours('clients that ask for much of %s and do not read', {}, (flavour
       }
     });
     for (let i = 0; i < watches; i++) stream.write(create({ key: 'k' }));
-    await eventually('all to be made', async () => expect(created).toBe(watches));
+    await eventually('all watches to be created', async () => expect(created).toBe(watches));
     for (let i = 0; i < 3; i++) await put('k', `${i}`);
     await eventually('all events', async () => expect(events).toBe(3 * watches));
     expect(seen.every((count) => count === 3)).toBe(true);
@@ -252,7 +255,7 @@ describeFlavours('clients that ask for much of %s and do not read', {}, (flavour
     await put('k', 'after');
   });
 
-  it('thirty watchers that do not read: others go on, memory has a bound, and what was missed comes later', async () => {
+  it('30 watchers that do not read block no other client, use bounded memory, and catch up later', async () => {
     const events = 200;
     const value = x(100_000);
     await put('s', 'warm');
@@ -265,7 +268,7 @@ describeFlavours('clients that ask for much of %s and do not read', {}, (flavour
     let quickEvents = 0;
     quick.on('data', (bytes: Buffer) => (quickEvents += eventsOf(bytes).length));
     quick.write(create({ key: 's/', range_end: 's0' }));
-    await eventually('all to watch', async () => {
+    await eventually('all watchers to be registered', async () => {
       const { text } = await call(`${member.clientUrl}/metrics`);
       expect(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(text)?.[1]).toBe('31');
     });
@@ -275,7 +278,11 @@ describeFlavours('clients that ask for much of %s and do not read', {}, (flavour
       await put(`s/${i % 10}`, `${i}:${value}`);
       worstMillis = Math.max(worstMillis, performance.now() - at);
     }
-    await eventually('the quick one to have seen all', async () => expect(quickEvents).toBe(events), 5000);
+    await eventually(
+      'the fast watcher to receive all events',
+      async () => expect(quickEvents).toBe(events),
+      5000,
+    );
     const grown = (member.residentBytes - before) / mebibyte;
     // The server may hold the written values once or twice, but not once for each of the 30 watchers.
     expect(grown).toBeLessThan(250);
@@ -284,7 +291,7 @@ describeFlavours('clients that ask for much of %s and do not read', {}, (flavour
     // Two watchers resume reading, and must receive all events in order.
     for (const connection of slow.slice(0, 2)) {
       connection.read(1);
-      await eventually('all that was missed', async () => {
+      await eventually('all missed events', async () => {
         const seen = connection.messages(1).flatMap(eventsOf);
         expect(seen.map(({ kv }) => Number.parseInt(String(kv['value']), 10))).toEqual(
           Array.from({ length: events }, (_, i) => i),
@@ -311,7 +318,7 @@ describeFlavours('clients that ask for much of %s and do not read', {}, (flavour
     quick.cancel();
   });
 
-  it('twenty lists of 10 MB that nobody reads: others are answered, and memory has a bound', async () => {
+  it('20 unread range responses of 10 MB block no other client, and use bounded memory', async () => {
     for (let i = 0; i < 100; i++) await put(`list/${i}`, x(100_000));
     const before = member.residentBytes;
     const request = message(encode('RangeRequest', { key: 'list/', range_end: 'list0' }));
