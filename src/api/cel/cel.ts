@@ -14,7 +14,7 @@ import { formatIssues } from './format-issues.ts';
 import { issueText, SyntaxIssue, tooComplex } from './issues.ts';
 import type { Issue } from './issues.ts';
 import { jsonOfValue } from './json-values.ts';
-import { mixtureIssues } from './homogeneous-literals.ts';
+import { heterogeneousLiteralIssues } from './homogeneous-literals.ts';
 import { parse } from './parser.ts';
 import { plan } from './planner.ts';
 import type { Type } from './types.ts';
@@ -119,7 +119,7 @@ function programOf(source: string, environment: Environment): Result<Program, st
   const checked = check(root, environment, issues);
   if (issues.length === 0) issues.push(...metered(effortMax, () => literalIssues(checked)).value);
   if (issues.length === 0 && environment.isStrict === true)
-    issues.push(...mixtureIssues(checked), ...formatIssues(checked));
+    issues.push(...heterogeneousLiteralIssues(checked), ...formatIssues(checked));
   if (issues.length > 0) return err(issueText(source, issues));
   const { run, slotCount } = plan(checked);
   return ok({

@@ -13,16 +13,16 @@ interface Part {
  * Finds list and map literals whose elements are compatible but not of the same type, such as `['a',
  * object.name]` with a dyn element.
  */
-export function mixtureIssues({ aggregates, types }: Checked): readonly Issue[] {
+export function heterogeneousLiteralIssues({ aggregates, types }: Checked): readonly Issue[] {
   const typeOf = ({ value, isOptional }: Part) => {
     const type = types.get(value)!;
     return isOptional === true ? (unwrapped(type) ?? type) : type;
   };
   const issuesOf = (parts: readonly Part[]): readonly Issue[] => {
-    const stranger = parts.find((part) => !isSameType(typeOf(parts[0]!), typeOf(part)));
-    if (stranger === undefined) return [];
-    const [wanted, found] = [parts[0]!, stranger].map(typeOf).map(typeText);
-    return [{ at: stranger.value.at, message: `expected type '${wanted}' but found '${found}'` }];
+    const mismatch = parts.find((part) => !isSameType(typeOf(parts[0]!), typeOf(part)));
+    if (mismatch === undefined) return [];
+    const [wanted, found] = [parts[0]!, mismatch].map(typeOf).map(typeText);
+    return [{ at: mismatch.value.at, message: `expected type '${wanted}' but found '${found}'` }];
   };
   return aggregates.flatMap((aggregate) =>
     aggregate.kind === 'list'

@@ -19,7 +19,7 @@ export function expandMacro(call: Call): Expression {
 }
 
 /** One invocation of a macro. */
-interface Use {
+interface MacroCall {
   readonly at: number;
   readonly name: string;
   readonly target: Expression;
@@ -30,7 +30,7 @@ interface Use {
 }
 
 /** The number of variables that a macro binds, and its expansion. */
-type Macro = readonly [variables: 1 | 2, expand: (use: Use) => Expression];
+type Macro = readonly [variables: 1 | 2, expand: (use: MacroCall) => Expression];
 
 /** Macros by name and by number of arguments, including the variables. */
 const macros: Readonly<Record<string, Readonly<Record<number, Macro>>>> = {
@@ -48,21 +48,21 @@ const macros: Readonly<Record<string, Readonly<Record<number, Macro>>>> = {
   optFlatMap: { 2: [1, ifPresent] },
 };
 
-function all(use: Use): Expression {
+function all(use: MacroCall): Expression {
   const { at, rest } = use;
   return loop(use, literal(at, true), apply(at, operators.and, result(at), rest[0]!), {
     condition: apply(at, operators.notStrictlyFalse, result(at)),
   });
 }
 
-function exists(use: Use): Expression {
+function exists(use: MacroCall): Expression {
   const { at, rest } = use;
   return loop(use, literal(at, false), apply(at, operators.or, result(at), rest[0]!), {
     condition: apply(at, operators.notStrictlyFalse, apply(at, operators.not, result(at))),
   });
 }
 
-function existsOne(use: Use): Expression {
+function existsOne(use: MacroCall): Expression {
   const { at, rest } = use;
   const counted = apply(at, operators.add, result(at), literal(at, 1n));
   return loop(use, literal(at, 0n), when(at, rest[0], counted), {
@@ -71,29 +71,29 @@ function existsOne(use: Use): Expression {
 }
 
 /** Expands `map(x, t)`, `map(x, p, t)` and their two-variable forms. */
-function transformList(use: Use): Expression {
+function transformList(use: MacroCall): Expression {
   const { at, rest } = use;
   return loop(use, emptyList(at), when(at, rest.at(-2), appended(at, rest.at(-1)!)));
 }
 
-function filter(use: Use): Expression {
+function filter(use: MacroCall): Expression {
   const { at, variable, rest } = use;
   return loop(use, emptyList(at), when(at, rest[0], appended(at, named(at, variable))));
 }
 
 /** Computes the keys once, and sorts the list by them. */
-function sortBy(use: Use): Expression {
+function sortBy(use: MacroCall): Expression {
   const { at, target } = use;
   return { kind: 'call', at, name: '@sortByAssociatedKeys', target, parameters: [transformList(use)] };
 }
 
-function transformMap(use: Use): Expression {
+function transformMap(use: MacroCall): Expression {
   const { at, variable, rest } = use;
   const inserted = apply(at, operators.insert, result(at), named(at, variable), rest.at(-1)!);
   return loop(use, emptyMap(at), when(at, rest.at(-2), inserted));
 }
 
-function transformMapEntry(use: Use): Expression {
+function transformMapEntry(use: MacroCall): Expression {
   const { at, rest } = use;
   return loop(
     use,
@@ -102,14 +102,14 @@ function transformMapEntry(use: Use): Expression {
   );
 }
 
-function optMap(use: Use): Expression {
+function optMap(use: MacroCall): Expression {
   const { at, rest } = use;
   const value: Call = { kind: 'call', at, name: 'of', target: named(at, 'optional'), parameters: rest };
   return ifPresent({ ...use, rest: [value] });
 }
 
 /** Evaluates the body with the value of an optional target, or yields none if the target is empty. */
-function ifPresent({ at, target, variable, rest }: Use): Expression {
+function ifPresent({ at, target, variable, rest }: MacroCall): Expression {
   const member = (name: string): Call => ({ kind: 'call', at, name, target, parameters: [] });
   const bound: Comprehension = {
     kind: 'comprehension',
@@ -141,7 +141,7 @@ function simpleName(expression: Expression): string {
 const accumulator = '@result';
 
 function loop(
-  { at, target, variable, second }: Use,
+  { at, target, variable, second }: MacroCall,
   initial: Expression,
   step: Expression,
   other: { readonly condition?: Expression; readonly result?: Expression } = {},

@@ -97,12 +97,12 @@ class Parser {
       throw new SyntaxIssue(this.#token.at, tooDeep);
     }
     const condition = this.#binary(0);
-    const question = this.#take('?');
+    const questionMark = this.#take('?');
     let result = condition;
-    if (question !== undefined) {
+    if (questionMark !== undefined) {
       const yes = this.#binary(0);
       this.#expect(':');
-      result = call(question.at, operators.conditional, [condition, yes, this.#expression()]);
+      result = call(questionMark.at, operators.conditional, [condition, yes, this.#expression()]);
     }
     this.#depth--;
     return result;
@@ -193,8 +193,8 @@ class Parser {
     // A leading dot resolves a name from the root, which is the only container.
     this.#take('.');
     if (this.#token.kind !== 'identifier') {
-      const { at: place, text } = this.#token;
-      throw new SyntaxIssue(place, `Syntax error: mismatched input '${text}' expecting ${expressionStart}`);
+      const { at: offset, text } = this.#token;
+      throw new SyntaxIssue(offset, `Syntax error: mismatched input '${text}' expecting ${expressionStart}`);
     }
     return this.#named();
   }

@@ -199,7 +199,7 @@ class Planner {
     return (frame) => {
       const values = steps.map((step) => step(frame));
       const overload = overloads.find((one) => fits(one, values));
-      if (overload === undefined) throw unfit(name, values);
+      if (overload === undefined) throw overloadError(name, values);
       return invoke(overload, values, frame);
     };
   }
@@ -283,7 +283,7 @@ function fits(overload: Overload, values: readonly Value[]): boolean {
   return overload.parameters.every((type, index) => isOfType(values[index]!, type));
 }
 
-function unfit(name: string, values: readonly Value[]): EvaluationError {
+function overloadError(name: string, values: readonly Value[]): EvaluationError {
   if (!/^\w/.test(name) || name.startsWith('_')) return noSuchOverload();
   return new EvaluationError(`no such overload: ${name}(${values.map(typeNameOf).join(', ')})`);
 }

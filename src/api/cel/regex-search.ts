@@ -31,7 +31,7 @@ const ops = {
   any: 10,
   anyInLine: 11,
 } as const;
-const places = { lineStart: 1, lineEnd: 2, start: 4, end: 8, wordEdge: 16, noWordEdge: 32 } as const;
+const emptyWidthFlags = { lineStart: 1, lineEnd: 2, start: 4, end: 8, wordEdge: 16, noWordEdge: 32 } as const;
 
 const newline = 10;
 /** Stands for the character before the start or after the end of the text. */
@@ -85,8 +85,8 @@ export class RegexSearch {
       else if (step.op === ops.choice) due.push(step.out, step.arg);
       else if (step.op === ops.capture || step.op === ops.nothing) due.push(step.out);
       else if (step.op === ops.condition) {
-        if ((step.arg & ~placeBetween(before, character)) === 0) due.push(step.out);
-      } else if (character !== none && takes(step, character)) next.push(step.out);
+        if ((step.arg & ~flagsBetween(before, character)) === 0) due.push(step.out);
+      } else if (character !== none && matchesCharacter(step, character)) next.push(step.out);
     }
     spend(visits * effortPerVisit);
     charge(visits * workPerVisit);
@@ -94,19 +94,20 @@ export class RegexSearch {
   }
 }
 
-function takes(step: Step, character: number): boolean {
+function matchesCharacter(step: Step, character: number): boolean {
   if (step.op === ops.among) return step.matchRune(character);
   if (step.op === ops.one) return character === step.runes[0];
   return step.op === ops.any || (step.op === ops.anyInLine && character !== newline);
 }
 
-function placeBetween(before: number, after: number): number {
-  let place: number = isOfWord(before) === isOfWord(after) ? places.noWordEdge : places.wordEdge;
-  if (before === none) place |= places.start;
-  if (before === none || before === newline) place |= places.lineStart;
-  if (after === none) place |= places.end;
-  if (after === none || after === newline) place |= places.lineEnd;
-  return place;
+function flagsBetween(before: number, after: number): number {
+  let flags: number =
+    isOfWord(before) === isOfWord(after) ? emptyWidthFlags.noWordEdge : emptyWidthFlags.wordEdge;
+  if (before === none) flags |= emptyWidthFlags.start;
+  if (before === none || before === newline) flags |= emptyWidthFlags.lineStart;
+  if (after === none) flags |= emptyWidthFlags.end;
+  if (after === none || after === newline) flags |= emptyWidthFlags.lineEnd;
+  return flags;
 }
 
 const wordCharacters = Array.from({ length: 128 }, (_, code) => /\w/.test(String.fromCharCode(code)));

@@ -18,9 +18,9 @@ export interface Regex {
  * about 100 bytes.
  */
 const stepsMax = 50_000;
-const keptStepsMax = 500_000;
+const cachedStepsMax = 500_000;
 /** The fixed overhead of a cached pattern, in steps. */
-const keptStepsMin = 200;
+const cachedStepsMin = 200;
 const emptyPatternSteps = 5;
 const compileEffortPerStep = 30;
 /** In the worst case, every step is active at every character. */
@@ -29,8 +29,8 @@ const matchEffortPerStep = 0.02;
 const compileWorkPerStep = 8;
 
 /** Compiled patterns are cached, because those in schemas and rules are used for every object. */
-const kept = new Map<string, { readonly regex: Regex; readonly work: number }>();
-let keptSteps = 0;
+const cache = new Map<string, { readonly regex: Regex; readonly work: number }>();
+let cachedSteps = 0;
 
 /**
  * Compiles a pattern.
@@ -38,7 +38,7 @@ let keptSteps = 0;
  * @throws EvaluationError with Go's message if the pattern is invalid
  */
 export function compileRegex(pattern: string): Regex {
-  const known = kept.get(pattern);
+  const known = cache.get(pattern);
   if (known !== undefined) {
     chargeOnce(pattern, known.work);
     return known.regex;
@@ -50,12 +50,12 @@ export function compileRegex(pattern: string): Regex {
   chargeOnce(pattern, work);
   spend(weight * compileEffortPerStep);
   const regex = regexOf(pattern, steps);
-  if (keptSteps > keptStepsMax) {
-    kept.clear();
-    keptSteps = 0;
+  if (cachedSteps > cachedStepsMax) {
+    cache.clear();
+    cachedSteps = 0;
   }
-  kept.set(pattern, { regex, work });
-  keptSteps += keptStepsMin + weight + pattern.length;
+  cache.set(pattern, { regex, work });
+  cachedSteps += cachedStepsMin + weight + pattern.length;
   return regex;
 }
 

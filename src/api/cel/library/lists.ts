@@ -59,8 +59,8 @@ export const listLibrary: Library = {
     (items) => extreme(items, 'max', 1),
   ),
   sum: zeros.map(([type, zero]) => member([listOf(type)], type, (items) => sum(items, zero), elementsCost)),
-  indexOf: [member([list, a], int, (items, item) => place([...items], item), elementsCost)],
-  lastIndexOf: [member([list, a], int, (items, item) => lastPlace([...items], item), elementsCost)],
+  indexOf: [member([list, a], int, (items, item) => indexOf([...items], item), elementsCost)],
+  lastIndexOf: [member([list, a], int, (items, item) => lastIndexOf([...items], item), elementsCost)],
   slice: [member([list, int, int], list, slice)],
   distinct: [member([list], list, distinct)],
   reverse: [member([list], list, (items) => new PlainList([...items].toReversed()))],
@@ -118,16 +118,16 @@ function added(x: Value, y: Value): Value {
   throw noSuchOverload();
 }
 
-function place(items: readonly Value[], item: Value): bigint {
+function indexOf(items: readonly Value[], item: Value): bigint {
   return BigInt(items.findIndex((one) => equalValues(one, item)));
 }
 
-function lastPlace(items: readonly Value[], item: Value): bigint {
+function lastIndexOf(items: readonly Value[], item: Value): bigint {
   return BigInt(items.findLastIndex((one) => equalValues(one, item)));
 }
 
 function has(items: List, item: Value): boolean {
-  return place([...items], item) >= 0n;
+  return indexOf([...items], item) >= 0n;
 }
 
 function slice(items: List, from: bigint, to: bigint): List {
@@ -145,7 +145,7 @@ function slice(items: List, from: bigint, to: bigint): List {
 
 function distinct(items: List): List {
   const kept: Value[] = [];
-  for (const item of items) if (place(kept, item) < 0n) kept.push(item);
+  for (const item of items) if (indexOf(kept, item) < 0n) kept.push(item);
   return new PlainList(kept);
 }
 

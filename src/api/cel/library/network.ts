@@ -62,16 +62,15 @@ const readCost = traversal(0);
  * The cost of comparing the prefix bytes. `reads` adds parsing a string argument, and `isCidr` adds comparing
  * the masks.
  */
-function containsCost(reads: boolean, isBlock: boolean): Cost {
+function containsCost(reads: boolean, isCidr: boolean): Cost {
   const bytes = { min: 4, max: 16 };
   const own = (size: number): number =>
-    Math.ceil(2 * size * traversalFactor) + (isBlock ? Math.ceil(size * traversalFactor) + 1 : 0);
+    Math.ceil(2 * size * traversalFactor) + (isCidr ? Math.ceil(size * traversalFactor) + 1 : 0);
   return {
-    actual: ([block, other]) =>
-      own(sizeOf(block!)) + (reads ? Math.ceil(sizeOf(other!) * traversalFactor) : 0),
+    actual: ([cidr, other]) => own(sizeOf(cidr!)) + (reads ? Math.ceil(sizeOf(other!) * traversalFactor) : 0),
     estimate([, other]) {
       let cost = scaled(plus(bytes, bytes), traversalFactor);
-      if (isBlock) cost = plus(plus(cost, scaled(bytes, traversalFactor)), exactly(1));
+      if (isCidr) cost = plus(plus(cost, scaled(bytes, traversalFactor)), exactly(1));
       return { cost: reads ? plus(cost, scaled(other!.size, traversalFactor)) : cost };
     },
   };
@@ -90,21 +89,21 @@ export const networkLibrary: Library = {
   isLinkLocalUnicast: [member([addressType], bool, isLinkLocalUnicast)],
   isGlobalUnicast: [member([addressType], bool, isGlobalUnicast)],
   cidr: [global([string], cidrType, cidrOf, readCost)],
-  isCIDR: [global([string], bool, (text) => parseBlock(text) instanceof Cidr, readCost)],
+  isCIDR: [global([string], bool, (text) => parseCidr(text) instanceof Cidr, readCost)],
   containsIP: [
     member(
       [cidrType, string],
       bool,
-      (block, text) => block.contains(addressOf(text)),
+      (cidr, text) => cidr.contains(addressOf(text)),
       containsCost(true, false),
     ),
-    member([cidrType, addressType], bool, (block, one) => block.contains(one), containsCost(false, false)),
+    member([cidrType, addressType], bool, (cidr, one) => cidr.contains(one), containsCost(false, false)),
   ],
   containsCIDR: [
-    member([cidrType, string], bool, (block, text) => covers(block, cidrOf(text)), containsCost(true, true)),
+    member([cidrType, string], bool, (cidr, text) => covers(cidr, cidrOf(text)), containsCost(true, true)),
     member([cidrType, cidrType], bool, covers, containsCost(false, true)),
   ],
-  masked: [member([cidrType], cidrType, (block) => block.masked())],
+  masked: [member([cidrType], cidrType, (cidr) => cidr.masked())],
   prefixLength: [member([cidrType], int, ({ prefix }) => BigInt(prefix))],
   string: [
     global([addressType], string, addressText),
@@ -112,8 +111,8 @@ export const networkLibrary: Library = {
   ],
 };
 
-function covers(block: Cidr, other: Cidr): boolean {
-  return block.prefix <= other.prefix && block.contains(other.address);
+function covers(cidr: Cidr, other: Cidr): boolean {
+  return cidr.prefix <= other.prefix && cidr.contains(other.address);
 }
 
 function addressOf(text: string): Address {
@@ -125,9 +124,9 @@ function addressOf(text: string): Address {
 }
 
 function cidrOf(text: string): Cidr {
-  const block = parseBlock(text);
-  if (block instanceof Cidr) return block;
-  throw new EvaluationError(`network address parse error during conversion from string: ${block}`);
+  const cidr = parseCidr(text);
+  if (cidr instanceof Cidr) return cidr;
+  throw new EvaluationError(`network address parse error during conversion from string: ${cidr}`);
 }
 
 /** Parses an address, or returns an error message. */
@@ -144,7 +143,7 @@ function addressText({ bytes }: Address): string {
   return formatIp([...bytes]);
 }
 
-function parseBlock(text: string): Cidr | string {
+function parseCidr(text: string): Cidr | string {
   const slash = text.lastIndexOf('/');
   const problem = `netip.ParsePrefix(${JSON.stringify(text)}): `;
   if (slash < 0) return `${problem}no '/'`;
