@@ -34,9 +34,9 @@ it('reads the PodSecurity configuration inline or from a relative path', () => {
     },
     exemptions: { usernames: [], runtimeClasses: [], namespaces: ['kube-system'] },
   };
-  for (const told of [`configuration: ${configuration}`, 'path: pods.yaml'])
+  for (const source of [`configuration: ${configuration}`, 'path: pods.yaml'])
     expect(
-      podSecurityOf(`{ kind: AdmissionConfiguration, plugins: [{ name: PodSecurity, ${told} }] }`),
+      podSecurityOf(`{ kind: AdmissionConfiguration, plugins: [{ name: PodSecurity, ${source} }] }`),
     ).toEqual(expected);
 });
 

@@ -41,8 +41,8 @@ describe('the --oidc-* flags', () => {
     [{ ...issuer, 'oidc-issuer-url': 'http://issuer' }, 'https'],
     [{ ...issuer, 'oidc-signing-algs': 'HS256' }, 'HS256'],
     [{ ...issuer, 'authentication-config': 'file' }, 'mutually exclusive'],
-  ])('reject invalid settings: %j', (flags, why) => {
-    expect(() => read(flags)).toThrow(why);
+  ])('reject invalid settings: %j', (flags, message) => {
+    expect(() => read(flags)).toThrow(message);
   });
 });
 

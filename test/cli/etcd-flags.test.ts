@@ -94,7 +94,7 @@ describe("etcd's flags", () => {
 });
 
 describe('etcd flags that drydock does not implement', () => {
-  const warned = (...args: readonly string[]): readonly string[] => {
+  const warningsFor = (...args: readonly string[]): readonly string[] => {
     const warnings: string[] = [];
     const command = new Command('etcd').exitOverride();
     addEtcdFlags(command);
@@ -104,23 +104,25 @@ describe('etcd flags that drydock does not implement', () => {
   };
 
   it('log a warning if they can be safely ignored', () => {
-    expect(warned('--max-wals', '3', '--experimental-compaction-batch-limit=10', '-enable-pprof')).toEqual([
+    expect(
+      warningsFor('--max-wals', '3', '--experimental-compaction-batch-limit=10', '-enable-pprof'),
+    ).toEqual([
       '--max-wals has no effect: WAL files are removed as soon as they are no longer needed',
       '--enable-pprof has no effect: Go profiles are not available; start Node with --cpu-prof or --inspect',
       '--compaction-batch-limit has no effect: compaction yields to other work automatically',
     ]);
     // Values that match drydock's fixed behavior cause no warning.
-    expect(warned('--pre-vote=true', '--socket-reuse-address', '--logger=zap')).toEqual([]);
+    expect(warningsFor('--pre-vote=true', '--socket-reuse-address', '--logger=zap')).toEqual([]);
     vi.stubEnv('ETCD_RAFT_READ_TIMEOUT', '3s');
     vi.stubEnv('ETCD_INITAL_CLUSTER', 'a=http://a:1');
-    expect(warned()).toEqual([
+    expect(warningsFor()).toEqual([
       'unrecognized environment variable: ETCD_INITAL_CLUSTER',
       expect.stringMatching(/^--raft-read-timeout has no effect: /),
     ]);
   });
 
   it('are rejected with a reason if the user would rely on them', () => {
-    for (const [args, sentence] of [
+    for (const [args, message] of [
       [['--pre-vote=false'], /^--pre-vote false: pre-vote is always enabled/],
       [
         ['--discovery', 'http://d'],
@@ -134,7 +136,7 @@ describe('etcd flags that drydock does not implement', () => {
       [['--feature-gates', 'Bogus=true'], /unrecognized feature gate: Bogus/],
       [['--feature-gates', 'LeaseCheckpoint=false'], /LeaseCheckpoint is always true in drydock/],
     ] as const) {
-      expect(() => read(...args), args.join(' ')).toThrow(sentence);
+      expect(() => read(...args), args.join(' ')).toThrow(message);
     }
     expect(read('--feature-gates', 'InitialCorruptCheck=false,LeaseCheckpoint=true')).toMatchObject({
       'initial-corrupt-check': false,
@@ -144,20 +146,20 @@ describe('etcd flags that drydock does not implement', () => {
   it('cover every flag of a real etcd, except those removed in 3.6', requires('etcd'), () => {
     const etcd = findTool('etcd')!;
     const help = spawnSync(etcd, ['--help'], { encoding: 'utf8' });
-    const theirs = [...`${help.stdout}${help.stderr}`.matchAll(/^ {2}--([a-z0-9-]+)/gm)].map(
+    const upstreamFlags = [...`${help.stdout}${help.stderr}`.matchAll(/^ {2}--([a-z0-9-]+)/gm)].map(
       ([, name]) => name!,
     );
-    expect(theirs.length).toBeGreaterThan(100);
-    const gone = /^(proxy|enable-v2|experimental-enable-v2v3)/;
-    const unknown = theirs.filter((name) => withDoubleDashes([`-${name}`])[0] !== `--${name}`);
-    expect(unknown.filter((name) => !gone.test(name))).toEqual([]);
+    expect(upstreamFlags.length).toBeGreaterThan(100);
+    const removed = /^(proxy|enable-v2|experimental-enable-v2v3)/;
+    const unknown = upstreamFlags.filter((name) => withDoubleDashes([`-${name}`])[0] !== `--${name}`);
+    expect(unknown.filter((name) => !removed.test(name))).toEqual([]);
   });
 });
 
 describe('the configuration file', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'drydock-config-'));
-  const path = join(folder, 'etcd.conf.yml');
-  afterAll(() => rmSync(folder, { recursive: true }));
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-config-'));
+  const path = join(directory, 'etcd.conf.yml');
+  afterAll(() => rmSync(directory, { recursive: true }));
   const readFile = (text: string, ...args: readonly string[]): EtcdFlags => {
     writeFileSync(path, text);
     return read('--config-file', path, ...args);
@@ -203,7 +205,7 @@ self-signed-cert-validity: 1
   });
 
   it('is rejected with its path and the problem', () => {
-    for (const [text, sentence] of [
+    for (const [text, message] of [
       ['nmae: a', /etcd\.conf\.yml: "nmae" is not a flag of etcd 3\.6/],
       ['- a', /expected a mapping of flag names to values/],
       ['name: [', /etcd\.conf\.yml: /],
@@ -211,9 +213,11 @@ self-signed-cert-validity: 1
       ['proxy: on', /"proxy" is not a flag of etcd 3\.6/],
       ['pre-vote: false', /always enabled/],
     ] as const) {
-      expect(() => readFile(text), text).toThrow(sentence);
+      expect(() => readFile(text), text).toThrow(message);
     }
-    expect(() => read('--config-file', join(folder, 'none'))).toThrow(/failed to read --config-file .*none/);
+    expect(() => read('--config-file', join(directory, 'none'))).toThrow(
+      /failed to read --config-file .*none/,
+    );
     expect(readFile('')).toMatchObject({ name: 'default' });
   });
 });
@@ -223,8 +227,8 @@ describe('flag values', () => {
     expect(['10m', '1h30m', '500ms', '1.5s', '0'].map((text) => durationMillis('f', text))).toEqual([
       600_000, 5_400_000, 500, 1500, 0,
     ]);
-    for (const wrong of ['5', '5q', '-1s', 'm', '1s x']) {
-      expect(() => durationMillis('corrupt-check-time', wrong)).toThrow(
+    for (const invalid of ['5', '5q', '-1s', 'm', '1s x']) {
+      expect(() => durationMillis('corrupt-check-time', invalid)).toThrow(
         /^invalid --corrupt-check-time ".*": expected a duration/,
       );
     }
@@ -235,8 +239,15 @@ describe('flag values', () => {
       { text: 'http://a:1', secure: false, address: { host: 'a', port: 1 } },
       { text: 'https://[::1]:65535', secure: true, address: { host: '::1', port: 65_535 } },
     ]);
-    for (const wrong of ['a:1', 'ftp://a:1', 'http://a', 'http://a:65536', 'http://a:1/path', 'unix://a:1']) {
-      expect(() => readUrls('listen-client-urls', wrong)).toThrow(
+    for (const invalid of [
+      'a:1',
+      'ftp://a:1',
+      'http://a',
+      'http://a:65536',
+      'http://a:1/path',
+      'unix://a:1',
+    ]) {
+      expect(() => readUrls('listen-client-urls', invalid)).toThrow(
         /^invalid --listen-client-urls ".*": expected http:/,
       );
     }
@@ -248,8 +259,8 @@ describe('flag values', () => {
       ['a', ['http://a:1', 'http://a:2']],
       ['b', ['http://b:1']],
     ]);
-    for (const wrong of ['a', '=http://a:1', 'a=b', ''])
-      expect(() => readInitialCluster(wrong)).toThrow(/^invalid --initial-cluster /);
+    for (const invalid of ['a', '=http://a:1', 'a=b', ''])
+      expect(() => readInitialCluster(invalid)).toThrow(/^invalid --initial-cluster /);
   });
 
   it('parse the auto compaction retention', () => {
@@ -263,10 +274,10 @@ describe('flag values', () => {
 
 describe('drydock etcd', () => {
   it('rejects invalid flags with a one-line error and exit code 2', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'drydock-flags-'));
-    const data = join(folder, 'data');
+    const directory = mkdtempSync(join(tmpdir(), 'drydock-flags-'));
+    const data = join(directory, 'data');
     try {
-      for (const [args, sentence] of [
+      for (const [args, message] of [
         [
           ['--heartbeat-interval', 'abc'],
           /invalid --heartbeat-interval "abc": expected an integer from 1 to/,
@@ -289,14 +300,14 @@ describe('drydock etcd', () => {
         const { code, output } = await runDrydock(['etcd', '--data-dir', data, ...args], {
           millisMax: 10_000,
         });
-        expect(output).toMatch(sentence);
+        expect(output).toMatch(message);
         expect(output.trim().split('\n'), output).toHaveLength(1);
         expect(output).toMatch(/^drydock: /);
         expect(code, output).toBe(2);
       }
       expect(existsSync(data)).toBe(false);
     } finally {
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     }
   }, 60_000);
 
@@ -335,11 +346,11 @@ describe('drydock etcd', () => {
     const member = await EtcdProcess.start({ flavour: 'drydock' });
     try {
       const requestPut = { key: 'YQ==', value: 'YQ==' };
-      const answer = await call(`${member.clientUrl}/v3/kv/txn`, {
+      const response = await call(`${member.clientUrl}/v3/kv/txn`, {
         method: 'POST',
         body: { success: [{ requestPut }, { requestPut }] },
       });
-      expect(answer.text).toContain('too many operations in txn request');
+      expect(response.text).toContain('too many operations in txn request');
     } finally {
       await member.close();
     }

@@ -8,9 +8,9 @@ import { findDecision, openDecisionLog } from '../../src/host/files/decision-log
 import { formatExplanation } from '../../src/cli/output/explanation.ts';
 import type { DecisionRecord } from '../../src/scheduler/decision-record.ts';
 
-let folder: string;
-beforeAll(() => (folder = mkdtempSync(join(tmpdir(), 'drydock-decisions-'))));
-afterAll(() => rmSync(folder, { recursive: true }));
+let directory: string;
+beforeAll(() => (directory = mkdtempSync(join(tmpdir(), 'drydock-decisions-'))));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 const record: DecisionRecord = {
   number: 1,
@@ -54,14 +54,14 @@ it('shows the scores of feasible nodes and the reasons for rejecting the others'
 });
 
 it('explains an unschedulable pod', () => {
-  const lost = { ...record, nodeCount: 5, node: null, feasibleCount: 0, tieCount: 0, scored: [] };
-  expect(rows(formatExplanation(lost))[0]).toBe(
+  const unschedulable = { ...record, nodeCount: 5, node: null, feasibleCount: 0, tieCount: 0, scored: [] };
+  expect(rows(formatExplanation(unschedulable))[0]).toBe(
     'default/web: none of 5 nodes is feasible, decided now by default-scheduler.',
   );
 });
 
 it("finds the latest decision for a pod across rotated files and several schedulers' logs", async () => {
-  const [first, second] = ['first.jsonl', 'second.jsonl'].map((name) => join(folder, name)) as [
+  const [first, second] = ['first.jsonl', 'second.jsonl'].map((name) => join(directory, name)) as [
     string,
     string,
   ];

@@ -13,9 +13,9 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }));
 const fail = (error: Error): never => {
   throw error;
 };
-const everything = { bytesMax: 10, backupsMax: Infinity, daysMax: Infinity, compresses: false };
-const open = (bounds: Partial<typeof everything> = {}): RotatingFile =>
-  new RotatingFile(join(directory, 'audit.log'), { ...everything, ...bounds }, fail);
+const defaults = { bytesMax: 10, backupsMax: Infinity, daysMax: Infinity, compresses: false };
+const open = (bounds: Partial<typeof defaults> = {}): RotatingFile =>
+  new RotatingFile(join(directory, 'audit.log'), { ...defaults, ...bounds }, fail);
 /** File names, oldest first. The active file sorts last. */
 const files = (): readonly string[] => readdirSync(directory).toSorted();
 const texts = (): readonly string[] => files().map((name) => readFileSync(join(directory, name), 'utf8'));
