@@ -24,7 +24,7 @@ const timeoutMillis = 10_000;
  * Sends a review and returns the status in the response. Rejects with NetworkError if there is no valid
  * response.
  */
-export async function askWebhook(
+export async function postReview(
   platform: Platform,
   webhook: Webhook,
   review: { readonly kind: string; readonly apiVersion: string; readonly spec: JsonMap },

@@ -2,7 +2,7 @@ import { textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { askWebhook } from '../webhook.ts';
+import { postReview } from '../webhook.ts';
 import type { Webhook } from '../webhook.ts';
 import { TimedCache } from '../timed-cache.ts';
 import type { Attributes, Authorizer, Verdict } from './authorizer.ts';
@@ -36,7 +36,7 @@ export class WebhookAuthorizer implements Authorizer {
     let status: JsonMap;
     try {
       const review = { kind: 'SubjectAccessReview', apiVersion: `authorization.k8s.io/${version}`, spec };
-      status = await askWebhook(this.#platform, this.#webhook, review);
+      status = await postReview(this.#platform, this.#webhook, review);
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
       this.#platform.logger.warn('failed to call authorization webhook', { error: error.message });

@@ -55,14 +55,14 @@ export const scale: SubresourceHandler = async (call, kind) => {
     call.name,
     (current) => {
       const scaled = must(current, () => 'cannot scale an object that does not exist');
-      const shown = {
+      const view = {
         ...scaleOf(scaled, scaling),
         ...(lacksReplicas(scaled) && { spec: { replicas: unset } }),
       };
       const owners = scaled.metadata.managedFields ?? [];
       const wanted = change({
-        ...shown,
-        metadata: { ...shown.metadata, managedFields: ownersOfScale(owners, scaling.specReplicas) },
+        ...view,
+        metadata: { ...view.metadata, managedFields: ownersOfScale(owners, scaling.specReplicas) },
       }) as Scale;
       // A missing value is 0, as in Go's decoder.
       const replicas = (wanted as Partial<Scale>).spec?.replicas ?? 0;
@@ -77,8 +77,8 @@ export const scale: SubresourceHandler = async (call, kind) => {
       } = wanted.metadata as Partial<ApiObject['metadata']>;
       if (uid !== '' && uid !== scaled.metadata.uid) {
         const { group, resource } = registry.resource;
-        const why = `Precondition failed: UID in precondition: ${uid}, UID in object meta: ${scaled.metadata.uid}`;
-        throw conflict({ group, resource: `${resource}/scale` }, call.name, why);
+        const message = `Precondition failed: UID in precondition: ${uid}, UID in object meta: ${scaled.metadata.uid}`;
+        throw conflict({ group, resource: `${resource}/scale` }, call.name, message);
       }
       const managedFields = ownersAfterScale(
         owners,
@@ -108,11 +108,11 @@ function problemsOf(wanted: Scale, replicas: number): readonly FieldError[] {
 function viewOf(scaling: Scaling): View {
   return {
     of: (object) => scaleOf(object, scaling),
-    into: (object, shown) =>
+    into: (object, view) =>
       withValueAt(
         mapOf(object),
         scaling.specReplicas,
-        numberAt(shown, ['spec', 'replicas']) ?? 0,
+        numberAt(view, ['spec', 'replicas']) ?? 0,
       ) as unknown as ApiObject,
   };
 }

@@ -38,11 +38,13 @@ const streamParameters = [
 export const command: SubresourceHandler = async (call, { name: root }) => {
   await requireCreate(call);
   const { query } = call.info;
-  const isAsked = (name: string): boolean => isTrue(query.get(name));
+  const isRequested = (name: string): boolean => isTrue(query.get(name));
   await call.admit('CONNECT', {
     kind: root === 'exec' ? 'PodExecOptions' : 'PodAttachOptions',
     apiVersion: 'v1',
-    ...Object.fromEntries(streamParameters.filter(([name]) => isAsked(name)).map(([name]) => [name, true])),
+    ...Object.fromEntries(
+      streamParameters.filter(([name]) => isRequested(name)).map(([name]) => [name, true]),
+    ),
     ...(query.get('container') !== null && { container: query.get('container') }),
     ...(root === 'exec' && { command: query.getAll('command') }),
   });
@@ -50,8 +52,8 @@ export const command: SubresourceHandler = async (call, { name: root }) => {
   const container = containerOf(pod, query.get('container') ?? '');
   const node = await nodeOfPod(call.parts.registries, pod);
   const parameters = new URLSearchParams();
-  if (root === 'exec') for (const word of query.getAll('command')) parameters.append('command', word);
-  const wanted = streamParameters.filter(([name]) => isAsked(name));
+  if (root === 'exec') for (const argument of query.getAll('command')) parameters.append('command', argument);
+  const wanted = streamParameters.filter(([name]) => isRequested(name));
   for (const [, name] of wanted) parameters.set(name, '1');
   const path = `/${root}/${pod.metadata.namespace}/${call.name}/${container}?${parameters.toString()}`;
   const socket = webSocketHeaders(call.request.headers, commandProtocols);
@@ -120,8 +122,8 @@ function portsOf(query: URLSearchParams): readonly number[] {
  * otherwise give read-only users a shell.
  */
 export async function requireCreate({ parts, user, info }: ResourceCall): Promise<void> {
-  const refusal = await parts.authorization.denialOf({ ...attributesOf(user, info), verb: 'create' });
-  if (refusal !== undefined) throw refusal;
+  const denial = await parts.authorization.denialOf({ ...attributesOf(user, info), verb: 'create' });
+  if (denial !== undefined) throw denial;
 }
 
 /** Connects a SPDY client directly to the kubelet. */
@@ -130,8 +132,8 @@ async function tunnel(call: ResourceCall, node: Node, path: string): Promise<Htt
   if (headers['upgrade']?.toLowerCase() !== 'spdy/3.1') throw badRequest('Upgrade request required');
   const bytes = new Tunnel();
   const protocol = headers['x-stream-protocol-version'] ?? '';
-  const answer = await upgradeKubelet(call, node, path, protocol, bytes.first);
-  return { status: 101, headers: answer.headers, body: emptyBytes, upgrade: bytes.second };
+  const response = await upgradeKubelet(call, node, path, protocol, bytes.first);
+  return { status: 101, headers: response.headers, body: emptyBytes, upgrade: bytes.second };
 }
 
 function upgradeKubelet(

@@ -32,12 +32,12 @@ export const token: SubresourceHandler = async (call) => {
   const account = await call.registry.get(namespace, name);
   const uid = textOf(metadata['uid']);
   if (uid !== '' && uid !== account.metadata.uid) {
-    const why = `the UID in the token request (${uid}) does not match the UID of the service account (${account.metadata.uid})`;
-    throw conflict({ group: kind.group, resource: kind.kind }, name, why);
+    const message = `the UID in the token request (${uid}) does not match the UID of the service account (${account.metadata.uid})`;
+    throw conflict({ group: kind.group, resource: kind.kind }, name, message);
   }
   const nowMillis = platform.clock.wallMillis();
-  const { audiences: asked, expirationSeconds: seconds, boundObjectRef } = mapOf(given['spec']);
-  const audiences = listOf(asked).length === 0 ? tokens.audiences : listOf(asked).map(textOf);
+  const { audiences: requested, expirationSeconds: seconds, boundObjectRef } = mapOf(given['spec']);
+  const audiences = listOf(requested).length === 0 ? tokens.audiences : listOf(requested).map(textOf);
   const expirationSeconds = typeof seconds === 'number' ? seconds : Number(seconds ?? defaultSeconds);
   const errors = lifetimeProblems(expirationSeconds);
   if (errors.length > 0) throw invalid(kind, '', errors);
@@ -48,7 +48,7 @@ export const token: SubresourceHandler = async (call) => {
     kind,
     { manager: call.writeOptions.fieldManager, subresource: 'token', nowMillis },
   );
-  const answer = {
+  const result = {
     ...request,
     metadata: {
       ...mapOf(request['metadata']),
@@ -63,7 +63,7 @@ export const token: SubresourceHandler = async (call) => {
       expirationTimestamp: formatTime(nowMillis + lifetime * 1000),
     },
   };
-  return valueResponse(201, completeObject(answer, kind), call.serializer);
+  return valueResponse(201, completeObject(result, kind), call.serializer);
 };
 
 function lifetimeProblems(seconds: number): FieldError[] {
@@ -85,8 +85,8 @@ async function boundTo({ parts, info, name }: ResourceCall, ref: JsonMap): Promi
     const object = await registries.core(resource).get(namespace, refName!);
     const { uid } = object.metadata;
     if (textOf(ref['uid']) === '' || ref['uid'] === uid) return object;
-    const why = `the UID in the bound object reference (${textOf(ref['uid'])}) does not match the UID in record. The object might have been deleted and then recreated`;
-    throw conflict({ group: '', resource: refKind! }, refName!, why);
+    const message = `the UID in the bound object reference (${textOf(ref['uid'])}) does not match the UID in record. The object might have been deleted and then recreated`;
+    throw conflict({ group: '', resource: refKind! }, refName!, message);
   };
   // The version is ignored and may be omitted.
   const { group, version } = splitGroupVersion(apiVersion!);
@@ -100,8 +100,8 @@ async function boundTo({ parts, info, name }: ResourceCall, ref: JsonMap): Promi
   const pod = (await get('pods', info.namespace)) as Pod;
   const { nodeName = '', serviceAccountName } = pod.spec as Pod['spec'] & { serviceAccountName?: string };
   if (serviceAccountName !== name) {
-    const why = `cannot bind token for serviceaccount ${JSON.stringify(name)} to pod running with different serviceaccount name.`;
-    throw badRequest(why);
+    const message = `cannot bind token for serviceaccount ${JSON.stringify(name)} to pod running with different serviceaccount name.`;
+    throw badRequest(message);
   }
   if (nodeName === '') return [{ kind: 'pod', object: pod }];
   try {

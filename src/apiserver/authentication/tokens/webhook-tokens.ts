@@ -2,7 +2,7 @@ import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
 import { NetworkError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { askWebhook } from '../../webhook.ts';
+import { postReview } from '../../webhook.ts';
 import type { Webhook } from '../../webhook.ts';
 import { TimedCache } from '../../timed-cache.ts';
 import type { User } from '../user.ts';
@@ -53,7 +53,7 @@ export class WebhookTokens implements TokenAuthenticator {
     const spec = { token, ...(audiences.length > 0 && { audiences }) };
     try {
       const review = { kind: 'TokenReview', apiVersion: `authentication.k8s.io/${version}`, spec };
-      const status = await askWebhook(this.#platform, this.#webhook, review);
+      const status = await postReview(this.#platform, this.#webhook, review);
       this.#cache.set(key, status, ttlMillis);
       return status;
     } catch (error) {
