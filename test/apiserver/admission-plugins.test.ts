@@ -14,9 +14,9 @@ function account(name: string, fields: Json = {}): Json {
 describe('ServiceAccount', () => {
   it('rejects a pod whose service account does not exist', async () => {
     const { call } = await start();
-    const answer = await call('POST', pods, pod('p', { spec: { serviceAccountName: 'nobody' } }));
-    expect(answer.status).toBe(403);
-    expect(answer.json['message']).toBe(
+    const response = await call('POST', pods, pod('p', { spec: { serviceAccountName: 'nobody' } }));
+    expect(response.status).toBe(403);
+    expect(response.json['message']).toBe(
       'pods "p" is forbidden: error looking up service account default/nobody: serviceaccount "nobody" not found',
     );
     const generated = pod('', { generateName: 'web-', spec: { serviceAccountName: 'nobody' } });
@@ -63,8 +63,8 @@ describe('ServiceAccount', () => {
     await must('POST', accounts, account('bot', { automountServiceAccountToken: false }));
     const quiet = await must('POST', pods, pod('a', { spec: { serviceAccountName: 'bot' } }));
     expect(quiet['spec'].volumes).toBeUndefined();
-    const asks = { serviceAccountName: 'bot', automountServiceAccountToken: true };
-    expect((await must('POST', pods, pod('b', { spec: asks })))['spec'].volumes).toHaveLength(1);
+    const automount = { serviceAccountName: 'bot', automountServiceAccountToken: true };
+    expect((await must('POST', pods, pod('b', { spec: automount })))['spec'].volumes).toHaveLength(1);
   });
 });
 
@@ -76,12 +76,12 @@ describe('LimitRanger', () => {
       '/api/v1/namespaces/default/limitranges',
       limits({ default: { cpu: '200m' }, max: { cpu: '2' } }),
     );
-    const made = await must('POST', pods, pod('p'));
-    expect(made['spec'].containers[0].resources).toEqual({
+    const created = await must('POST', pods, pod('p'));
+    expect(created['spec'].containers[0].resources).toEqual({
       limits: { cpu: '200m' },
       requests: { cpu: '200m' },
     });
-    expect(made['metadata'].annotations).toEqual({
+    expect(created['metadata'].annotations).toEqual({
       'kubernetes.io/limit-ranger':
         'LimitRanger plugin set: cpu request for container c; cpu limit for container c',
     });
@@ -91,8 +91,8 @@ describe('LimitRanger', () => {
     const { call, must } = await start({ disable: ['ServiceAccount'] });
     await must('POST', '/api/v1/namespaces/default/limitranges', limits({ max: { cpu: '2' } }));
     const containers = [{ name: 'c', image: 'i', resources: { limits: { cpu: '3' } } }];
-    const answer = await call('POST', pods, pod('p', { spec: { containers } }));
-    expect(answer.json['message']).toBe(
+    const response = await call('POST', pods, pod('p', { spec: { containers } }));
+    expect(response.json['message']).toBe(
       'pods "p" is forbidden: [maximum cpu usage per Container is 2, but limit is 3]'.replace(/[[\]]/g, ''),
     );
   });
@@ -128,8 +128,8 @@ describe('RuntimeClass', () => {
     const runtimeClass = { metadata: { name: 'a' }, handler: 'a', scheduling: { nodeSelector } };
     await h.must('POST', '/apis/node.k8s.io/v1/runtimeclasses', runtimeClass);
     await h.must('POST', '/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
-    const made = await h.must('POST', pods, pod('p', { spec: { runtimeClassName: 'a' } }));
-    expect(made['spec'].nodeSelector).toEqual(nodeSelector);
+    const created = await h.must('POST', pods, pod('p', { spec: { runtimeClassName: 'a' } }));
+    expect(created['spec'].nodeSelector).toEqual(nodeSelector);
   });
 
   it('adds its tolerations and drops those that a broader one covers', async () => {
@@ -144,8 +144,8 @@ describe('RuntimeClass', () => {
     await h.must('POST', '/apis/node.k8s.io/v1/runtimeclasses', runtimeClass);
     await h.must('POST', '/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
     const tolerations = [{ ...wide, key: 'b', tolerationSeconds: 5 }, other];
-    const made = await h.must('POST', pods, pod('p', { spec: { runtimeClassName: 'a', tolerations } }));
-    expect(made['spec'].tolerations).toEqual([other, wide]);
+    const created = await h.must('POST', pods, pod('p', { spec: { runtimeClassName: 'a', tolerations } }));
+    expect(created['spec'].tolerations).toEqual([other, wide]);
   });
 });
 
@@ -167,12 +167,12 @@ describe('ResourceQuota', () => {
 
   it('admits exactly the quota under concurrent creates', async () => {
     const h = await withQuota({ configmaps: '5' });
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 12 }, (_, i) => h.call('POST', configMaps, configMap(`c${i}`))),
     );
-    expect(answers.filter(({ status }) => status === 201)).toHaveLength(5);
-    const refused = answers.find(({ status }) => status === 403)!;
-    expect(refused.json['message']).toMatch(
+    expect(responses.filter(({ status }) => status === 201)).toHaveLength(5);
+    const rejected = responses.find(({ status }) => status === 403)!;
+    expect(rejected.json['message']).toMatch(
       /^configmaps "c\d+" is forbidden: exceeded quota: q, requested: configmaps=1, used: configmaps=5, limited: configmaps=5$/,
     );
     expect((await h.get(`${quotas}/q`)).json['status'].used).toEqual({ configmaps: '5' });
@@ -240,8 +240,12 @@ describe('ResourceQuota', () => {
       { name: 'c', firstAvailable: [of('a', 3), of('b', 5)] },
     ];
     const claim = { metadata: { name: 'c' }, spec: { devices: { requests } } };
-    const answer = await h.call('POST', '/apis/resource.k8s.io/v1/namespaces/default/resourceclaims', claim);
-    expect(answer.json['message']).toContain(`exceeded quota: q, requested: ${devices}=39,`);
+    const response = await h.call(
+      'POST',
+      '/apis/resource.k8s.io/v1/namespaces/default/resourceclaims',
+      claim,
+    );
+    expect(response.json['message']).toContain(`exceeded quota: q, requested: ${devices}=39,`);
   });
 
   it('rejects objects until the quota has a status', async () => {
@@ -270,9 +274,9 @@ describe('PodSecurity', () => {
     const h = await Harness.start();
     await h.must('POST', '/api/v1/namespaces', namespace({ [`${label}/enforce`]: 'baseline' }));
     const privileged = { containers: [{ name: 'c', image: 'i', securityContext: { privileged: true } }] };
-    const answer = await h.call('POST', '/api/v1/namespaces/n/pods', pod('p', { spec: privileged }));
+    const response = await h.call('POST', '/api/v1/namespaces/n/pods', pod('p', { spec: privileged }));
     const violation = 'privileged (container "c" must not set securityContext.privileged=true)';
-    expect(answer.json['message']).toBe(
+    expect(response.json['message']).toBe(
       `pods "p" is forbidden: violates PodSecurity "baseline:latest": ${violation}`,
     );
     const deployment = {
@@ -284,9 +288,9 @@ describe('PodSecurity', () => {
         template: { metadata: { labels: { a: 'b' } }, spec: privileged },
       },
     };
-    const made = await h.call('POST', '/apis/apps/v1/namespaces/n/deployments', deployment);
-    expect(made.status).toBe(201);
-    expect(JSON.parse(made.headers['warning']!.slice('299 - '.length))).toBe(
+    const created = await h.call('POST', '/apis/apps/v1/namespaces/n/deployments', deployment);
+    expect(created.status).toBe(201);
+    expect(JSON.parse(created.headers['warning']!.slice('299 - '.length))).toBe(
       `would violate PodSecurity "baseline:latest": ${violation}`,
     );
   });
@@ -302,8 +306,8 @@ describe('PodSecurity', () => {
     const h = await Harness.start();
     await h.must('POST', '/api/v1/namespaces', namespace({ [`${label}/enforce`]: level }));
     const spec = { hostUsers: false, containers: [{ name: 'c', image: 'i', ...container }] };
-    const answer = await h.call('POST', '/api/v1/namespaces/n/pods', pod('p', { spec }));
-    expect(answer.json['message']).toContain(violation);
+    const response = await h.call('POST', '/api/v1/namespaces/n/pods', pod('p', { spec }));
+    expect(response.json['message']).toContain(violation);
   });
 
   it('adds an audit annotation for violations of the audit level', async () => {
@@ -346,16 +350,16 @@ describe('PodSecurity', () => {
     await h.must('POST', '/api/v1/namespaces', namespace({ [`${label}/enforce`]: 'privileged' }));
     const runtimeClass = { apiVersion: 'node.k8s.io/v1', kind: 'RuntimeClass', metadata: { name: 'vm' } };
     await h.must('POST', '/apis/node.k8s.io/v1/runtimeclasses', { ...runtimeClass, handler: 'vm' });
-    const make = async (place: string, spec: Json = {}, user = 'admin'): Promise<number> => {
+    const create = async (namespaceName: string, spec: Json = {}, user = 'admin'): Promise<number> => {
       const identity = { user, groups: ['system:masters'] };
       const body = pod('', { generateName: 'p-', spec: { hostNetwork: true, ...spec } });
-      return (await h.call('POST', `/api/v1/namespaces/${place}/pods`, body, { identity })).status;
+      return (await h.call('POST', `/api/v1/namespaces/${namespaceName}/pods`, body, { identity })).status;
     };
-    expect(await make('default')).toBe(403);
-    expect(await make('n')).toBe(201);
-    expect(await make('kube-system')).toBe(201);
-    expect(await make('default', { runtimeClassName: 'vm' })).toBe(201);
-    expect(await make('default', {}, 'eve')).toBe(201);
+    expect(await create('default')).toBe(403);
+    expect(await create('n')).toBe(201);
+    expect(await create('kube-system')).toBe(201);
+    expect(await create('default', { runtimeClassName: 'vm' })).toBe(201);
+    expect(await create('default', {}, 'eve')).toBe(201);
     const patched = await h.patch('/api/v1/namespaces/kube-system', {
       metadata: { labels: { [`${label}/enforce`]: 'baseline' } },
     });

@@ -41,8 +41,8 @@ describe('matchPolicy Equivalent', () => {
     const expression =
       "request.kind.version == 'v2' && request.requestKind.version == 'v1' && object.spec.metrics[0].resource.target.averageUtilization < 50";
     await bind(h, { matchConstraints, validations: [{ expression }] });
-    const refused = await h.call('POST', scalers, scaler('a'));
-    expect(refused.json['message']).toContain(`failed expression: ${expression}`);
+    const rejected = await h.call('POST', scalers, scaler('a'));
+    expect(rejected.json['message']).toContain(`failed expression: ${expression}`);
     const gentle = scaler('a');
     gentle['spec'].targetCPUUtilizationPercentage = 40;
     expect((await h.call('POST', scalers, gentle)).status).toBe(201);
@@ -116,8 +116,8 @@ describe('the expressions of a policy', () => {
     await settle();
     expect((await h.call('POST', configMaps, configMap('a'))).status).toBe(201);
     const identity = { user: 'kim', groups: [] };
-    const refused = await h.call('POST', configMaps, configMap('b'), { identity });
-    expect(refused.json['message']).toContain('denied request: who may not read secrets: true');
+    const rejected = await h.call('POST', configMaps, configMap('b'), { identity });
+    expect(rejected.json['message']).toContain('denied request: who may not read secrets: true');
   });
 
   it('are type-checked when the policy is created', async () => {
@@ -164,7 +164,7 @@ describe('the expressions of a policy', () => {
 describe('a mutating webhook', () => {
   const controllers = '/api/v1/namespaces/default/replicationcontrollers';
 
-  async function asking(operation: string, resource: string, version: string, response: Json) {
+  async function startWithWebhook(operation: string, resource: string, version: string, response: Json) {
     const reviews: Json[] = [];
     const platform = testPlatform(1, async (_, { body }) => {
       const review = JSON.parse(new TextDecoder().decode(body)) as Json;
@@ -194,14 +194,16 @@ describe('a mutating webhook', () => {
   }
 
   it.each(['v1', 'v1beta1'])('can deny a deletion with review version %s', async (version) => {
-    const { h, reviews } = await asking('DELETE', 'replicationcontrollers', version, { allowed: false });
+    const { h, reviews } = await startWithWebhook('DELETE', 'replicationcontrollers', version, {
+      allowed: false,
+    });
     expect((await h.call('DELETE', `${controllers}/web`)).json['message']).toContain('denied the request');
     expect(reviews[0]).toMatchObject({ apiVersion: `admission.k8s.io/${version}` });
   });
 
   it('receives and can change the Scale of a scale request', async () => {
     const patch = btoa(JSON.stringify([{ op: 'replace', path: '/spec/replicas', value: 3 }]));
-    const { h, reviews } = await asking('UPDATE', 'replicationcontrollers/scale', 'v1', {
+    const { h, reviews } = await startWithWebhook('UPDATE', 'replicationcontrollers/scale', 'v1', {
       allowed: true,
       patchType: 'JSONPatch',
       patch,
@@ -218,10 +220,10 @@ describe('a policy on admission configuration', () => {
     const h = await Harness.start();
     const resourceRules = [{ ...ruleOf('admissionregistration.k8s.io', 'v1', '*'), operations: ['*'] }];
     await bind(h, { matchConstraints: { resourceRules }, validations: [{ expression: 'false' }] });
-    const refused = await h.call('POST', `${group}/validatingwebhookconfigurations`, {
+    const rejected = await h.call('POST', `${group}/validatingwebhookconfigurations`, {
       metadata: { name: 'w' },
     });
-    expect(refused.json['message']).toContain('failed expression: false');
+    expect(rejected.json['message']).toContain('failed expression: false');
     await h.must('DELETE', `${group}/validatingadmissionpolicybindings/b`);
   });
 });

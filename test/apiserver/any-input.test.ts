@@ -106,11 +106,11 @@ const query = fc.dictionary(
 );
 
 /** kube-apiserver also returns 500 for these. */
-const asRealServer = /strconv\.ParseUint|resourceVersion should not be set on objects to be created/;
+const expected500 = /strconv\.ParseUint|resourceVersion should not be set on objects to be created/;
 
-async function expectNoBlame({ status, body: answer }: HttpResponse): Promise<void> {
+async function expectNoServerError({ status, body: responseBody }: HttpResponse): Promise<void> {
   if (status < 500) return;
-  expect(await readText(answer)).toMatch(asRealServer);
+  expect(await readText(responseBody)).toMatch(expected500);
 }
 
 let server: Harness;
@@ -135,7 +135,7 @@ it('never returns a server error for malformed input', async () => {
       async (method, path, parameters, headers, raw) => {
         const search = new URLSearchParams(parameters).toString();
         const response = await server.respond(method, `${path}?${search}`, undefined, { headers, raw });
-        await expectNoBlame(response);
+        await expectNoServerError(response);
       },
     ),
     { numRuns: Number(process.env['DRYDOCK_INPUTS'] ?? 3000) },
@@ -169,7 +169,7 @@ it('handles creates and updates with arbitrary objects of every kind', async () 
       ] as const) {
         const sent = method === 'GET' ? undefined : object;
         const response = await server.respond(method, place, sent, { headers: { accept } });
-        await expectNoBlame(response);
+        await expectNoServerError(response);
       }
     }),
     { numRuns: Number(process.env['DRYDOCK_INPUTS'] ?? 2000) },

@@ -37,7 +37,7 @@ const podMetrics = {
 const description = {
   get: { responses: { 200: { description: 'OK', schema: { $ref: '#/definitions/PodMetrics' } } } },
 };
-const answers: Readonly<Record<string, Json>> = {
+const responses: Readonly<Record<string, Json>> = {
   '/apis/metrics.k8s.io/v1beta1': podMetrics,
   '/openapi/v2': {
     paths: { '/apis/metrics.k8s.io/v1beta1/pods': description },
@@ -70,8 +70,8 @@ describe('APIServices', () => {
   it('are validated', async () => {
     const harness = await Harness.start();
     const service = { namespace: '', name: 'x', port: 0 };
-    const answer = await harness.call('POST', apiServices, apiService({ version: 'v2', service }));
-    expect(answer.json['message']).toBe(
+    const response = await harness.call('POST', apiServices, apiService({ version: 'v2', service }));
+    expect(response.json['message']).toBe(
       'APIService.apiregistration.k8s.io "v1beta1.metrics.k8s.io" is invalid: [metadata.name: Invalid value: "v1beta1.metrics.k8s.io": must be `spec.version+"."+spec.group`: "v2.metrics.k8s.io", spec.service.namespace: Required value, spec.service.port: Invalid value: 0: port is not valid: must be between 1 and 65535, inclusive]',
     );
   });
@@ -82,7 +82,7 @@ describe('APIServices', () => {
     const remote = async (address: Address, request: HttpRequest): Promise<HttpResponse> => {
       seen.push([address, request]);
       if (request.headers['upgrade'] !== undefined) return { status: 101, headers: {}, body: request.body };
-      const body = answers[request.path] ?? { kind: 'PodMetricsList' };
+      const body = responses[request.path] ?? { kind: 'PodMetricsList' };
       const bytes = new TextEncoder().encode(
         (request.path === '/openapi/v2' && schemas) || JSON.stringify(body),
       );

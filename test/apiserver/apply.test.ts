@@ -41,11 +41,11 @@ function ownersOf({ json }: Answer): string[] {
 
 describe('server-side apply', () => {
   it('creates a missing object, updates its own fields and conflicts on those of other managers', async () => {
-    const made = await apply(`${configMaps}/a`, configMap('a', { x: '1', y: '1' }));
-    expect([made.status, ownersOf(made)]).toEqual([201, ['me Apply: {"f:data":{"f:x":{},"f:y":{}}}']]);
+    const created = await apply(`${configMaps}/a`, configMap('a', { x: '1', y: '1' }));
+    expect([created.status, ownersOf(created)]).toEqual([201, ['me Apply: {"f:data":{"f:x":{},"f:y":{}}}']]);
     await h.patch(`${configMaps}/a?fieldManager=other`, { data: { y: '2' } });
-    const refused = await apply(`${configMaps}/a`, configMap('a', { x: '2', y: '3' }));
-    expect(refused.json).toMatchObject({
+    const rejected = await apply(`${configMaps}/a`, configMap('a', { x: '2', y: '3' }));
+    expect(rejected.json).toMatchObject({
       code: 409,
       reason: 'Conflict',
       message: 'Apply failed with 1 conflict: conflict with "other" using v1: .data.y',
@@ -64,8 +64,8 @@ describe('server-side apply', () => {
   it('groups several conflicts by manager', async () => {
     await apply(`${configMaps}/a`, configMap('a', { x: '1', y: '1' }), 'fieldManager=a');
     await apply(`${configMaps}/a`, configMap('a', { z: '1' }), 'fieldManager=b');
-    const refused = await apply(`${configMaps}/a`, configMap('a', { x: '2', y: '2', z: '2' }));
-    expect(refused.json['message']).toBe(
+    const rejected = await apply(`${configMaps}/a`, configMap('a', { x: '2', y: '2', z: '2' }));
+    expect(rejected.json['message']).toBe(
       'Apply failed with 3 conflicts: conflicts with "a":\n- .data.x\n- .data.y\nconflicts with "b":\n- .data.z',
     );
   });
@@ -88,8 +88,8 @@ describe('server-side apply', () => {
       deployment({ template: { spec: { containers: [{ name: 'b', image: 's:1' }] } } }),
       'fieldManager=mesh',
     );
-    const names = (answer: Answer): string[] =>
-      answer.json['spec'].template.spec.containers.map(({ name }: Json) => name);
+    const names = (response: Answer): string[] =>
+      response.json['spec'].template.spec.containers.map(({ name }: Json) => name);
     expect(names(sidecar)).toEqual(['a', 'b']);
     expect(names(await apply(`${deployments}/web`, deployment({}), 'fieldManager=mesh'))).toEqual(['a']);
   });
@@ -105,16 +105,16 @@ describe('server-side apply', () => {
       409,
       'uid mismatch: the provided object specified uid u, and no existing object',
     ],
-  ])('rejects %j with %d', async (body, status, words) => {
-    const answer = await apply(`${configMaps}/a`, body);
-    expect([answer.status, answer.json['message']]).toEqual([status, expect.stringContaining(words)]);
+  ])('rejects %j with %d', async (body, status, message) => {
+    const response = await apply(`${configMaps}/a`, body);
+    expect([response.status, response.json['message']]).toEqual([status, expect.stringContaining(message)]);
   });
 
   it('rejects list items with duplicate or missing keys', async () => {
     const secrets = [{ name: 'a' }, { name: 'a' }, { kind: 'Secret' }];
     const account = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'a' }, secrets };
-    const answer = await apply('/api/v1/namespaces/default/serviceaccounts/a', account);
-    expect(answer.json['message']).toBe(
+    const response = await apply('/api/v1/namespaces/default/serviceaccounts/a', account);
+    expect(response.json['message']).toBe(
       'failed to create typed patch object (/a; /v1, Kind=ServiceAccount): errors:\n' +
         '  .secrets: duplicate entries for key [name="a"]\n' +
         '  .secrets: element 2: associative list with keys has an element that omits all key fields ["name"] (and doesn\'t have default values for any key fields)',
@@ -122,16 +122,16 @@ describe('server-side apply', () => {
   });
 
   it('defaults a missing key that Go always serializes to "", and leaves it to validation', async () => {
-    const answer = await apply(`${deployments}/web`, deployment({ template: template([{ image: 'k' }]) }));
-    expect([answer.status, answer.json['message']]).toEqual([
+    const response = await apply(`${deployments}/web`, deployment({ template: template([{ image: 'k' }]) }));
+    expect([response.status, response.json['message']]).toEqual([
       422,
       expect.stringContaining('spec.template.spec.containers[0].name: Required value'),
     ]);
   });
 
   it('requires a field manager, and allows force only for apply', async () => {
-    const nobody = await apply(`${configMaps}/a`, configMap('a'), '');
-    expect([nobody.status, nobody.json['message']]).toEqual([
+    const noManager = await apply(`${configMaps}/a`, configMap('a'), '');
+    expect([noManager.status, noManager.json['message']]).toEqual([
       422,
       'PatchOptions.meta.k8s.io "" is invalid: fieldManager: Required value: is required for apply patch',
     ]);
@@ -151,11 +151,11 @@ describe('server-side apply', () => {
     await settle();
     const headers = { 'content-type': 'application/apply-patch+yaml' };
     const identity = { user: 'eve', groups: [] };
-    const answer = await h.call('PATCH', `${configMaps}/a?fieldManager=x`, configMap('a'), {
+    const response = await h.call('PATCH', `${configMaps}/a?fieldManager=x`, configMap('a'), {
       headers,
       identity,
     });
-    expect([answer.status, answer.json['message']]).toEqual([
+    expect([response.status, response.json['message']]).toEqual([
       403,
       'configmaps "a" is forbidden: User "eve" cannot create resource "configmaps" in API group "" in the namespace "default"',
     ]);
@@ -190,14 +190,14 @@ describe("kubectl's upgrade to server-side apply", () => {
   });
 
   it('allows moving fields from one manager to another', async () => {
-    const made = await h.must(
+    const created = await h.must(
       'POST',
       `${configMaps}?fieldManager=kubectl-client-side-apply`,
       configMap('a', { x: '1' }),
     );
-    const [entry] = made['metadata'].managedFields as Json[];
+    const [entry] = created['metadata'].managedFields as Json[];
     const value = [{ ...entry, manager: 'kubectl', operation: 'Apply' }];
-    const { resourceVersion } = made['metadata'];
+    const { resourceVersion } = created['metadata'];
     const moved = await h.call(
       'PATCH',
       `${configMaps}/a?fieldManager=kubectl`,
@@ -256,9 +256,9 @@ describe('managed fields', () => {
   });
 
   it('are not written if only their timestamps change', async () => {
-    const made = await h.must('POST', configMaps, configMap('m', { x: '1' }));
-    const managedFields = [{ ...made['metadata'].managedFields[0], time: '2001-01-01T00:00:00Z' }];
-    expect((await h.patch(`${configMaps}/m`, { metadata: { managedFields } })).json).toEqual(made);
+    const created = await h.must('POST', configMaps, configMap('m', { x: '1' }));
+    const managedFields = [{ ...created['metadata'].managedFields[0], time: '2001-01-01T00:00:00Z' }];
+    expect((await h.patch(`${configMaps}/m`, { metadata: { managedFields } })).json).toEqual(created);
   });
 
   it('keep ten update managers and merge the oldest', async () => {
@@ -297,16 +297,16 @@ describe('managed fields', () => {
   it.each([
     requestTooLargeError(),
     new EtcdError('resource-exhausted', 'grpc: received message larger than max (2304490 vs. 2097152)'),
-  ])('are dropped if the object is too large with them: $message', async (refusal) => {
-    let isRefused = false;
+  ])('are dropped if the object is too large with them: $message', async (error) => {
+    let isRejected = false;
     h.etcd.beforeTxn = ({ success }) => {
       const [put] = success;
       if (put?.type !== 'put' || !new TextDecoder().decode(put.request.value).includes('f:x')) return;
-      isRefused = true;
-      throw refusal;
+      isRejected = true;
+      throw error;
     };
-    const made = await h.call('POST', configMaps, configMap('large', { x: '1' }));
-    expect([made.status, isRefused, ownersOf(made)]).toEqual([201, true, []]);
+    const created = await h.call('POST', configMaps, configMap('large', { x: '1' }));
+    expect([created.status, isRejected, ownersOf(created)]).toEqual([201, true, []]);
     const applied = await apply(`${configMaps}/large`, configMap('large', { x: '1' }));
     expect(applied.status).toBe(413);
   });
@@ -328,9 +328,9 @@ describe('managed fields', () => {
 
 it('removes a duplicate owner reference with a warning', async () => {
   const owner = { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: 'u' };
-  const made = await h.call('POST', configMaps, configMap('o', {}, { ownerReferences: [owner, owner] }));
-  expect(made.json['metadata'].ownerReferences).toEqual([owner]);
-  expect(made.headers['warning']).toContain('duplicate UID(s) observed: [u]');
+  const created = await h.call('POST', configMaps, configMap('o', {}, { ownerReferences: [owner, owner] }));
+  expect(created.json['metadata'].ownerReferences).toEqual([owner]);
+  expect(created.headers['warning']).toContain('duplicate UID(s) observed: [u]');
 });
 
 describe('managers that use different versions of a kind', () => {
@@ -355,10 +355,10 @@ describe('managers that use different versions of a kind', () => {
     scaler('v1', { maxReplicas: 3, targetCPUUtilizationPercentage });
 
   it('conflict on the same field under different names', async () => {
-    const made = await apply(`${scalers('v1')}/web`, old(50), 'fieldManager=old');
-    expect(made.status).toBe(201);
-    const refused = await apply(`${scalers('v2')}/web`, scaler('v2', metrics(60)), 'fieldManager=new');
-    expect(refused.json['message']).toBe(
+    const created = await apply(`${scalers('v1')}/web`, old(50), 'fieldManager=old');
+    expect(created.status).toBe(201);
+    const rejected = await apply(`${scalers('v2')}/web`, scaler('v2', metrics(60)), 'fieldManager=new');
+    expect(rejected.json['message']).toBe(
       'Apply failed with 1 conflict: conflict with "old": .spec.targetCPUUtilizationPercentage',
     );
     const forced = await apply(
@@ -452,8 +452,8 @@ it('an applied null is not defaulted in a key, and is "" in the kubectl annotati
   const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
   const spec = { ports: [{ port: 80, protocol: null }] };
   const body = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'a', annotations: { a: null } }, spec };
-  const made = await apply(path, body, 'fieldManager=kubectl');
-  expect(ownersOf(made)).toEqual([expect.stringContaining(String.raw`\"protocol\":null}`)]);
+  const created = await apply(path, body, 'fieldManager=kubectl');
+  expect(ownersOf(created)).toEqual([expect.stringContaining(String.raw`\"protocol\":null}`)]);
   await h.patch(path, { metadata: { annotations: { [lastApplied]: '{}' } } });
   const again = await apply(path, { ...body, spec: { ports: [{ port: 80 }] } }, 'fieldManager=kubectl');
   expect(again.json['metadata'].annotations[lastApplied]).toContain('"annotations":{"a":""}');

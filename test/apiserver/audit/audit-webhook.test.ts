@@ -21,16 +21,16 @@ const policyFor = (mode: AuditWebhookOptions['mode']) =>
  * hangs.
  */
 class Sink {
-  answer: number | 'never' = 200;
+  status: number | 'never' = 200;
   readonly lists: Json[][] = [];
 
   async take(body: Uint8Array): Promise<{ status: number; headers: {}; body: Uint8Array }> {
     const { kind, apiVersion, items } = JSON.parse(new TextDecoder().decode(body)) as Json;
     expect([kind, apiVersion]).toEqual(['EventList', 'audit.k8s.io/v1']);
     this.lists.push(items as Json[]);
-    if (this.answer === 'never') await new Promise(() => {});
-    if (this.answer === 0) throw new NetworkError('ECONNREFUSED', 'away');
-    return { status: this.answer as number, headers: {}, body: new Uint8Array(0) };
+    if (this.status === 'never') await new Promise(() => {});
+    if (this.status === 0) throw new NetworkError('ECONNREFUSED', 'away');
+    return { status: this.status as number, headers: {}, body: new Uint8Array(0) };
   }
 
   get sizes(): readonly number[] {
@@ -55,7 +55,7 @@ async function start(more: Partial<AuditWebhookOptions> = {}): Promise<{ h: Harn
   return { h: await Harness.start({ platform, audit: { policy: policyFor(webhook.mode), webhook } }), sink };
 }
 
-const ask = async (h: Harness, times: number): Promise<void> => {
+const sendRequests = async (h: Harness, times: number): Promise<void> => {
   for (let i = 0; i < times; i++) expect((await h.get(configMaps)).status).toBe(200);
 };
 
@@ -66,7 +66,7 @@ const lostOf = async (h: Harness): Promise<number> =>
 
 it('sends a batch when it is full or has waited long enough', async () => {
   const { h, sink } = await start();
-  await ask(h, 5);
+  await sendRequests(h, 5);
   await settle();
   expect(sink.sizes).toEqual([4]);
   await h.platform.clock.advance(29_000);
@@ -78,8 +78,8 @@ it('sends a batch when it is full or has waited long enough', async () => {
 
 it('retries, and counts the events that are finally lost', async () => {
   const { h, sink } = await start();
-  sink.answer = 503;
-  await ask(h, 4);
+  sink.status = 503;
+  await sendRequests(h, 4);
   await h.platform.clock.advance(12_000);
   expect(sink.sizes).toEqual([4, 4]);
   expect(await lostOf(h)).toBe(0);
@@ -90,8 +90,8 @@ it('retries, and counts the events that are finally lost', async () => {
 
 it('blocks no request while the sink hangs, and bounds its buffer', async () => {
   const { h, sink } = await start({ batchMax: 1 });
-  sink.answer = 'never';
-  await ask(h, 40);
+  sink.status = 'never';
+  await sendRequests(h, 40);
   // 15 are in flight and 10 are buffered.
   expect(sink.lists).toHaveLength(15);
   expect(await lostOf(h)).toBe(15);
@@ -99,7 +99,7 @@ it('blocks no request while the sink hangs, and bounds its buffer', async () => 
 
 it('throttles batches', async () => {
   const { h, sink } = await start({ batchMax: 1, throttle: { burst: 2, perSecond: 1 } });
-  await ask(h, 5);
+  await sendRequests(h, 5);
   await settle();
   expect(sink.lists).toHaveLength(2);
   await h.platform.clock.advance(2_000);
@@ -120,21 +120,21 @@ it('truncates events that are too long', async () => {
 it('fails a request whose event cannot be delivered in strict mode', async () => {
   const { h, sink } = await start({ mode: 'blocking-strict', initialBackoffMillis: 1_000 });
   await h.must('POST', configMaps, configMap('seen'));
-  sink.answer = 0;
+  sink.status = 0;
   const unseen = h.call('POST', configMaps, configMap('unseen'));
   await h.platform.clock.advance(15_000);
   expect((await unseen).json).toMatchObject({
     code: 500,
     message: expect.stringContaining('failed to store'),
   });
-  sink.answer = 200;
+  sink.status = 200;
   expect((await h.get(`${configMaps}/unseen`)).status).toBe(404);
   expect(sink.sizes).toEqual([1, 1, 1, 1, 1, 1, 1]);
 });
 
 it('flushes buffered events when the server stops', async () => {
   const { h, sink } = await start();
-  await ask(h, 2);
+  await sendRequests(h, 2);
   await h.server.stop();
   expect(sink.sizes).toEqual([2]);
 });

@@ -17,8 +17,8 @@ describe('the audit log', () => {
   it('records the user, the request, the authorization decision and the response', async () => {
     const { h, events } = await serverWith(policyOf([{ level: 'Metadata' }]));
     const headers = { 'impersonate-user': 'eve', 'audit-id': 'a-1', 'user-agent': 'test/1' };
-    const answer = await h.call('GET', `${configMaps}/x`, undefined, { headers });
-    expect(answer.headers['audit-id']).toBe('a-1');
+    const response = await h.call('GET', `${configMaps}/x`, undefined, { headers });
+    expect(response.headers['audit-id']).toBe('a-1');
     expect(events.map(({ stage }) => stage as string)).toEqual(['RequestReceived', 'ResponseComplete']);
     expect(events[1]).toEqual({
       kind: 'Event',
@@ -36,7 +36,7 @@ describe('the audit log', () => {
       responseStatus: {
         metadata: {},
         status: 'Failure',
-        message: answer.json['message'],
+        message: response.json['message'],
         reason: 'Forbidden',
         details: { name: 'x', kind: 'configmaps' },
         code: 403,
