@@ -25,7 +25,7 @@ export function commandOf(flavour: Flavour, name: string): readonly [string, ...
   return flavour === 'drydock' ? [process.execPath, drydock, name] : [must(findCachedTool(`kube-${name}`))];
 }
 
-export interface Answer {
+export interface ApiResponse {
   readonly status: number;
   readonly warnings: readonly string[];
   /** The parsed body. A body that is not JSON is returned as `{ message }`. */
@@ -107,7 +107,7 @@ export class ApiServerProcess {
     path: string,
     body?: unknown,
     headers: Readonly<Record<string, string>> = {},
-  ): Promise<Answer> {
+  ): Promise<ApiResponse> {
     const read = (name: string): Buffer => readFileSync(this.path(name));
     this.#agent ??= new Agent({
       ca: read('ca.crt'),
@@ -125,12 +125,12 @@ export class ApiServerProcess {
     return new Promise((resolve, reject) => {
       request(this.url + path, options, (response) => {
         const isJson = response.headers['content-type']?.startsWith('application/json') === true;
-        const answerOf = (message: string): Answer => ({
+        const toResponse = (message: string): ApiResponse => ({
           status: must(response.statusCode),
           warnings: response.headersDistinct['warning'] ?? [],
           body: isJson ? mapOf(JSON.parse(message)) : { message },
         });
-        resolve(text(response).then(answerOf));
+        resolve(text(response).then(toResponse));
       })
         .once('error', reject)
         .end(bytes);
@@ -140,9 +140,9 @@ export class ApiServerProcess {
   /**
    * Sends a request that must succeed and returns the response body. Throws the server's message otherwise.
    */
-  async demand(...question: Parameters<ApiServerProcess['ask']>): Promise<JsonMap> {
-    const { status, body } = await this.ask(...question);
-    if (status >= 300) throw new Error(`${question[0]} ${question[1]}: ${status} ${String(body['message'])}`);
+  async demand(...args: Parameters<ApiServerProcess['ask']>): Promise<JsonMap> {
+    const { status, body } = await this.ask(...args);
+    if (status >= 300) throw new Error(`${args[0]} ${args[1]}: ${status} ${String(body['message'])}`);
     return body;
   }
 

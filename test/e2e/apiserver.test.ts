@@ -57,7 +57,7 @@ describe('a program named kube-apiserver', () => {
     headers: Readonly<Record<string, string>> = {},
   ): Promise<{ status: number | undefined; text: string; headers: IncomingHttpHeaders }> =>
     new Promise((resolve, reject) => {
-      const asked = request(
+      const outgoing = request(
         {
           host: '127.0.0.1',
           port,
@@ -71,7 +71,7 @@ describe('a program named kube-apiserver', () => {
           response.on('end', () => resolve({ status: response.statusCode, text, headers: response.headers }));
         },
       );
-      asked.once('error', reject).end();
+      outgoing.once('error', reject).end();
     });
 
   it('admits its generated administrator by default, and rejects anonymous requests', async () => {
@@ -93,9 +93,9 @@ describe('a program named kube-apiserver', () => {
   });
 
   it('rejects a flag that kube-apiserver does not have, and names it', () => {
-    const refused = spawnSync(program, ['--insecure-port=8080'], { encoding: 'utf8' });
-    expect(refused.status).toBe(2);
-    expect(refused.stderr).toContain("unknown option '--insecure-port=8080'");
+    const result = spawnSync(program, ['--insecure-port=8080'], { encoding: 'utf8' });
+    expect(result.status).toBe(2);
+    expect(result.stderr).toContain("unknown option '--insecure-port=8080'");
   });
 
   it('serves HTTP/2 with a self-signed certificate', async () => {

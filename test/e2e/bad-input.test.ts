@@ -32,7 +32,16 @@ const basePort = 17_640;
 const scenarios = resolve(import.meta.dirname, '../../scenarios');
 const directory = mkdtempSync(join(tmpdir(), 'drydock-bad-'));
 const template = join(directory, 'template');
-const shape = ['--servers', '1', '--agents', '1', '--base-port', `${basePort}`, '--loopback-block', '128'];
+const clusterFlags = [
+  '--servers',
+  '1',
+  '--agents',
+  '1',
+  '--base-port',
+  `${basePort}`,
+  '--loopback-block',
+  '128',
+];
 const started: ChildProcess[] = [];
 
 /** Runs a command to completion. A command that wrongly accepts its input is terminated after 20 s. */
@@ -40,10 +49,10 @@ const run = (...args: readonly string[]): ReturnType<typeof runCommand> =>
   runCommand('timeout', ['20', process.execPath, drydock, ...args], directory);
 
 /** Hashes the names and contents of all files except locks, PID files and logs, which are not data. */
-function fingerprint(folder: string): string {
+function fingerprint(path0: string): string {
   const hash = createHash('sha256');
-  const files = statSync(folder, { throwIfNoEntry: false })?.isDirectory()
-    ? readdirSync(folder, { recursive: true, withFileTypes: true }).filter(
+  const files = statSync(path0, { throwIfNoEntry: false })?.isDirectory()
+    ? readdirSync(path0, { recursive: true, withFileTypes: true }).filter(
         (entry) => entry.isFile() && !/^(LOCK\.|lock\.mdb$|pid$|.*\.log$)/.test(entry.name),
       )
     : [];
@@ -54,19 +63,19 @@ function fingerprint(folder: string): string {
 }
 
 /** Runs a command that must fail with exactly one error message, and returns that message. */
-async function refusal(code: 1 | 2, args: readonly string[], data?: string): Promise<string> {
+async function expectFailure(code: 1 | 2, args: readonly string[], data?: string): Promise<string> {
   const before = data === undefined ? '' : fingerprint(data);
   const { code: found, stdout, stderr } = await run(...args);
-  const shown = `drydock ${args.join(' ')}\n${stderr}`;
-  expect(stderr, shown).not.toMatch(/^ {4}at |Node\.js v/m);
-  const sentences = stderr.split('\n').filter((line) => line.startsWith('drydock: '));
-  expect(sentences, shown).toHaveLength(1);
-  if (code === 2) expect(stderr.trimEnd(), shown).not.toContain('\n');
-  expect(found, shown).toBe(code);
-  expect(stdout, shown).toBe('');
-  expect(stderr, shown).not.toContain('\x1b');
-  if (data !== undefined) expect(fingerprint(data), `${shown}changed its data`).toBe(before);
-  return sentences[0]!;
+  const context = `drydock ${args.join(' ')}\n${stderr}`;
+  expect(stderr, context).not.toMatch(/^ {4}at |Node\.js v/m);
+  const messages = stderr.split('\n').filter((line) => line.startsWith('drydock: '));
+  expect(messages, context).toHaveLength(1);
+  if (code === 2) expect(stderr.trimEnd(), context).not.toContain('\n');
+  expect(found, context).toBe(code);
+  expect(stdout, context).toBe('');
+  expect(stderr, context).not.toContain('\x1b');
+  if (data !== undefined) expect(fingerprint(data), `${context}changed its data`).toBe(before);
+  return messages[0]!;
 }
 
 let copies = 0;
@@ -131,7 +140,7 @@ function occupy(port: number, host = '127.0.0.1'): Promise<Server> {
 
 beforeAll(async () => {
   expect(existsSync(drydock), 'run `npm run build` first').toBe(true);
-  expect((await run('init', '--data-dir', template, ...shape)).code).toBe(0);
+  expect((await run('init', '--data-dir', template, ...clusterFlags)).code).toBe(0);
   const { child } = await startServer(template);
   // Wait for enough records that one in the middle can be corrupted.
   const segment = segmentOf(template);
@@ -174,8 +183,8 @@ describe.concurrent('usage errors', () => {
     ['completion tcsh', /'tcsh' is invalid.*bash, zsh, fish/],
   ];
 
-  it.each(shareOf(cases, 3))('drydock %s', async (args, sentence) => {
-    expect(await refusal(2, args.split(' '))).toMatch(sentence);
+  it.each(shareOf(cases, 3))('drydock %s', async (args, message) => {
+    expect(await expectFailure(2, args.split(' '))).toMatch(message);
   });
 
   it('creates no data directory when the flags are rejected', () => {
@@ -184,8 +193,8 @@ describe.concurrent('usage errors', () => {
 });
 
 describe.concurrent('scenarios', () => {
-  const story = readFileSync(join(scenarios, 'leader-crash.yaml'), 'utf8');
-  const lineOf = (text: string): number => story.slice(0, story.indexOf(text)).split('\n').length;
+  const scenario = readFileSync(join(scenarios, 'leader-crash.yaml'), 'utf8');
+  const lineOf = (text: string): number => scenario.slice(0, scenario.indexOf(text)).split('\n').length;
   const cases: readonly (readonly [what: string, from: string, to: string, sentence: RegExp])[] = [
     ['an unknown key', 'duration:', 'extra: 1\nduration:', /unknown key extra .*allowed are name, about/],
     ['an unknown action', 'crash: leader', 'crush: leader', /unknown key crush .*allowed are .*crash/],
@@ -208,14 +217,14 @@ describe.concurrent('scenarios', () => {
     ['an unknown object', '{rc: hello,', '{rc: helo,', /names helo, but .*did you mean hello\?/],
   ];
 
-  it.each(shareOf(cases, 3))('%s', async (what, from, to, sentence) => {
-    expect(story).toContain(from);
+  it.each(shareOf(cases, 3))('%s', async (what, from, to, message) => {
+    expect(scenario).toContain(from);
     mkdirSync(join(directory, 'manifests'), { recursive: true });
     cpSync(join(scenarios, 'manifests'), join(directory, 'manifests'), { recursive: true });
     const name = `scenario-${what.replaceAll(' ', '-')}.yaml`;
-    writeFileSync(join(directory, name), story.replace(from, to));
-    const found = await refusal(2, ['sim', name]);
-    expect(found).toMatch(sentence);
+    writeFileSync(join(directory, name), scenario.replace(from, to));
+    const found = await expectFailure(2, ['sim', name]);
+    expect(found).toMatch(message);
     const line = Number(/\.yaml:(\d+):/.exec(found)?.[1]);
     expect(Math.abs(line - lineOf(from))).toBeLessThanOrEqual(1);
   });
@@ -249,11 +258,11 @@ describe.concurrent('manifests', () => {
     ['no documents', '# nothing\n', /holds no objects/],
   ];
 
-  it.each(shareOf(cases, 3))('%s', async (what, text, sentence) => {
+  it.each(shareOf(cases, 3))('%s', async (what, text, message) => {
     const name = `manifest-${what.replaceAll(' ', '-')}.yaml`;
     writeFileSync(join(directory, name), text);
-    const args = ['up', '--data-dir', 'unborn', '--manifest', name, ...shape];
-    expect(await refusal(2, args)).toMatch(sentence);
+    const args = ['up', '--data-dir', 'unborn', '--manifest', name, ...clusterFlags];
+    expect(await expectFailure(2, args)).toMatch(message);
     expect(existsSync(join(directory, 'unborn'))).toBe(false);
   });
 });
@@ -266,13 +275,13 @@ describe('ports in use', () => {
   ])('%s', async (_, port) => {
     const server = await occupy(port);
     try {
-      const fresh = await refusal(1, ['up', '--data-dir', 'unborn', ...shape]);
+      const fresh = await expectFailure(1, ['up', '--data-dir', 'unborn', ...clusterFlags]);
       expect(fresh).toMatch(new RegExp(`127\\.0\\.0\\.1:${port} is in use: .*--base-port`));
       expect(existsSync(join(directory, 'unborn'))).toBe(false);
       const copy = copyOfCluster();
-      const folder = join(copy, port === basePort + 20 ? 'agent-1' : 'server-1');
+      const path0 = join(copy, port === basePort + 20 ? 'agent-1' : 'server-1');
       const command = port === basePort + 20 ? 'agent' : 'server';
-      expect(await refusal(1, [command, '--data-dir', folder], copy)).toContain(`127.0.0.1:${port}`);
+      expect(await expectFailure(1, [command, '--data-dir', path0], copy)).toContain(`127.0.0.1:${port}`);
     } finally {
       await new Promise((resume) => server.close(resume));
     }
@@ -283,10 +292,10 @@ describe('addresses in use', () => {
   it('a loopback block of another cluster', async () => {
     const server = await occupy(16_439, '127.136.255.254');
     try {
-      const args = ['up', '--data-dir', 'unborn', ...shape];
-      const sentence =
+      const args = ['up', '--data-dir', 'unborn', ...clusterFlags];
+      const message =
         /the loopback block 127\.136\.0\.0\/16 is in use by another cluster: .*--loopback-block/;
-      expect(await refusal(1, args)).toMatch(sentence);
+      expect(await expectFailure(1, args)).toMatch(message);
       expect(existsSync(join(directory, 'unborn'))).toBe(false);
     } finally {
       await new Promise((resume) => server.close(resume));
@@ -296,7 +305,7 @@ describe('addresses in use', () => {
 
 describe('a data directory', () => {
   const serverOf = (copy: string): readonly string[] => ['server', '--data-dir', join(copy, 'server-1')];
-  const upOn = (copy: string): readonly string[] => ['up', '--once', '--data-dir', copy, ...shape];
+  const upOn = (copy: string): readonly string[] => ['up', '--once', '--data-dir', copy, ...clusterFlags];
 
   const cases: readonly (readonly [
     what: string,
@@ -450,36 +459,36 @@ describe('a data directory', () => {
     ],
   ];
 
-  it.each(cases)('%s', async (_, spoil, args, sentence) => {
+  it.each(cases)('%s', async (_, corrupt, args, message) => {
     const copy = copyOfCluster();
-    spoil(copy);
-    expect(await refusal(1, args(copy), copy)).toMatch(sentence);
+    corrupt(copy);
+    expect(await expectFailure(1, args(copy), copy)).toMatch(message);
   });
 
   it('makes `up` report the error of the server that failed', async () => {
     const copy = copyOfCluster();
     truncateSync(segmentOf(copy), 10);
-    const sentence = await refusal(1, upOn(copy), join(copy, 'server-1'));
-    expect(sentence).toMatch(/server-1 could not go on: the log is damaged: .*replace this member/);
+    const message = await expectFailure(1, upOn(copy), join(copy, 'server-1'));
+    expect(message).toMatch(/server-1 could not go on: the log is damaged: .*replace this member/);
   });
 
   it('that is not writable', requires('non-root'), async () => {
     const parent = join(directory, 'sealed');
     mkdirSync(parent, { mode: 0o500 });
-    expect(await refusal(1, upOn(join(parent, 'data')))).toMatch(/cannot make the folder .*--data-dir/);
+    expect(await expectFailure(1, upOn(join(parent, 'data')))).toMatch(/cannot make the folder .*--data-dir/);
     chmodSync(parent, 0o700);
   });
 
   it('of a stopped cluster has no status, and a dead process is not shown', async () => {
     const copy = copyOfCluster();
     const status = ['status', '--data-dir', copy];
-    const sentence = new RegExp(`no server of ${copy} runs: start the cluster with \`drydock up --data-dir`);
+    const message = new RegExp(`no server of ${copy} runs: start the cluster with \`drydock up --data-dir`);
     for (const flags of [[], ['--json'], ['--leader-pid']]) {
-      expect(await refusal(1, [...status, ...flags], copy)).toMatch(sentence);
+      expect(await expectFailure(1, [...status, ...flags], copy)).toMatch(message);
     }
     writeFileSync(join(copy, 'server-1/pid'), `${process.pid}\n`);
     const silent = new RegExp(`answers, though server-1 \\(process ${process.pid}\\) runs: look into`);
-    expect(await refusal(1, status, copy)).toMatch(silent);
+    expect(await expectFailure(1, status, copy)).toMatch(silent);
   });
 
   it('with a torn WAL tail is truncated and served, and is locked against a second server', async () => {
@@ -495,7 +504,7 @@ describe('a data directory', () => {
     edit(join(copy, 'server-1/server.json'), (text) =>
       text.replaceAll('1764', '1766').replaceAll('1765', '1767'),
     );
-    expect(await refusal(1, serverOf(copy))).toMatch(/etcd is in use by process \d+: stop it/);
+    expect(await expectFailure(1, serverOf(copy))).toMatch(/etcd is in use by process \d+: stop it/);
     writeFileSync(join(copy, 'server-1/server.json'), config);
     await eventually('a record at the offset of the torn one', 10_000, () =>
       frameOffsets(readFileSync(segmentOf(copy))).includes(end),

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 
 /** The directory for documentation screenshots. Set it only to regenerate them. */
-const pictures = process.env['DRYDOCK_PICTURES'];
+const screenshotDirectory = process.env['DRYDOCK_PICTURES'];
 
-export async function picture(page: Page, name: string): Promise<void> {
-  if (pictures === undefined) return;
-  mkdirSync(pictures, { recursive: true });
-  await page.screenshot({ path: join(pictures, `${name}.png`) });
+export async function saveScreenshot(page: Page, name: string): Promise<void> {
+  if (screenshotDirectory === undefined) return;
+  mkdirSync(screenshotDirectory, { recursive: true });
+  await page.screenshot({ path: join(screenshotDirectory, `${name}.png`) });
 }

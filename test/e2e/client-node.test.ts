@@ -31,8 +31,8 @@ describe('@kubernetes/client-node', () => {
   it('creates, reads, patches, replaces and deletes', async () => {
     const core = config.makeApiClient(CoreV1Api);
     const body = { metadata: { name: 'colours' }, data: { sky: 'blue' } };
-    const made = await core.createNamespacedConfigMap({ namespace, body });
-    expect(made.metadata?.uid).toMatch(/^[0-9a-f-]{36}$/);
+    const created = await core.createNamespacedConfigMap({ namespace, body });
+    expect(created.metadata?.uid).toMatch(/^[0-9a-f-]{36}$/);
     const patched = await core.patchNamespacedConfigMap(
       { namespace, name: 'colours', body: { data: { grass: 'green' } } },
       setHeaderOptions('Content-Type', PatchStrategy.MergePatch),
@@ -40,7 +40,7 @@ describe('@kubernetes/client-node', () => {
     expect(patched.data).toEqual({ sky: 'blue', grass: 'green' });
     // An update based on the version before the patch conflicts.
     await expect(
-      core.replaceNamespacedConfigMap({ namespace, name: 'colours', body: made }),
+      core.replaceNamespacedConfigMap({ namespace, name: 'colours', body: created }),
     ).rejects.toMatchObject({ code: 409 });
     const { items } = await core.listNamespacedConfigMap({
       namespace,

@@ -13,7 +13,7 @@ import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { requires } from '../requirements.ts';
 import { findChromium } from '../tools.ts';
 import { ApiServerProcess } from './apiserver-process.ts';
-import { picture } from './browser.ts';
+import { saveScreenshot } from './browser.ts';
 import { drydock } from './live-cluster.ts';
 
 const executablePath = findChromium();
@@ -137,8 +137,8 @@ describe('the console', requires('chromium'), () => {
     return page;
   }
 
-  async function enter(page: Page, shown: string): Promise<void> {
-    await page.fill('#token', shown);
+  async function enter(page: Page, credential: string): Promise<void> {
+    await page.fill('#token', credential);
     await page.keyboard.press('Enter');
   }
 
@@ -159,14 +159,14 @@ describe('the console', requires('chromium'), () => {
     // No scheduler runs here, so the page itself computes the reason.
     await page.click('button:has-text("picky")');
     await page.waitForSelector("aside >> text=node(s) didn't match Pod's node affinity/selector");
-    await picture(page, 'console-pod');
+    await saveScreenshot(page, 'console-pod');
     await page.keyboard.press('Escape');
     await page.waitForSelector('aside', { state: 'hidden' });
     await pod('web-3', { nodeName: 'node-a' }, { phase: 'Running', conditions: ready('True') });
     await page.waitForSelector('text=3 pods ready');
     await page.click('button:has-text("shop")');
     await page.waitForSelector('aside >> text=#2shop:21/2');
-    await picture(page, 'console-rollout');
+    await saveScreenshot(page, 'console-rollout');
     // Select the second pod of the first node with the keyboard.
     await page.focus('canvas');
     for (const key of ['ArrowRight', 'ArrowRight', 'Enter']) await page.keyboard.press(key);
@@ -191,7 +191,7 @@ describe('the console', requires('chromium'), () => {
     await enter(page, token);
     await page.waitForSelector('text=998 of 1000 nodes ready', { timeout: 60_000 });
     await page.waitForSelector('text=9850 pods ready', { timeout: 60_000 });
-    await picture(page, 'console-map');
+    await saveScreenshot(page, 'console-map');
     await page.keyboard.press('/');
     await page.keyboard.type('cache-');
     await page.waitForSelector('.legend >> text=1850 ready');

@@ -13,9 +13,9 @@ import { etcdctl } from './etcd-tools.ts';
 /** Tests authentication by client certificate and by JWT over TLS, with etcdctl. */
 
 describeFlavours('users of %s with mutual TLS and JWT', requires('etcdctl'), (flavour) => {
-  const folder = mkdtempSync(join(tmpdir(), 'drydock-auth-'));
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-auth-'));
   const file = (name: string, text: string): string => {
-    const path = join(folder, name);
+    const path = join(directory, name);
     writeFileSync(path, text);
     return path;
   };
@@ -24,7 +24,7 @@ describeFlavours('users of %s with mutual TLS and JWT', requires('etcdctl'), (fl
   const certificates = new Map<string, readonly string[]>();
 
   beforeAll(async () => {
-    const authority = await createAuthority(folder);
+    const authority = await createAuthority(directory);
     ca = file('ca.pem', authority.certificatePem);
     for (const name of ['root', 'alice']) {
       const own = await issueCertificate(authority, { commonName: name, organizations: [], hosts: [] });
@@ -71,7 +71,7 @@ describeFlavours('users of %s with mutual TLS and JWT', requires('etcdctl'), (fl
 
   afterAll(async () => {
     await member?.close();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   const as = (certificate: string, command: string): ReturnType<typeof etcdctl> =>

@@ -36,7 +36,7 @@ const post = (...fields: string[]): string =>
   `POST /v3/kv/range HTTP/1.1\r\nhost: x\r\n${fields.join('\r\n')}`;
 
 /** Inputs that drydock and etcd respond to identically, each with the expected outcome. */
-const http1: Readonly<Record<string, readonly [string, Parts]>> = {
+const commonInputs: Readonly<Record<string, readonly [string, Parts]>> = {
   nothing: ['nothing, open', []],
   'not HTTP': ['nothing, closed', ['hello\r\n\r\n']],
   'an unknown path': ['HTTP 404, open', ['GET /nothing HTTP/1.1\r\nhost: x\r\n\r\n']],
@@ -151,7 +151,7 @@ describe('the client port', { timeout: 120_000 }, () => {
 
   it('responds to each malformed input as HTTP requires', async () => {
     await Promise.all(
-      Object.entries({ ...http1, ...own }).map(async ([name, [expected, parts]]) => {
+      Object.entries({ ...commonInputs, ...own }).map(async ([name, [expected, parts]]) => {
         expect.soft(await outcomeOf(member, parts), name).toBe(expected);
       }),
     );
@@ -162,14 +162,14 @@ describe('the client port', { timeout: 120_000 }, () => {
     const etcd = await EtcdProcess.start({ flavour: 'etcd' });
     cleanups.push(() => etcd.close());
     await Promise.all(
-      Object.entries(http1).map(async ([name, [expected, parts]]) => {
+      Object.entries(commonInputs).map(async ([name, [expected, parts]]) => {
         expect.soft(await outcomeOf(etcd, parts), name).toBe(expected);
       }),
     );
   });
 
   /** Runs `disturb` while another client writes, and checks that client's latency and the server's memory. */
-  const meanwhile = async (harm: () => Promise<unknown>): Promise<void> => {
+  const expectUnaffectedBy = async (disturb: () => Promise<unknown>): Promise<void> => {
     await put(member, 'before');
     const before = member.residentBytes;
     const state = { over: false };
@@ -184,7 +184,7 @@ describe('the client port', { timeout: 120_000 }, () => {
         await sleep(20);
       }
     })();
-    await harm();
+    await disturb();
     state.over = true;
     await others;
     expect(member.running, member.output).toBe(true);
@@ -223,18 +223,18 @@ describe('the client port', { timeout: 120_000 }, () => {
   };
 
   it.each(Object.entries(floods))('survives a flood of %s', async (_, [parts, chunk, count]) => {
-    await meanwhile(async () => {
+    await expectUnaffectedBy(async () => {
       // One connection reads its responses and the other does not.
-      const [deaf, hearing] = [await open({ silent: true }), await open()];
+      const [nonReading, reading] = [await open({ silent: true }), await open()];
       await Promise.all([
-        deaf.write(...parts).flood(chunk, count),
-        hearing.write(...parts).flood(chunk, count),
+        nonReading.write(...parts).flood(chunk, count),
+        reading.write(...parts).flood(chunk, count),
       ]);
     });
   });
 
   it('survives streams that are reset immediately', async () => {
-    await meanwhile(async () => {
+    await expectUnaffectedBy(async () => {
       const connection = (await open()).write(hello);
       for (let from = 0; from < 100_000 && !connection.closed; from += 500) {
         const batch = Array.from({ length: 500 }, (_, i) => {
@@ -250,7 +250,7 @@ describe('the client port', { timeout: 120_000 }, () => {
   });
 
   it('accepts the maximum number of concurrent streams, and rejects more', async () => {
-    await meanwhile(async () => {
+    await expectUnaffectedBy(async () => {
       const connection = (await open()).write(hello);
       for (let from = 0; from < 6000; from += 500) {
         const batch = Array.from({ length: 500 }, (_, i) =>
@@ -270,7 +270,7 @@ describe('the client port', { timeout: 120_000 }, () => {
       [hello],
       ['GET /version HTTP/1.1\r\nho'],
     ];
-    await meanwhile(async () => {
+    await expectUnaffectedBy(async () => {
       for (let i = 0; i < 2000; i++) (await open()).write(...beginnings[i % beginnings.length]!);
       expect((await call(`${member.clientUrl}/version`)).status).toBe(200);
       // Also open half-closed connections.
@@ -287,7 +287,7 @@ describe('the client port', { timeout: 120_000 }, () => {
       data(3, message('\x0a\x03\x0a\x01a'), false),
       frame(frameType.ping, 0, 0, new Uint8Array(8)),
     ]);
-    await meanwhile(() =>
+    await expectUnaffectedBy(() =>
       fc.assert(
         fc.asyncProperty(
           fc.array(fc.tuple(fc.nat(good.length - 1), fc.nat(255)), { minLength: 1, maxLength: 8 }),
@@ -322,22 +322,22 @@ describe('the peer port', { timeout: 120_000 }, () => {
    * Sends messages over a WebSocket, and returns the decoded MessagePack responses once the connection
    * closes.
    */
-  const say = (
+  const sendToPeer = (
     messages: readonly (Uint8Array | string)[],
     port = members[0]!.ports.peer,
   ): Promise<unknown[]> =>
     new Promise((resolve) => {
-      const answers: unknown[] = [];
+      const responses: unknown[] = [];
       const webSocket = new WebSocket(`ws://127.0.0.1:${port}/`);
       const timer = setTimeout(() => webSocket.terminate(), 3000);
       webSocket.on('error', () => {});
       webSocket.on('open', () => {
         for (const one of messages) webSocket.send(one);
       });
-      webSocket.on('message', (bytes: Buffer) => answers.push(packr.unpack(bytes)));
+      webSocket.on('message', (bytes: Buffer) => responses.push(packr.unpack(bytes)));
       webSocket.on('close', () => {
         clearTimeout(timer);
-        resolve(answers);
+        resolve(responses);
       });
     });
   const packr = new Packr({ useRecords: false, int64AsType: 'bigint' });
@@ -380,7 +380,7 @@ describe('the peer port', { timeout: 120_000 }, () => {
     );
     for (const [got, expected] of outcomes) expect.soft(got).toBe(expected);
 
-    await Promise.all(junk.map((message) => say([packr.pack(message)])));
+    await Promise.all(junk.map((message) => sendToPeer([packr.pack(message)])));
     // Lengths of 2^32 - 1, unbounded nesting, invalid types, and text instead of binary frames.
     const broken = [
       bytes(0xdd, 0xff, 0xff, 0xff, 0xff),
@@ -394,31 +394,31 @@ describe('the peer port', { timeout: 120_000 }, () => {
       'text',
       '',
     ];
-    await Promise.all(broken.map((bad) => say([bad])));
+    await Promise.all(broken.map((bad) => sendToPeer([bad])));
     await put(members[0]!, 'after');
     expect(members.every(({ running }) => running)).toBe(true);
   });
 
   it('rejects invalid messages from a peer that has completed the handshake', async () => {
-    const introduced = (await answersTo(packr.pack({ type: 'members', protocol: 'drydock-peer/2' }))) as {
+    const membership = (await queryPeer(packr.pack({ type: 'members', protocol: 'drydock-peer/2' }))) as {
       clusterId: string;
       members: { id: string; name: string }[];
     };
-    const other = introduced.members.find(({ name }) => name === 'm1')!;
+    const other = membership.members.find(({ name }) => name === 'm1')!;
     for (const purpose of ['messages', 'snapshot', 'other']) {
       const greeting = packr.pack({
         type: 'hello',
         protocol: 'drydock-peer/2',
-        clusterId: introduced.clusterId,
+        clusterId: membership.clusterId,
         memberId: other.id,
         purpose,
       });
       const envelope = {
         from: other.id,
-        to: introduced.members.find(({ name }) => name === 'm0')!.id,
+        to: membership.members.find(({ name }) => name === 'm0')!.id,
         term: 1,
       };
-      const lies = [
+      const invalidMessages = [
         ...junk,
         { type: 'raft', packed: { ...envelope, type: 'MsgNothing' } },
         {
@@ -436,12 +436,12 @@ describe('the peer port', { timeout: 120_000 }, () => {
         { type: 'end', count: 0, crc: 0 },
       ];
       await Promise.all(
-        lies.map(async (lie) => {
-          const answers = await say([greeting, packr.pack(lie)]);
+        invalidMessages.map(async (invalid) => {
+          const responses = await sendToPeer([greeting, packr.pack(invalid)]);
           expect
             .soft(
-              answers,
-              JSON.stringify(lie, (_, one: unknown) => String(one)),
+              responses,
+              JSON.stringify(invalid, (_, one: unknown) => String(one)),
             )
             .toMatchObject([{ type: 'refused', reason: 'it sends what no member says' }]);
         }),
@@ -451,13 +451,13 @@ describe('the peer port', { timeout: 120_000 }, () => {
     expect(members.every(({ running }) => running)).toBe(true);
   });
 
-  const answersTo = async (message: Uint8Array): Promise<unknown> => {
+  const queryPeer = async (message: Uint8Array): Promise<unknown> => {
     const webSocket = new WebSocket(`ws://127.0.0.1:${members[0]!.ports.peer}/`);
     return new Promise((resolve, reject) => {
       webSocket.on('error', reject);
       webSocket.on('open', () => webSocket.send(message));
-      webSocket.on('message', (answer: Buffer) => {
-        resolve(packr.unpack(answer));
+      webSocket.on('message', (response: Buffer) => {
+        resolve(packr.unpack(response));
         webSocket.terminate();
       });
     });
@@ -465,16 +465,16 @@ describe('the peer port', { timeout: 120_000 }, () => {
 });
 
 describe('a port with TLS', { timeout: 120_000 }, () => {
-  const folder = mkdtempSync(join(tmpdir(), 'drydock-bytes-'));
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-bytes-'));
   let member: EtcdProcess;
 
   beforeAll(async () => {
     const file = (name: string, content: string): string => {
-      const path = join(folder, name);
+      const path = join(directory, name);
       writeFileSync(path, content);
       return path;
     };
-    const authority = await createAuthority(folder);
+    const authority = await createAuthority(directory);
     const { cert, key } = await issueCertificate(authority, {
       commonName: 's',
       organizations: [],
@@ -494,7 +494,7 @@ describe('a port with TLS', { timeout: 120_000 }, () => {
 
   afterAll(async () => {
     await member?.close();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   it('survives plaintext, partial handshakes, idle connections and malformed bytes inside TLS', async () => {
@@ -524,7 +524,7 @@ describe('a port with TLS', { timeout: 120_000 }, () => {
       expect.soft(await inside.write(...parts).outcome(500)).toMatch(expected);
     }
     const { status } = await call(`${member.clientUrl}/version`, {
-      tls: { ca: readFileSync(join(folder, 'ca.pem'), 'utf8') },
+      tls: { ca: readFileSync(join(directory, 'ca.pem'), 'utf8') },
     });
     expect(status).toBe(200);
     for (const connection of idle) connection.socket.destroy();

@@ -113,8 +113,8 @@ const requests: Readonly<Record<string, readonly [UnaryStep, string | RegExp | F
   'an unknown service': [{ call: '/nothing.Nothing/Nothing' }, /^12 unknown service nothing.Nothing/],
 };
 
-const said = (answer: Answer): string | Fields =>
-  'ok' in answer ? answer.ok : 'code' in answer ? `${answer.code} ${answer.message}` : '';
+const summarize = (response: Answer): string | Fields =>
+  'ok' in response ? response.ok : 'code' in response ? `${response.code} ${response.message}` : '';
 
 describeFlavours('bad requests to %s', { timeout: 120_000 }, (flavour) => {
   let side: Side;
@@ -127,13 +127,13 @@ describeFlavours('bad requests to %s', { timeout: 120_000 }, (flavour) => {
 
   it('get the same responses as from etcd', async () => {
     for (const [name, [step, expected]] of Object.entries(requests)) {
-      const answer = said(await side.unary(step));
-      if (typeof expected === 'string') expect.soft(answer, name).toBe(expected);
-      else if (expected instanceof RegExp) expect.soft(answer, name).toMatch(expected);
+      const response = summarize(await side.unary(step));
+      if (typeof expected === 'string') expect.soft(response, name).toBe(expected);
+      else if (expected instanceof RegExp) expect.soft(response, name).toMatch(expected);
       else {
         const { none = [], ...fields } = expected;
-        expect.soft(answer, name).toMatchObject(fields);
-        for (const field of none as readonly string[]) expect.soft(answer, name).not.toHaveProperty(field);
+        expect.soft(response, name).toMatchObject(fields);
+        for (const field of none as readonly string[]) expect.soft(response, name).not.toHaveProperty(field);
       }
     }
     expect(side.process.running).toBe(true);
@@ -178,7 +178,9 @@ describe('requests that crash a real etcd', { timeout: 120_000 }, () => {
     try {
       for (const step of deadly) if ('call' in step) await side.unary(step);
       expect(side.process.running, side.process.output).toBe(true);
-      expect(said(await side.unary({ call: 'KV.Put', request: { key: 'k', value: 'v' } }))).toMatchObject({});
+      expect(
+        summarize(await side.unary({ call: 'KV.Put', request: { key: 'k', value: 'v' } })),
+      ).toMatchObject({});
     } finally {
       await side.close();
     }
@@ -208,7 +210,7 @@ const create = (request: Fields): Buffer => encode('WatchRequest', { create_requ
 describeFlavours('demanding and slow clients of %s', {}, (flavour) => {
   let member: EtcdProcess;
   const clients: Client[] = [];
-  const deafConnection = (): Promise<RawConnection> =>
+  const openNonReading = (): Promise<RawConnection> =>
     RawConnection.open(member.ports.client, { silent: true });
   const connected = (): Client => {
     const client = connect(member);
@@ -261,7 +263,7 @@ describeFlavours('demanding and slow clients of %s', {}, (flavour) => {
     await put('s', 'warm');
     const before = member.residentBytes;
     const watch = message(create({ key: 's/', range_end: 's0' }));
-    const slow = await Promise.all(Array.from({ length: 30 }, () => deafConnection()));
+    const slow = await Promise.all(Array.from({ length: 30 }, () => openNonReading()));
     for (const connection of slow)
       connection.write(hello, headers(1, methodOf('Watch.Watch').path), data(1, watch, false));
     const quick = openWatch(connected());
@@ -322,8 +324,8 @@ describeFlavours('demanding and slow clients of %s', {}, (flavour) => {
     for (let i = 0; i < 100; i++) await put(`list/${i}`, x(100_000));
     const before = member.residentBytes;
     const request = message(encode('RangeRequest', { key: 'list/', range_end: 'list0' }));
-    const deaf = await Promise.all(Array.from({ length: 20 }, () => deafConnection()));
-    for (const connection of deaf)
+    const nonReading = await Promise.all(Array.from({ length: 20 }, () => openNonReading()));
+    for (const connection of nonReading)
       connection.write(hello, headers(1, methodOf('KV.Range').path), data(1, request));
     let worstMillis = 0;
     for (let i = 0; i < 20; i++) {
@@ -335,6 +337,6 @@ describeFlavours('demanding and slow clients of %s', {}, (flavour) => {
     const grown = (member.residentBytes - before) / mebibyte;
     expect(worstMillis).toBeLessThan(2000);
     expect(grown).toBeLessThan(500);
-    for (const connection of deaf) connection.socket.destroy();
+    for (const connection of nonReading) connection.socket.destroy();
   });
 });

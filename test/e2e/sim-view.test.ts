@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { requires } from '../requirements.ts';
 import { findChromium } from '../tools.ts';
-import { picture } from './browser.ts';
+import { saveScreenshot } from './browser.ts';
 
 /** `drydock sim view` in a real browser. */
 const executablePath = findChromium();
@@ -87,7 +87,7 @@ describe('the page of a run', requires('chromium'), () => {
     await again.keyboard.press('Space');
     await again.waitForTimeout(300);
     expect(await again.textContent('#clock')).not.toBe(await page.textContent('#clock'));
-    await picture(page, 'sim-view');
+    await saveScreenshot(page, 'sim-view');
   });
 
   it(
@@ -127,7 +127,7 @@ describe('the page of a run', requires('chromium'), () => {
       await page.click('#without');
       await traceOf();
       expect(await page.textContent('#status')).toMatch(/seed 5 without 1 of the steps: passed/);
-      await picture(page, 'sim-view-futures');
+      await saveScreenshot(page, 'sim-view-futures');
     },
   );
 

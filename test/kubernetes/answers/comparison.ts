@@ -1,5 +1,5 @@
 import type { JsonMap } from '../../../src/api/formats/json.ts';
-import type { Answer, ApiServerProcess as Server } from '../../e2e/apiserver-process.ts';
+import type { ApiResponse, ApiServerProcess as Server } from '../../e2e/apiserver-process.ts';
 import { eventually } from '../../e2e/live-cluster.ts';
 import { shareOf } from '../../thorough.ts';
 import { mutated, type Mutation } from '../../api/specimens/mutations.ts';
@@ -40,7 +40,7 @@ export async function* compare(
   async function* each(
     verb: string,
     mutations: readonly Mutation[],
-    ask: (server: Server, mutation: Mutation) => Promise<Answer>,
+    ask: (server: Server, mutation: Mutation) => Promise<ApiResponse>,
   ): AsyncGenerator<Difference> {
     for (const mutation of shareOf(mutations, stride)) {
       const [one, other] = await Promise.all([ask(real, mutation).catch(asPanic), ask(ours, mutation)]);
@@ -78,13 +78,13 @@ export async function* compare(
 }
 
 /** A handler of the real server that panics hangs up. */
-function asPanic(error: NodeJS.ErrnoException): Answer {
+function asPanic(error: NodeJS.ErrnoException): ApiResponse {
   if (error.code !== 'ECONNRESET') throw error;
   return { status: 500, warnings: [], body: { message: 'panic' } };
 }
 
 /** The statements of `answer` that `other` lacks; just `accepted` where only the other is a refusal. */
-export function saidOnlyBy(answer: Answer, other: Answer): readonly string[] {
+export function saidOnlyBy(answer: ApiResponse, other: ApiResponse): readonly string[] {
   if (answer.status < 300 && other.status >= 300) return ['accepted'];
   const shared = statementsOf(other);
   return [...statementsOf(answer)].filter((line) => !shared.has(line));

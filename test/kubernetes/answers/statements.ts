@@ -1,5 +1,5 @@
 import { isMap, listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
-import type { Answer } from '../../e2e/apiserver-process.ts';
+import type { ApiResponse } from '../../e2e/apiserver-process.ts';
 
 /** What two servers draw, count or read off their clocks. */
 const chance: readonly (readonly [RegExp, string])[] = [
@@ -19,7 +19,7 @@ const chance: readonly (readonly [RegExp, string])[] = [
  * Their order says nothing, and neither does what is said twice: the real server goes through Go's maps. Of a cause the first line counts:
  * below it the real server prints a diff of its own structs.
  */
-export function statementsOf({ status, warnings, body }: Answer): ReadonlySet<string> {
+export function statementsOf({ status, warnings, body }: ApiResponse): ReadonlySet<string> {
   const causes = listOf(mapOf(body['details'])['causes']).map(mapOf);
   const refusal =
     causes.length === 0

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { definition, definitions, odd, odds, version } from '../../apiserver/odd-kind.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
-import type { Answer } from '../../e2e/apiserver-process.ts';
+import type { ApiResponse } from '../../e2e/apiserver-process.ts';
 import { eventually } from '../../e2e/live-cluster.ts';
 import { requires } from '../../requirements.ts';
 import { saidOnlyBy } from '../answers/comparison.ts';
@@ -28,9 +28,9 @@ function isExplained({ question, real, ours }: Difference): boolean {
 }
 
 /** Since 1.35 a broken rule shows the value, and no longer its type. */
-function withoutValuesOfRules(answer: Answer): Answer {
+function withoutValuesOfRules(answer: ApiResponse): ApiResponse {
   const body = JSON.stringify(answer.body).replaceAll(/: (\\"\w+\\"|\d+)(?=: (failed rule|was ))/g, '');
-  return { ...answer, body: JSON.parse(body) as Answer['body'] };
+  return { ...answer, body: JSON.parse(body) as ApiResponse['body'] };
 }
 
 describe(

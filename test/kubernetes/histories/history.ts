@@ -2,7 +2,7 @@ import { RandomStream } from '../../../sim/core/random-streams.ts';
 import { listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { formatTime } from '../../../src/api/formats/time.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';
-import type { Answer, ApiServerProcess } from '../../e2e/apiserver-process.ts';
+import type { ApiResponse, ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { statementsOf, valuesOf, withoutChance } from '../answers/statements.ts';
 import { merge, stepOf, type Step } from './steps.ts';
 
@@ -18,7 +18,7 @@ export interface Chapter {
 /** What a server makes of the steps of which the name of `wish` is the seed. */
 export async function* historyOf(server: ApiServerProcess, wish: Specimen): AsyncGenerator<Chapter, never> {
   const path = `${wish.collection}/${wish.name}`;
-  const send = ({ method, suffix, type, body }: Step): Promise<Answer> =>
+  const send = ({ method, suffix, type, body }: Step): Promise<ApiResponse> =>
     server.ask(method, path + suffix, body, { 'content-type': `application/${type}` });
   let before: JsonMap = {};
   for (let second = 0; ; second++) {
