@@ -15,7 +15,7 @@ import { define, textAt } from './define.ts';
 const wordMaxLength = 128;
 const messageMaxLength = 1024;
 
-/** What happened to whom. The server lets them expire. */
+/** core/v1 Events, which report what happened to an object. The server expires them. */
 export const events: Resource = define('v1', 'events', {
   dependents: 'none',
   fields: {
@@ -28,7 +28,7 @@ export const events: Resource = define('v1', 'events', {
   validate: (event) => commonProblems(event, 'reportingComponent').list,
 });
 
-/** What the fields of the newer version are called in the older one, which is stored. */
+/** Maps the field names of events.k8s.io/v1 to those of core/v1, which is the storage version. */
 const storedNames = dictionary<string>({
   regarding: 'involvedObject',
   note: 'message',
@@ -49,7 +49,7 @@ const newEvents = defineVersion('events.k8s.io/v1', events, {
   fromStored: (object) => renamed(object, newNames),
 });
 
-/** The same events by newer names; whoever uses these has to say more. */
+/** events.k8s.io/v1 Events: the same objects with newer field names and stricter validation. */
 export const eventsV1: Resource = {
   ...newEvents,
   fieldReader(label) {
@@ -69,7 +69,7 @@ function stored(object: ApiObject): JsonMap {
   return must(newEvents.storedAs).toStored(object) as unknown as JsonMap;
 }
 
-/** What both versions demand; new events, which have a time of their own, more than old ones. */
+/** Validation shared by both versions. Events that have an `eventTime` must meet additional requirements. */
 function commonProblems(event: JsonMap, controllerField: string): FieldErrors {
   const errors = new FieldErrors();
   const namespace = textOf(mapOf(event['metadata'])['namespace']);
@@ -125,7 +125,7 @@ function checkSeries(series: unknown, errors: FieldErrors): void {
   if (typeof series['lastObservedTime'] !== 'string') errors.required('series.lastObservedTime');
 }
 
-/** Of what happened only how often may change. */
+/** Validates an update, which may change only `series`. */
 function changeProblems(event: JsonMap, old: JsonMap): FieldErrors {
   const errors = commonProblems(event, 'reportingController');
   errors.addAll(validateObjectMetaUpdate(event, old, metaRules));

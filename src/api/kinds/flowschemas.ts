@@ -27,7 +27,7 @@ function allOf(...groups: readonly string[]): readonly JsonMap[] {
   return [{ subjects: groups.map((name) => ({ kind: 'Group', group: { name } })), ...everything }];
 }
 
-/** What the two schemas are that there always are: no request is in none. */
+/** The fixed specs of the two mandatory flow schemas, which ensure that every request matches one. */
 const fixedSpecs = dictionary<JsonMap>({
   exempt: {
     priorityLevelConfiguration: { name: 'exempt' },
@@ -42,7 +42,7 @@ const fixedSpecs = dictionary<JsonMap>({
   },
 });
 
-/** Which requests have which priority level, and who shares a queue. */
+/** Flow schemas assign requests to priority levels and divide them into flows. */
 export const flowSchemas: Resource = define(group, 'flowschemas', {
   subresources: ['status'],
   prepareForStatusUpdate: withMetadataOf,
@@ -81,7 +81,7 @@ export const flowSchemas: Resource = define(group, 'flowschemas', {
   validateStatusUpdate: conditionProblems,
 });
 
-/** Conditions have types, and each of them once. */
+/** Checks that each condition has a type and that the types are unique. */
 export function conditionProblems(object: JsonMap): readonly FieldError[] {
   const errors = new FieldErrors();
   const types = new Set<unknown>();
@@ -127,7 +127,7 @@ function checkRule(rule: JsonMap, path: string, errors: FieldErrors): void {
   eachAt(nonResourceRules, `${path}.nonResourceRules`, (one, at) => checkUrlRule(one, at, errors));
 }
 
-/** The field of each kind of subject. */
+/** The field for each kind of subject. */
 const subjectFields = dictionary<string>({
   Group: 'group',
   ServiceAccount: 'serviceAccount',

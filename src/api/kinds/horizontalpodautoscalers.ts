@@ -14,7 +14,7 @@ import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 import { defineVersion } from './define-version.ts';
 
-/** Scales what has replicas, by what its metrics say. */
+/** HorizontalPodAutoscalers scale a workload based on metrics. */
 export const horizontalPodAutoscalers: Resource = define('autoscaling/v2', 'horizontalpodautoscalers', {
   subresources: ['status'],
   cells(object, nowMillis) {
@@ -70,7 +70,7 @@ const usualMetric = {
   resource: { name: 'cpu', target: { type: 'Utilization', averageUtilization: 80 } },
 };
 
-/** `old` is what an update changes. */
+/** On update, `old` is the previous object. */
 function validate(object: JsonMap, old: JsonMap | undefined): readonly FieldError[] {
   const errors = new FieldErrors();
   const spec = mapOf(object['spec']);
@@ -95,14 +95,17 @@ function validate(object: JsonMap, old: JsonMap | undefined): readonly FieldErro
   return errors.list;
 }
 
-/** The only kind of the core group that scales may be named without one. */
+/**
+ * Selects how to validate the scale target. ReplicationController, the only scalable core kind, needs no
+ * group.
+ */
 function targetRule(target: JsonMap, old: JsonMap): 'any' | 'grouped' | 'as it is' {
   const isSame = textOf(target['apiVersion']) === textOf(old['apiVersion']) && target['kind'] === old['kind'];
   if (isSame && old['kind'] !== undefined) return 'as it is';
   return target['kind'] === 'ReplicationController' ? 'any' : 'grouped';
 }
 
-/** Where there are no pods, only others can tell that there should be some. */
+/** Reports whether a metric is available without any pods, which scaling up from zero requires. */
 function isOutside(metric: unknown): boolean {
   const { type } = mapOf(metric);
   return type === 'Object' || type === 'External';

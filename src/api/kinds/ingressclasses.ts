@@ -8,7 +8,7 @@ import { define, withParts } from './define.ts';
 
 const controllerMaxLength = 250;
 
-/** Who does what Ingresses of a class ask for. */
+/** An IngressClass names the controller that implements the Ingresses of its class. */
 export const ingressClasses: Resource = define('networking.k8s.io/v1', 'ingressclasses', {
   cells(object, nowMillis) {
     const { controller, parameters } = mapOf(object['spec']);
@@ -54,7 +54,7 @@ function parametersText({ kind, apiGroup, name }: JsonMap): string {
   return `${textOf(kind)}${group}/${textOf(name)}`;
 }
 
-/** `acme.io/foo`. */
+/** Validates a domain-prefixed path such as `acme.io/foo`. */
 function checkDomainPath(text: string, field: string, errors: FieldErrors): void {
   if (text === '') return errors.required(field);
   const [, host = '', path = ''] = /^([^/]*)\/(.*)$/s.exec(text) ?? [];
@@ -68,7 +68,7 @@ function checkDomainPath(text: string, field: string, errors: FieldErrors): void
   }
 }
 
-/** An object of any kind that is where the referrer is. */
+/** Validates a reference to an object of any kind in the same namespace. */
 export function checkLocalReference(reference: JsonMap, path: string, errors: FieldErrors): void {
   const { apiGroup } = reference;
   if (typeof apiGroup === 'string') {

@@ -18,10 +18,10 @@ import { checkBalancerStatus } from './service-rules.ts';
 import { balancerAddresses } from './services.ts';
 
 const classAnnotation = 'kubernetes.io/ingress.class';
-/** How many the table shows before it counts the rest. */
+/** The number of hosts that the table lists before it summarizes the rest. */
 const hostsShownMax = 3;
 
-/** Which Services HTTP requests from outside go to. */
+/** Ingresses route external HTTP requests to Services. */
 export const ingresses: Resource = define('networking.k8s.io/v1', 'ingresses', {
   subresources: ['status'],
   cells(object, nowMillis) {

@@ -8,7 +8,7 @@ import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 import { define } from './define.ts';
 
-/** That an address is taken, and by whom; it is named after the address. */
+/** An IPAddress records which object an address is allocated to. Its name is the address. */
 export const ipAddresses: Resource = define('networking.k8s.io/v1', 'ipaddresses', {
   cells: (object, nowMillis) => [nameOf(object), parentText(object), ageOf(object, nowMillis)],
   nameProblems: (name) => [...ipProblems(name)],
@@ -42,7 +42,9 @@ export const ipAddresses: Resource = define('networking.k8s.io/v1', 'ipaddresses
   },
 });
 
-/** `services/default/web`, `gateways.example.com/default/web`. */
+/**
+ * Formats the parent reference, for example as `services/default/web` or `gateways.example.com/default/web`.
+ */
 function parentText(object: JsonMap): string {
   const { parentRef } = mapOf(object['spec']);
   if (!isMap(parentRef)) return none;

@@ -15,7 +15,7 @@ import { parseTime } from '../formats/time.ts';
 import { ageOf, containersTexts, nameOf, none } from './cells.ts';
 import { define, withParts } from './define.ts';
 
-/** Work that ends: pods run until enough of them succeeded. */
+/** A Job runs pods until enough of them have succeeded. */
 export const jobs: Resource = define('batch/v1', 'jobs', {
   subresources: ['status'],
   cells(object, nowMillis) {
@@ -84,7 +84,7 @@ function durationOf({ startTime, completionTime }: JsonMap, nowMillis: number): 
   return start === undefined ? '' : humanDuration((parseTime(textOf(completionTime)) ?? nowMillis) - start);
 }
 
-/** A job is known by the labels of its pods unless it has labels of its own. */
+/** Defaults a Job. A Job without labels takes those of its pod template. */
 function defaultJob(object: JsonMap): JsonMap {
   const metadata = mapOf(object['metadata']);
   const spec = mapOf(object['spec']);
@@ -133,7 +133,10 @@ const uidLabels = ['controller-uid', 'batch.kubernetes.io/controller-uid'];
 const nameLabels = ['job-name', 'batch.kubernetes.io/job-name'];
 const selectedLabel = 'batch.kubernetes.io/controller-uid';
 
-/** Labels that no pods of others have, so that names may be used again. */
+/**
+ * Returns the labels that identify the pods of this Job. They include the UID, so that Job names can be
+ * reused.
+ */
 function ownLabels(metadata: JsonMap): JsonMap {
   return {
     ...Object.fromEntries(uidLabels.map((label) => [label, metadata['uid']])),
@@ -150,7 +153,7 @@ function withOwnSelector(object: JsonMap): JsonMap {
   const labels = { ...ownLabels(metadata), ...mapOf(templateMetadata['labels']) };
   const selector = mapOf(spec['selector']);
   const matchLabels = { [selectedLabel]: metadata['uid'], ...mapOf(selector['matchLabels']) };
-  // A Job that has no labels of its own, or took them from the template, has these too.
+  // A Job that has no labels, or took them from the template, gets the generated labels too.
   const isSharing = metadata['labels'] === undefined || metadata['labels'] === templateMetadata['labels'];
   return withParts(object, {
     metadata: isSharing ? { ...metadata, labels } : metadata,
@@ -182,7 +185,7 @@ function validateJob(object: JsonMap): readonly FieldError[] {
   return errors.list;
 }
 
-/** Those who did not ask to select pods themselves may not get in the way either. */
+/** Without `manualSelector`, the selector and template labels must agree with the generated ones. */
 function checkOwnSelector(object: JsonMap, errors: FieldErrors): void {
   const { manualSelector, selector, template } = mapOf(object['spec']);
   if (manualSelector === true || !isMap(selector)) return;

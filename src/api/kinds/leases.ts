@@ -5,7 +5,7 @@ import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 
-/** Who holds an office, and until when: leader election and node heartbeats. */
+/** Leases are used for leader election and node heartbeats. */
 export const leases: Resource = define('coordination.k8s.io/v1', 'leases', {
   cells: (object, nowMillis) => [
     nameOf(object),
@@ -15,7 +15,7 @@ export const leases: Resource = define('coordination.k8s.io/v1', 'leases', {
   nameProblems: dnsSubdomainProblems,
   plainFinalizers: true,
   allowCreateOnUpdate: true,
-  // A holder that has not read the lease may not write it.
+  // Every update must be based on the current version of the lease.
   allowUnconditionalUpdate: false,
   validate(object) {
     const errors = new FieldErrors();
@@ -34,7 +34,7 @@ export const leases: Resource = define('coordination.k8s.io/v1', 'leases', {
   },
 });
 
-/** Kubernetes' own strategies have no domain. */
+/** Validates a lease strategy. Only built-in strategies have no domain prefix. */
 function checkStrategy(strategy: string, errors: FieldErrors): void {
   const field = 'spec.strategy';
   if (strategy.includes('/')) errors.problems(field, strategy, qualifiedNameProblems(strategy));

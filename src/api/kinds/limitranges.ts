@@ -10,7 +10,7 @@ import { define, withParts } from './define.ts';
 
 const types: ReadonlySet<string> = new Set(['Pod', 'Container', 'PersistentVolumeClaim']);
 
-/** What the containers, pods and claims of a namespace may ask for, and what they get when they do not ask. */
+/** A LimitRange constrains and defaults the resources of each container, pod and claim in a namespace. */
 export const limitRanges: Resource = define('v1', 'limitranges', {
   nameProblems: dnsSubdomainProblems,
   allowCreateOnUpdate: true,
@@ -34,7 +34,10 @@ export const limitRanges: Resource = define('v1', 'limitranges', {
   },
 });
 
-/** Containers are limited by the maximum, and request their limit or else the minimum. */
+/**
+ * For containers, the default limit falls back to the maximum, and the default request to the default limit
+ * or else the minimum.
+ */
 function defaultLimit(limit: JsonMap): JsonMap {
   if (limit['type'] !== 'Container') return limit;
   const limits = { ...mapOf(limit['max']), ...mapOf(limit['default']) };
@@ -79,7 +82,7 @@ function limitsStorage(limit: JsonMap): boolean {
   return mapOf(limit['min'])['storage'] !== undefined || mapOf(limit['max'])['storage'] !== undefined;
 }
 
-/** Minimum, default request, default limit and maximum stand in this order. */
+/** Checks that minimum <= default request <= default limit <= maximum. */
 function checkOrder(limit: JsonMap, type: string, name: string, field: string, errors: FieldErrors): void {
   const textAt = (list: (typeof amountLists)[number]): string => {
     const isLeftOut = type === 'Pod' && (list === 'default' || list === 'defaultRequest');

@@ -13,7 +13,7 @@ import { budgeted } from '../validation/work-budget.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 
-/** What is changed in objects when they are written, in expressions. */
+/** A MutatingAdmissionPolicy modifies objects during admission, using CEL expressions. */
 export const mutatingPolicies: Resource = define(
   'admissionregistration.k8s.io/v1',
   'mutatingadmissionpolicies',
@@ -49,7 +49,7 @@ export const mutatingPolicies: Resource = define(
   },
 );
 
-/** The ways to say a change: the field of each, by its type. */
+/** The field that holds the mutation for each patch type. */
 const ways = dictionary<string>({
   ApplyConfiguration: 'applyConfiguration',
   JSONPatch: 'jsonPatch',

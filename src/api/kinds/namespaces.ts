@@ -8,7 +8,10 @@ import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 
-/** Namespaces go in two steps: DELETE marks them Terminating, and `finalize` lets go of the emptied ones. */
+/**
+ * Namespaces are deleted in two steps: DELETE marks one as Terminating, and `finalize` releases it once it is
+ * empty.
+ */
 export const namespaces: Resource = define('v1', 'namespaces', {
   subresources: ['finalize', 'status'],
   cells: (object, nowMillis) => [
@@ -21,7 +24,7 @@ export const namespaces: Resource = define('v1', 'namespaces', {
     const metadata = mapOf(object['metadata']);
     const name = textOf(metadata['name']);
     return withParts(object, {
-      // The label lets selectors name namespaces.
+      // This label lets selectors match a namespace by name.
       metadata:
         name === ''
           ? metadata
@@ -55,7 +58,7 @@ export const namespaces: Resource = define('v1', 'namespaces', {
     }
     return errors.list;
   },
-  // spec.finalizers changes through the finalize subresource only.
+  // `spec.finalizers` can change only through the finalize subresource.
   prepareForUpdate: (object, old) => withParts(object, { spec: old['spec'] }),
 });
 

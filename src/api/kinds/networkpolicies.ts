@@ -13,13 +13,13 @@ import { define, withParts } from './define.ts';
 const protocols = ['TCP', 'UDP', 'SCTP'];
 const policyTypes = ['Ingress', 'Egress'];
 
-/** The two directions, and what the peers of each are called. */
+/** The two traffic directions, each with the name of its peers field. */
 const directions = [
   ['ingress', 'from'],
   ['egress', 'to'],
 ] as const;
 
-/** Who may talk with which pods. */
+/** A NetworkPolicy specifies the traffic that is allowed to and from a set of pods. */
 export const networkPolicies: Resource = define('networking.k8s.io/v1', 'networkpolicies', {
   cells(object, nowMillis) {
     const selected = selectorText(mapOf(object['spec'])['podSelector']);

@@ -13,7 +13,7 @@ import { define, withParts } from './define.ts';
 
 const roleLabelPrefix = 'node-role.kubernetes.io/';
 
-/** Machines. Their status comes from the kubelet, which also sets it when it registers the node. */
+/** Nodes. The kubelet owns their status, and can also set it on create when it registers the node. */
 export const nodes: Resource = define('v1', 'nodes', {
   subresources: ['proxy', 'status'],
   fields: {
@@ -42,7 +42,7 @@ export const nodes: Resource = define('v1', 'nodes', {
       : ['spec.externalID: this field is deprecated, and is unused by Kubernetes'],
 });
 
-/** The first of the pods' networks has a field of its own; what can be used is what there is, if nobody says less. */
+/** Keeps `podCIDR` equal to the first of `podCIDRs`, and defaults `allocatable` to `capacity`. */
 function defaultNode(node: JsonMap): JsonMap {
   const spec = mapOf(node['spec']);
   const status = mapOf(node['status']);
@@ -60,7 +60,7 @@ function defaultNode(node: JsonMap): JsonMap {
 
 function checkTaints(taints: unknown, errors: FieldErrors): void {
   const seen = new Set<string>();
-  // The real server reports taints below metadata.
+  // kube-apiserver reports taint errors under metadata.
   eachAt(taints, 'metadata.taints', (taint, field) => {
     const key = textOf(taint['key']);
     const value = textOf(taint['value']);
@@ -98,7 +98,7 @@ function checkAmounts(status: JsonMap, errors: FieldErrors): void {
   }
 }
 
-/** Networks and identity are given once. */
+/** Validates an update. The pod CIDRs and the provider ID can be set only once. */
 function changesOf(node: JsonMap, old: JsonMap): FieldErrors {
   const errors = new FieldErrors();
   const spec = mapOf(node['spec']);

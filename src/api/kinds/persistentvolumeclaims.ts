@@ -10,7 +10,7 @@ import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 import { accessModesText, classAnnotationWarnings, storageClassOf } from './volumes.ts';
 
-/** What somebody asks of a volume, and the volume that he got. */
+/** A PersistentVolumeClaim requests storage and records the volume that it is bound to. */
 export const persistentVolumeClaims: Resource = define('v1', 'persistentvolumeclaims', {
   subresources: ['status'],
   cells: claimCells,
@@ -41,12 +41,12 @@ const olderSources: ReadonlySet<string> = new Set([
   'VolumeSnapshot.snapshot.storage.k8s.io',
 ]);
 
-/** The source of the data has two fields, and they follow each other. */
+/** Keeps `dataSource` and `dataSourceRef` in sync. */
 function withBothSources(claim: JsonMap): JsonMap {
   const spec = mapOf(claim['spec']);
   const { dataSource, dataSourceRef } = spec;
   if (isMap(dataSource) && dataSourceRef === undefined) {
-    // The older one has always forgotten what it does not know.
+    // For compatibility, an unsupported kind in `dataSource` is silently dropped.
     const isKnown = olderSources.has(`${textOf(dataSource['kind'])}.${textOf(dataSource['apiGroup'])}`);
     const { dataSource: _, ...without } = spec;
     return withParts(claim, { spec: isKnown ? { ...spec, dataSourceRef: dataSource } : without });
@@ -61,7 +61,10 @@ function withBothSources(claim: JsonMap): JsonMap {
 const immutableDetail =
   'spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims\n';
 
-/** A claim may be bound once, given a class if it had none, and grow when it is bound. */
+/**
+ * Validates an update. A claim can be bound once, can get a class if it had none, and can be resized once it
+ * is bound.
+ */
 function changesOf(claim: JsonMap, old: JsonMap): FieldErrors {
   const errors = new FieldErrors();
   const spec = mapOf(claim['spec']);
@@ -93,7 +96,7 @@ function changesOf(claim: JsonMap, old: JsonMap): FieldErrors {
   return errors;
 }
 
-/** A class that the volume has got stays, or gives way to another. One that it has not may be taken back. */
+/** Once a volume attributes class has been applied, it can be replaced but not removed. */
 function checkAttributesClass(name: unknown, before: unknown, errors: FieldErrors): void {
   if (name === before || textOf(name) !== '') return;
   const detail = `update to ${name === undefined ? 'nil' : 'empty string'} is forbidden when status.currentVolumeAttributesClassName is not nil`;

@@ -14,7 +14,7 @@ import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 import { accessModesText, classAnnotationWarnings, storageClassOf } from './volumes.ts';
 
-/** Storage that outlives pods. */
+/** A PersistentVolume is storage whose lifecycle is independent of any pod. */
 export const persistentVolumes: Resource = define('v1', 'persistentvolumes', {
   subresources: ['status'],
   cells: volumeCells,
@@ -61,7 +61,9 @@ export const persistentVolumes: Resource = define('v1', 'persistentvolumes', {
 
 const reclaimPolicies = ['Delete', 'Recycle', 'Retain'];
 
-/** `spec` at `path`; `isInline`: in an attachment, where it stands for no volume of its own. */
+/**
+ * Validates the volume spec at `path`. `isInline` is true for a spec that is embedded in a VolumeAttachment.
+ */
 export function checkVolumeSpec(spec: JsonMap, path: string, isInline: boolean, errors: FieldErrors): void {
   if (isInline) checkInlineSpec(spec, path, errors);
   const modes = listOf(spec['accessModes']).map(textOf);
@@ -149,7 +151,7 @@ function checkSource(spec: JsonMap, path: string, errors: FieldErrors): void {
 function checkChanges(spec: JsonMap, before: JsonMap, errors: FieldErrors): void {
   const sourceOf = (one: JsonMap): JsonMap => {
     const source = Object.fromEntries(persistentSources.map(({ name }) => [name, one[name]]));
-    // The secret for growing may be added later.
+    // `controllerExpandSecretRef` can be added later.
     const hadSecret = mapOf(before['csi'])['controllerExpandSecretRef'] !== undefined;
     if (!isMap(one['csi']) || hadSecret) return source;
     const { controllerExpandSecretRef: _, ...csi } = one['csi'];
@@ -181,7 +183,7 @@ const newLabels: ReadonlyMap<unknown, string> = new Map([
   ['beta.kubernetes.io/os', 'kubernetes.io/os'],
 ]);
 
-/** The terms of an affinity, with the labels of nodes as they are called today. */
+/** Returns the terms of a node affinity with beta label keys replaced by their GA names. */
 function withNewLabels(affinity: unknown): readonly JsonMap[] {
   const renamed = (one: JsonMap): JsonMap => ({ ...one, key: newLabels.get(one['key']) ?? one['key'] });
   return listOf(mapOf(mapOf(affinity)['required'])['nodeSelectorTerms'])

@@ -8,10 +8,15 @@ import type { Pod } from '../types/pod.ts';
 import { isSidecar } from '../pods/all-containers.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 
-/** How a pod that cannot be reached is marked; then its state is unknown, not Terminating. */
+/**
+ * The status reason of a pod on an unreachable node. Such a pod is shown as Unknown instead of Terminating.
+ */
 const nodeUnreachableReason = 'NodeLost';
 
-/** The row of a pod: Name, Ready, Status, Restarts, Age, IP, Node, Nominated Node, Readiness Gates. */
+/**
+ * Returns the table row of a pod: Name, Ready, Status, Restarts, Age, IP, Node, Nominated Node, Readiness
+ * Gates.
+ */
 export function podCells(pod: JsonMap, nowMillis: number): readonly unknown[] {
   const spec = mapOf(pod['spec']);
   const status = mapOf(pod['status']);
@@ -50,7 +55,7 @@ interface Summary {
   readonly lastRestartMillis: number | undefined;
 }
 
-/** The rules of kubectl's STATUS column, in its order: the last one that applies wins. */
+/** Applies the rules of kubectl's STATUS column in order. The last rule that applies wins. */
 function summaryOf(pod: JsonMap, spec: JsonMap, status: JsonMap): Summary {
   const initContainers = listOf(spec['initContainers']).map(mapOf);
   const sidecars = new Set(initContainers.filter(isSidecar).map((one) => textOf(one['name'])));

@@ -13,7 +13,7 @@ import { define } from './define.ts';
 
 const limits = ['minAvailable', 'maxUnavailable'];
 
-/** How many of the selected pods may be evicted at a time. */
+/** A PodDisruptionBudget limits how many of the selected pods can be evicted at the same time. */
 export const podDisruptionBudgets: Resource = define('policy/v1', 'poddisruptionbudgets', {
   subresources: ['status'],
   cells(object, nowMillis) {
