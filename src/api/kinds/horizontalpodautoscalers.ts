@@ -99,9 +99,9 @@ function validate(object: JsonMap, old: JsonMap | undefined): readonly FieldErro
  * Selects how to validate the scale target. ReplicationController, the only scalable core kind, needs no
  * group.
  */
-function targetRule(target: JsonMap, old: JsonMap): 'any' | 'grouped' | 'as it is' {
+function targetRule(target: JsonMap, old: JsonMap): 'any' | 'grouped' | 'unchanged' {
   const isSame = textOf(target['apiVersion']) === textOf(old['apiVersion']) && target['kind'] === old['kind'];
-  if (isSame && old['kind'] !== undefined) return 'as it is';
+  if (isSame && old['kind'] !== undefined) return 'unchanged';
   return target['kind'] === 'ReplicationController' ? 'any' : 'grouped';
 }
 
