@@ -4,8 +4,8 @@ import { spend, spendOn } from './effort.ts';
 import type { Type } from './types.ts';
 
 /**
- * Values of running programs. Ints are bigint and doubles are numbers, so that 1 and 1.0 stay apart; lists and maps are
- * interfaces, so that JSON is looked at only where a program looks.
+ * A run-time value. Ints are bigints and doubles are numbers, so that 1 and 1.0 are distinct. Lists and maps
+ * are abstract classes, so that JSON is converted only where a program reads it.
  */
 export type Value =
   | null
@@ -30,7 +30,7 @@ export class Uint {
   }
 }
 
-/** Nanoseconds since 1970, UTC. */
+/** Nanoseconds since the Unix epoch. */
 export class Timestamp {
   readonly nanos: bigint;
   constructor(nanos: bigint) {
@@ -59,11 +59,11 @@ export class Optional {
   }
 }
 
-/** A value that only functions look into. `equals` is asked with another of the same type. */
+/** An opaque value that only functions can inspect. `equals` is called only with a value of the same type. */
 export abstract class Foreign {
   abstract readonly typeName: string;
   abstract equals(other: Foreign): boolean;
-  /** How large it counts; 1 for what has no size. */
+  /** The size used for costs. Defaults to 1. */
   get size(): number {
     return 1;
   }
@@ -71,7 +71,7 @@ export abstract class Foreign {
 
 export abstract class List {
   abstract readonly length: number;
-  /** `index` is in [0, length). */
+  /** `index` must be in [0, length). */
   abstract at(index: number): Value;
 
   *[Symbol.iterator](): Iterator<Value> {
@@ -79,7 +79,7 @@ export abstract class List {
     for (let index = 0; index < this.length; index++) yield this.at(index);
   }
 
-  /** `this + other` */
+  /** Evaluates `this + other`. */
   concat(other: List): List {
     return new PlainList([...this, ...other]);
   }
@@ -107,13 +107,13 @@ export class PlainList extends List {
   }
 }
 
-/** Maps, and objects with their fields as keys. */
+/** A map, or an object whose field names are the keys. */
 export abstract class Mapping {
   abstract readonly size: number;
   abstract keys(): Iterable<Value>;
-  /** Undefined: it has no such key. */
+  /** Returns undefined if the key is absent. */
   abstract get(key: Value): Value | undefined;
-  /** Of objects: their type's. */
+  /** The name of the run-time type. Objects override it. */
   get typeName(): string {
     return 'map';
   }
@@ -133,7 +133,7 @@ export class PlainMap extends Mapping {
     spend(this.size);
     for (const [key] of this.#entries.values()) yield key;
   }
-  /** Only for who is still making it. */
+  /** Only for use while the map is being built. */
   add(key: Value, value: Value): void {
     this.#entries.set(keyOf(key), [key, value]);
   }
@@ -142,7 +142,7 @@ export class PlainMap extends Mapping {
   }
 }
 
-/** One key for numbers that are equal. */
+/** Returns the lookup key for a value. Equal numbers of different types share a key. */
 function keyOf(key: Value): unknown {
   spendOn(key);
   if (key instanceof Uint) return key.value;
@@ -153,7 +153,7 @@ export function isNumber(value: Value): value is bigint | number | Uint {
   return typeof value === 'bigint' || typeof value === 'number' || value instanceof Uint;
 }
 
-/** Values of different types are different, but for numbers. */
+/** Reports whether two values are equal. Only numbers can be equal across types. */
 export function equalValues(a: Value, b: Value): boolean {
   spend(1);
   if (typeof a !== 'string' || (typeof b === 'string' && a.length === b.length)) spendOn(a);
@@ -186,7 +186,10 @@ function compareNumbers(a: bigint | number | Uint, b: bigint | number | Uint): n
   return x < y ? -1 : x > y ? 1 : x == y ? 0 : Number.NaN; // oxlint-disable-line eqeqeq
 }
 
-/** Negative, zero or positive; NaN when they are not ordered, undefined when they cannot be compared. */
+/**
+ * Returns a negative number, zero or a positive number. Returns NaN for unordered numbers, and undefined for
+ * types that cannot be compared.
+ */
 export function compareValues(a: Value, b: Value): number | undefined {
   spend(1);
   spendOn(a);
@@ -199,7 +202,7 @@ export function compareValues(a: Value, b: Value): number | undefined {
   return undefined;
 }
 
-/** `type(value)`, by name. */
+/** Returns the name of `type(value)`. */
 export function typeNameOf(value: Value): string {
   if (value === null) return 'null_type';
   switch (typeof value) {
@@ -221,7 +224,7 @@ export function typeNameOf(value: Value): string {
   return value instanceof Optional ? 'optional_type' : value.typeName;
 }
 
-/** The name under which `type(value)` is equal to the type. */
+/** Returns the name that `typeNameOf` gives to values of this type. */
 export function typeNameOfType(type: Type): string {
   switch (type.kind) {
     case 'null':
@@ -239,20 +242,23 @@ export function typeNameOfType(type: Type): string {
   }
 }
 
-/** Whether a value can be had where `type` is asked for. Looks at the outside of lists and maps only. */
+/** Reports whether a value has the given type. The elements of lists and maps are not checked. */
 export function isOfType(value: Value, type: Type): boolean {
   if (type.kind === 'dyn' || type.kind === 'parameter') return true;
   return typeNameOf(value) === typeNameOfType(type);
 }
 
-/** How many characters, bytes or elements a value has; 1 for what has no size. Costs are reckoned by it. */
+/**
+ * Returns the size that costs are based on: the number of characters, bytes or elements, and 1 for other
+ * values.
+ */
 export function sizeOf(value: Value): number {
   if (typeof value === 'string') return characterCount(value);
   if (value instanceof Uint8Array || value instanceof List) return value.length;
   return value instanceof Mapping || value instanceof Foreign ? value.size : 1;
 }
 
-/** Unicode code points. */
+/** Returns the number of Unicode code points. */
 export function characterCount(text: string): number {
   let count = text.length;
   for (let index = 1; index < text.length; index++) {

@@ -26,7 +26,7 @@ const common = {
   defaults: withBindingDefaults,
 };
 
-/** Where a policy that judges holds, and what becomes of those who break it. */
+/** A ValidatingAdmissionPolicyBinding sets the scope of a policy and the actions for violations. */
 export const validatingPolicyBindings: Resource = define(group, 'validatingadmissionpolicybindings', {
   ...common,
   validate(object) {
@@ -38,7 +38,7 @@ export const validatingPolicyBindings: Resource = define(group, 'validatingadmis
   },
 });
 
-/** Where a policy that changes objects holds. */
+/** A MutatingAdmissionPolicyBinding sets the scope of a policy. */
 export const mutatingPolicyBindings: Resource = define(group, 'mutatingadmissionpolicybindings', {
   ...common,
   validate(object) {

@@ -9,7 +9,7 @@ import { formatTime } from '../formats/time.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, textAt } from './define.ts';
 
-/** Who serves a version of a group: this server, or a service that it passes the requests on to. */
+/** An APIService assigns a group version to this server, or to a Service that requests are proxied to. */
 export const apiServices: Resource = define('apiregistration.k8s.io/v1', 'apiservices', {
   subresources: ['status'],
   prepareForStatusUpdate: withMetadataOf,
@@ -56,7 +56,7 @@ const alwaysAvailable = {
   message: 'Local APIServices are always available',
 } as const;
 
-/** Whether this server serves it itself. */
+/** Reports whether this server serves the group version itself. */
 export function isLocal(object: JsonMap): boolean {
   return mapOf(object['spec'])['service'] === undefined;
 }
@@ -99,7 +99,7 @@ function checkSpec(object: JsonMap, errors: FieldErrors): void {
   else checkRemote(spec, errors);
 }
 
-/** Nothing is said about how to reach this server. */
+/** A local APIService may not have connection settings. */
 function checkLocal({ caBundle, insecureSkipTLSVerify }: JsonMap, errors: FieldErrors): void {
   if (textOf(caBundle) !== '') {
     const length = Math.floor((textOf(caBundle).replace(/=+$/, '').length * 3) / 4);

@@ -41,10 +41,12 @@ const usages = [
   'timestamping',
 ];
 
-/** Decisions: they are made once, and only through `approval`. */
+/** The conditions that can be set only once, and only through the `approval` subresource. */
 const decisions = ['Approved', 'Denied'];
 
-/** That somebody wants a certificate, what others decided of it, and the certificate. */
+/**
+ * A CertificateSigningRequest holds a request for a certificate, its approval, and the issued certificate.
+ */
 export const certificateSigningRequests: Resource = define(
   'certificates.k8s.io/v1',
   'certificatesigningrequests',
@@ -105,7 +107,7 @@ export const certificateSigningRequests: Resource = define(
   },
 );
 
-/** Who asks is not for him to say. */
+/** Sets the requesting user from the authenticated request, ignoring what the client sent. */
 function withRequestor(object: JsonMap, { user }: WriteContext): JsonMap {
   const { username: _name, uid: _uid, groups: _groups, extra: _extra, ...spec } = mapOf(object['spec']);
   if (user === undefined) return withParts(object, { spec });
@@ -126,7 +128,7 @@ function certificateOf(object: JsonMap): string {
   return textOf(mapOf(object['status'])['certificate']);
 }
 
-/** Conditions get the times that nobody gave them. */
+/** Sets the conditions, and fills in their missing timestamps. */
 function withConditions(
   object: JsonMap,
   old: JsonMap,
@@ -203,7 +205,7 @@ function certificateProblem(certificate: string): string | undefined {
   return undefined;
 }
 
-/** `example.com/signer-name`. */
+/** Validates a signer name such as `example.com/signer-name`. */
 function checkSignerName(name: string, field: string, errors: FieldErrors): void {
   if (name === '') return errors.required(field);
   const [domain = '', path, ...others] = name.split('/');
@@ -240,7 +242,7 @@ function checkConditions(object: JsonMap, errors: FieldErrors): void {
   });
 }
 
-/** What was decided stays decided. */
+/** Validates an update, which may not remove an Approved, Denied or Failed condition. */
 function changeProblems(object: JsonMap, old: JsonMap): FieldErrors {
   const errors = new FieldErrors();
   if (equalJson(object['status'], old['status'])) return errors;

@@ -6,7 +6,7 @@ import type { Resource } from '../meta/resource.ts';
 import { define } from './define.ts';
 import { checkPolicyRules } from './roles.ts';
 
-/** What may be done in the cluster, or in whichever namespace a binding names. */
+/** A ClusterRole is a set of permissions that can be bound cluster-wide or in any namespace. */
 export const clusterRoles: Resource = define('rbac.authorization.k8s.io/v1', 'clusterroles', {
   nameProblems: pathSegmentProblems,
   allowCreateOnUpdate: true,

@@ -3,7 +3,10 @@ import { nameOf } from './cells.ts';
 import { defineView } from './define.ts';
 import type { View } from './define.ts';
 
-/** Whether the parts of the control plane are well. Health endpoints and metrics took its place. */
+/**
+ * ComponentStatuses report the health of control plane components. Health endpoints and metrics have replaced
+ * them.
+ */
 export const componentStatuses: View = defineView('v1', 'componentstatuses', {
   deprecation: 'v1 ComponentStatus is deprecated in v1.19+',
   cells(object) {

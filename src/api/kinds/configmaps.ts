@@ -7,7 +7,7 @@ import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 
-/** All values together. */
+/** The limit on the total size of all values. */
 const dataMaxBytes = 1024 * 1024;
 
 export const configMaps: Resource = define('v1', 'configmaps', {
@@ -35,7 +35,7 @@ export const configMaps: Resource = define('v1', 'configmaps', {
   validateUpdate: (object, old) => validateImmutable(object, old, ['data', 'binaryData']),
 });
 
-/** A key of `data`: a file name. */
+/** Validates a data key, which must be usable as a file name. */
 export function validateDataKey(key: string, field: string): FieldError[] {
   return configKeyProblems(key).map((detail) => ({
     type: 'Invalid',
@@ -45,12 +45,12 @@ export function validateDataKey(key: string, field: string): FieldError[] {
   }));
 }
 
-/** The real server reports the size at this odd path. */
+/** kube-apiserver reports the size error of a ConfigMap at the path `[]`. */
 export function tooMuchData(field = '[]'): FieldError {
   return { type: 'TooLong', field, detail: `may not be more than ${dataMaxBytes} bytes` };
 }
 
-/** What `immutable: true` forbids: to take it back, and to change the data. */
+/** With `immutable: true`, neither that flag nor the data may change. */
 export function validateImmutable(object: JsonMap, old: JsonMap, fields: readonly string[]): FieldError[] {
   if (old['immutable'] !== true) return [];
   const changed = fields.filter((field) => !equalJson(mapOf(object[field]), mapOf(old[field])));

@@ -7,7 +7,7 @@ import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 import { define } from './define.ts';
 
-/** What the template of a set once was, so that it can be that again. */
+/** A ControllerRevision stores an earlier template of a StatefulSet or DaemonSet, for rollbacks. */
 export const controllerRevisions: Resource = define('apps/v1', 'controllerrevisions', {
   cells: (object, nowMillis) => [
     nameOf(object),
@@ -34,7 +34,7 @@ export const controllerRevisions: Resource = define('apps/v1', 'controllerrevisi
   },
 });
 
-/** `statefulset.apps/web`: whose revision it is. */
+/** Formats the controlling owner, for example as `statefulset.apps/web`. */
 function controllerText(object: JsonMap): string {
   const controller = listOf(mapOf(object['metadata'])['ownerReferences'])
     .map(mapOf)

@@ -13,7 +13,7 @@ import type { Resource } from '../meta/resource.ts';
 import { ageOf, containersTexts, nameOf, none, sinceText } from './cells.ts';
 import { define, withParts } from './define.ts';
 
-/** Makes Jobs at set times. */
+/** A CronJob creates Jobs on a schedule. */
 export const cronJobs: Resource = define('batch/v1', 'cronjobs', {
   subresources: ['status'],
   cells(object, nowMillis) {
@@ -62,7 +62,7 @@ export const cronJobs: Resource = define('batch/v1', 'cronjobs', {
   },
 });
 
-/** The names of its Jobs are 11 characters longer, and labels. */
+/** Job names are 11 characters longer, and must be valid label values. */
 const nameMaxLength = 52;
 
 const zoneWarning =
@@ -87,7 +87,7 @@ function defaultCronJob(object: JsonMap): JsonMap {
   });
 }
 
-/** `old` is the spec that an update changes: what it has may stay. */
+/** On update, `old` is the previous spec, whose time zone settings remain allowed. */
 function checkSpec(spec: JsonMap, old: JsonMap | undefined, errors: FieldErrors): void {
   const { timeZone } = spec;
   const schedule = textOf(spec['schedule']);

@@ -12,7 +12,7 @@ const tokenMaxSeconds = 2 ** 32;
 const updatePeriodMinSeconds = 10;
 const modes = ['Persistent', 'Ephemeral'];
 
-/** What a driver of storage can do, and what it wants to be told. */
+/** A CSIDriver describes the capabilities of a storage driver and the information that it needs. */
 export const csiDrivers: Resource = define('storage.k8s.io/v1', 'csidrivers', {
   cells(object, nowMillis) {
     const spec = mapOf(object['spec']);
@@ -50,7 +50,7 @@ export const csiDrivers: Resource = define('storage.k8s.io/v1', 'csidrivers', {
   prepareForUpdate(object, old) {
     const result = withoutGated(object);
     if (equalJson(result['spec'], old['spec'])) return result;
-    // A new driver has no generation: the first change makes it 1.
+    // A new CSIDriver has no generation. The first change sets it to 1.
     const generation = Number(mapOf(old['metadata'])['generation'] ?? 0) + 1;
     return withParts(result, { metadata: { ...mapOf(result['metadata']), generation } });
   },
@@ -74,7 +74,7 @@ export const csiDrivers: Resource = define('storage.k8s.io/v1', 'csidrivers', {
   },
 });
 
-/** What is not switched on in 1.36. */
+/** Drops the field whose feature gate is disabled in Kubernetes 1.36. */
 function withoutGated(object: JsonMap): JsonMap {
   const { preventPodSchedulingIfMissing, ...spec } = mapOf(object['spec']);
   return preventPodSchedulingIfMissing === undefined ? object : withParts(object, { spec });

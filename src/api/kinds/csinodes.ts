@@ -12,7 +12,7 @@ import { define } from './define.ts';
 
 const nodeIdMaxLength = 256;
 
-/** The drivers of storage that run on a node. */
+/** A CSINode lists the storage drivers that run on a node. */
 export const csiNodes: Resource = define('storage.k8s.io/v1', 'csinodes', {
   cells: (object, nowMillis) => [
     nameOf(object),
@@ -35,7 +35,7 @@ export const csiNodes: Resource = define('storage.k8s.io/v1', 'csinodes', {
   },
   validateUpdate(object, old) {
     const errors = new FieldErrors();
-    // How many volumes there is room for may change while the driver runs.
+    // The allocatable volume count can change while the driver runs.
     const fixed = (driver: JsonMap): JsonMap => ({ ...driver, allocatable: undefined });
     for (const before of listOf(mapOf(old['spec'])['drivers']).map(mapOf)) {
       for (const driver of listOf(mapOf(object['spec'])['drivers']).map(mapOf)) {

@@ -7,7 +7,7 @@ import { oldNodeLabels } from '../pods/warnings.ts';
 import type { Resource } from '../meta/resource.ts';
 import { define } from './define.ts';
 
-/** How much room a class of storage has for the nodes of a topology. */
+/** A CSIStorageCapacity reports the capacity of a storage class in one topology segment. */
 export const csiStorageCapacities: Resource = define('storage.k8s.io/v1', 'csistoragecapacities', {
   nameProblems: dnsSubdomainProblems,
   allowUnconditionalUpdate: false,

@@ -56,7 +56,7 @@ function conversionOf({ conversion }: JsonMap): JsonMap {
   return isMap(webhook) ? { ...conversion, webhook: withServicePort(webhook) } : conversion;
 }
 
-/** The status with the version in which objects are stored from now on among those in which there may be some. */
+/** Returns the status with the current storage version added to `storedVersions`. */
 function withStoredVersion(definition: JsonMap, status: JsonMap): JsonMap {
   const versions = listOf(mapOf(definition['spec'])['versions']).map(mapOf);
   const stored = listOf(status['storedVersions']);
@@ -65,7 +65,7 @@ function withStoredVersion(definition: JsonMap, status: JsonMap): JsonMap {
   return { ...status, storedVersions: [...stored, storage] };
 }
 
-/** The name says what is defined. */
+/** Checks that the name is `<plural>.<group>`. */
 function nameErrors(definition: JsonMap) {
   const { group, names } = mapOf(definition['spec']);
   const name = textOf(mapOf(definition['metadata'])['name']);

@@ -18,10 +18,10 @@ import { ageOf, containersTexts, labelsText, nameOf, none } from './cells.ts';
 import { define, withParts } from './define.ts';
 import { validateReplicaStatus } from './replica-status.ts';
 
-/** Counts the templates that there were. Once a field; the real server still writes it where clients may look. */
+/** Counts template changes. It used to be a field, and kube-apiserver still maintains it as an annotation. */
 const templateGeneration = 'deprecated.daemonset.template.generation';
 
-/** One pod on each node. */
+/** A DaemonSet runs one pod on each eligible node. */
 export const daemonSets: Resource = define('apps/v1', 'daemonsets', {
   subresources: ['status'],
   cells(object, nowMillis) {
@@ -99,7 +99,7 @@ function defaultDaemonSet(object: JsonMap): JsonMap {
       updateStrategy: type === 'RollingUpdate' ? { type, rollingUpdate: rolling } : { ...strategy, type },
     },
   });
-  // Who leaves it out has said 0, and owns it by that.
+  // An absent annotation defaults to 0, so the writer becomes its field manager.
   return annotationsOf(object)[templateGeneration] === undefined
     ? withTemplateGeneration(defaulted, 0)
     : defaulted;

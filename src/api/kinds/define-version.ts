@@ -8,15 +8,15 @@ import { resourceInfo } from '../schema/resource-info.ts';
 import { typeName } from '../schema/schema.ts';
 import type { ApiObject } from '../types/meta.ts';
 
-/** How objects of another version say what those of the stored version say; kind and apiVersion are not its business. */
+/** Converts objects between a served version and the storage version. The caller sets kind and apiVersion. */
 export interface Conversion {
   toStored(object: JsonMap): JsonMap;
   fromStored(object: JsonMap): JsonMap;
 }
 
 /**
- * Another version of the kind that is `stored`, in the same place of the store. It behaves as that one does: its objects
- * are converted, and what it would refuse or add is refused or added.
+ * Defines another version of the resource `stored`, with the same storage keys. It converts each object and
+ * delegates defaulting and validation to the storage version.
  */
 export function defineVersion(groupVersion: string, stored: Resource, conversion: Conversion): Resource {
   const facts = resourceInfo(groupVersion, stored.resource);

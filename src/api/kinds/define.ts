@@ -18,22 +18,23 @@ import type { Struct } from '../schema/schema.ts';
 import type { ApiObject } from '../types/meta.ts';
 
 /**
- * What a file in kinds/ says about its kind, beyond the facts that Kubernetes publishes of it (names, verbs, columns,
- * selectable fields, keys); everything not said is the common behaviour.
+ * The behavior of a built-in kind, which each file in this directory defines. Names, verbs, columns,
+ * selectable fields and storage keys come from the generated schema. Omitted properties get the common
+ * behavior.
  */
 export interface KindDefinition {
-  /** Of the subresources that there are, those that are served. */
+  /** The subresources that drydock serves, out of those that Kubernetes has. */
   readonly subresources?: readonly string[];
-  /** What everybody hears who uses the kind, whatever he does with it: `v1 Endpoints is deprecated …`. */
+  /** A warning for every request to the kind, such as `v1 Endpoints is deprecated …`. */
   readonly deprecation?: string;
-  /** A row of the kind's table; absent = it has no columns of its own, and shows its name and when it was made. */
+  /** Returns a table row. If absent, the table has only the name and the creation time. */
   cells?(object: JsonMap, nowMillis: number): readonly unknown[];
   readonly rowConditionsOf?: Resource['rowConditionsOf'];
-  /** The values of selectable fields that are not simply the text at the path that is their label. */
+  /** Readers for the selectable fields whose value is not simply the text at the path in their label. */
   readonly fields?: Readonly<Record<string, (object: JsonMap) => string>>;
   nameProblems(name: string): string[];
   readonly plainFinalizers?: boolean;
-  /** What `scale` shows of the selector; absent = a label selector at spec.selector. */
+  /** Returns the selector for the `scale` subresource. Defaults to the label selector at spec.selector. */
   selectorText?(object: JsonMap): string;
 
   readonly allowCreateOnUpdate?: boolean;
@@ -42,43 +43,51 @@ export interface KindDefinition {
   readonly dependents?: Strategy['dependents'];
   readonly dependentsWarning?: string;
   /**
-   * metadata.generation counts changes outside metadata and status; `annotations`, `labels`: and changes of those;
-   * `first`: it stays at 1 for ever.
+   * If set, metadata.generation increases with each change outside metadata and status. `annotations` and
+   * `labels` also count changes to those. With `first`, it is always 1.
    */
   readonly countsGenerations?: boolean | 'annotations' | 'labels' | 'first';
   readonly prepareForDelete?: Strategy['prepareForDelete'];
-  /** What lacks nothing should stay the very same value: then nobody looks through it again. */
+  /**
+   * Applies defaults. Parts that need none should be returned as the same value, so that later passes can
+   * skip them.
+   */
   defaults?(object: JsonMap): JsonMap;
-  /** The status of a new object; absent = clients may set it, or the kind has none. */
+  /**
+   * Returns the status of a new object. If absent, clients can set it on create, or the kind has no status.
+   */
   newStatus?(object: JsonMap, context: WriteContext): JsonMap;
-  /** Has a status that updates of the object leave alone. */
+  /** True if the kind has a status that updates to the main resource preserve. */
   readonly hasStatus?: boolean;
-  /** What the server adds to new objects, which have their name and uid by then. */
+  /** Adds server-set fields to a new object, which already has its name and UID. */
   prepareForCreate?(object: JsonMap, context: WriteContext): JsonMap;
   prepareForUpdate?(object: JsonMap, old: JsonMap): JsonMap;
   prepareForStatusUpdate?(object: JsonMap, old: JsonMap, context: WriteContext): JsonMap;
   validate?(object: JsonMap): readonly FieldError[];
-  /** Rules for new objects only. */
+  /** Validation that applies only on create. */
   validateCreate?(object: JsonMap): readonly FieldError[];
   validateUpdate?(object: JsonMap, old: JsonMap): readonly FieldError[];
   validateStatusUpdate?(object: JsonMap, old: JsonMap): readonly FieldError[];
-  /** By the name of the subresource. */
+  /** Subresources that update part of the object, by name. */
   readonly parts?: Readonly<Record<string, KindPart>>;
-  /** `old` is what an update changed. */
+  /** On update, `old` is the previous object. */
   warnings?(object: JsonMap, old: JsonMap | undefined): readonly string[];
 }
 
-/** A subresource that shows the whole object, and writes a part of it. */
+/** A subresource that returns the whole object but updates only part of it. */
 export interface KindPart {
-  /** The old object with that part of the new one, and as much of the new metadata as goes with it. */
+  /** Returns the old object with this part, and the applicable metadata, taken from the new one. */
   take(object: JsonMap, old: JsonMap, context: WriteContext): JsonMap;
-  /** Why this object cannot be written so at all; then nothing else is told. */
+  /**
+   * Returns a reason if the subresource cannot be used on this object at all. No other errors are then
+   * reported.
+   */
   refusal?(old: JsonMap): string | undefined;
-  /** What is wrong with the change; the rules for all objects of the kind are checked besides. */
+  /** Validates the change. The general validation of the kind runs as well. */
   problems(object: JsonMap, old: JsonMap): readonly FieldError[];
 }
 
-/** How the objects of a kind are shown and selected, whether they are stored or not. */
+/** How the objects of a kind are printed and selected, whether or not they are stored. */
 export interface View
   extends
     ResourceInfo,
@@ -86,12 +95,12 @@ export interface View
 
 type ViewDefinition = Pick<KindDefinition, 'deprecation' | 'fields' | 'cells'>;
 
-/** The view of a kind that is read and never stored, and what `define` begins with. */
+/** Defines the view of a read-only kind that is never stored. `define` also builds on it. */
 export function defineView(groupVersion: string, resource: string, definition: ViewDefinition): View {
   return viewOf(resourceInfo(groupVersion, resource), definition);
 }
 
-/** The same of a kind that Kubernetes' own server does not have. */
+/** Like `defineView`, for a kind that is not in the generated schema. */
 export function viewOf(
   facts: ResourceInfo & Pick<Resource, 'isCustom' | 'publishedSchema'>,
   { deprecation, fields, cells }: ViewDefinition,
@@ -101,7 +110,8 @@ export function viewOf(
     ...(deprecation === undefined ? {} : { deprecation }),
     fieldReader(label) {
       if (label === 'metadata.name') return ({ metadata }) => metadata.name;
-      // Kinds without fields of their own share one rule, which does not ask whether they have namespaces.
+      // As in Kubernetes, kinds without selectable fields of their own accept metadata.namespace even if they
+      // are cluster-scoped.
       if (label === 'metadata.namespace' && (facts.namespaced || facts.selectableFields.length === 0))
         return ({ metadata }) => metadata.namespace ?? '';
       const own = fields !== undefined && Object.hasOwn(fields, label) ? fields[label] : undefined;
@@ -116,7 +126,7 @@ export function viewOf(
   };
 }
 
-/** The resource `pods` of `v1`, `leases` of `coordination.k8s.io/v1`, behaving as `definition` says. */
+/** Defines a built-in resource, such as `pods` in `v1`, with the behavior in `definition`. */
 export function define(groupVersion: string, resource: string, definition: KindDefinition): Resource {
   const view = defineView(groupVersion, resource, definition);
   const { group, version, kind, namespaced } = view;
@@ -143,12 +153,12 @@ function scalingOf(definition: KindDefinition): Scaling {
   };
 }
 
-/** The text at a path of maps, or ''. Booleans and numbers become text. */
+/** Returns the text at a dotted path, or ''. Booleans and numbers are converted to strings. */
 export function textAt(object: JsonMap, path: string): string {
   return textReader(path)(object);
 }
 
-/** The same for many objects. */
+/** Like `textAt`, but parses the path once for use on many objects. */
 function textReader(path: string): (object: JsonMap) => string {
   const steps = path.split('.');
   return (object) => {
@@ -158,7 +168,7 @@ function textReader(path: string): (object: JsonMap) => string {
   };
 }
 
-/** `object` with some top-level parts replaced. */
+/** Returns `object` with some top-level fields replaced. */
 export function withParts(object: JsonMap, parts: JsonMap): JsonMap {
   return { ...object, ...parts };
 }
@@ -216,7 +226,7 @@ function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Str
     },
     prepareForUpdate(object, old) {
       const kept = keepStatus(withoutDisabledFields(inner(object), struct, inner(old)), inner(old));
-      // What applyDefaults made is canonical already; only a kind's own changes can undo that.
+      // The result of applyDefaults is already canonical, so only changes by the kind need another pass.
       const prepared =
         definition.prepareForUpdate && canonical(definition.prepareForUpdate(kept, inner(old)), kept);
       return outer(withGeneration(prepared ?? kept, inner(old)));
@@ -232,7 +242,8 @@ function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Str
               status,
             };
             const prepared = definition.prepareForStatusUpdate?.(kept, inner(old), context) ?? kept;
-            // The real server gives defaults to what it reads, and some kinds have their templates' labels for want of others.
+            // kube-apiserver applies defaults on read, and some kinds default their labels from their
+            // template.
             const lostLabels =
               oldMeta['labels'] !== undefined && isEmptyValue(mapOf(prepared['metadata'])['labels']);
             return outer(canonical((lostLabels && definition.defaults?.(prepared)) || prepared, inner(old)));
@@ -242,7 +253,7 @@ function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Str
     updatePart(name, object, old, context) {
       const part = must(definition.parts?.[name], () => `${name} is no part of its kind`);
       const detail = part.refusal?.(inner(old));
-      // So the real server prints a path of no fields.
+      // kube-apiserver prints an empty field path as `[]`.
       if (detail !== undefined)
         return { object: old, problems: [{ type: 'Forbidden', field: '[]', detail }] };
       const next = withGeneration(canonical(part.take(inner(object), inner(old), context)), inner(old));
@@ -279,7 +290,10 @@ function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Str
   };
 }
 
-/** What generation counts: everything but who the object is and how it is doing. */
+/**
+ * Returns the part of an object whose changes increment the generation: everything except type, metadata and
+ * status.
+ */
 function countedPart(object: JsonMap): JsonMap {
   const { metadata: _metadata, status: _status, kind: _kind, apiVersion: _apiVersion, ...rest } = object;
   return rest;

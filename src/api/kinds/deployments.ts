@@ -20,7 +20,7 @@ import { ageOf, containersTexts, nameOf, none } from './cells.ts';
 import { define, withParts } from './define.ts';
 import { validateReplicaStatus } from './replica-status.ts';
 
-/** Replaces a set of like pods by newer ones, a few at a time. */
+/** A Deployment runs a set of identical pods and rolls out updates to them. */
 export const deployments: Resource = define('apps/v1', 'deployments', {
   subresources: ['scale', 'status'],
   cells(object, nowMillis) {
@@ -97,7 +97,10 @@ function validateDeployment(object: JsonMap): readonly FieldError[] {
   return errors.list;
 }
 
-/** `selector` and `template` of a spec whose pods are alike and are replaced when they end. */
+/**
+ * Validates the `selector` and `template` of a workload whose identical pods are replaced when they
+ * terminate.
+ */
 export function checkReplicaTemplate(spec: JsonMap, kind: string, errors: FieldErrors): void {
   const { selector } = spec;
   const template = mapOf(spec['template']);

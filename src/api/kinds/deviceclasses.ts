@@ -11,7 +11,7 @@ import { define } from './define.ts';
 
 const configurationsMax = 32;
 
-/** Devices that are alike, by what must be true of them. */
+/** A DeviceClass defines a category of devices by selectors. */
 export const deviceClasses: Resource = define('resource.k8s.io/v1', 'deviceclasses', {
   cells: (object, nowMillis) => [nameOf(object), ageOf(object, nowMillis)],
   nameProblems: dnsSubdomainProblems,

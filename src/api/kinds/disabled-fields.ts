@@ -2,7 +2,7 @@ import { isMap } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import type { Struct } from '../schema/schema.ts';
 
-/** Fields whose feature is off in 1.36, or gone, by the type that has them. */
+/** Fields whose feature is disabled or removed in Kubernetes 1.36, by struct name. */
 const disabled: Readonly<Record<string, readonly string[]>> = {
   'v1.NodeSpec': ['configSource'],
   'v1.NodeStatus': ['config'],
@@ -12,12 +12,12 @@ const disabled: Readonly<Record<string, readonly string[]>> = {
   'discovery.k8s.io/v1.Endpoint': ['deprecatedTopology'],
 };
 
-/** Names of fields; a list on the way stands for each of its items. */
+/** A path of field names. A list along the path stands for each of its items. */
 type Path = readonly string[];
 
 /**
- * `object` without the fields that nothing here would act on (the strategies' `dropDisabledFields`); the very same when it has none. One that
- * `old` uses stays: it was written by a server that had the feature.
+ * Drops the fields of disabled features (the strategies' `dropDisabledFields`). Returns the same object if it
+ * has none. A field that `old` uses is kept, because a server with the feature enabled wrote it.
  */
 export function withoutDisabledFields(object: JsonMap, struct: Struct, old?: JsonMap): JsonMap {
   let paths = pathsByKind.get(struct);

@@ -12,7 +12,7 @@ import { define, withParts } from './define.ts';
 
 const shownMax = 3;
 
-/** Where the pods of a Service can be reached, all in one object. EndpointSlices took its place. */
+/** Endpoints list all pod addresses of a Service in one object. EndpointSlices have replaced them. */
 export const endpoints: Resource = define('v1', 'endpoints', {
   deprecation: 'v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice',
   cells: (object, nowMillis) => [nameOf(object), textOfSubsets(object), ageOf(object, nowMillis)],
@@ -84,10 +84,13 @@ function checkEndpointPort(port: JsonMap, isOneOfMany: boolean, field: string, e
   }
 }
 
-/** Addresses that have the same ports stand together, each once; an address that is not ready somewhere is not ready (RepackSubsets). */
+/**
+ * Groups addresses that have the same ports and removes duplicates (RepackSubsets). An address that is listed
+ * as both ready and not ready is not ready.
+ */
 export function canonicalSubsets(given: readonly unknown[]): readonly JsonMap[] {
   const addresses = new Map<string, JsonMap>();
-  /** By port, which of the addresses are ready. */
+  /** For each port, the readiness of each address. */
   const readiness = new Map<string, Map<string, boolean>>();
   for (const subset of given.map(mapOf)) {
     const ports = listOf(subset['ports']);

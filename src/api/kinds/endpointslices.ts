@@ -19,10 +19,10 @@ const addressesMax = 100;
 const portsMax = 20_000;
 const topologyLabelsMax = 16;
 const hintsMax = 8;
-/** How many the table shows before it counts the rest. */
+/** The number of items that the table lists before it summarizes the rest. */
 const endpointsShownMax = 3;
 
-/** Where the pods of a Service can be reached. */
+/** An EndpointSlice lists a subset of the pod addresses of a Service. */
 export const endpointSlices: Resource = define('discovery.k8s.io/v1', 'endpointslices', {
   cells(object, nowMillis) {
     const ports = listOf(object['ports'])
@@ -127,7 +127,7 @@ function addressProblems(address: string, type: string): readonly string[] {
   return [...(fits ? [] : [`must be an ${type} address`]), ...specialIpProblems(address)];
 }
 
-/** A name with at least two parts; it may end with the dot of the root. */
+/** Validates a domain with at least two labels. It may have a trailing dot. */
 function domainProblems(name: string): readonly string[] {
   if (name === '') return ['must be a valid FQDN'];
   const problems = dnsSubdomainProblems(name.replace(/\.$/, ''));
