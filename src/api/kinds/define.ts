@@ -135,7 +135,7 @@ export function define(groupVersion: string, resource: string, definition: KindD
   return {
     ...view,
     schema,
-    storagePrefix: must(view.storagePrefix, () => `${resource} are not stored`),
+    storagePrefix: must(view.storagePrefix, () => `resource ${resource} has no storage prefix`),
     subresources: view.subresources.filter(({ name }) => served.includes(name)),
     ...(served.includes('scale') ? { scaling: scalingOf(definition) } : {}),
     ...(definition.rowConditionsOf && { rowConditionsOf: definition.rowConditionsOf }),
@@ -251,7 +251,7 @@ function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Str
         }
       : {}),
     updatePart(name, object, old, context) {
-      const part = must(definition.parts?.[name], () => `${name} is no part of its kind`);
+      const part = must(definition.parts?.[name], () => `the kind has no subresource ${name}`);
       const detail = part.refusal?.(inner(old));
       // kube-apiserver prints an empty field path as `[]`.
       if (detail !== undefined)
