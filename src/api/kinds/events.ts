@@ -12,7 +12,7 @@ import { nameOf, sinceText } from './cells.ts';
 import { defineVersion } from './define-version.ts';
 import { define, textAt } from './define.ts';
 
-const wordMaxLength = 128;
+const shortFieldMaxLength = 128;
 const messageMaxLength = 1024;
 
 /** core/v1 Events, which report what happened to an object. The server expires them. */
@@ -60,8 +60,8 @@ export const eventsV1: Resource = {
   },
   strategy: {
     ...newEvents.strategy,
-    validate: (object) => newProblems(stored(object)).list,
-    validateUpdate: (object, old) => changeProblems(stored(object), stored(old)).list,
+    validate: (object) => createProblems(stored(object)).list,
+    validateUpdate: (object, old) => updateProblems(stored(object), stored(old)).list,
   },
 };
 
@@ -76,8 +76,9 @@ function commonProblems(event: JsonMap, controllerField: string): FieldErrors {
   const involved = textOf(mapOf(event['involvedObject'])['namespace']);
   const isNew = typeof event['eventTime'] === 'string';
   // Events about cluster-scoped objects live in the default namespace.
-  const isPlaced = involved === '' && (namespace === 'default' || (isNew && namespace === 'kube-system'));
-  if (!isPlaced && (isNew ? involved === '' : involved !== namespace)) {
+  const isInSystemNamespace =
+    involved === '' && (namespace === 'default' || (isNew && namespace === 'kube-system'));
+  if (!isInSystemNamespace && (isNew ? involved === '' : involved !== namespace)) {
     errors.invalid('involvedObject.namespace', 'does not match event.namespace', involved);
   }
   if (!isNew) return errors;
@@ -87,7 +88,7 @@ function commonProblems(event: JsonMap, controllerField: string): FieldErrors {
   for (const name of ['reportingInstance', 'action', 'reason']) {
     const text = textOf(event[name]);
     if (text === '') errors.required(name);
-    checkLength(text, name, wordMaxLength, errors);
+    checkLength(text, name, shortFieldMaxLength, errors);
   }
   checkLength(textOf(event['message']), 'message', messageMaxLength, errors);
   return errors;
@@ -99,7 +100,7 @@ function checkLength(text: string, field: string, max: number, errors: FieldErro
 
 const metaRules = { namespaced: true, nameProblems: dnsSubdomainProblems };
 
-function newProblems(event: JsonMap): FieldErrors {
+function createProblems(event: JsonMap): FieldErrors {
   const errors = commonProblems(event, 'reportingController');
   errors.addAll(validateObjectMeta(event, metaRules));
   checkSeries(event['series'], errors);
@@ -126,7 +127,7 @@ function checkSeries(series: unknown, errors: FieldErrors): void {
 }
 
 /** Validates an update, which may change only `series`. */
-function changeProblems(event: JsonMap, old: JsonMap): FieldErrors {
+function updateProblems(event: JsonMap, old: JsonMap): FieldErrors {
   const errors = commonProblems(event, 'reportingController');
   errors.addAll(validateObjectMetaUpdate(event, old, metaRules));
   if (!equalJson(event['series'], old['series'])) checkSeries(event['series'], errors);

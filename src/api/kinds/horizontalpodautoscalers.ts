@@ -39,7 +39,7 @@ export const horizontalPodAutoscalers: Resource = define('autoscaling/v2', 'hori
       spec: {
         minReplicas: 1,
         ...spec,
-        ...(listOf(metrics).length === 0 ? { metrics: [usualMetric] } : {}),
+        ...(listOf(metrics).length === 0 ? { metrics: [defaultMetric] } : {}),
         ...(isMap(behavior) ? { behavior: defaultBehavior(behavior) } : {}),
       },
     });
@@ -65,7 +65,7 @@ export const horizontalPodAutoscalersV1: Resource = defineVersion(
   version1,
 );
 
-const usualMetric = {
+const defaultMetric = {
   type: 'Resource',
   resource: { name: 'cpu', target: { type: 'Utilization', averageUtilization: 80 } },
 };
@@ -87,7 +87,7 @@ function validate(object: JsonMap, old: JsonMap | undefined): readonly FieldErro
   const rule = targetRule(mapOf(scaleTargetRef), mapOf(before['scaleTargetRef']));
   checkTarget(scaleTargetRef, 'spec.scaleTargetRef', rule, errors);
   checkMetrics(spec['metrics'], 'spec.metrics', errors);
-  if (minReplicas === 0 && !listOf(spec['metrics']).some(isOutside)) {
+  if (minReplicas === 0 && !listOf(spec['metrics']).some(isPodIndependentMetric)) {
     const detail = 'must specify at least one Object or External metric to support scaling to zero replicas';
     errors.forbidden('spec.metrics', detail);
   }
@@ -106,7 +106,7 @@ function targetRule(target: JsonMap, old: JsonMap): 'any' | 'grouped' | 'unchang
 }
 
 /** Reports whether a metric is available without any pods, which scaling up from zero requires. */
-function isOutside(metric: unknown): boolean {
+function isPodIndependentMetric(metric: unknown): boolean {
   const { type } = mapOf(metric);
   return type === 'Object' || type === 'External';
 }

@@ -97,38 +97,38 @@ function checkOrder(limit: JsonMap, type: string, name: string, field: string, e
   ];
   const isMore = (a: string, b: string): boolean =>
     a !== '' && b !== '' && compareQuantities(mustParseQuantity(a), mustParseQuantity(b)) > 0;
-  const refuse = (list: string, value: string, detail: string): void =>
+  const reject = (list: string, value: string, detail: string): void =>
     errors.invalid(`${field}.${list}[${name}]`, detail, value);
-  if (isMore(min, max)) refuse('min', min, `min value ${min} is greater than max value ${max}`);
+  if (isMore(min, max)) reject('min', min, `min value ${min} is greater than max value ${max}`);
   if (isMore(min, request)) {
-    refuse('defaultRequest', request, `min value ${min} is greater than default request value ${request}`);
+    reject('defaultRequest', request, `min value ${min} is greater than default request value ${request}`);
   }
   if (isMore(request, max)) {
-    refuse('defaultRequest', request, `default request value ${request} is greater than max value ${max}`);
+    reject('defaultRequest', request, `default request value ${request} is greater than max value ${max}`);
   }
   if (isMore(request, limited)) {
     const detail = `default request value ${request} is greater than default limit value ${limited}`;
-    refuse('defaultRequest', request, detail);
+    reject('defaultRequest', request, detail);
   }
   if (isMore(min, limited))
-    refuse('default', min, `min value ${min} is greater than default value ${limited}`);
+    reject('default', min, `min value ${min} is greater than default value ${limited}`);
   if (isMore(limited, max))
-    refuse('default', max, `default value ${limited} is greater than max value ${max}`);
-  checkRatio(ratio, min, max, (detail) => refuse('maxLimitRequestRatio', ratio, detail));
+    reject('default', max, `default value ${limited} is greater than max value ${max}`);
+  checkRatio(ratio, min, max, (detail) => reject('maxLimitRequestRatio', ratio, detail));
   const isShared = !isExtendedResource(name) && !name.startsWith('hugepages-');
   if (!isShared && limited !== '' && request !== '' && limited !== request) {
     const detail = `default value ${limited} must equal to defaultRequest value ${request} in ${name}`;
-    refuse('defaultRequest', request, detail);
+    reject('defaultRequest', request, detail);
   }
 }
 
-function checkRatio(ratio: string, min: string, max: string, refuse: (detail: string) => void): void {
+function checkRatio(ratio: string, min: string, max: string, reject: (detail: string) => void): void {
   if (ratio === '') return;
   const numberOf = (text: string): number => Number(mustParseQuantity(text).nanos);
-  if (numberOf(ratio) < numberOf('1')) refuse(`ratio ${ratio} is less than 1`);
+  if (numberOf(ratio) < numberOf('1')) reject(`ratio ${ratio} is less than 1`);
   if (min === '' || max === '') return;
   const most = numberOf(max) / numberOf(min);
   if (numberOf(ratio) / numberOf('1') > most) {
-    refuse(`ratio ${ratio} is greater than max/min = ${most.toFixed(6)}`);
+    reject(`ratio ${ratio} is greater than max/min = ${most.toFixed(6)}`);
   }
 }

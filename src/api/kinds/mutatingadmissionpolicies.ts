@@ -50,7 +50,7 @@ export const mutatingPolicies: Resource = define(
 );
 
 /** The field that holds the mutation for each patch type. */
-const ways = dictionary<string>({
+const mutationFields = dictionary<string>({
   ApplyConfiguration: 'applyConfiguration',
   JSONPatch: 'jsonPatch',
 });
@@ -62,15 +62,15 @@ function checkMutation(
   errors: FieldErrors,
 ): void {
   const type = textOf(mutation['patchType']);
-  const field = ways[type];
-  if (field === undefined) return errors.oneOf(`${path}.patchType`, type, Object.keys(ways));
-  const way = mutation[field];
-  const source = textOf(mapOf(way)['expression']).trim();
+  const field = mutationFields[type];
+  if (field === undefined) return errors.oneOf(`${path}.patchType`, type, Object.keys(mutationFields));
+  const body = mutation[field];
+  const source = textOf(mapOf(body)['expression']).trim();
   const result = type === 'JSONPatch' ? jsonPatchType : applyConfigurationType;
-  if (!isMap(way)) errors.required(`${path}.${field}`, `must be specified when patchType is ${type}`);
+  if (!isMap(body)) errors.required(`${path}.${field}`, `must be specified when patchType is ${type}`);
   else if (source === '') errors.required(`${path}.${field}.expression`);
   else expressions.checkMutation(source, `${path}.${field}.expression`, result);
-  for (const other of Object.values(ways)) {
+  for (const other of Object.values(mutationFields)) {
     if (other === field || mutation[other] === undefined) continue;
     errors.invalid(`${path}.${other}`, `must not be specified when patchType is ${type}`, `{${other}}`);
   }

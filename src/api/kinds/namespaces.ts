@@ -49,9 +49,9 @@ export const namespaces: Resource = define('v1', 'namespaces', {
   validateStatusUpdate(object) {
     const errors = new FieldErrors();
     const { phase } = mapOf(object['status']);
-    const isEnding = mapOf(object['metadata'])['deletionTimestamp'] !== undefined;
-    if (phase !== (isEnding ? 'Terminating' : 'Active')) {
-      const rule = isEnding
+    const isTerminating = mapOf(object['metadata'])['deletionTimestamp'] !== undefined;
+    if (phase !== (isTerminating ? 'Terminating' : 'Active')) {
+      const rule = isTerminating
         ? "'Terminating' if `deletionTimestamp` is not"
         : "'Active' if `deletionTimestamp` is";
       errors.invalid('status.Phase', `may only be ${rule} empty`, textOf(phase));

@@ -106,14 +106,14 @@ function checkPeer(peer: JsonMap, path: string, errors: FieldErrors): void {
   const given = ['podSelector', 'namespaceSelector', 'ipBlock'].filter((name) => isMap(peer[name]));
   checkLabelSelector(peer['podSelector'], `${path}.podSelector`, errors);
   checkLabelSelector(peer['namespaceSelector'], `${path}.namespaceSelector`, errors);
-  if (isMap(peer['ipBlock'])) checkBlock(peer['ipBlock'], `${path}.ipBlock`, errors);
+  if (isMap(peer['ipBlock'])) checkIpBlock(peer['ipBlock'], `${path}.ipBlock`, errors);
   if (given.length === 0) errors.required(path, 'must specify a peer');
   else if (given.length > 1 && given.includes('ipBlock')) {
     errors.forbidden(path, 'may not specify both ipBlock and another peer');
   }
 }
 
-function checkBlock({ cidr, except }: JsonMap, path: string, errors: FieldErrors): void {
+function checkIpBlock({ cidr, except }: JsonMap, path: string, errors: FieldErrors): void {
   const text = textOf(cidr);
   if (text === '') return errors.required(`${path}.cidr`);
   errors.problems(`${path}.cidr`, text, legacyCidrProblems(text));

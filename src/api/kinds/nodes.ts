@@ -30,9 +30,9 @@ export const nodes: Resource = define('v1', 'nodes', {
     checkPodCidrs(mapOf(node['spec']), errors);
     return errors.list;
   },
-  validateUpdate: (node, old) => changesOf(node, old).list,
+  validateUpdate: (node, old) => updateProblems(node, old).list,
   validateStatusUpdate(node, old) {
-    const errors = changesOf(node, old);
+    const errors = updateProblems(node, old);
     checkAmounts(mapOf(node['status']), errors);
     return errors.list;
   },
@@ -99,7 +99,7 @@ function checkAmounts(status: JsonMap, errors: FieldErrors): void {
 }
 
 /** Validates an update. The pod CIDRs and the provider ID can be set only once. */
-function changesOf(node: JsonMap, old: JsonMap): FieldErrors {
+function updateProblems(node: JsonMap, old: JsonMap): FieldErrors {
   const errors = new FieldErrors();
   const spec = mapOf(node['spec']);
   const before = mapOf(old['spec']);
@@ -127,13 +127,13 @@ function changesOf(node: JsonMap, old: JsonMap): FieldErrors {
 function nodeCells(node: JsonMap, nowMillis: number): readonly unknown[] {
   const status = mapOf(node['status']);
   const info = mapOf(status['nodeInfo']);
-  const words: string[] = [];
+  const states: string[] = [];
   const ready = listOf(status['conditions'])
     .map(mapOf)
     .find((condition) => condition['type'] === 'Ready');
-  if (ready === undefined) words.push('Unknown');
-  else words.push(ready['status'] === 'True' ? 'Ready' : 'NotReady');
-  if (mapOf(node['spec'])['unschedulable'] === true) words.push('SchedulingDisabled');
+  if (ready === undefined) states.push('Unknown');
+  else states.push(ready['status'] === 'True' ? 'Ready' : 'NotReady');
+  if (mapOf(node['spec'])['unschedulable'] === true) states.push('SchedulingDisabled');
   const address = (type: string): string => {
     const found = listOf(status['addresses'])
       .map(mapOf)
@@ -144,7 +144,7 @@ function nodeCells(node: JsonMap, nowMillis: number): readonly unknown[] {
   const architecture = textOf(info['architecture']);
   return [
     nameOf(node),
-    words.join(','),
+    states.join(','),
     rolesOf(node),
     ageOf(node, nowMillis),
     textOf(info['kubeletVersion']),

@@ -31,7 +31,7 @@ export const persistentVolumeClaims: Resource = define('v1', 'persistentvolumecl
     checkClaimSpec(mapOf(claim['spec']), 'spec', errors);
     return errors.list;
   },
-  validateUpdate: (claim, old) => changesOf(claim, old).list,
+  validateUpdate: (claim, old) => updateProblems(claim, old).list,
   validateStatusUpdate: (claim) => statusProblems(mapOf(claim['status'])).list,
   warnings: (claim) => [...classAnnotationWarnings(claim), ...claimWarnings(mapOf(claim['spec']), 'spec')],
 });
@@ -65,7 +65,7 @@ const immutableDetail =
  * Validates an update. A claim can be bound once, can get a class if it had none, and can be resized once it
  * is bound.
  */
-function changesOf(claim: JsonMap, old: JsonMap): FieldErrors {
+function updateProblems(claim: JsonMap, old: JsonMap): FieldErrors {
   const errors = new FieldErrors();
   const spec = mapOf(claim['spec']);
   const before = mapOf(old['spec']);
@@ -140,11 +140,11 @@ function checkClaimedResource(name: string, field: string, errors: FieldErrors):
 function claimCells(claim: JsonMap, nowMillis: number): readonly unknown[] {
   const spec = mapOf(claim['spec']);
   const status = mapOf(claim['status']);
-  const isEnding = mapOf(claim['metadata'])['deletionTimestamp'] !== undefined;
+  const isTerminating = mapOf(claim['metadata'])['deletionTimestamp'] !== undefined;
   const volume = textOf(spec['volumeName']);
   return [
     nameOf(claim),
-    isEnding ? 'Terminating' : textOf(status['phase']),
+    isTerminating ? 'Terminating' : textOf(status['phase']),
     volume,
     volume === '' ? '' : textOf(mapOf(status['capacity'])['storage']) || '0',
     volume === '' ? '' : accessModesText(listOf(status['accessModes'])),

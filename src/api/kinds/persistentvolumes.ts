@@ -217,13 +217,13 @@ function volumeCells(volume: JsonMap, nowMillis: number): readonly unknown[] {
   const spec = mapOf(volume['spec']);
   const status = mapOf(volume['status']);
   const claim = spec['claimRef'];
-  const isEnding = mapOf(volume['metadata'])['deletionTimestamp'] !== undefined;
+  const isTerminating = mapOf(volume['metadata'])['deletionTimestamp'] !== undefined;
   return [
     nameOf(volume),
     textOf(mapOf(spec['capacity'])['storage']) || '0',
     accessModesText(spec['accessModes']),
     textOf(spec['persistentVolumeReclaimPolicy']),
-    isEnding ? 'Terminating' : textOf(status['phase']),
+    isTerminating ? 'Terminating' : textOf(status['phase']),
     isMap(claim) ? `${textOf(claim['namespace'])}/${textOf(claim['name'])}` : '',
     storageClassOf(volume),
     spec['volumeAttributesClassName'] ?? '<unset>',
