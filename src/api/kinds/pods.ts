@@ -24,10 +24,10 @@ import type { Pod } from '../types/pod.ts';
 import { define, withParts } from './define.ts';
 import { podCells, podRowConditions } from './pod-cells.ts';
 
-/** How long a pod gets to stop when nobody says. */
+/** The default termination grace period of a pod. */
 const gracePeriodSecondsDefault = 30;
 
-/** Pods: what runs. The kubelet owns their status; the scheduler binds them to a node once. */
+/** Pods. The kubelet owns their status, and the scheduler binds each to a node once. */
 export const pods: Resource = define('v1', 'pods', {
   subresources: [
     'attach',
@@ -44,7 +44,7 @@ export const pods: Resource = define('v1', 'pods', {
   fields: {
     'spec.hostNetwork': (pod) => String(mapOf(pod['spec'])['hostNetwork'] ?? false),
     'spec.host': (pod) => textOf(mapOf(pod['spec'])['nodeName']),
-    // The real server takes the label, and has no value for it.
+    // kube-apiserver accepts this label, but its value is always empty.
     'status.podIPs': () => '',
   },
   cells: podCells,
@@ -59,7 +59,7 @@ export const pods: Resource = define('v1', 'pods', {
   prepareForStatusUpdate(pod, old) {
     const status = mapOf(pod['status']);
     const oldMetadata = mapOf(old['metadata']);
-    // Kubelets may not know every owner: owners stay as they are.
+    // A status update cannot change owner references, because a kubelet may not know all of them.
     const { ownerReferences: _, ...metadata } = mapOf(pod['metadata']);
     const owners = oldMetadata['ownerReferences'];
     return withParts(pod, {
@@ -99,7 +99,10 @@ export const pods: Resource = define('v1', 'pods', {
   ],
 });
 
-/** No scheduler looks at a pod that waits at a gate, so none would say why it waits. */
+/**
+ * Returns the initial status. It includes the condition for a gated pod, because no scheduler processes such
+ * a pod.
+ */
 function newStatus(pod: JsonMap, { nowMillis }: WriteContext): JsonMap {
   const spec = mapOf(pod['spec']);
   const status = { phase: 'Pending', qosClass: qosClassOf(spec) };
@@ -115,14 +118,17 @@ function validatePod(pod: JsonMap): readonly FieldError[] {
   const { name, annotations } = mapOf(pod['metadata']);
   checkPodAnnotations(annotations, spec, 'metadata.annotations', errors);
   checkPodSpec(spec, 'spec', { isPod: true, podName: textOf(name) }, errors);
-  // Templates, which were there first, may be less exact.
+  // These checks apply only to pods. Templates predate them and remain more lenient.
   if (spec['serviceAccountName'] === undefined) checkNoTokens(spec['volumes'], errors);
   for (const list of ['containers', 'initContainers'])
     eachAt(spec[list], `spec.${list}`, (container, path) => checkImageSpace(container, path, errors));
   return errors.list;
 }
 
-/** The first of several addresses is also the one; kubelets that know only one are right about it. */
+/**
+ * Keeps `podIP` equal to the first of `podIPs`. If they disagree `podIP` wins, because older kubelets set
+ * only that.
+ */
 function defaultStatus(status: unknown): JsonMap {
   if (!isMap(status)) return {};
   const { podIP, podIPs } = status;
@@ -136,7 +142,7 @@ function defaultStatus(status: unknown): JsonMap {
   };
 }
 
-/** Without an account there is no token. */
+/** Rejects token projections in a pod that has no service account. */
 function checkNoTokens(volumes: unknown, errors: FieldErrors): void {
   eachAt(volumes, 'spec.volumes', ({ projected }, path) => {
     if (projected === undefined) return;
@@ -151,8 +157,8 @@ function checkNoTokens(volumes: unknown, errors: FieldErrors): void {
 }
 
 /**
- * How long a deleted pod lingers: what the client asks for, else what the pod says. Pods that no kubelet
- * runs (not scheduled, or done) go at once.
+ * Returns the grace period of a deleted pod: the requested one, or else the pod's own. Unscheduled and
+ * terminated pods are deleted immediately.
  */
 function podGracePeriodSeconds(object: ApiObject, requestedSeconds: number | undefined): number {
   const { spec, status } = object as Pod;

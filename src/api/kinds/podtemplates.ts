@@ -7,7 +7,7 @@ import type { Resource } from '../meta/resource.ts';
 import { containersTexts, labelsText, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 
-/** A template that no controller uses yet. */
+/** A PodTemplate is a standalone pod template. */
 export const podTemplates: Resource = define('v1', 'podtemplates', {
   cells(object) {
     const template = mapOf(object['template']);

@@ -6,7 +6,7 @@ import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 
-/** What users may go up to; the system's own classes are above. */
+/** The maximum value of a user-defined class. The system classes are above it. */
 const userValueMax = 1_000_000_000;
 
 const systemClasses: Readonly<Record<string, number>> = {
@@ -14,7 +14,7 @@ const systemClasses: Readonly<Record<string, number>> = {
   'system-node-critical': 2_000_001_000,
 };
 
-/** How much a pod matters when there is not room for all. */
+/** A PriorityClass sets the scheduling and preemption priority of pods. */
 export const priorityClasses: Resource = define('scheduling.k8s.io/v1', 'priorityclasses', {
   cells: (object, nowMillis) => [
     nameOf(object),

@@ -12,10 +12,10 @@ import { conditionProblems } from './flowschemas.ts';
 
 const group = 'flowcontrol.apiserver.k8s.io/v1';
 const queuesMax = 10_000_000;
-/** What the hash of a flow has for dealing queues. */
+/** The number of bits in a flow's hash that are available for shuffle sharding. */
 const hashBits = 60;
 
-/** What the two levels are that there always are. */
+/** The fixed specs of the two mandatory priority levels. */
 const fixedSpecs = dictionary<JsonMap>({
   exempt: { type: 'Exempt', exempt: { nominalConcurrencyShares: 0, lendablePercent: 0 } },
   'catch-all': {
@@ -24,7 +24,10 @@ const fixedSpecs = dictionary<JsonMap>({
   },
 });
 
-/** How many requests may be served at a time, and what becomes of the others. */
+/**
+ * A PriorityLevelConfiguration limits concurrent requests, and specifies whether excess ones are queued or
+ * rejected.
+ */
 export const priorityLevelConfigurations: Resource = define(group, 'prioritylevelconfigurations', {
   subresources: ['status'],
   prepareForStatusUpdate: withMetadataOf,

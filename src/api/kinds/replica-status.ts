@@ -3,13 +3,15 @@ import { FieldErrors } from '../validation/field-errors.ts';
 import { mapOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 
-/** What controllers report of the pods that they keep. */
+/** The validation rules for the replica counts in the status of a workload. */
 export interface ReplicaStatusRules {
-  /** Fields that are not negative. */
+  /** Fields that must not be negative. */
   readonly counts: readonly string[];
-  /** Fields that are not more than status.replicas. */
+  /** Fields that must not exceed status.replicas. */
   readonly parts: readonly string[];
-  /** How the refusal of more available than ready pods names the latter; absent = there is no such rule. */
+  /**
+   * If set, availableReplicas must not exceed readyReplicas, and the error refers to the latter by this name.
+   */
   readonly ready?: string;
 }
 

@@ -9,7 +9,7 @@ import { define, withParts } from './define.ts';
 import { checkReplicaTemplate } from './deployments.ts';
 import { validateReplicaStatus } from './replica-status.ts';
 
-/** Keeps a number of like pods running; made by deployments, one for each version. */
+/** A ReplicaSet keeps a number of identical pods running. A Deployment creates one for each revision. */
 export const replicaSets: Resource = define('apps/v1', 'replicasets', {
   subresources: ['scale', 'status'],
   cells(object, nowMillis) {

@@ -15,7 +15,7 @@ import { ageOf, containersTexts, labelsText, nameOf, none } from './cells.ts';
 import { define, withParts } from './define.ts';
 import { validateReplicaStatus } from './replica-status.ts';
 
-/** Keeps a number of like pods running. */
+/** A ReplicationController keeps a number of identical pods running. */
 export const replicationControllers: Resource = define('v1', 'replicationcontrollers', {
   subresources: ['scale', 'status'],
   fields: {
@@ -38,7 +38,7 @@ export const replicationControllers: Resource = define('v1', 'replicationcontrol
   },
   nameProblems: dnsSubdomainProblems,
   countsGenerations: true,
-  // Older than the garbage collector: its pods stay unless the client says otherwise.
+  // The kind predates the garbage collector, so its pods are orphaned by default.
   dependents: 'orphan',
   selectorText(object) {
     const selector = labelsText(mapOf(object['spec'])['selector']);

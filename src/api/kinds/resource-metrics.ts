@@ -8,8 +8,9 @@ import { viewOf } from './define.ts';
 import type { View } from './define.ts';
 
 /**
- * How much nodes and pods use at the moment: what `kubectl top` and the HorizontalPodAutoscaler read. Kubernetes leaves the group to a
- * server of its own (metrics-server), so it is shown as other servers' groups are: in JSON, after all built-in ones.
+ * The current resource usage of nodes and pods, which `kubectl top` and the HorizontalPodAutoscaler read. In
+ * Kubernetes an extension server (metrics-server) provides this group, so it is served like one: as JSON, and
+ * listed after the built-in groups.
  */
 export const resourceMetrics = { group: 'metrics.k8s.io', version: 'v1beta1' } as const;
 

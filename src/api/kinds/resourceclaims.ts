@@ -13,7 +13,7 @@ import { define, withParts } from './define.ts';
 
 const group = 'resource.k8s.io/v1';
 
-/** That somebody needs devices, and those that he got. */
+/** A ResourceClaim requests devices and records their allocation. */
 export const resourceClaims: Resource = define(group, 'resourceclaims', {
   subresources: ['status'],
   prepareForStatusUpdate: withMetadataOf,
@@ -34,7 +34,7 @@ export const resourceClaims: Resource = define(group, 'resourceclaims', {
   },
 });
 
-/** From which claims are made for pods, one for each. */
+/** A ResourceClaimTemplate generates one ResourceClaim for each pod that refers to it. */
 export const resourceClaimTemplates: Resource = define(group, 'resourceclaimtemplates', {
   cells: (object, nowMillis) => [nameOf(object), ageOf(object, nowMillis)],
   nameProblems: dnsSubdomainProblems,
@@ -62,7 +62,7 @@ function specChange(object: JsonMap, old: JsonMap, type: string): FieldErrors {
   return errors;
 }
 
-/** `pending`, `allocated,reserved`. */
+/** Formats the state of a claim, such as `pending` or `allocated,reserved`. */
 function stateText(claim: JsonMap): string {
   const { allocation, reservedFor } = mapOf(claim['status']);
   const isEnding = mapOf(claim['metadata'])['deletionTimestamp'] !== undefined;

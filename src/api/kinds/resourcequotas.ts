@@ -15,7 +15,10 @@ import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 
-/** How much all objects of a namespace may have together. Admission holds them to it, a controller counts again. */
+/**
+ * A ResourceQuota limits the total usage in a namespace. Admission enforces it, and a controller recomputes
+ * the usage.
+ */
 export const resourceQuotas: Resource = define('v1', 'resourcequotas', {
   subresources: ['status'],
   cells(object, nowMillis) {
@@ -74,7 +77,7 @@ const podAmounts: ReadonlySet<string> = new Set(
 const onlyPods: ReadonlySet<string> = new Set(['pods']);
 const classAmounts: ReadonlySet<string> = new Set(['persistentvolumeclaims', 'requests.storage']);
 
-/** Which amounts can be counted for the objects of a scope only; undefined = all. */
+/** The resources that each scope can limit. Undefined means all. */
 const scopes = dictionary<ReadonlySet<string> | undefined>({
   Terminating: podAmounts,
   NotTerminating: podAmounts,
@@ -85,7 +88,7 @@ const scopes = dictionary<ReadonlySet<string> | undefined>({
   VolumeAttributesClass: classAmounts,
 });
 
-/** How often an amount is set that the scope does not know. */
+/** Returns the number of resources in `spec.hard` that the scope does not support. */
 function strangersTo(scope: string, spec: JsonMap): number {
   const known = scopes[scope];
   if (known === undefined) return 0;

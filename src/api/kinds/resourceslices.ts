@@ -11,11 +11,11 @@ import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 
 const devicesMax = 128;
-/** Where devices have taints, counters or lists of values. */
+/** The lower limit that applies if any device has taints, counters or list attributes. */
 const richDevicesMax = 64;
 const counterSetsMax = 8;
 
-/** Some devices of a driver, and the nodes that reach them. */
+/** A ResourceSlice lists some devices of a driver, and the nodes that can access them. */
 export const resourceSlices: Resource = define('resource.k8s.io/v1', 'resourceslices', {
   cells(object, nowMillis) {
     const { nodeName, driver, pool } = mapOf(object['spec']);

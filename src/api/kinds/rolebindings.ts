@@ -10,10 +10,10 @@ import type { KindDefinition } from './define.ts';
 
 const rbacGroup = 'rbac.authorization.k8s.io';
 
-/** Gives a role, or a cluster role, to subjects in one namespace. */
+/** A RoleBinding grants a Role or ClusterRole to subjects in one namespace. */
 export const roleBindings: Resource = define(`${rbacGroup}/v1`, 'rolebindings', bindingOf(true));
 
-/** Gives a cluster role to subjects everywhere. */
+/** A ClusterRoleBinding grants a ClusterRole to subjects across the cluster. */
 export const clusterRoleBindings: Resource = define(
   `${rbacGroup}/v1`,
   'clusterrolebindings',
@@ -53,7 +53,9 @@ function bindingOf(isNamespaced: boolean): KindDefinition {
   };
 }
 
-/** Users and groups belong to the group of RBAC, service accounts to the core group. */
+/**
+ * Defaults the API groups. Users and groups are in the RBAC group, and service accounts in the core group.
+ */
 function defaultBinding(binding: JsonMap): JsonMap {
   const roleRef = mapOf(binding['roleRef']);
   const parts: Record<string, unknown> = {

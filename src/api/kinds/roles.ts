@@ -5,7 +5,7 @@ import { pathSegmentProblems } from '../validation/names.ts';
 import type { Resource } from '../meta/resource.ts';
 import { define } from './define.ts';
 
-/** What may be done in one namespace. */
+/** A Role is a set of permissions in one namespace. */
 export const roles: Resource = define('rbac.authorization.k8s.io/v1', 'roles', {
   nameProblems: pathSegmentProblems,
   allowCreateOnUpdate: true,
@@ -16,7 +16,7 @@ export const roles: Resource = define('rbac.authorization.k8s.io/v1', 'roles', {
   },
 });
 
-/** The `rules` of a role. */
+/** Validates the `rules` of a Role or ClusterRole. */
 export function checkPolicyRules(role: JsonMap, isNamespaced: boolean, errors: FieldErrors): void {
   for (const [index, rule] of listOf(role['rules']).map(mapOf).entries()) {
     const field = `rules[${index}]`;

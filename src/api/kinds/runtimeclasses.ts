@@ -9,7 +9,7 @@ import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 
-/** A way to run containers, where there are several, and what it costs. */
+/** A RuntimeClass selects a container runtime configuration, and declares its overhead. */
 export const runtimeClasses: Resource = define('node.k8s.io/v1', 'runtimeclasses', {
   cells: (object, nowMillis) => [nameOf(object), textOf(object['handler']), ageOf(object, nowMillis)],
   nameProblems: dnsSubdomainProblems,
@@ -25,7 +25,7 @@ export const runtimeClasses: Resource = define('node.k8s.io/v1', 'runtimeclasses
     if (isMap(overhead)) checkResources({ limits: overhead['podFixed'] }, 'overhead', new Set(), errors);
     if (isMap(scheduling)) {
       checkLabels(scheduling['nodeSelector'], 'scheduling.nodeSelector', errors);
-      // The real server says it twice.
+      // kube-apiserver repeats `tolerations` in this path.
       checkTolerations(scheduling['tolerations'], 'scheduling.tolerations.tolerations', errors);
     }
     return errors.list;

@@ -15,7 +15,7 @@ import { define, withParts } from './define.ts';
 
 const dataMaxBytes = 1024 * 1024;
 
-/** The keys that a type cannot do without. */
+/** The keys that each Secret type requires. */
 const requiredKeys = dictionary<readonly string[]>({
   'kubernetes.io/dockercfg': ['.dockercfg'],
   'kubernetes.io/dockerconfigjson': ['.dockerconfigjson'],
@@ -88,7 +88,7 @@ function secretProblems(object: JsonMap): FieldErrors {
   return errors;
 }
 
-/** Why `text` is no JSON object, in the words of Go. */
+/** Returns Go's error message if `text` is not a JSON object. */
 function mapProblem(text: string): string | undefined {
   const read = readJson(text);
   if (!read.ok) return read.error;
@@ -98,7 +98,7 @@ function mapProblem(text: string): string | undefined {
   return `json: cannot unmarshal ${kind} into Go value of type map[string]interface {}`;
 }
 
-/** Why a certificate and a key in PEM are no pair, as far as their blocks tell. */
+/** Checks a PEM certificate and key, based only on the types of their blocks. */
 function pairProblem(certificate: string, key: string): string | undefined {
   const typesOf = (text: string): readonly string[] => pemBlocks(text).map(({ type }) => type);
   const inCertificate = typesOf(certificate);

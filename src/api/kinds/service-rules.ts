@@ -10,7 +10,7 @@ import { checkPort } from '../pods/ports.ts';
 import { isRepeatedAt } from '../validation/duplicates.ts';
 import { internalForm } from '../schema/internal-form.ts';
 
-/** The rules for services. */
+/** Validation of Services. */
 
 const kubeletPort = 10_250;
 const affinitySecondsMax = 86_400;
@@ -20,23 +20,23 @@ export function isHeadless(spec: JsonMap): boolean {
   return ips.length === 1 && ips[0] === 'None';
 }
 
-/** Whether node ports are opened. */
+/** Reports whether the Service type uses node ports. */
 export function usesNodePorts(spec: JsonMap): boolean {
   return spec['type'] === 'NodePort' || spec['type'] === 'LoadBalancer';
 }
 
-/** Whether traffic comes from outside of the cluster. */
+/** Reports whether the Service receives traffic from outside the cluster. */
 export function isExternal(spec: JsonMap): boolean {
   const hasIps = spec['type'] === 'ClusterIP' && listOf(spec['externalIPs']).length > 0;
   return usesNodePorts(spec) || hasIps;
 }
 
-/** Whether balancers ask each node if it has pods of the service. */
+/** Reports whether load balancers need a health check port to find the nodes that have local endpoints. */
 export function needsHealthCheck(spec: JsonMap): boolean {
   return spec['type'] === 'LoadBalancer' && spec['externalTrafficPolicy'] === 'Local';
 }
 
-/** `configured`: the families that services of the cluster can have. */
+/** Validates a Service. `configured` lists the IP families that the cluster supports for Services. */
 export function serviceProblems(service: JsonMap, configured: readonly IpFamily[]): FieldErrors {
   const errors = new FieldErrors();
   const spec = mapOf(service['spec']);
@@ -98,7 +98,7 @@ function checkPorts(ports: readonly unknown[], errors: FieldErrors): void {
     const name = textOf(port['name']);
     const { appProtocol } = port;
     if (name === '') {
-      // Several ports are told apart by their names.
+      // Multiple ports must have names.
       if (ports.length > 1) errors.required(`${field}.name`);
     } else {
       errors.problems(`${field}.name`, name, dnsLabelProblems(name));
@@ -166,7 +166,10 @@ function checkFamilies(spec: JsonMap, configured: readonly IpFamily[], errors: F
   checkConfigured(spec, families, configured, errors);
 }
 
-/** What only a cluster of two families has. Without a selector, a headless service is nobody's business but its author's. */
+/**
+ * Checks the IP families against those that the cluster supports. A headless Service without a selector is
+ * exempt.
+ */
 function checkConfigured(
   spec: JsonMap,
   families: readonly string[],
@@ -254,7 +257,7 @@ function checkPolicies(spec: JsonMap, errors: FieldErrors): void {
   errors.optionalOneOf('spec.trafficDistribution', spec['trafficDistribution'], distributions);
 }
 
-/** What a service says that nobody will heed. */
+/** Returns warnings for fields that have no effect on this Service. */
 export function serviceWarnings(service: JsonMap): readonly string[] {
   const spec = mapOf(service['spec']);
   const { externalIPs, externalName, loadBalancerIP, sessionAffinity } = spec;
@@ -272,7 +275,7 @@ export function serviceWarnings(service: JsonMap): readonly string[] {
   return warnings;
 }
 
-/** What an update may not do: take away or change what was given. */
+/** Validates an update, which may not remove or change allocated values. */
 export function serviceChanges(service: JsonMap, old: JsonMap): FieldErrors {
   const errors = new FieldErrors();
   const spec = mapOf(service['spec']);
@@ -305,7 +308,7 @@ export function serviceChanges(service: JsonMap, old: JsonMap): FieldErrors {
   return errors;
 }
 
-/** `status.loadBalancer` of services and ingresses. */
+/** Validates `status.loadBalancer` of a Service or Ingress. */
 export function checkBalancerStatus(status: unknown, errors: FieldErrors): void {
   eachAt(mapOf(mapOf(status)['loadBalancer'])['ingress'], 'status.loadBalancer.ingress', (ingress, field) => {
     const ip = textOf(ingress['ip']);
@@ -324,7 +327,7 @@ export function checkBalancerStatus(status: unknown, errors: FieldErrors): void 
   });
 }
 
-/** A balancer that is no longer asked for has no state. */
+/** Validates a status update. Only a Service of type LoadBalancer may get new load balancer addresses. */
 export function balancerStatusProblems(service: JsonMap, old: JsonMap): FieldErrors {
   const errors = new FieldErrors();
   const status = mapOf(service['status']);
@@ -337,7 +340,8 @@ export function balancerStatusProblems(service: JsonMap, old: JsonMap): FieldErr
     return errors;
   }
   checkBalancerStatus(status, errors);
-  // The default is given by the type that was sent, which is not the one that is kept.
+  // `ipMode` can be missing here, because it is defaulted by the Service type in the request, not the stored
+  // one.
   eachAt(ingress, 'status.loadBalancer.ingress', ({ ip, ipMode }, field) => {
     if (isBalanced && textOf(ip) !== '' && ipMode === undefined)
       errors.required(`${field}.ipMode`, 'must be specified when `ip` is set');
@@ -345,10 +349,10 @@ export function balancerStatusProblems(service: JsonMap, old: JsonMap): FieldErr
   return errors;
 }
 
-/** The lists that have an item for each family, and what one is called. */
+/** The lists that have one item per IP family, with the name of an item for error messages. */
 const addressLists = { clusterIPs: 'cluster IP', ipFamilies: 'IP family' } as const;
 
-/** Those of them that have lost their second item, though the service still wants two families. */
+/** Returns the lists that lost their second item although the Service is still dual-stack. */
 export function shortenedLists(spec: JsonMap, before: JsonMap): readonly (keyof typeof addressLists)[] {
   if (spec['type'] === 'ExternalName' || spec['ipFamilyPolicy'] === 'SingleStack') return [];
   return (['clusterIPs', 'ipFamilies'] as const).filter(

@@ -5,7 +5,7 @@ import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 
-/** Identities for pods and controllers. */
+/** ServiceAccounts are identities for pods and controllers. */
 export const serviceAccounts: Resource = define('v1', 'serviceaccounts', {
   subresources: ['token'],
   cells: (object, nowMillis) => [nameOf(object), ageOf(object, nowMillis)],
@@ -20,7 +20,7 @@ export const serviceAccounts: Resource = define('v1', 'serviceaccounts', {
       : [],
 });
 
-/** An account has no secrets of other namespaces, and nothing else for a secret. */
+/** Reduces secret references to their names, because they can refer only to Secrets in the same namespace. */
 function withSecretsByName(account: JsonMap): JsonMap {
   if (account['secrets'] === undefined) return account;
   return {

@@ -10,7 +10,9 @@ import { define } from './define.ts';
 
 const field = 'spec.cidrs';
 
-/** Where the addresses of Services are taken from: a block of each family. */
+/**
+ * A ServiceCIDR is a range from which Service addresses are allocated, with at most one CIDR per IP family.
+ */
 export const serviceCidrs: Resource = define('networking.k8s.io/v1', 'servicecidrs', {
   subresources: ['status'],
   prepareForStatusUpdate: withMetadataOf,

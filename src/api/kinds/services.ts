@@ -17,13 +17,13 @@ import {
   usesNodePorts,
 } from './service-rules.ts';
 
-/** How long ClientIP affinity lasts when nobody says: 3 hours. */
+/** The default timeout of ClientIP session affinity: 3 hours. */
 const affinityTimeoutSecondsDefault = 10_800;
 
-/** Stable addresses for pods. The server allocates clusterIP and node ports of a service that is valid. */
+/** Services in an IPv4 cluster. The server allocates the cluster IP and node ports after validation. */
 export const services: Resource = servicesOf(['IPv4']);
 
-/** The same in a cluster whose services have addresses of these families, the first by default. */
+/** Defines Services for a cluster with the given IP families. The first is the default. */
 export function servicesOf(families: readonly IpFamily[]): Resource {
   return define('v1', 'services', {
     subresources: ['proxy', 'status'],
@@ -32,11 +32,11 @@ export function servicesOf(families: readonly IpFamily[]): Resource {
     allowCreateOnUpdate: true,
     defaults: defaultService,
     newStatus: () => ({ loadBalancer: {} }),
-    // Chosen by the server: nobody owns them, as nobody asked.
+    // Set here rather than as defaults, so that no field manager owns them.
     prepareForCreate: (service) => withAddressesAndFamilies(service, families),
     prepareForUpdate(service, old) {
       const prepared = prepareServiceForUpdate(service, old);
-      // What is going to be refused is not made up for.
+      // Do not fill in a shortened list, so that validation rejects it.
       const isShort = shortenedLists(mapOf(prepared['spec']), mapOf(old['spec'])).length > 0;
       return isShort ? prepared : withAddressesAndFamilies(prepared, families);
     },
@@ -88,14 +88,14 @@ function defaultPort(port: JsonMap): JsonMap {
 
 function withAddressesAndFamilies(service: JsonMap, configured: readonly IpFamily[]): JsonMap {
   const spec: Record<string, unknown> = { ...mapOf(service['spec']) };
-  // The old singular field leads, the list follows.
+  // `clusterIPs` is derived from the older `clusterIP` field.
   if (isFilled(spec['clusterIP']) && !isFilled(spec['clusterIPs'])) spec['clusterIPs'] = [spec['clusterIP']];
   if (spec['type'] !== 'ExternalName') defaultFamilies(spec, configured);
   return withParts(service, { spec });
 }
 
 function defaultFamilies(spec: Record<string, unknown>, configured: readonly IpFamily[]): void {
-  // Who selects no pods and has no address of his own may have endpoints of both families.
+  // A headless Service without a selector can have endpoints of both families.
   const isFree = isHeadless(spec) && Object.keys(mapOf(spec['selector'])).length === 0;
   spec['ipFamilyPolicy'] ??= isFree ? 'RequireDualStack' : 'SingleStack';
   const families = listOf(spec['ipFamilies']).map(textOf);
@@ -122,8 +122,8 @@ function defaultBalancerStatus(status: unknown): JsonMap {
 }
 
 /**
- * What a client did not say, because the server chose it, stays; what means nothing to the new type goes, unless the
- * client said it just now.
+ * Keeps the server-allocated values that an update omits. Drops fields that do not apply to the new type,
+ * unless this update changed them.
  */
 function prepareServiceForUpdate(service: JsonMap, old: JsonMap): JsonMap {
   const spec: Record<string, unknown> = { ...mapOf(service['spec']) };
@@ -137,7 +137,7 @@ function prepareServiceForUpdate(service: JsonMap, old: JsonMap): JsonMap {
     spec['ipFamilyPolicy'] ??= before['ipFamilyPolicy'];
     if (spec['ipFamilyPolicy'] === 'SingleStack' && before['ipFamilyPolicy'] !== 'SingleStack') {
       for (const field of ['clusterIPs', 'ipFamilies']) {
-        // Who wants one family keeps the first, and need not say what goes.
+        // Switching to SingleStack keeps the first item, so the client need not remove the second.
         if (equalJson(spec[field], before[field])) spec[field] = listOf(spec[field]).slice(0, 1);
       }
     }
@@ -181,12 +181,12 @@ function portsOf(spec: JsonMap): readonly JsonMap[] {
   return listOf(spec['ports']).map(mapOf);
 }
 
-/** Of a service that may have node ports: whether it gets them without asking. */
+/** For a type that supports node ports, reports whether they are allocated automatically. */
 function getsNodePorts(spec: JsonMap): boolean {
   return spec['type'] === 'NodePort' || spec['allocateLoadBalancerNodePorts'] !== false;
 }
 
-/** Ports are recognized by their names. */
+/** Keeps the allocated node ports, matching ports by name. */
 function keepNodePorts(spec: Record<string, unknown>, before: JsonMap): void {
   if (!isFilled(spec['ports'])) return;
   const had = new Map(portsOf(before).map((port) => [textOf(port['name']), port['nodePort']]));
@@ -241,7 +241,7 @@ function externalIpText(service: JsonMap, spec: JsonMap): string {
   }
 }
 
-/** Where a balancer can be reached, each once and sorted. */
+/** Returns the addresses of a load balancer, sorted and without duplicates. */
 export function balancerAddresses(status: unknown): readonly string[] {
   const ingress = listOf(mapOf(mapOf(status)['loadBalancer'])['ingress']).filter(isMap);
   const addresses = ingress.map((one) => textOf(one['ip']) || textOf(one['hostname']));

@@ -22,7 +22,7 @@ import { validateReplicaStatus } from './replica-status.ts';
 
 const fixedFields = ['selector', 'volumeClaimTemplates', 'serviceName', 'podManagementPolicy'];
 
-/** Pods with names and volumes of their own, which outlive them. */
+/** A StatefulSet manages pods with stable names and volumes that outlive them. */
 export const statefulSets: Resource = define('apps/v1', 'statefulsets', {
   subresources: ['scale', 'status'],
   cells(object, nowMillis) {
@@ -70,7 +70,7 @@ export const statefulSets: Resource = define('apps/v1', 'statefulsets', {
     const { revisionHistoryLimit, volumeClaimTemplates } = mapOf(object['spec']);
     const warnings = templateWarnings(object, old);
     eachAt(volumeClaimTemplates, 'spec.volumeClaimTemplates', (claim, path) => {
-      // The real server names the field so, and only of updates.
+      // kube-apiserver adds `.Spec` to this path only on update.
       warnings.push(...claimWarnings(mapOf(claim['spec']), old === undefined ? path : `${path}.Spec`));
     });
     if (Number(revisionHistoryLimit ?? 0) >= 0) return warnings;
@@ -94,7 +94,7 @@ function defaultStatefulSet(object: JsonMap): JsonMap {
       template: defaultTemplate(spec['template']),
       podManagementPolicy: textOf(spec['podManagementPolicy']) || 'OrderedReady',
       updateStrategy:
-        // Who names the type and no partition gets none.
+        // An explicit type without `rollingUpdate` gets no default partition.
         type === 'RollingUpdate' && (strategy['type'] === undefined || isMap(strategy['rollingUpdate']))
           ? { type, rollingUpdate: { partition: 0, ...mapOf(strategy['rollingUpdate']) } }
           : { ...strategy, type },
@@ -146,7 +146,7 @@ function validateStatefulSet(object: JsonMap): readonly FieldError[] {
   return errors.list;
 }
 
-/** What cannot be changed is not held against an update. */
+/** Validates the immutable fields. It runs only on create, because an update could not correct them. */
 function validateFixedFields(object: JsonMap): readonly FieldError[] {
   const errors = new FieldErrors();
   const spec = mapOf(object['spec']);
@@ -158,7 +158,10 @@ function validateFixedFields(object: JsonMap): readonly FieldError[] {
   return errors.list;
 }
 
-/** The template as its pods will be: each has volumes of the set's claims, and the names that the set gives it. */
+/**
+ * Returns the template as the pods will have it: with a volume for each claim template, and without the
+ * hostname and subdomain that the controller sets.
+ */
 function templateWithClaims(spec: JsonMap): JsonMap {
   const template = mapOf(spec['template']);
   const claims = listOf(spec['volumeClaimTemplates']).map((claim) =>

@@ -14,7 +14,7 @@ import { define, withParts } from './define.ts';
 const parametersMax = 512;
 const parametersMaxBytes = 256 * 1024;
 
-/** What kinds of storage there are, and who makes the volumes. */
+/** A StorageClass describes a kind of storage and the provisioner of its volumes. */
 export const storageClasses: Resource = define('storage.k8s.io/v1', 'storageclasses', {
   cells: (object, nowMillis) => [
     isDefaultClass(object) ? `${nameOf(object)} (default)` : nameOf(object),
@@ -68,7 +68,7 @@ function isDefaultClass(object: JsonMap): boolean {
   ].some((name) => annotations[name] === 'true');
 }
 
-/** What a class is may not change: its volumes are there. */
+/** Forbids changes to the given fields of a class, because existing volumes depend on them. */
 export function forbidChanges(
   object: JsonMap,
   old: JsonMap,
