@@ -15,7 +15,7 @@ import type { View } from './define.ts';
 export const resourceMetrics = { group: 'metrics.k8s.io', version: 'v1beta1' } as const;
 
 const usage: JsonMap = {
-  description: 'Cores of processors, and the memory that cannot be taken back.',
+  description: 'CPU usage in cores, and the memory working set.',
   type: 'object',
   additionalProperties: { type: 'string' },
 };
@@ -29,7 +29,7 @@ export const podMetrics: View = metricsView(
   'PodMetrics',
   {
     containers: {
-      description: 'What each of its containers uses.',
+      description: 'The resource usage of each container in the pod.',
       type: 'array',
       items: { type: 'object', properties: { name: { type: 'string' }, usage } },
     },
@@ -65,8 +65,12 @@ function metricsView(
     publishedSchema: {
       type: 'object',
       properties: {
-        timestamp: { description: 'When the window ends.', type: 'string', format: 'date-time' },
-        window: { description: 'How long was measured: 15.02s.', type: 'string' },
+        timestamp: {
+          description: 'The end of the measurement interval.',
+          type: 'string',
+          format: 'date-time',
+        },
+        window: { description: 'The length of the measurement interval, such as 15.02s.', type: 'string' },
         ...properties,
       },
     },
