@@ -14,7 +14,7 @@ import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 import { define } from './define.ts';
 import { checkLocalReference } from './ingressclasses.ts';
-import { checkBalancerStatus } from './service-rules.ts';
+import { checkBalancerStatus } from './service-validation.ts';
 import { balancerAddresses } from './services.ts';
 
 const classAnnotation = 'kubernetes.io/ingress.class';

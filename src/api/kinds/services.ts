@@ -15,7 +15,7 @@ import {
   serviceWarnings,
   shortenedLists,
   usesNodePorts,
-} from './service-rules.ts';
+} from './service-validation.ts';
 
 /** The default timeout of ClientIP session affinity: 3 hours. */
 const affinityTimeoutSecondsDefault = 10_800;
