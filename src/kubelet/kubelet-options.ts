@@ -23,7 +23,10 @@ export interface KubeletOptions {
   readonly tls: 'mutual' | 'none';
   /** The CIDR from which pods get their addresses. In a single-machine cluster it is part of 127.0.0.0/8. */
   readonly podCidr: string;
-  /** Whether the kubelet creates its Node and sets `spec.podCIDR`. If false, the caller does both. Defaults to true. */
+  /**
+   * Whether the kubelet creates its Node and sets `spec.podCIDR`. If false, the caller does both. Defaults to
+   * true.
+   */
   readonly registerNode?: boolean;
   /** The absolute path of the kubelet's data directory. */
   readonly dataDirectory: string;

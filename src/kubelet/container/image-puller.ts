@@ -33,7 +33,9 @@ export class ImagePuller {
     this.#timing = timing;
   }
 
-  /** Returns the runtime's reference to the image. `name` identifies the container or volume, for the backoff. */
+  /**
+   * Returns the runtime's reference to the image. `name` identifies the container or volume, for the backoff.
+   */
   async pull(
     { name, image, imagePullPolicy }: ImageRequest,
     secrets: readonly Secret[],

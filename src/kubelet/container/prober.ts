@@ -101,7 +101,10 @@ export class ContainerProber {
     else known.count++;
   }
 
-  /** An exception makes the outcome unknown, so that a bug in the kubelet does not restart a healthy container. */
+  /**
+   * An exception makes the outcome unknown, so that a bug in the kubelet does not restart a healthy
+   * container.
+   */
   async #probe(kind: ProbeKind, probe: Probe): ReturnType<typeof runProbe> {
     try {
       return await runProbe(this.#platform, probe, this.#probed);

@@ -135,8 +135,8 @@ export class ContainerStarter {
   }
 
   /**
-   * Pulls the container's image and those of its image volumes. Returns the references of the latter by volume
-   * name, or undefined if the container has to wait.
+   * Pulls the container's image and those of its image volumes. Returns the references of the latter by
+   * volume name, or undefined if the container has to wait.
    */
   async #pullImages(pod: Pod, container: Container): Promise<ReadonlyMap<string, string> | undefined> {
     const { objects, events, volumes, volumeImages } = this.#dependencies;

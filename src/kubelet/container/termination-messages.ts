@@ -15,7 +15,9 @@ const logBytesMax = 2048;
 /** World-writable, because the container may run as any user. */
 const fileMode = 0o666;
 
-/** The directory for the message files. It has another name if one of the pod's volumes needs the usual one. */
+/**
+ * The directory for the message files. It has another name if one of the pod's volumes needs the usual one.
+ */
 export function messagesDirectoryOf(podDirectory: string, { spec }: Pod): string {
   const volumes = (spec.volumes ?? []) as readonly { readonly name: string }[];
   const isTaken = volumes.some(({ name }) => name === 'messages');

@@ -196,7 +196,10 @@ export class Evictor {
     return emptyDirs;
   }
 
-  /** The disk usage of running containers, by pod uid. Empty if the runtime fails, so that other checks proceed. */
+  /**
+   * The disk usage of running containers, by pod uid. Empty if the runtime fails, so that other checks
+   * proceed.
+   */
   async #containerStorage(): Promise<ReadonlyMap<string, readonly ContainerStorage[]>> {
     try {
       const usages = await podUsages(this.#options.runtime, this.#options.pods);

@@ -10,7 +10,10 @@ import { containFailure } from '../failures.ts';
 import type { KubeletOptions } from '../kubelet-options.ts';
 
 const leaseNamespace = 'kube-node-lease';
-/** Far shorter than the timeout of other requests, so that a renewal reaches another server before the lease expires. */
+/**
+ * Far shorter than the timeout of other requests, so that a renewal reaches another server before the lease
+ * expires.
+ */
 const leaseTimeoutMillis = 3_000;
 
 /** Renews the Lease `kube-node-lease/NODE`, which is a much smaller heartbeat than the node's status. */

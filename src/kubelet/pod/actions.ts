@@ -152,7 +152,8 @@ export function planPod(view: PodView): PodPlan {
   }
 
   if (view.finished) {
-    // Its address is freed. Its logs stay until it is deleted, unless it was evicted: then its disk space is freed.
+    // Its address is freed. Its logs stay until it is deleted, unless it was evicted: then its disk space is
+    // freed.
     const actions: PodAction[] = [...stopAll];
     if (running.length > 0 || sandbox === undefined) return plan(actions);
     if (isEvictionRecorded(pod)) actions.push({ type: 'removeSandbox' });

@@ -1,6 +1,6 @@
 /**
- * Checks for values from the API that become paths or host names on the node. The API server validates them too,
- * but the kubelet runs as root and must not depend on that.
+ * Checks for values from the API that become paths or host names on the node. The API server validates them
+ * too, but the kubelet runs as root and must not depend on that.
  */
 
 import { allContainers } from '../../api/pods/all-containers.ts';
@@ -33,7 +33,9 @@ export function checkPodNames({ metadata, spec }: Pod): PodFailure | undefined {
   return { reason: 'UnexpectedAdmissionError', message };
 }
 
-/** The uid as a path segment. A pod with an unsafe uid never runs, but the kubelet still cleans up after it. */
+/**
+ * The uid as a path segment. A pod with an unsafe uid never runs, but the kubelet still cleans up after it.
+ */
 export function uidSegmentOf({ metadata: { uid } }: Pod): string {
   return safeName.test(uid) ? uid : `invalid-${fnv1a64(uid).toString(16)}`;
 }
@@ -46,7 +48,9 @@ export function checkRelativePath(path: string): string | undefined {
   return undefined;
 }
 
-/** Makes a path in a container absolute and removes `.` and `..`, so that it stays below the container's root. */
+/**
+ * Makes a path in a container absolute and removes `.` and `..`, so that it stays below the container's root.
+ */
 export function normalizeContainerPath(path: string): string {
   const segments: string[] = [];
   for (const segment of path.split('/')) {

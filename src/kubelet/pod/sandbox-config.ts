@@ -19,7 +19,9 @@ type Dns = NonNullable<PodSandboxConfig['dns']>;
 export interface HostResolver {
   /** The settings in the node's /etc/resolv.conf. */
   readonly hostDns: Dns;
-  /** The settings for pods with their own network. Present only if they cannot reach the servers in `hostDns`. */
+  /**
+   * The settings for pods with their own network. Present only if they cannot reach the servers in `hostDns`.
+   */
   readonly upstreamDns?: Dns;
 }
 

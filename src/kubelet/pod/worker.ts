@@ -411,8 +411,9 @@ const deadlineExceeded: PodFailure = {
 };
 
 /**
- * How long the gap between a container and its replacement with another image goes unreported. Kubernetes replaces
- * the container within one sync, so a pod without a readiness probe stays Ready. A slow pull is still reported.
+ * How long the gap between a container and its replacement with another image goes unreported. Kubernetes
+ * replaces the container within one sync, so a pod without a readiness probe stays Ready. A slow pull is
+ * still reported.
  */
 const replacementMillisMax = 2_000;
 

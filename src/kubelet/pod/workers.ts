@@ -97,7 +97,9 @@ export class PodWorkers {
     return worker;
   }
 
-  /** Removes the sandboxes and directories of pods that no longer exist. Returns false if it must be retried. */
+  /**
+   * Removes the sandboxes and directories of pods that no longer exist. Returns false if it must be retried.
+   */
   async #removeOrphans(known: readonly Pod[]): Promise<boolean> {
     const uids = new Set(known.map((pod) => pod.metadata.uid));
     const isKnown = (uid: string): boolean => uids.has(uid) || this.#workers.has(uid);

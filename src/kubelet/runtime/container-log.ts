@@ -171,7 +171,8 @@ export class ContainerLog {
     this.#isDrained = true;
     await this.#copying;
     if (this.#released) return;
-    // A last line without a newline is a partial entry, so that readers get exactly the bytes that were written.
+    // A last line without a newline is a partial entry, so that readers get exactly the bytes that were
+    // written.
     const last = streams.flatMap((stream) => {
       const piece = this.#splitters[stream].finish();
       return piece === undefined ? [] : [{ stream, pieces: [{ content: piece, partial: true }] }];

@@ -151,10 +151,10 @@ export interface PodSandboxConfig {
   /** The pod's cgroup, such as `/kubepods/burstable/podUID`. */
   readonly cgroupParent?: string;
   /**
-   * Kernel parameters to set in the pod's network and IPC namespaces, by dotted name (`net.ipv4.tcp_syncookies`).
-   * The kubelet passes only names from its list of safe sysctls, and none for a namespace shared with the host.
-   * The values are untrusted text. They override the runtime's defaults. A runtime that cannot set one rejects
-   * the sandbox or its containers with 'Unsupported'.
+   * Kernel parameters to set in the pod's network and IPC namespaces, by dotted name
+   * (`net.ipv4.tcp_syncookies`). The kubelet passes only names from its list of safe sysctls, and none for a
+   * namespace shared with the host. The values are untrusted text. They override the runtime's defaults. A
+   * runtime that cannot set one rejects the sandbox or its containers with 'Unsupported'.
    */
   readonly sysctls?: Readonly<Record<string, string>>;
 }
@@ -215,8 +215,8 @@ export interface Mount {
   readonly containerPath: string;
   readonly readOnly: boolean;
   /**
-   * Whether later mounts below the path propagate from the host to the container (rslave) or in both directions
-   * (rshared). By default they do not propagate (rprivate).
+   * Whether later mounts below the path propagate from the host to the container (rslave) or in both
+   * directions (rshared). By default they do not propagate (rprivate).
    */
   readonly propagation?: 'HostToContainer' | 'Bidirectional';
   /**

@@ -92,8 +92,8 @@ export class PodVolumes {
   }
 
   /**
-   * Returns a container's mounts. Call it after `setUp`. `imageRefs` has the pulled image of each image volume, by
-   * volume name. Rejects with a VolumeError or DiskError.
+   * Returns a container's mounts. Call it after `setUp`. `imageRefs` has the pulled image of each image
+   * volume, by volume name. Rejects with a VolumeError or DiskError.
    */
   async mountsOf(
     { volumeMounts = [] }: Container,

@@ -5,7 +5,9 @@ import { expandVariables, variablesIn } from '../pod/environment.ts';
 import { checkRelativePath } from '../pod/paths.ts';
 import { VolumeError } from './volume.ts';
 
-/** Returns the mount's `subPath` or expanded `subPathExpr`, or '' for the whole volume. Throws a VolumeError. */
+/**
+ * Returns the mount's `subPath` or expanded `subPathExpr`, or '' for the whole volume. Throws a VolumeError.
+ */
 export function expandSubPath(
   { subPath = '', subPathExpr = '' }: VolumeMount,
   environment: Readonly<Record<string, string>>,

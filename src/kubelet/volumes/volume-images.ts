@@ -6,8 +6,9 @@ import { listIfExists, readWhole, replaceWhole } from '../runtime/files.ts';
 const directoryName = 'volume.images';
 
 /**
- * Records which images a pod mounts as volumes, so that image garbage collection keeps them. The records are files
- * in the pod's directory, so they survive a restart of the kubelet and are removed with the pod's volumes.
+ * Records which images a pod mounts as volumes, so that image garbage collection keeps them. The records are
+ * files in the pod's directory, so they survive a restart of the kubelet and are removed with the pod's
+ * volumes.
  */
 export class VolumeImages {
   readonly #disk: Disk;

@@ -1,11 +1,11 @@
 /**
  * The mount tables of a container, in the format of fstab(5), so that one `mount` process makes many mounts.
  *
- * Invariants
- *   M1  Mount options contain no path from outside. Overlay layers are numbered links in the run directory, so
- *       the options of 127 layers take 400 bytes, and a comma or colon in a path has no effect.
- *   M2  Before `pivot_root`, no mount target depends on the content of the image. Volumes wait in the stage.
- *   M3  No mount is shared with the host, except Bidirectional volumes.
+ * Invariants:
+ * - M1: Mount options contain no path from outside. Overlay layers are numbered links in the run directory,
+ *   so the options of 127 layers take 400 bytes, and a comma or colon in a path has no effect.
+ * - M2: Before `pivot_root`, no mount target depends on the content of the image. Volumes wait in the stage.
+ * - M3: No mount is shared with the host, except Bidirectional volumes.
  */
 
 import { cgroupRoot } from './cgroups.ts';

@@ -2,11 +2,12 @@
  * The two shell scripts that start a container. They report `ready`, or `failed` and the reason, on
  * descriptor 3.
  *
- * Invariants
- *   S1  Every value from a pod or an image is quoted. Paths are absolute, so that none is taken for an option.
- *   S2  The host's root is detached before any path is resolved in the image or a volume. A symbolic link can
- *       therefore only lead to another place in the container.
- *   S3  No tool runs after a volume has covered the tools, because they have the host's privileges.
+ * Invariants:
+ * - S1: Every value from a pod or an image is quoted. Paths are absolute, so that none is taken for an
+ *   option.
+ * - S2: The host's root is detached before any path is resolved in the image or a volume. A symbolic link can
+ *   therefore only lead to another place in the container.
+ * - S3: No tool runs after a volume has covered the tools, because they have the host's privileges.
  */
 
 import { quote, quoteAll } from '../shell.ts';

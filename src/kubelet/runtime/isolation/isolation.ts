@@ -90,7 +90,9 @@ export interface ImageMount {
   readonly containerPath: string;
   /** Layer directories, the top one first. The list may be empty. */
   readonly layers: readonly string[];
-  /** A relative path of a directory in the merged layers, without symbolic links or `..`. Empty for the root. */
+  /**
+   * A relative path of a directory in the merged layers, without symbolic links or `..`. Empty for the root.
+   */
   readonly subPath: string;
 }
 
