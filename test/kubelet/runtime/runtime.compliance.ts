@@ -375,42 +375,43 @@ export function runtimeCompliance(
       });
     });
 
-    describe('attach', () => {
-      itIfSupported('shell', 'connects to the main process until it exits', async (subject, runtime) => {
-        const command = ['sh', '-c', 'cat; echo over; echo problem >&2'];
-        const config = containerOf(subject, command, { input: 'once' });
-        const id = await runtime.createContainer(await runtime.runPodSandbox(subject.pod), config);
-        await runtime.startContainer(id);
-        const { program, text } = await attach(runtime, id, false);
-        program.pipes?.write(encodeUtf8('one\ntwo'));
-        program.pipes?.end();
-        expect(await program.exited).toEqual({ exitCode: 0 });
-        expect(text).toEqual({ stdout: 'one\ntwoover\n', stderr: 'problem\n' });
-        await untilExited(subject, runtime, id);
-        await expectRuntimeError(attach(runtime, id, false), 'NotFound');
-      });
+    if (can.shell)
+      describe('attach', () => {
+        itIfSupported('shell', 'connects to the main process until it exits', async (subject, runtime) => {
+          const command = ['sh', '-c', 'cat; echo over; echo problem >&2'];
+          const config = containerOf(subject, command, { input: 'once' });
+          const id = await runtime.createContainer(await runtime.runPodSandbox(subject.pod), config);
+          await runtime.startContainer(id);
+          const { program, text } = await attach(runtime, id, false);
+          program.pipes?.write(encodeUtf8('one\ntwo'));
+          program.pipes?.end();
+          expect(await program.exited).toEqual({ exitCode: 0 });
+          expect(text).toEqual({ stdout: 'one\ntwoover\n', stderr: 'problem\n' });
+          await untilExited(subject, runtime, id);
+          await expectRuntimeError(attach(runtime, id, false), 'NotFound');
+        });
 
-      itIfSupported('shell', 'supports a terminal, detaching and reattaching', async (subject, runtime) => {
-        const script = `trap 'exit 9' TERM; while read -r line; do echo "<$line> $(stty size)"; done`;
-        const config = { input: 'once', terminal: true } as const;
-        const sandbox = await runtime.runPodSandbox(subject.pod);
-        const command = ['sh', '-c', script];
-        const id = await runtime.createContainer(sandbox, containerOf(subject, command, config));
-        await runtime.startContainer(id);
-        for (const columns of [101, 102]) {
-          const { program, text } = await attach(runtime, id, true);
-          program.resize({ rows: 33, columns });
-          while (!text.stdout.includes(`<hi> 33 ${columns}\r\n`)) {
-            program.pipes?.write(encodeUtf8('hi\n'));
-            await subject.platform.clock.sleep(50);
+        itIfSupported('shell', 'supports a terminal, detaching and reattaching', async (subject, runtime) => {
+          const script = `trap 'exit 9' TERM; while read -r line; do echo "<$line> $(stty size)"; done`;
+          const config = { input: 'once', terminal: true } as const;
+          const sandbox = await runtime.runPodSandbox(subject.pod);
+          const command = ['sh', '-c', script];
+          const id = await runtime.createContainer(sandbox, containerOf(subject, command, config));
+          await runtime.startContainer(id);
+          for (const columns of [101, 102]) {
+            const { program, text } = await attach(runtime, id, true);
+            program.resize({ rows: 33, columns });
+            while (!text.stdout.includes(`<hi> 33 ${columns}\r\n`)) {
+              program.pipes?.write(encodeUtf8('hi\n'));
+              await subject.platform.clock.sleep(50);
+            }
+            program.signal('SIGKILL');
           }
-          program.signal('SIGKILL');
-        }
-        expect(await runtime.containerStatus(id)).toMatchObject({ state: 'Running' });
-        await runtime.stopContainer(id, 10_000);
-        expect(await runtime.containerStatus(id)).toMatchObject({ state: 'Exited' });
+          expect(await runtime.containerStatus(id)).toMatchObject({ state: 'Running' });
+          await runtime.stopContainer(id, 10_000);
+          expect(await runtime.containerStatus(id)).toMatchObject({ state: 'Exited' });
+        });
       });
-    });
 
     describe('a restarted agent', () => {
       it('finds sandboxes, exited containers and their logs', () =>

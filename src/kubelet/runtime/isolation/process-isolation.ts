@@ -93,10 +93,7 @@ export class ProcessIsolation implements Isolation {
 
   update(): Promise<void> {
     return Promise.reject(
-      new RuntimeError(
-        'Unsupported',
-        'this node does not enforce resource limits: its containers are plain processes',
-      ),
+      new RuntimeError('Unsupported', 'cannot update resources: containers on this node are plain processes'),
     );
   }
 
