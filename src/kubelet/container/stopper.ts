@@ -40,9 +40,9 @@ export class ContainerStopper {
 
   /** Starts stopping a container and returns immediately. A later call may shorten the grace period. */
   stop(pod: Pod, podIP: string, action: Extract<PodAction, { type: 'stopContainer' }>): void {
-    const { id, name, graceMillis, why } = action;
+    const { id, name, graceMillis, reason } = action;
     let killAtMillis = this.#platform.clock.monotonicMillis() + graceMillis;
-    if (why === 'terminating')
+    if (reason === 'terminating')
       killAtMillis = this.#podEndsAtMillis = Math.min(this.#podEndsAtMillis, killAtMillis);
     const existing = this.#stopping.get(id);
     if (existing !== undefined) {
@@ -56,7 +56,7 @@ export class ContainerStopper {
       terminating: `Stopping container ${name}`,
       unhealthy: `Container ${name} failed liveness probe, will be restarted`,
       outdated: `Container ${name} definition changed, will be restarted`,
-    }[why];
+    }[reason];
     this.#events.record('Normal', 'Killing', message);
     const stopping: Stopping = { graceMillis, killAtMillis, reschedule: () => {} };
     this.#stopping.set(id, stopping);

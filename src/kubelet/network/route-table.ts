@@ -15,13 +15,13 @@ export interface NodeRoute {
 }
 
 /**
- * Makes `wanted` the kernel's routes to other nodes in one family. A route that the kernel rejects does not
+ * Makes `desired` the kernel's routes to other nodes in one family. A route that the kernel rejects does not
  * affect the others. Returns the errors by pod CIDR.
  */
 export async function replaceRoutes(
   commands: NetworkCommands,
   family: IpFamily,
-  wanted: readonly NodeRoute[],
+  desired: readonly NodeRoute[],
 ): Promise<ReadonlyMap<IpPrefix, string>> {
   const flag = family === 'IPv4' ? cmd`-4` : cmd`-6`;
   const listed = await commands.ipJson(flag, cmd`route`, cmd`list`, cmd`proto`, routeProtocol);
@@ -32,7 +32,7 @@ export async function replaceRoutes(
     }),
   );
   const problems = new Map<IpPrefix, string>();
-  for (const { podCidr, via } of wanted) {
+  for (const { podCidr, via } of desired) {
     if (present.get(podCidr) === via) continue;
     try {
       await commands.ip([cmd`route replace ${podCidr} via ${via} proto ${routeProtocol}`]);
@@ -41,7 +41,7 @@ export async function replaceRoutes(
       problems.set(podCidr, error.stderr.trim());
     }
   }
-  const stale = [...present.keys()].filter((cidr) => !wanted.some(({ podCidr }) => podCidr === cidr));
+  const stale = [...present.keys()].filter((cidr) => !desired.some(({ podCidr }) => podCidr === cidr));
   if (stale.length > 0)
     await commands.ip(stale.map((cidr) => cmd`route delete ${cidr} proto ${routeProtocol}`));
   return problems;

@@ -38,7 +38,7 @@ export type PodAction =
       readonly id: string;
       readonly name: string;
       readonly graceMillis: number;
-      readonly why: StopReason;
+      readonly reason: StopReason;
     };
 
 export interface PodPlan {
@@ -254,8 +254,8 @@ function dueContainers(
   return initContainers.filter((container, i) => i === next || (i < next && isSidecar(container)));
 }
 
-function stop(container: RuntimeContainer, graceMillis: number, why: StopReason): PodAction {
-  return { type: 'stopContainer', id: container.id, name: container.name, graceMillis, why };
+function stop(container: RuntimeContainer, graceMillis: number, reason: StopReason): PodAction {
+  return { type: 'stopContainer', id: container.id, name: container.name, graceMillis, reason };
 }
 
 function plan(actions: readonly PodAction[], rest?: Partial<Omit<PodPlan, 'actions'>>): PodPlan {

@@ -69,6 +69,6 @@ function amountOf(name: string, quantity: Quantity): number {
   return name === 'cpu' ? quantityMilliValue(quantity) : quantityValue(quantity);
 }
 
-function failed(predicate: string, why: string): PodFailure {
-  return { reason: predicate, message: `Predicate ${predicate} failed: ${why}` };
+function failed(predicate: string, cause: string): PodFailure {
+  return { reason: predicate, message: `Predicate ${predicate} failed: ${cause}` };
 }

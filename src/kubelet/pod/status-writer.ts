@@ -156,14 +156,14 @@ export class PodStatusWriter {
 }
 
 /**
- * Returns the strategic merge patch from `stored` to `wanted`. `podIPs` is replaced instead of merged, so
+ * Returns the strategic merge patch from `stored` to `desired`. `podIPs` is replaced instead of merged, so
  * that a pod with a new sandbox does not keep its old address.
  */
-export function statusPatch(wanted: PodStatus, stored: PodStatus | undefined): unknown {
-  const { podIPs } = wanted;
+export function statusPatch(desired: PodStatus, stored: PodStatus | undefined): unknown {
+  const { podIPs } = desired;
   return {
-    ...wanted,
-    conditions: conditionsPatch(wanted.conditions, stored?.conditions),
+    ...desired,
+    conditions: conditionsPatch(desired.conditions, stored?.conditions),
     ...(podIPs !== undefined && { podIPs: [{ $patch: 'replace' }, ...podIPs] }),
   };
 }
@@ -173,13 +173,13 @@ export function statusPatch(wanted: PodStatus, stored: PodStatus | undefined): u
  * set to null. Resize conditions are deleted when the resize is complete.
  */
 function conditionsPatch(
-  wanted: readonly Condition[] | undefined,
+  desired: readonly Condition[] | undefined,
   stored: readonly Condition[] | undefined,
 ): Readonly<Record<string, unknown>>[] {
   const finishedResizes = (stored ?? [])
-    .filter(({ type }) => type.startsWith(resizeConditions) && !wanted?.some((each) => each.type === type))
+    .filter(({ type }) => type.startsWith(resizeConditions) && !desired?.some((each) => each.type === type))
     .map(({ type }) => ({ type, $patch: 'delete' }));
-  const updated = (wanted ?? []).map((condition) => {
+  const updated = (desired ?? []).map((condition) => {
     const before = stored?.find((candidate) => candidate.type === condition.type) ?? {};
     const removed = Object.keys(before).filter((name) => !(name in condition));
     return { ...condition, ...Object.fromEntries(removed.map((name) => [name, null])) };

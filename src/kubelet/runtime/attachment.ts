@@ -9,17 +9,17 @@ import type { AttachOptions, ContainerProcess, TerminalSize } from './runtime.ts
  */
 export async function attachTo(
   { program, log, ended }: RunningContainer,
-  place: ContainerHandle,
+  handle: ContainerHandle,
   options: AttachOptions,
   resize: (size: TerminalSize) => void,
 ): Promise<ContainerProcess> {
   const reader: OutputReader = { output: options.output, isBusy: false };
   log.tap.add(reader);
-  const isWriter = options.input && place.input !== undefined;
+  const isWriter = options.input && handle.input !== undefined;
   const input = isWriter ? await program.openInput(() => options.talks.drained()) : undefined;
   const endInput = (): void => {
     // With a TTY, stdin stays open so that a client can reattach, as kubectl expects and containerd does.
-    if (place.input === 'once' && place.terminal !== true) input?.end();
+    if (handle.input === 'once' && handle.terminal !== true) input?.end();
     else input?.leave();
   };
   return {

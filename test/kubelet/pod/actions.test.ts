@@ -27,7 +27,7 @@ function formatAction(action: PodAction): string {
     case 'startContainer':
       return `start ${action.container.name}#${action.attempt}`;
     case 'stopContainer':
-      return `stop ${action.id} in ${action.graceMillis / 1000}s (${action.why})`;
+      return `stop ${action.id} in ${action.graceMillis / 1000}s (${action.reason})`;
     default:
       return action.type;
   }
