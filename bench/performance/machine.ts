@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 
-/** What stored figures were measured on, and how busy it was with other things. */
+/** Describes the machine and its current load, for saving with the results. */
 export function machine(): Record<string, unknown> {
   const load = readFileSync('/proc/loadavg', 'latin1').split(' ')[0];
   return {

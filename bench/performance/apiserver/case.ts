@@ -3,25 +3,28 @@ import type { Slots } from '../../../src/base/slots.ts';
 import type { LoadClient } from './client.ts';
 import type { Server } from './server.ts';
 
-/** One figure of the server, beside a real kube-apiserver's. */
+/** One measurement of the server, with the corresponding value for kube-apiserver. */
 export interface Figure {
   readonly title: string;
   readonly unit: string;
   readonly value: number;
-  /** Of a real kube-apiserver 1.36.2 on a quiet machine with two cores: TLS, JSON, etcd with fsync. */
+  /**
+   * Reference value from kube-apiserver 1.36.2 on an idle two-core machine, with TLS, JSON and etcd with
+   * fsync.
+   */
   readonly real?: number;
-  /** At most. Absent: it is only told. */
+  /** Upper bound for `value`. If absent, the value is only reported. */
   readonly target?: number;
 }
 
-/** What the cases work with. `pods` are there before all but the first. */
+/** The environment of a case. The first case creates `pods` pods, which all later cases use. */
 export interface Context {
   readonly server: Server;
   readonly client: LoadClient;
-  /** A share of the work, to see that it runs. */
+  /** Fraction of the full workload to run. Smoke tests use less than 1. */
   readonly scale: number;
   readonly pods: number;
-  /** One slot for all servers that are compared: they are under load in turn. */
+  /** A single slot shared by the servers being compared, so that they take turns under load. */
   readonly turn: Slots;
 }
 
@@ -30,7 +33,10 @@ export type Case = (context: Context) => AsyncGenerator<Figure, void>;
 type Call = (index: number) => ReturnType<LoadClient['ask']>;
 
 const inFlight = 32;
-/** A machine's speed changes by a quarter within seconds. Servers that take so many turns have had the same machine. */
+/**
+ * Machine speed varies by a quarter within seconds. Interleaving this many turns evens that out between
+ * servers.
+ */
 const turnsEach = 8;
 
 /** Runs `count` calls, `inFlight` at a time. */
@@ -41,7 +47,10 @@ export function callAll(count: number, call: Call, expected: number): Promise<vo
   });
 }
 
-/** The same in turns. Tells the server's CPU time for each call, in microseconds, with what it does between its turns. */
+/**
+ * Like `callAll`, but takes turns with the other server. Returns the server's CPU time per call in
+ * microseconds, including its background work between turns.
+ */
 export async function microsEach(
   { server, turn }: Context,
   count: number,

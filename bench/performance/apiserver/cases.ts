@@ -6,7 +6,10 @@ import { flood } from './flood.ts';
 import { heartbeats } from './heartbeats.ts';
 import type { Server } from './server.ts';
 
-/** By the names that `--only` knows, in the order in which they run. `create` makes what the others need, and always runs. */
+/**
+ * The cases in execution order, by their `--only` names. `create` always runs, because the others use its
+ * pods.
+ */
 export const cases: Readonly<Record<string, Case>> = {
   create,
   get,
@@ -21,22 +24,24 @@ export const cases: Readonly<Record<string, Case>> = {
   'create-later': createLater,
 };
 
-/** Those that keep a pace of their own, and need the machine to themselves from their first request to their last. */
+/** Cases that set their own pace, and so need exclusive use of the machine while they run. */
 export const pacedCases: ReadonlySet<Case> = new Set([watch, heartbeats, flood]);
 
 const podCount = 5300;
 const watcherCount = 200;
-/** Events between two looks at whether all have been read. */
+/** Number of events sent before waiting for all watchers to catch up. */
 const burst = 50;
 const burstMillisMax = 30_000;
 const pods = '/api/v1/namespaces/default/pods';
 
-/** What the cases work with on one server. `scale`: a share of the work. */
+/**
+ * Returns the context for running the cases on one server. `scale` is the fraction of the workload to run.
+ */
 export function contextOf(server: Server, client: LoadClient, scale: number, turn: Slots): Context {
   return { server, client, scale, turn, pods: Math.ceil(podCount * scale) };
 }
 
-/** A pod as a Deployment's controller makes it: 2.3 kB once it is stored, as those were of which the real figures are. */
+/** Encodes a typical Deployment pod. It is 2.3 kB when stored, like the pods behind the reference values. */
 function podNamed(name: string): Uint8Array {
   return encodeUtf8(
     JSON.stringify({
@@ -74,7 +79,8 @@ async function* create(context: Context): AsyncGenerator<Figure, void> {
   yield { title: 'ready', unit: 'ms', value: server.readyMillis, real: 7000, target: 1000 };
   const ask = (index: number): ReturnType<LoadClient['ask']> =>
     client.ask('POST', pods, podNamed(nameOf(index)));
-  // The first ones are slower still; a quarter of what the others cost is the compiler's.
+  // Warm up, because the first requests are slower. JIT compilation is still a quarter of the cost of the
+  // rest.
   const warm = Math.ceil(count / 5);
   await microsEach(context, warm, ask, 201);
   const value = await microsEach(context, count - warm, (index) => ask(warm + index), 201);
@@ -90,7 +96,7 @@ async function* get(context: Context): AsyncGenerator<Figure, void> {
   yield { title: 'get a pod', unit: 'µs CPU', value, real: 875, target: 130 };
 }
 
-/** Never the same twice: a patch that changes nothing is not written. */
+/** Makes every patch unique, because the server does not write a no-op patch. */
 let patches = 0;
 
 function patchOne({ client, pods: count }: Context, index: number): ReturnType<LoadClient['ask']> {
@@ -108,7 +114,7 @@ async function* patch(context: Context): AsyncGenerator<Figure, void> {
 
 async function* list(context: Context): AsyncGenerator<Figure, void> {
   const { client, scale, pods: count } = context;
-  // CPU time is told in ticks of 10 ms: of pages it takes more to see one.
+  // CPU time has a resolution of 10 ms, so the cheaper page requests need more repetitions.
   for (const [title, query, lists, real, target] of [
     [`list ${count} pods`, '', 100, 303_000, 15_000],
     ['list a page of 500', '?limit=500', 1000, 32_000, 1600],
@@ -120,7 +126,7 @@ async function* list(context: Context): AsyncGenerator<Figure, void> {
   }
 }
 
-/** As kubectl lists. The real figure is that of a first page, 10.6 times. */
+/** Lists in pages, as kubectl does. The reference value is that of a first page, multiplied by 10.6. */
 async function* pages(context: Context): AsyncGenerator<Figure, void> {
   const { client, scale, pods: count } = context;
   const ask = async (token = ''): ReturnType<LoadClient['ask']> => {
@@ -139,7 +145,7 @@ async function* pages(context: Context): AsyncGenerator<Figure, void> {
   };
 }
 
-/** What an event costs for each of many watchers, beyond what the write itself does. */
+/** Measures the cost of one event per watcher, excluding the cost of the write itself. */
 async function* watch(context: Context): AsyncGenerator<Figure, void> {
   const { server, client, scale } = context;
   const events = Math.ceil(20 * scale) * burst;
@@ -148,11 +154,11 @@ async function* watch(context: Context): AsyncGenerator<Figure, void> {
     for (let at = chunk.indexOf(10); at >= 0; at = chunk.indexOf(10, at + 1)) seen.lines++;
   };
   const alone = await microsEach(context, events, (index) => patchOne(context, index), 200);
-  // From now on: nobody is told what is there already.
+  // Watch from the current state, without initial events.
   const path = `${pods}?watch=true&sendInitialEvents=false&resourceVersionMatch=NotOlderThan`;
   await Promise.all(Array.from({ length: watcherCount }, () => client.watch(path, countLines)));
   const before = server.cpuMillis();
-  // In bursts that every watcher has read before the next: who falls behind is sent away.
+  // Wait for every watcher after each burst, because the server disconnects watchers that fall behind.
   for (let sent = 0; sent < events; sent += burst) {
     await callAll(burst, (index) => patchOne(context, sent + index), 200);
     const expected = (sent + burst) * watcherCount;
@@ -177,7 +183,10 @@ async function* memory({ server }: Context): AsyncGenerator<Figure, void> {
   yield { title: 'memory after all that', unit: 'MB', value, real: 527, target: 264 };
 }
 
-/** Go's clients all ask for gzip: `kubectl get -o json`, the components, and `kubectl get`. Of these there are no figures of 1.36.2. */
+/**
+ * Measures gzipped lists, as all Go clients request them: JSON for `kubectl get -o json`, protobuf for
+ * components and a Table for `kubectl get`. There are no reference values for these.
+ */
 async function* goLists(context: Context): AsyncGenerator<Figure, void> {
   const { client, scale, pods: count } = context;
   for (const [form, accept] of [
@@ -192,11 +201,13 @@ async function* goLists(context: Context): AsyncGenerator<Figure, void> {
   }
 }
 
-/** What a create costs a server whose compiler is done with it. Last, for it makes three times as many pods. */
+/**
+ * Measures creates after JIT compilation has settled. It runs last, because it triples the number of pods.
+ */
 async function* createLater(context: Context): AsyncGenerator<Figure, void> {
   const { client, pods: count } = context;
   let made = 0;
-  // Where nobody watches.
+  // Use a namespace without watchers.
   const path = '/api/v1/namespaces/kube-public/pods';
   const ask = (): ReturnType<LoadClient['ask']> => client.ask('POST', path, podNamed(nameOf(made++)));
   await microsEach(context, count, ask, 201);

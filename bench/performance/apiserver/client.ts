@@ -16,19 +16,19 @@ export interface Answer {
 
 type Headers = Readonly<Record<string, string>>;
 
-/** What the load is made with: whole answers, and streams that tell how many lines came. */
+/** The HTTP client that generates load. It buffers whole responses, and streams watches. */
 export interface LoadClient {
   ask(method: string, path: string, body?: Uint8Array, contentType?: string): Promise<Answer>;
-  /** A GET with these headers. */
+  /** Sends a GET request with the given headers. */
   read(path: string, headers: Headers): Promise<Answer>;
-  /** Resolves when the stream is open; `onBytes` hears its chunks. */
+  /** Opens a watch and resolves once it is established. `onBytes` receives each chunk. */
   watch(path: string, onBytes: (chunk: Uint8Array) => void): Promise<void>;
   close(): void;
 }
 
 const socketsMax = 512;
 
-/** HTTP/1.1: a connection for each request in flight. */
+/** An HTTP/1.1 client, with one connection per request in flight. */
 export class Http1Client implements LoadClient {
   readonly #port: number;
   readonly #agent: Agent;
@@ -88,7 +88,7 @@ export class Http1Client implements LoadClient {
   }
 }
 
-/** HTTP/2, as Kubernetes' own clients: one connection for everything. */
+/** An HTTP/2 client that multiplexes all requests on one connection, like the Kubernetes clients. */
 export class Http2Client implements LoadClient {
   readonly #session: ClientHttp2Session;
 

@@ -5,14 +5,17 @@ import { parentPort, workerData } from 'node:worker_threads';
 
 import type { Credentials } from './client.ts';
 
-/** Eight connections with sixty requests each, again and again; as Kubernetes' own clients do, it comes again when it is told to. */
+/**
+ * A worker thread that floods the server with 60 concurrent requests on each of 8 connections. Like the
+ * Kubernetes clients, it honors Retry-After.
+ */
 const connections = 8;
 const streams = 60;
 const { url, credentials } = workerData as { readonly url: string; readonly credentials: Credentials };
 
 if (process.getuid?.() === 0) setPriority(constants.priority.PRIORITY_NORMAL);
 
-/** How many seconds it is to wait; 0 when it was answered. */
+/** Sends one request. Returns its Retry-After in seconds, or 0 if it was served. */
 function ask(session: ClientHttp2Session): Promise<number> {
   return new Promise((resolve, reject) => {
     const stream = session.request({ ':path': '/api/v1/namespaces' }).resume();

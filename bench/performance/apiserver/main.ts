@@ -14,8 +14,9 @@ import { Http1Client, Http2Client } from './client.ts';
 import { Server } from './server.ts';
 
 /**
- * Measures `drydock apiserver` beside the figures of a real kube-apiserver: what the server's process spends on an operation, which is
- * the same whether the machine is busy or not, or nearly. Benchmarks are never tests: a missed target does not fail the run.
+ * Compares `drydock apiserver` with kube-apiserver by the CPU time that the server process spends per
+ * operation, which is nearly independent of other load on the machine. Benchmarks are not tests, so a missed
+ * target does not fail the run.
  */
 interface Options {
   readonly real?: string;
@@ -81,7 +82,7 @@ async function figuresOf(run: Case, context: Context): Promise<readonly Figure[]
   return figures;
 }
 
-/** Beside what a real server has spent here. Targets keep their ratio, where they are one. */
+/** Replaces the reference value with the one measured in this run. Relative targets are scaled to match. */
 function beside(figure: Figure, theirs: readonly Figure[]): Figure {
   const real = theirs.find(({ title }) => title === figure.title)?.value;
   if (real === undefined) return figure;
@@ -114,7 +115,7 @@ async function main(): Promise<void> {
   progress('');
   for (const { client, server } of real === undefined ? [ours] : [ours, real]) {
     client.close();
-    // A profile is written at the end.
+    // Stop the server cleanly, because it writes its CPU profile on exit.
     await server.stop(workplace);
   }
   const document = {

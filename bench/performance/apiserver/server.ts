@@ -13,11 +13,11 @@ import { Http1Client, type Credentials } from './client.ts';
 
 const startMillisMax = 30_000;
 
-/** An API server before a store of its own, each a process, so that the server's time can be told from the store's. */
+/** An API server and its store as separate processes, so that their CPU times can be measured separately. */
 export class Server {
   readonly credentials: Credentials;
   readonly port: number;
-  /** From its start until it was ready. */
+  /** Time from process start until /readyz succeeded. */
   readonly readyMillis: number;
   readonly #authority: Authority;
   readonly #running: RunningProcess;
@@ -36,7 +36,11 @@ export class Server {
     this.readyMillis = readyMillis;
   }
 
-  /** `command` starts what takes kube-apiserver's flags; the store is that of `drydock`. @throws what it said when it ends instead */
+  /**
+   * Starts `drydock etcd` and then the given program, which must accept the flags of kube-apiserver.
+   *
+   * @throws Error with the server's log if it exits or does not become ready
+   */
   static async start(
     workplace: Workplace,
     drydock: string,
@@ -66,10 +70,10 @@ export class Server {
       `--listen-peer-urls=http://127.0.0.1:${peer}`,
       `--initial-advertise-peer-urls=http://127.0.0.1:${peer}`,
       `--initial-cluster=default=http://127.0.0.1:${peer}`,
-      // The server's time is what counts: nobody waits for a disk.
+      // Only the API server's time is measured, so skip waiting for the disk.
       '--unsafe-no-fsync',
     ]);
-    // Its own start is what is timed, not the store's.
+    // Let the store start first, so that its startup is not included in the measurement.
     await sleep(2000);
     const startedAt = performance.now();
     const running = workplace.start(program, [
@@ -103,12 +107,12 @@ export class Server {
     return this.#running.pid;
   }
 
-  /** Somebody in no group. */
+  /** Issues credentials for a user without groups. */
   user(commonName: string): Promise<Credentials> {
     return issueCertificate(this.#authority, { commonName, organizations: [], hosts: [] });
   }
 
-  /** CPU time of the process so far. */
+  /** Returns the CPU time that the process has used so far. */
   cpuMillis(): number {
     return cpuMillis(this.#running.pid);
   }

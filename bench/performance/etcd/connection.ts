@@ -16,7 +16,7 @@ import {
 import { HpackDecoder } from '../../../src/grpc/hpack-decoder.ts';
 import { encodeHeaders } from '../../../src/grpc/hpack-encoder.ts';
 
-/** What a call hears. A message is a view that is valid during the callback only. */
+/** Callbacks of a gRPC call. A message is a view into a buffer, valid only during the callback. */
 export interface Call {
   onMessage(bytes: Buffer, start: number, end: number): void;
   /** `status` is the grpc-status: 0 is OK. */
@@ -25,7 +25,7 @@ export interface Call {
 
 interface OpenStream {
   readonly call: Call;
-  /** The beginning of a message that did not fit into one DATA frame. */
+  /** The start of a message that spans several DATA frames. */
   pending: Buffer[];
   pendingBytes: number;
   unacknowledged: number;
@@ -33,18 +33,18 @@ interface OpenStream {
   statusMessage: string;
 }
 
-/** Our windows are opened this far again as soon as half of it is used. */
+/** Receive windows are replenished after this many bytes, which is half their size. */
 const windowRefillBytes = 2 ** 30;
 const headerListBytesMax = 64 * 1024;
 const grpcPrefixBytes = 5;
 
 /**
- * A client that costs as little as it can, so that a bench on the same cores measures the server: raw HTTP/2 frames on a
- * socket, request headers encoded once per method, responses counted and not decoded. Not for anybody's production: it
- * trusts the server, and never sends a message larger than a frame.
+ * A minimal gRPC client, cheap enough that a benchmark on the same cores measures the server. It writes raw
+ * HTTP/2 frames, encodes request headers once per method and does not decode responses. It is not for
+ * production: it trusts the server and cannot send a message larger than one frame.
  */
 export class Connection {
-  /** Resolves when the socket is gone, with the reason. */
+  /** Resolves with the reason when the socket closes. */
   readonly closed: Promise<string>;
   readonly #socket: Socket;
   readonly #decoder = new HpackDecoder(headerListBytesMax);
@@ -56,7 +56,7 @@ export class Connection {
   #reading = false;
   #sendWindow = defaultWindowBytes;
   #unacknowledged = 0;
-  /** Calls that wait for the server to open its window. */
+  /** Messages blocked on the server's flow-control window. */
   readonly #waiting: { streamId: number; headers: Buffer; body: Buffer; end: boolean }[] = [];
 
   private constructor(socket: Socket) {
@@ -79,7 +79,10 @@ export class Connection {
     return new Connection(socket);
   }
 
-  /** Sends a request; several in one turn, or within callbacks, leave in one write. Returns the stream's number. */
+  /**
+   * Starts a call and returns its stream ID. Calls made in the same event loop iteration share one socket
+   * write.
+   */
   call(method: Method, body: Buffer, call: Call, end = true): number {
     const streamId = this.#nextStream;
     this.#nextStream += 2;
@@ -95,12 +98,12 @@ export class Connection {
     return streamId;
   }
 
-  /** One more message on a stream that `call` left open. */
+  /** Sends another message on a stream that `call` left open. */
   sendMore(streamId: number, body: Buffer): void {
     this.#send(streamId, noBytes, body, false);
   }
 
-  /** A call with one response, whose message is copied. Rejects unless the status is OK. */
+  /** Makes a unary call and returns a copy of the response. Rejects unless the status is OK. */
   unary(method: Method, body: Buffer): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       let response: Buffer = Buffer.alloc(0);
@@ -156,7 +159,7 @@ export class Connection {
     this.#outBytes = at + frameHeaderBytes + body.length;
   }
 
-  /** Makes room, and sees to it that what is written into it leaves at the end of this turn. */
+  /** Makes room for `count` bytes in the output buffer, and schedules a flush. */
   #reserve(count: number): void {
     if (this.#outBytes + count > this.#out.length) this.#flush();
     if (this.#outBytes === 0 && !this.#reading) queueMicrotask(() => this.#flush());
@@ -164,7 +167,7 @@ export class Connection {
 
   #flush(): void {
     if (this.#outBytes === 0) return;
-    // The socket may keep what it is given until it is writable: a copy, the rest of the buffer serves on.
+    // Write a copy: the socket may retain its argument until it is writable, and the buffer is reused.
     this.#socket.write(Buffer.from(this.#out.subarray(0, this.#outBytes)));
     this.#outBytes = 0;
   }
@@ -300,7 +303,9 @@ export class Connection {
 
 const noBytes: Buffer = Buffer.alloc(0);
 
-/** A gRPC method with its request headers, which have no state and serve every connection. */
+/**
+ * A gRPC method with its encoded request headers. They use no HPACK state, so all connections can share them.
+ */
 export interface Method {
   readonly path: string;
   readonly headers: Buffer;

@@ -7,27 +7,30 @@ export interface H2loadOptions {
   readonly program: string;
   readonly port: number;
   readonly method: Method;
-  /** The one request that is sent again and again: h2load knows no other. */
+  /** The body of every request. h2load cannot vary it. */
   readonly body: Buffer;
   readonly connections: number;
   /** Requests in flight on each connection. */
   readonly inFlight: number;
   readonly seconds: number;
-  /** Also time every single request. */
+  /** Whether to record the latency of each request. */
   readonly latencies?: boolean;
 }
 
 export interface H2loadFigures {
-  /** Requests that were answered completely. */
+  /** Number of requests that completed. */
   readonly done: number;
   readonly perSecond: number;
-  /** DATA bytes of all responses; those of requests that were cut off at the end are in it. */
+  /** Total DATA bytes received, including those of requests that were cut off at the end of the run. */
   readonly dataBytes: number;
-  /** Milliseconds; empty unless asked for. */
+  /** Latencies in milliseconds. Empty unless requested. */
   readonly latencies: readonly number[];
 }
 
-/** Runs h2load, one thread, and reads its figures. Throws when a request failed or was answered with another HTTP status than 200. */
+/**
+ * Runs h2load on one thread and parses its results. Throws if a request failed or had an HTTP status other
+ * than 200.
+ */
 export async function h2load(workplace: Workplace, options: H2loadOptions): Promise<H2loadFigures> {
   const bodyFile = workplace.file('h2load-body');
   const logFile = workplace.file('h2load-log');
@@ -60,7 +63,7 @@ export async function h2load(workplace: Workplace, options: H2loadOptions): Prom
   };
 }
 
-/** Tab-separated: start, HTTP status, microseconds until the end of the response. */
+/** Parses h2load's log. Its tab-separated columns are start time, HTTP status and latency in microseconds. */
 function readLatencies(file: string): number[] {
   const millis: number[] = [];
   for (const line of readFileSync(file, 'latin1').split('\n')) {

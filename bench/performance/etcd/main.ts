@@ -10,16 +10,16 @@ import { measuredRows, renderTable, type MeasuredRow } from './report.ts';
 import { Store, type Contestant } from './store.ts';
 
 /**
- * Measures drydock's store side by side with a real etcd: the same requests, the same disk, both with every fsync.
+ * Compares drydock's store with etcd, using the same requests and the same disk, with fsync enabled in both.
  *
- * This file chooses cases, runs their rounds and stores what they measured; cases.ts says what is measured, store.ts runs the
- * servers, connection.ts and h2load.ts are the clients. Benchmarks are never tests, so a missed target does not fail
- * the run. What must hold:
+ * This file selects cases, runs their rounds and saves the results. cases.ts defines the measurements,
+ * store.ts runs the servers, and connection.ts and h2load.ts are the clients. Benchmarks are not tests, so a
+ * missed target does not fail the run. The method guarantees that:
  *
- * 1. Both are measured in turn, round after round, and only medians of the rounds of one run are compared.
- * 2. Every response is checked to be OK; a figure of failed requests does not exist: the run fails.
- * 3. Each case is run once unmeasured before it counts: a JIT compiler, and a page cache, is warm in real life.
- * 4. No process and no data is left behind, however the run ends.
+ * 1. The two stores alternate in every round, and only medians from the same run are compared.
+ * 2. Every response is checked to be OK. A failed request fails the run instead of entering the results.
+ * 3. Each case has an unmeasured warm-up round, because the JIT and the page cache are warm in production.
+ * 4. No process or data is left behind, however the run ends.
  */
 
 interface Options {
@@ -67,7 +67,7 @@ function positive(text: string): number {
   return value;
 }
 
-/** The file that runs when `program` is called, or undefined. */
+/** Resolves a program name or path as a shell would. Returns undefined if it does not exist. */
 function found(name: string): string | undefined {
   if (name.includes('/')) return existsSync(name) ? resolve(name) : undefined;
   const folders = (process.env['PATH'] ?? '').split(delimiter);
@@ -87,7 +87,7 @@ function progress(text: string): void {
   if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${text}`);
 }
 
-/** The stores that the rounds of several cases share. */
+/** Preloaded stores that consecutive cases share. */
 class Fixtures {
   #kind: Fixture = 'none';
   #stores = new Map<Contestant, Store>();
@@ -137,7 +137,8 @@ async function main(): Promise<void> {
     const stores = await fixtures.use(benchCase.fixture, [etcd, drydock]);
     const rounds: { etcd: Figures[]; drydock: Figures[] } = { etcd: [], drydock: [] };
     const count = quick || benchCase.once === true ? 1 : options.rounds;
-    // Round 0 is the warm-up; stores that live for one round only are cold in each.
+    // Round 0 is the warm-up. Cases that start a new store in every round skip it, because they are always
+    // cold.
     for (let round = stores.size > 0 ? 0 : 1; round <= count; round++) {
       for (const contestant of [etcd, drydock]) {
         progress(

@@ -3,20 +3,23 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 
-/** The clock of /proc/PID/stat: USER_HZ, 100 on every Linux that Node runs on (proc(5)). */
+/**
+ * The unit of CPU times in /proc/PID/stat. USER_HZ is 100 on every Linux platform that Node supports
+ * (proc(5)).
+ */
 const millisPerTick = 10;
 const logBytesKept = 4_000;
 const stopMillisMax = 10_000;
 
-/** CPU time of a process and all its threads so far, in milliseconds. */
+/** Returns the CPU time that a process and all its threads have used, in milliseconds. */
 export function cpuMillis(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-  // The program's name in parentheses may hold spaces.
+  // The command name in parentheses may contain spaces.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11]) + Number(fields[12])) * millisPerTick;
 }
 
-/** Memory of a process that is in RAM now, mapped files included, in bytes. */
+/** Returns the resident memory of a process in bytes. `total` includes mapped files. */
 export function residentBytes(pid: number): { readonly total: number; readonly anonymous: number } {
   const text = readFileSync(`/proc/${pid}/status`, 'latin1');
   const field = (name: string): number =>
@@ -26,19 +29,19 @@ export function residentBytes(pid: number): { readonly total: number; readonly a
 
 export interface RunningProcess {
   readonly pid: number;
-  /** The end of what it wrote to its standard error. */
+  /** Returns the tail of the process's standard error. */
   readonly log: () => string;
-  /** Resolves with how it ended. */
+  /** Resolves with the exit code or signal when the process exits. */
   readonly ended: Promise<string>;
   readonly child: ChildProcess;
 }
 
-/** The processes and folders of one run. Whatever happens, they end with it. */
+/** Owns the processes and directories of one run, and removes them however the run ends. */
 export class Workplace {
   readonly #base: string;
   readonly #children = new Set<ChildProcess>();
 
-  /** Makes a folder below `parent`, which decides the disk. */
+  /** Creates the run's directory under `parent`, which selects the disk. */
   constructor(parent: string) {
     mkdirSync(parent, { recursive: true });
     this.#base = mkdtempSync(join(parent, 'etcd-run-'));
@@ -57,11 +60,11 @@ export class Workplace {
   }
 
   removeFolder(path: string): void {
-    // A process that was killed this moment may still finish a write.
+    // Retry, because a process that was just killed may still complete a write.
     rmSync(path, { recursive: true, force: true, maxRetries: 20, retryDelay: 50 });
   }
 
-  /** Starts a process; `onLog` hears what it writes to its standard error. */
+  /** Starts a process. `onLog` receives its standard error. */
   start(program: string, args: readonly string[], onLog: (text: string) => void = () => {}): RunningProcess {
     const child = spawn(program, args, { stdio: ['ignore', 'ignore', 'pipe'] });
     this.#children.add(child);
@@ -78,7 +81,7 @@ export class Workplace {
     return { pid: child.pid ?? 0, log: () => log, ended, child };
   }
 
-  /** Runs a program to its end and returns what it wrote to its standard output. */
+  /** Runs a program to completion and returns its standard output. */
   async run(program: string, args: readonly string[]): Promise<string> {
     const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#children.add(child);
@@ -103,7 +106,7 @@ export class Workplace {
   }
 }
 
-/** A port that nobody listens on now. */
+/** Returns a port that is currently free. */
 export function freePort(): Promise<number> {
   return new Promise((resolve, reject) => {
     const server = createServer();

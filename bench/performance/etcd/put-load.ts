@@ -4,15 +4,15 @@ import { put, putRequest } from './requests.ts';
 export const valueBytes = 256;
 export const keyCount = 10_000;
 
-/** 256 bytes that no compression would make short. */
+/** A value of 256 distinct bytes, so that compression cannot shrink it. */
 export const value: Uint8Array = Uint8Array.from({ length: valueBytes }, (_, i) => (i * 167 + 13) & 0xff);
 
-/** The name of key `i` below a prefix: 8 digits, so all are of one length. */
+/** Returns key `i` under a prefix, padded to 8 digits so that all keys have the same length. */
 export function keyOf(prefix: string, i: number): string {
   return `${prefix}${String(i).padStart(8, '0')}`;
 }
 
-/** One put for each of `count` keys below `prefix`, framed once and sent many times. */
+/** Encodes one put request for each of `count` keys under `prefix`. The requests can be sent repeatedly. */
 export function putRequests(prefix: string, count = keyCount): readonly Buffer[] {
   return Array.from({ length: count }, (_, i) => putRequest(keyOf(prefix, i), value));
 }
@@ -27,14 +27,14 @@ export interface PutLoadOptions {
   readonly requests: readonly Buffer[];
   readonly connections: number;
   readonly inFlight: number;
-  /** Either ends the load. */
+  /** The load stops at whichever of these two limits it reaches first. */
   readonly seconds?: number;
   readonly count?: number;
 }
 
 /**
- * Keeps `connections` × `inFlight` puts under way, each to the next of the keys, because h2load knows one body only. Throws
- * when one is answered with anything but OK.
+ * Keeps `connections` × `inFlight` puts in flight, cycling through the requests. h2load cannot do this,
+ * because it sends only one body. Throws if a response is not OK.
  */
 export async function putLoad(options: PutLoadOptions): Promise<LoadFigures> {
   const { port, requests, inFlight, seconds = Number.POSITIVE_INFINITY } = options;

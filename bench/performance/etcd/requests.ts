@@ -1,7 +1,10 @@
 import { ProtoReader, ProtoWriter } from '../../../src/base/protobuf.ts';
 import { method } from './connection.ts';
 
-/** The few requests of etcd's API that the bench makes, as gRPC messages, and the few fields of responses that it reads. */
+/**
+ * Encoders for the etcd requests that the benchmark sends, and decoders for the response fields that it
+ * reads.
+ */
 
 export const put = method('/etcdserverpb.KV/Put');
 export const range = method('/etcdserverpb.KV/Range');
@@ -9,7 +12,7 @@ export const compact = method('/etcdserverpb.KV/Compact');
 export const watch = method('/etcdserverpb.Watch/Watch');
 export const status = method('/etcdserverpb.Maintenance/Status');
 
-/** A gRPC message: not compressed, its length, the message (PROTOCOL-HTTP2, Length-Prefixed-Message). */
+/** Frames an uncompressed gRPC message (PROTOCOL-HTTP2, Length-Prefixed-Message). */
 function grpcMessage(message: Uint8Array): Buffer {
   const framed = Buffer.alloc(5 + message.length);
   framed.writeUInt32BE(message.length, 1);
@@ -31,7 +34,7 @@ export function putRequest(key: string, value: Uint8Array): Buffer {
 }
 
 export interface RangeOptions {
-  /** All keys that begin with `key`. */
+  /** Whether to select all keys that start with `key`. */
   readonly prefix?: boolean;
   readonly limit?: number;
   readonly serializable?: boolean;
@@ -46,7 +49,7 @@ export function rangeRequest(key: string, options: RangeOptions = {}): Buffer {
   });
 }
 
-/** Returns after the old revisions are gone. */
+/** Encodes a physical compaction, which responds only after the old revisions have been removed. */
 export function compactRequest(revision: number): Buffer {
   return message((writer) => {
     writer.int(1, revision);
@@ -65,12 +68,12 @@ export function watchPrefixRequest(prefix: string): Buffer {
 
 export const emptyRequest: Buffer = grpcMessage(new Uint8Array(0));
 
-/** The first key behind all that begin with `prefix`: ASCII is enough here. */
+/** Returns the range end for `prefix`. Only ASCII prefixes are supported. */
 function prefixEnd(prefix: string): string {
   return prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
 }
 
-/** `header.revision`: the header is field 1 of every response. */
+/** Returns `header.revision`. The header is field 1 of every response. */
 export function revisionOf(response: Uint8Array): number {
   const reader = new ProtoReader(response);
   for (let field = reader.tag(); field !== 0; field = reader.tag()) {
@@ -107,7 +110,7 @@ export function rangeFigures(response: Uint8Array): RangeFigures {
   return { kvs, count };
 }
 
-/** `StatusResponse.leader` and `header.member_id`: whether a member leads. */
+/** Reports whether a StatusResponse came from the leader, by comparing `leader` with `header.member_id`. */
 export function isLeader(response: Uint8Array): boolean {
   const reader = new ProtoReader(response);
   let member = 0n;
@@ -134,8 +137,8 @@ export interface WatchFigures {
 }
 
 /**
- * Counts the events of a WatchResponse in `bytes[start, end)`. By hand, because the client must keep up with the server:
- * only tags and lengths are looked at.
+ * Counts the events of the WatchResponse in `bytes[start, end)`. It reads only tags and lengths, because the
+ * client must keep up with the server.
  */
 export function watchFigures(bytes: Buffer, start: number, end: number): WatchFigures {
   let at = start;
@@ -152,7 +155,7 @@ export function watchFigures(bytes: Buffer, start: number, end: number): WatchFi
   while (at < end) {
     const tag = varint();
     const field = tag >>> 3;
-    // Varints and runs of bytes are all that a WatchResponse is made of.
+    // A WatchResponse contains only varint and length-delimited fields.
     const value = varint();
     if ((tag & 7) === 2) at += value;
     if (field === events) count++;

@@ -4,17 +4,17 @@ import { Connection } from './connection.ts';
 import { cpuMillis, freePort, residentBytes, type RunningProcess, type Workplace } from './processes.ts';
 import { emptyRequest, isLeader, range, rangeRequest, status } from './requests.ts';
 
-/** One of the two that are compared. `command` is what takes etcd's flags. */
+/** One of the two stores being compared. `command` must accept the flags of etcd. */
 export interface Contestant {
   readonly name: 'etcd' | 'drydock';
   readonly command: readonly [program: string, ...args: string[]];
 }
 
-/** Both say this line when clients may come. */
+/** Both stores log this line when they are ready for clients. */
 const readyLine = 'ready to serve client requests';
 const startMillisMax = 30_000;
 const pollMillis = 2;
-/** Above etcd's 2 GiB, so that no case ends at the quota. */
+/** Higher than etcd's default of 2 GiB, so that no case hits the quota. */
 const quotaBytes = 8 * 1024 ** 3;
 
 interface MemberPorts {
@@ -26,7 +26,7 @@ interface MemberPorts {
 /** A running store of one or more members on this machine. */
 export class Store {
   readonly contestant: Contestant;
-  /** From the start of the process until it answered a linearizable read, of the slowest member. */
+  /** Time from process start to the first linearizable read, for the slowest member. */
   readonly startMillis: number;
   readonly #workplace: Workplace;
   readonly #members: readonly Member[];
@@ -50,7 +50,7 @@ export class Store {
     return new Store(contestant, workplace, members);
   }
 
-  /** The port of the member that leads. */
+  /** Returns the client port of the leader. */
   async leaderPort(): Promise<number> {
     if (this.#members.length === 1) return this.#members[0]!.port;
     for (;;) {
@@ -64,7 +64,7 @@ export class Store {
     }
   }
 
-  /** CPU time of all members so far, in milliseconds. */
+  /** Returns the CPU time that all members have used, in milliseconds. */
   cpuMillis(): number {
     let millis = 0;
     for (const { running } of this.#members) millis += cpuMillis(running.pid);
@@ -75,12 +75,12 @@ export class Store {
     return residentBytes(this.#members[0]!.running.pid);
   }
 
-  /** Throws what a member said at its end, if one has ended. */
+  /** Throws with the member's log if any member has exited. */
   assertAlive(): void {
     for (const member of this.#members) member.assertAlive();
   }
 
-  /** Stops the members and starts them again on what they have stored. */
+  /** Stops the members and restarts them with their existing data. */
   async restart(): Promise<Store> {
     await this.#stopAll();
     const { contestant } = this;
@@ -171,7 +171,7 @@ class Member {
   }
 }
 
-/** Asks for a linearizable read until there is an answer. */
+/** Retries a linearizable read until it succeeds or the time `until` passes. */
 async function answers(port: number, until: number): Promise<void> {
   for (;;) {
     let connection: Connection | undefined;

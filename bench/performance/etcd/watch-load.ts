@@ -8,20 +8,23 @@ export interface WatchLoadOptions {
   readonly streams: number;
   readonly watchersPerStream: number;
   readonly puts: number;
-  /** The puts are under way over 8 connections. */
+  /** Total number of puts in flight, spread over 8 connections. */
   readonly putsInFlight: number;
 }
 
 export interface WatchLoadFigures {
   readonly events: number;
-  /** From the first put until the last watcher had the last event. */
+  /** Time from the first put until every watcher has received the last event. */
   readonly seconds: number;
 }
 
 const keys = 1_000;
 const waitMillisMax = 60_000;
 
-/** Watches one prefix with many watchers while puts to it are made as fast as they are answered. Every event must arrive. */
+/**
+ * Runs many watchers on one prefix while writing to it as fast as possible. Throws unless every event
+ * arrives.
+ */
 export async function watchLoad(options: WatchLoadOptions): Promise<WatchLoadFigures> {
   const { port, prefix, streams, watchersPerStream, puts } = options;
   const watchers = streams * watchersPerStream;

@@ -13,7 +13,10 @@ import { configMaps } from '../../../src/client/resources.ts';
 import { cpuMillis, residentBytes } from '../etcd/processes.ts';
 import { drydock, positive } from '../../../sim/live/soak/options.ts';
 
-/** Measures what it costs to keep three servers and two agents, each on a test host of its own. A missed target does not fail the run. */
+/**
+ * Measures the cost of running three servers and two agents, each on its own test host. A missed target does
+ * not fail the run.
+ */
 
 interface Options {
   readonly failover: FailoverProfile;
@@ -23,12 +26,12 @@ interface Options {
 
 interface Figure {
   readonly title: string;
-  /** One for each host, or each time. */
+  /** One value per host or repetition. */
   readonly values: readonly number[];
   readonly atMost?: number;
 }
 
-/** By then caches are filled, and the garbage of the start is collected. */
+/** Time for caches to fill and for startup garbage to be collected. */
 const settleMillis = 60_000;
 const betweenRestartsMillis = 3_000;
 
@@ -75,7 +78,10 @@ async function measure({ all }: TestHosts, { failover, seconds }: Options): Prom
   ];
 }
 
-/** Milliseconds from the start of the new process. */
+/**
+ * Restarts a server. Returns the milliseconds from process start until it is ready, and until a write
+ * succeeds.
+ */
 async function restart(cluster: HostedCluster, host: TestHost): Promise<{ serves: number; writes: number }> {
   const client = cluster.clientAt([{ host: '127.0.0.1', port: await host.door(apiPort) }], 10_000);
   await sleep(betweenRestartsMillis);
@@ -87,7 +93,10 @@ async function restart(cluster: HostedCluster, host: TestHost): Promise<{ serves
   return { serves, writes: performance.now() - startedAt };
 }
 
-/** Milliseconds from a host's loss of power until another one has taken a write. Of all servers in turn, at least one led. */
+/**
+ * Returns the milliseconds from a host's power failure until a write succeeds on another host. Repeating this
+ * for every server includes at least one leader failure.
+ */
 async function outage(cluster: HostedCluster, lost: TestHost, other: TestHost): Promise<number> {
   const client = cluster.clientAt([{ host: '127.0.0.1', port: await other.door(apiPort) }], 10_000);
   await sleep(betweenRestartsMillis);
@@ -95,7 +104,7 @@ async function outage(cluster: HostedCluster, lost: TestHost, other: TestHost): 
   await lost.crash({ silently: true });
   await write(client).catch((error: unknown) => {
     if (!(error instanceof ApiError)) throw error;
-    // It went to the lost leader, and was given up when there was another.
+    // The write was forwarded to the lost leader and failed when a new one was elected, so retry it.
     return write(client);
   });
   const millis = performance.now() - lostAt;
@@ -136,5 +145,5 @@ if (missing !== undefined) command.error(missing, { exitCode: 2 });
 const hosts = await TestHosts.create(5);
 const figures = await measure(hosts, options).finally(() => hosts.close());
 console.log(options.json === true ? JSON.stringify(figures, null, 2) : renderTable(figures));
-// The doors to the hosts would keep this process.
+// The port forwards to the hosts would keep the process alive.
 process.exit(0);

@@ -5,7 +5,7 @@ import { decodeJson } from '../../../src/api/schema/decode.ts';
 
 export const name = 'api';
 
-/** A pod as a Deployment makes it and a kubelet reports it: two containers, probes, volumes, a whole status. */
+/** A realistic running pod of a Deployment, with two containers, probes, volumes and a full status. */
 const pod = {
   kind: 'Pod',
   apiVersion: 'v1',
@@ -102,7 +102,7 @@ const pod = {
   },
 };
 
-/** Keys in another order than the struct's: nothing of it can be taken as it is. */
+/** Reverses the key order of all objects, so that the decoder cannot reuse any of them unchanged. */
 function shuffled(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(shuffled);
   if (typeof value !== 'object' || value === null) return value;

@@ -5,12 +5,13 @@ import { join } from 'node:path';
 import { LmdbBackends, type LmdbBackend } from '../../../src/platform/os/lmdb-backend.ts';
 
 /**
- * What the backend costs: `node bench/performance/micro/backend.bench.ts [records] [bytes]` (default 500 000 of 300 B), with `--expose-gc` for the
- * resident memory. CPU is that of all threads, LMDB's writer too.
+ * Measures the backend. Usage: `node bench/performance/micro/backend.bench.ts [records] [bytes]`, by default
+ * 500,000 records of 300 bytes. Add `--expose-gc` to measure resident memory. CPU time covers all threads,
+ * including LMDB's writer.
  */
 const records = Number(process.argv[2] ?? 500_000);
 const recordBytes = Number(process.argv[3] ?? 300);
-/** As many puts as a member applies between two turns of the event loop. */
+/** The number of puts that a member applies per event loop iteration. */
 const putsPerTurn = 64;
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-backend-'));
@@ -37,7 +38,7 @@ async function measured(what: string, count: number, run: () => void | Promise<v
   );
 }
 
-/** The process's own memory, and the pages of the file that it has mapped, which the kernel takes back when it needs them. */
+/** Formats the anonymous memory and the mapped file pages, which the kernel can reclaim, separately. */
 function resident(): string {
   const status = '/proc/self/status';
   if (!existsSync(status)) return `RSS ${Math.round(process.memoryUsage().rss / 2 ** 20)} MiB`;
@@ -49,7 +50,7 @@ function resident(): string {
 const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 const file = (): string => `${Math.round(statSync(`${directory}/data.mdb`).size / 2 ** 20)} MiB`;
 
-/** `perSecond` at most. */
+/** Writes `count` records, at a rate of at most `perSecond`. */
 async function puts(backend: LmdbBackend, first: number, count: number, perSecond = Infinity): Promise<void> {
   const start = performance.now();
   for (let i = 0; i < count;) {
@@ -57,7 +58,7 @@ async function puts(backend: LmdbBackend, first: number, count: number, perSecon
       await new Promise((resolve) => void setTimeout(resolve, 1));
     }
     for (const end = Math.min(count, i + putsPerTurn); i < end; i++) {
-      // A buffer each, as a member's.
+      // Allocate a new buffer for each record, as a member does.
       backend.put(first + i, 0, new Uint8Array(recordBytes).fill(i));
       backend.setValue('applied', new Uint8Array(24));
       backend.commit();

@@ -8,12 +8,12 @@ import type { ByteStream } from '../../../src/platform/streams.ts';
 
 export const name = 'grpc';
 
-/** Calls per turn, as a busy socket delivers them. */
+/** Calls per event loop iteration, as a busy socket would deliver them. */
 const burst = 32;
 const replyBytes = 120;
 const idsPerConnection = 1_000_000;
 
-/** What the transport costs without a socket: decode, answer, frame. */
+/** Measures the transport without a socket: decoding requests, dispatching them and framing responses. */
 export function cases(): { name: string; run: () => void }[] {
   const platform = createOsPlatform({ hostname: 'bench' });
   const reply = new Uint8Array(replyBytes).fill(7);
@@ -28,7 +28,7 @@ export function cases(): { name: string; run: () => void }[] {
     let connection = server.accept(sink);
     const begin = (): void => {
       connection = server.accept(sink);
-      // No flow control in the way: windows of 2^31-1, opened again every turn.
+      // Avoid flow control: start with windows of 2^31-1 and replenish them in every iteration.
       connection.data(
         concatBytes([preface, frame(frameType.settings, 0, 0, [0, 4, 0x7f, 0xff, 0xff, 0xff])]),
       );

@@ -6,7 +6,7 @@ import benny from 'benny';
 
 import { suites } from './suites.ts';
 
-/** One measured operation as it is stored: bench/results/micro.json. */
+/** One result, as saved in bench/results/micro.json. */
 interface Measured {
   readonly suite: string;
   readonly name: string;
@@ -16,8 +16,8 @@ interface Measured {
 }
 
 /**
- * Times every micro-benchmark with benny and stores the figures as JSON. Benchmarks are never tests: they
- * say how fast, not whether it is right. Names given on the command line choose suites.
+ * Runs the micro-benchmarks with benny and saves the results as JSON. Command-line arguments select suites.
+ * Benchmarks are not tests: they measure speed, not correctness.
  */
 const chosen = process.argv.slice(2);
 const folder = join(process.cwd(), 'bench/results');
@@ -28,7 +28,7 @@ for (const suite of suites) {
   const summary = await benny.suite(
     suite.name,
     ...suite.cases().map(({ name, run }) => benny.add(name, run)),
-    // Redrawing needs a terminal; a file gets the table at the end.
+    // Live progress needs a terminal. Other outputs get only the final table.
     ...(process.stdout.isTTY ? [benny.cycle()] : []),
   );
   for (const { name, ops, margin, samples } of summary.results) {
@@ -45,5 +45,5 @@ for (const { suite, name, opsPerSecond } of measured) {
   console.log(`${suite.padEnd(10)} ${name.padEnd(56)} ${micros.padStart(12)} µs/op`);
 }
 console.log(`stored in ${file}`);
-// Suites may hold temporary files and timers of their own.
+// Suites may leave temporary files and timers open.
 process.exit(0);

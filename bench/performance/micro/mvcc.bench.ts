@@ -22,7 +22,10 @@ function filledStore(backend = new MemoryBackend(), rounds = 1): Store {
   return store;
 }
 
-/** Overwrites keys in turn; compacts now and then, as a cluster does, so that memory stays bounded. */
+/**
+ * Returns an operation that overwrites the keys in turn. It compacts periodically, as a cluster does, so that
+ * memory stays bounded.
+ */
 function overwrite(store: Store): () => void {
   let i = 0;
   return () => {
@@ -42,7 +45,7 @@ export function cases(): { name: string; run: () => void }[] {
   let bytes = 0;
   for (let i = 0; i < 100; i++) {
     watched.watch(all, {
-      // As the wire does: the bytes of the event, once for each watcher.
+      // Access the encoded event once per watcher, as the gRPC layer does.
       events: (batch) => {
         for (const event of batch) bytes += event.encoded.length;
       },
