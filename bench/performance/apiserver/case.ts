@@ -43,7 +43,7 @@ const turnsEach = 8;
 export function callAll(count: number, call: Call, expected: number): Promise<void> {
   return inParallel([...Array(count).keys()], inFlight, async (index) => {
     const { status } = await call(index);
-    if (status !== expected) throw new Error(`answered with ${status} instead of ${expected}`);
+    if (status !== expected) throw new Error(`unexpected status ${status}, expected ${expected}`);
   });
 }
 

@@ -164,13 +164,13 @@ async function* watch(context: Context): AsyncGenerator<Figure, void> {
     const expected = (sent + burst) * watcherCount;
     const until = performance.now() + burstMillisMax;
     while (seen.lines < expected) {
-      if (performance.now() > until) throw new Error(`${seen.lines} events came instead of ${expected}`);
+      if (performance.now() > until) throw new Error(`received ${seen.lines} events, expected ${expected}`);
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
   }
   const micros = (server.cpuMillis() - before) * 1000 - alone * events;
   yield {
-    title: `an event for each of ${watcherCount} watchers`,
+    title: `event per watcher, ${watcherCount} watchers`,
     unit: 'µs CPU',
     value: micros / (events * watcherCount),
     real: 29,
@@ -180,7 +180,7 @@ async function* watch(context: Context): AsyncGenerator<Figure, void> {
 
 async function* memory({ server }: Context): AsyncGenerator<Figure, void> {
   const value = server.residentBytes() / 1e6;
-  yield { title: 'memory after all that', unit: 'MB', value, real: 527, target: 264 };
+  yield { title: 'resident memory after the cases', unit: 'MB', value, real: 527, target: 264 };
 }
 
 /**

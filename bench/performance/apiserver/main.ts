@@ -37,17 +37,20 @@ const realFlags = [
 ];
 
 const options = new Command('bench:apiserver')
-  .description('measure the API server: CPU time per operation, memory, time to start')
-  .option('--real <path>', 'measure this kube-apiserver too, instead of telling figures of another machine')
-  .option('--http1', 'speak HTTP/1.1; default HTTP/2, as Kubernetes’ own clients do')
-  .option('--quick', 'a tenth of the work: to see that it runs')
+  .description("measure the API server's CPU time per operation, memory and startup time")
+  .option(
+    '--real <path>',
+    'kube-apiserver binary to measure too, instead of using reference values from another machine',
+  )
+  .option('--http1', 'use HTTP/1.1 instead of HTTP/2, which Kubernetes clients use')
+  .option('--quick', 'run a tenth of the workload, as a smoke test')
   .addOption(
     new Option(
       '--only <cases...>',
-      'only these; `create` always runs, for it makes what the others need',
+      'cases to run; `create` always runs, because the others use its pods',
     ).choices(Object.keys(cases)),
   )
-  .option('--cpu-prof <folder>', 'keep a profile of the server there')
+  .option('--cpu-prof <dir>', 'directory in which to save a CPU profile of the server')
   .option('--json', 'print JSON instead of the table')
   .parse()
   .opts<Options>();

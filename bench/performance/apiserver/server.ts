@@ -95,8 +95,9 @@ export class Server {
     const isReady = async (): Promise<boolean> =>
       (await http.ask('GET', '/readyz').catch(() => undefined))?.status === 200;
     while (!(await isReady())) {
-      if (ended !== undefined) throw new Error(`the API server ended (${ended}): ${running.log()}`);
-      if (performance.now() - startedAt > startMillisMax) throw new Error(`not ready: ${running.log()}`);
+      if (ended !== undefined) throw new Error(`the API server exited (${ended}): ${running.log()}`);
+      if (performance.now() - startedAt > startMillisMax)
+        throw new Error(`the API server did not become ready: ${running.log()}`);
       await sleep(10);
     }
     http.close();

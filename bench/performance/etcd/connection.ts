@@ -65,7 +65,7 @@ export class Connection {
       socket.once('error', (error) => resolve(error.message));
       socket.once('close', () => {
         resolve('the server closed the connection');
-        for (const { call } of this.#streams.values()) call.onEnd(14, 'the connection is gone');
+        for (const { call } of this.#streams.values()) call.onEnd(14, 'connection closed');
         this.#streams.clear();
       });
     });
@@ -197,7 +197,7 @@ export class Connection {
         return;
       case frameType.headers: {
         if ((flags & (flag.padded | flag.priority)) !== 0 || (flags & flag.endHeaders) === 0) {
-          throw new Error('the server pads or continues its header blocks: not expected here');
+          throw new Error('unsupported HEADERS frame: padding, priority or continuation');
         }
         const block = this.#decoder.decode(bytes, start, end);
         const status = block.get('grpc-status');

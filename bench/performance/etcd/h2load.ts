@@ -43,7 +43,7 @@ export async function h2load(workplace: Workplace, options: H2loadOptions): Prom
   const output = await workplace.run(options.program, args);
   const number = (pattern: RegExp): number => {
     const found = pattern.exec(output)?.[1];
-    if (found === undefined) throw new Error(`h2load's output has no ${pattern}:\n${output}`);
+    if (found === undefined) throw new Error(`h2load output does not match ${pattern}:\n${output}`);
     return Number(found);
   };
   const done = number(/requests: .* (\d+) succeeded/);

@@ -41,20 +41,24 @@ const program = new Command('bench:etcd')
   .description(
     'compare drydock with a real etcd: throughput, latency, CPU and memory, in one run on one disk',
   )
-  .option('--etcd <path>', 'the etcd to compare with', 'etcd')
-  .option('--h2load <path>', "the load generator (Debian's nghttp2-client)", 'h2load')
+  .option('--etcd <path>', 'etcd binary to compare with', 'etcd')
+  .option('--h2load <path>', 'h2load binary, the load generator (Debian package nghttp2-client)', 'h2load')
   .option(
     '--drydock <path>',
-    'the drydock.js to measure, or any program with the flags of etcd',
+    'drydock.js to measure, or any program that accepts the flags of etcd',
     join(import.meta.dirname, '../../../program/cli/drydock.js'),
   )
-  .option('--only <case>', `measure this case only, repeatable: ${names.join(', ')}`, chosenCase, [])
+  .option('--only <case>', `case to run, repeatable: ${names.join(', ')}`, chosenCase, [])
   .option('--rounds <n>', 'rounds per case', positive, 3)
-  .option('--seconds <n>', 'how long each load lasts', positive, 4)
-  .option('--quick', 'one round of a second, a tenth of the counted work: to see that it runs')
-  .option('--data-dir <path>', 'where the data of both goes: decides the disk', results)
+  .option('--seconds <n>', 'duration of each load in seconds', positive, 4)
+  .option('--quick', 'run one round of one second and a tenth of the fixed workloads, as a smoke test')
+  .option(
+    '--data-dir <path>',
+    'directory for the data of both stores, which selects the disk to measure',
+    results,
+  )
   .option('--json', 'print JSON instead of the table')
-  .addHelpText('after', `\nThe figures are also stored in bench/results/etcd.json.`);
+  .addHelpText('after', `\nThe results are also saved in bench/results/etcd.json.`);
 
 function chosenCase(name: string, before: readonly string[]): string[] {
   if (!names.includes(name)) throw new InvalidArgumentError(`choose from ${names.join(', ')}`);
@@ -63,7 +67,7 @@ function chosenCase(name: string, before: readonly string[]): string[] {
 
 function positive(text: string): number {
   const value = Number(text);
-  if (!Number.isInteger(value) || value < 1) throw new InvalidArgumentError('a positive integer is needed');
+  if (!Number.isInteger(value) || value < 1) throw new InvalidArgumentError('expected a positive integer');
   return value;
 }
 
@@ -77,7 +81,7 @@ function found(name: string): string | undefined {
 function required(name: string, remedy: string): string {
   const path = found(name);
   if (path === undefined) {
-    process.stderr.write(`bench:etcd: ${name} is not there: ${remedy}\n`);
+    process.stderr.write(`bench:etcd: ${name} not found: ${remedy}\n`);
     process.exit(2);
   }
   return path;
@@ -113,13 +117,10 @@ class Fixtures {
 
 async function main(): Promise<void> {
   const options = program.parse().opts<Options>();
-  const h2loadProgram = required(
-    options.h2load,
-    "install Debian's nghttp2-client, or name it: --h2load PATH",
-  );
+  const h2loadProgram = required(options.h2load, "install Debian's nghttp2-client, or specify --h2load PATH");
   const etcd: Contestant = {
     name: 'etcd',
-    command: [required(options.etcd, "install Debian's etcd-server, or name it: --etcd PATH")],
+    command: [required(options.etcd, "install Debian's etcd-server, or specify --etcd PATH")],
   };
   const entry = required(options.drydock, 'npm run build');
   const drydock: Contestant = {

@@ -162,7 +162,7 @@ class Member {
 
   assertAlive(): void {
     if (this.#ended !== undefined) {
-      throw new Error(`a member ended (${this.#ended}):\n${this.running.log()}`);
+      throw new Error(`a member exited (${this.#ended}):\n${this.running.log()}`);
     }
   }
 

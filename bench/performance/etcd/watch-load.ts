@@ -38,7 +38,7 @@ export async function watchLoad(options: WatchLoadOptions): Promise<WatchLoadFig
   const all = new Promise<void>((resolve) => (onAll = resolve));
   try {
     const ended = new Promise<never>((_, reject) => {
-      const late = (): void => reject(new Error(`${events} of ${expected} events after a minute`));
+      const late = (): void => reject(new Error(`received ${events} of ${expected} events after one minute`));
       setTimeout(late, waitMillisMax).unref();
       const begin = async (): Promise<void> => {
         for (let i = 0; i < streams; i++) {

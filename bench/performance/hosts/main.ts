@@ -46,7 +46,7 @@ async function measure({ all }: TestHosts, { failover, seconds }: Options): Prom
     joins.push(performance.now() - startedAt);
   }
 
-  console.error(`five hosts run; they are left alone for ${settleMillis / 1000 + seconds} s`);
+  console.error(`five hosts are running, idling for ${settleMillis / 1000 + seconds} s`);
   await sleep(settleMillis);
   const pids = all.map((host) => cluster.processOf(host).pid);
   const before = pids.map(cpuMillis);
@@ -66,15 +66,15 @@ async function measure({ all }: TestHosts, { failover, seconds }: Options): Prom
       ),
     );
   return [
-    { title: 'a server joins, ms', values: joins.slice(0, -agents.length), atMost: 3000 },
-    { title: 'an agent joins, ms', values: joins.slice(-agents.length), atMost: 3000 },
-    { title: 'an idle server, % of a core', values: idle.slice(0, servers.length), atMost: 2 },
-    { title: 'an idle agent, % of a core', values: idle.slice(servers.length), atMost: 2 },
-    { title: 'a server, MB', values: memory.slice(0, servers.length), atMost: 200 },
-    { title: 'an agent, MB', values: memory.slice(servers.length), atMost: 80 },
-    { title: 'a restarted server serves, ms', values: restarts.map(({ serves }) => serves), atMost: 1000 },
-    { title: '… and has taken a write, ms', values: restarts.map(({ writes }) => writes) },
-    { title: 'a write after a host is lost, ms', values: outages, atMost: 3000 },
+    { title: 'server join, ms', values: joins.slice(0, -agents.length), atMost: 3000 },
+    { title: 'agent join, ms', values: joins.slice(-agents.length), atMost: 3000 },
+    { title: 'idle server CPU, % of a core', values: idle.slice(0, servers.length), atMost: 2 },
+    { title: 'idle agent CPU, % of a core', values: idle.slice(servers.length), atMost: 2 },
+    { title: 'server memory, MB', values: memory.slice(0, servers.length), atMost: 200 },
+    { title: 'agent memory, MB', values: memory.slice(servers.length), atMost: 80 },
+    { title: 'server restart until ready, ms', values: restarts.map(({ serves }) => serves), atMost: 1000 },
+    { title: 'server restart until first write, ms', values: restarts.map(({ writes }) => writes) },
+    { title: 'host loss until next write, ms', values: outages, atMost: 3000 },
   ];
 }
 
@@ -132,11 +132,11 @@ const command = new Command('bench:hosts')
     'measure servers and agents on test hosts: join, idle CPU, memory, restart, loss (needs root and nft)',
   )
   .addOption(
-    new Option('--failover <profile>', 'as for `drydock server`')
+    new Option('--failover <profile>', 'failover profile, as in `drydock server`')
       .choices(['default', 'fast'])
       .default('default'),
   )
-  .option('--seconds <n>', 'for how long idle CPU is measured', positive, 60)
+  .option('--seconds <n>', 'duration of the idle CPU measurement in seconds', positive, 60)
   .option('--json', 'print JSON instead of the table')
   .parse();
 const options = command.opts<Options>();

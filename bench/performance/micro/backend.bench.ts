@@ -34,7 +34,7 @@ async function measured(what: string, count: number, run: () => void | Promise<v
   clearInterval(watch);
   console.log(
     `${what.padEnd(44)} ${((user + system) / count).toFixed(2).padStart(7)} µs CPU each  ` +
-      `${((count / wall) * 1000).toFixed(0).padStart(9)}/s  longest turn ${longest.toFixed(0).padStart(4)} ms  ${resident()}`,
+      `${((count / wall) * 1000).toFixed(0).padStart(9)}/s  longest stall ${longest.toFixed(0).padStart(4)} ms  ${resident()}`,
   );
 }
 
@@ -44,7 +44,7 @@ function resident(): string {
   if (!existsSync(status)) return `RSS ${Math.round(process.memoryUsage().rss / 2 ** 20)} MiB`;
   const mib = (name: string): number =>
     Math.round(Number(new RegExp(`${name}:\\s+(\\d+)`).exec(readFileSync(status, 'utf8'))?.[1]) / 1024);
-  return `RSS ${mib('RssAnon')} own + ${mib('RssFile')} mapped MiB`;
+  return `RSS ${mib('RssAnon')} anonymous + ${mib('RssFile')} mapped MiB`;
 }
 
 const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
@@ -71,17 +71,17 @@ async function puts(backend: LmdbBackend, first: number, count: number, perSecon
 
 let backend = await new LmdbBackends().open(directory);
 const paced = Math.min(records, 150_000);
-await measured('put, one step each, 50 000/s', paced, () => puts(backend, 1, paced, 50_000));
-await measured('put, one step each', records - paced, () => puts(backend, paced + 1, records - paced));
+await measured('put, one commit each, 50 000/s', paced, () => puts(backend, 1, paced, 50_000));
+await measured('put, one commit each', records - paced, () => puts(backend, paced + 1, records - paced));
 console.log(`file ${file()}, live ${Math.round(backend.liveBytes / 2 ** 20)} MiB`);
 const reads = 300_000;
-await measured('get, of the newest 10 000', reads, () => {
+await measured('get, newest 10 000', reads, () => {
   for (let i = 0; i < reads; i++) backend.get(records - random(10_000), 0);
 });
-await measured('get, of all, pages untouched', reads, () => {
+await measured('get, random, cold pages', reads, () => {
   for (let i = 0; i < reads; i++) backend.get(1 + random(records), 0);
 });
-await measured('get, of all', reads, () => {
+await measured('get, random', reads, () => {
   for (let i = 0; i < reads; i++) backend.get(1 + random(records), 0);
 });
 await backend.close();
@@ -89,7 +89,7 @@ await measured('open', 1, async () => void (backend = await new LmdbBackends().o
 await measured('scan', records, () => {
   let seen = 0;
   backend.scan(0, Infinity, () => void seen++);
-  if (seen !== records) throw new Error(`${seen} records of ${records}`);
+  if (seen !== records) throw new Error(`scanned ${seen} records, expected ${records}`);
 });
 await measured('delete 49 of 50, oldest first', (records * 49) / 50, async () => {
   for (let main = 1; main <= records;) {
