@@ -3,19 +3,15 @@ import { prefixEnd, type Watch } from '../../src/etcd/client/client.ts';
 import { EtcdError } from '../../src/etcd/errors.ts';
 import type { LocalEtcdClient } from '../../src/etcd/client/local-client.ts';
 import type { MemberObserver } from '../../src/etcd/member/observer.ts';
-import { decodeProposal } from '../../src/etcd/member/proposal-codec.ts';
-import type { LeaseId } from '../../src/mvcc/types.ts';
 import { checkers } from '../../sim/checkers/registry.ts';
 import type { Host } from '../../sim/core/host.ts';
-import type { KvOperation } from '../../sim/history/kv-history.ts';
 import { observeMembers } from '../../sim/cluster/member-observations.ts';
 import { ObservationBus } from '../../sim/cluster/observations.ts';
 import { performKvOperation } from '../../sim/workloads/kv-operation.ts';
 import type { RandomStream } from '../../sim/core/random-streams.ts';
 import { StoreCluster } from './store-cluster.ts';
+import { keyPrefix, LeaseChecker, randomOperation, Violations } from './fault-harness.ts';
 
-const prefix = 'k/';
-const keys = 4;
 const leaseTtlSeconds = 2;
 const judges = [
   'election-safety',
@@ -54,15 +50,13 @@ export class FaultRun {
   readonly #faults: RandomStream;
   /** What clients that wait for a host's answer are told when it dies. */
   readonly #lost = new Map<Host, Set<() => void>>();
-  /** Until when a lease may not end, as its holder was promised. */
-  readonly #promisedUntil = new Map<LeaseId, number>();
-  readonly #endedLeases = new Map<LeaseId, number>();
-  readonly #complaints: string[] = [];
-  readonly story: string[] = [];
+  readonly #violations = new Violations();
+  readonly #leases: LeaseChecker;
+  readonly faultLog: string[] = [];
   #stopped = false;
   #running = 0;
   /** How often the run came to what it is about: a soak that never gets there proves nothing. */
-  readonly reached = {
+  readonly coverage = {
     acknowledged: 0,
     renewals: 0,
     leasesEnded: 0,
@@ -72,6 +66,12 @@ export class FaultRun {
   };
 
   constructor(seed: number | string) {
+    this.#leases = new LeaseChecker({
+      ttlSeconds: leaseTtlSeconds,
+      now: () => this.cluster.world.now,
+      violations: this.#violations,
+      coverage: this.coverage,
+    });
     let bus: ObservationBus | undefined;
     this.cluster = new StoreCluster(seed, (world) => {
       bus = new ObservationBus(
@@ -86,7 +86,7 @@ export class FaultRun {
         snapshotEntries: 2 + sizes.integer(20),
         catchUpEntries: sizes.integer(6),
         segmentBytes: 500 + sizes.integer(4000),
-        observer: this.#observe(observeMembers(bus)),
+        observer: this.#leases.observe(this.#countEvents(observeMembers(bus))),
       };
     });
     this.#bus = must(bus);
@@ -95,7 +95,7 @@ export class FaultRun {
   }
 
   /** Faults for so long, then none, and the verdict. @throws when a promise was broken */
-  async play(forMillis: number): Promise<void> {
+  async run(forMillis: number): Promise<void> {
     const { cluster } = this;
     const { world } = cluster;
     for (let i = 0; i < 4; i++) this.#go(() => this.#client(`client-${i}`));
@@ -127,15 +127,11 @@ export class FaultRun {
     await cluster.until('all clients end', () => this.#running === 0, 15_000);
     const leader = cluster.leader() ?? cluster.hosts[0]!;
     const started = world.now;
-    await cluster.put(leader, `${prefix}last`, 'last');
-    if (world.now - started > 5000) this.#complaints.push('a write took more than 5 s after all was healed');
+    await cluster.put(leader, `${keyPrefix}last`, 'last');
+    if (world.now - started > 5000) this.#violations.add('a write took more than 5 s after all was healed');
     // Ten election timeouts: a snapshot lost on the way is sent again only then.
     await cluster.until('all members hold the same', () => this.#agree(), 10_000);
-    const found = [
-      ...this.#complaints,
-      ...this.#bus.finish().map((each) => `${each.checker}: ${each.message}`),
-    ];
-    if (found.length > 0) throw new Error(found.join('\n'));
+    this.#violations.finish(this.#bus);
   }
 
   #agree(): boolean {
@@ -156,9 +152,7 @@ export class FaultRun {
       member?.checkInvariants();
       if (member === undefined) this.#tellLost(host);
     }
-    const [violation] = this.#bus.violations;
-    if (violation !== undefined) throw new Error(`${violation.checker}: ${violation.message}`);
-    if (this.#complaints.length > 0) throw new Error(this.#complaints.join('\n'));
+    this.#violations.check(this.#bus);
   }
 
   // ── The nemesis ─────────────────────────────────────────────────────────────────────────────────
@@ -168,7 +162,7 @@ export class FaultRun {
     const random = this.#faults;
     const host = random.pick(hosts);
     const other = random.pick(hosts.filter((each) => each !== host));
-    this.story.push(`${world.now.toFixed(0)} ${kind} ${host.name} ${other.name}`);
+    this.faultLog.push(`${world.now.toFixed(0)} ${kind} ${host.name} ${other.name}`);
     switch (kind) {
       case 'power':
         return this.#down(host, 'crash');
@@ -233,7 +227,7 @@ export class FaultRun {
   }
 
   #healAll(): void {
-    this.story.push(`${this.cluster.world.now.toFixed(0)} all healed`);
+    this.faultLog.push(`${this.cluster.world.now.toFixed(0)} all healed`);
     this.cluster.world.healAll();
     for (const host of this.cluster.hosts) {
       this.#mendDisk(host);
@@ -257,7 +251,7 @@ export class FaultRun {
     this.cluster.world.schedule(0, 'client', () => {
       work().then(
         () => this.#running--,
-        (error: unknown) => this.#complaints.push(String(error instanceof Error ? error.stack : error)),
+        (error: unknown) => this.#violations.add(String(error instanceof Error ? error.stack : error)),
       );
     });
   }
@@ -294,30 +288,20 @@ export class FaultRun {
     while (!this.#stopped) {
       await this.#sleep(random.between(1, 40));
       const { host, etcd } = await this.#connect();
-      const key = `${prefix}${random.integer(keys)}`;
-      const value = `${name}-${++values}`;
-      const draw = random.integer(20);
-      if (draw === 0) {
+      const operation = randomOperation(random, `${name}-${++values}`, seen);
+      if (operation === 'compact') {
         // Not in the judges' model: forgets what only old reads could ask for.
         const target = this.cluster.member(host)!.store.revision - random.integer(30);
         if (target > 0) await this.#attempt(host, etcd.compact(target));
         continue;
       }
-      const operation: KvOperation =
-        draw < 7
-          ? { type: 'get', key }
-          : draw < 14
-            ? { type: 'put', key, value }
-            : draw < 18
-              ? { type: 'cas', key, from: seen.get(key), to: value }
-              : { type: 'delete', key };
       const client = `${name}.${life}`;
       this.#bus.emit({ type: 'client-call', client, operation });
       const outcome = (await this.#attempt(host, performKvOperation(etcd, operation))) ?? { type: 'unknown' };
       this.#bus.emit({ type: 'client-return', client, outcome });
-      if (outcome.type === 'got') seen.set(key, outcome.value);
+      if (outcome.type === 'got') seen.set(operation.key, outcome.value);
       if (outcome.type === 'unknown') life++;
-      else this.reached.acknowledged++;
+      else this.coverage.acknowledged++;
     }
   }
 
@@ -334,7 +318,7 @@ export class FaultRun {
 
   /** Watches everything, and goes on at another member where a watch ends or is given up. */
   async #watcher(name: string): Promise<void> {
-    const range = { key: prefix, rangeEnd: prefixEnd(prefix) };
+    const range = { key: keyPrefix, rangeEnd: prefixEnd(keyPrefix) };
     let last: number | undefined;
     for (let life = 0; !this.#stopped; life++) {
       const { host, etcd } = await this.#connect();
@@ -346,7 +330,7 @@ export class FaultRun {
         let created = false;
         const alive = (): boolean => !ended && host.epoch === epoch;
         const mustBeCreated = (): void => {
-          if (!created) this.#complaints.push(`${watch} speaks before it is created`);
+          if (!created) this.#violations.add(`${watch} speaks before it is created`);
         };
         handle = etcd.watch(last === undefined ? range : { ...range, startRevision: last + 1 }, {
           created: (revision) => {
@@ -359,14 +343,14 @@ export class FaultRun {
             if (!alive()) return;
             mustBeCreated();
             this.#bus.emit({ type: 'watch-events', watch, events, revision });
-            this.reached.watchEvents += events.length;
+            this.coverage.watchEvents += events.length;
             last = revision;
           },
           progress: (revision) => {
             if (!alive()) return;
             mustBeCreated();
             this.#bus.emit({ type: 'watch-progress', watch, revision });
-            if (revision < last!) this.#complaints.push(`${watch} went back from ${last} to ${revision}`);
+            if (revision < last!) this.#violations.add(`${watch} went back from ${last} to ${revision}`);
             last = revision;
           },
           closed: ({ compactRevision }) => {
@@ -401,52 +385,28 @@ export class FaultRun {
       const begun = this.cluster.world.now;
       const lease = await this.#attempt(first.host, first.etcd.leaseGrant(leaseTtlSeconds));
       if (lease === undefined) continue;
-      this.#promise(lease.id, begun);
+      this.#leases.renewed(lease.id, begun);
       for (let i = this.#random.integer(12); i > 0 && !this.#stopped; i--) {
         await this.#sleep(this.#random.between(100, 1500));
         const { host, etcd } = await this.#connect();
         const from = this.cluster.world.now;
         const ttl = await this.#attempt(host, etcd.leaseKeepAlive(lease.id));
         if (ttl === 0) break;
-        if (ttl !== undefined) this.#promise(lease.id, from);
+        if (ttl !== undefined) this.#leases.renewed(lease.id, from);
       }
     }
   }
 
-  #promise(id: LeaseId, from: number): void {
-    this.reached.renewals++;
-    // Clocks differ a little in rate.
-    const until = from + leaseTtlSeconds * 1000 - 20;
-    const ended = this.#endedLeases.get(id);
-    if (ended !== undefined && ended < until) {
-      this.#complaints.push(`lease ${id} ended at ${ended} though promised at ${from} until ${until}`);
-    }
-    this.#promisedUntil.set(id, until);
-  }
-
-  #observe(inner: MemberObserver): MemberObserver {
+  #countEvents(inner: MemberObserver): MemberObserver {
     return {
-      opened: (...all) => inner.opened(...all),
+      ...inner,
       roleChanged: (member, role, ...all) => {
         inner.roleChanged(member, role, ...all);
-        if (role === 'leader') this.reached.elections++;
+        if (role === 'leader') this.coverage.elections++;
       },
-      saved: (...all) => inner.saved(...all),
       installed: (...all) => {
         inner.installed(...all);
-        this.reached.installed++;
-      },
-      applied: (member, entry, store, ...rest) => {
-        inner.applied(member, entry, store, ...rest);
-        if (entry.type === 'conf-change' || entry.data.length === 0) return;
-        const { request } = decodeProposal(entry.data);
-        if (request.type !== 'lease-revoke' || this.#endedLeases.has(request.id)) return;
-        const { now } = this.cluster.world;
-        this.#endedLeases.set(request.id, now);
-        this.reached.leasesEnded++;
-        const until = this.#promisedUntil.get(request.id) ?? 0;
-        if (now < until)
-          this.#complaints.push(`lease ${request.id} ended at ${now}, promised until ${until}`);
+        this.coverage.installed++;
       },
     };
   }

@@ -1,7 +1,7 @@
 import { must, unreachable } from '../../../src/base/assert.ts';
 import { checkers } from '../../../sim/checkers/registry.ts';
 import type { Host } from '../../../sim/core/host.ts';
-import type { KvOperation, KvOutcome } from '../../../sim/history/kv-history.ts';
+import type { KvOutcome } from '../../../sim/history/kv-history.ts';
 import { observeMembers } from '../../../sim/cluster/member-observations.ts';
 import { ObservationBus } from '../../../sim/cluster/observations.ts';
 import type { RandomStream } from '../../../sim/core/random-streams.ts';
@@ -11,16 +11,12 @@ import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { prefixEnd, type Watch } from '../../../src/etcd/client/client.ts';
 import { EtcdError } from '../../../src/etcd/errors.ts';
 import { GrpcEtcdClient } from '../../../src/etcd/client/grpc-client.ts';
-import type { MemberObserver } from '../../../src/etcd/member/observer.ts';
-import { decodeProposal } from '../../../src/etcd/member/proposal-codec.ts';
-import type { LeaseId } from '../../../src/mvcc/types.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import { engine } from '../../sim/engine.ts';
 import { enableAuth, ServedCluster } from '../served-cluster.ts';
+import { keyPrefix, LeaseChecker, randomOperation, Violations } from '../fault-harness.ts';
 
-const prefix = 'k/';
-const all = { key: prefix, rangeEnd: prefixEnd(prefix) };
-const keys = 4;
+const all = { key: keyPrefix, rangeEnd: prefixEnd(keyPrefix) };
 const leaseTtlSeconds = 3;
 const credentials = { username: 'root', password: 'secret' };
 const judges = ['no-lost-ack', 'linearizable', 'watch-gap-free'] as const;
@@ -49,14 +45,13 @@ export class ClientFaultRun {
   readonly #random: RandomStream;
   readonly #faults: RandomStream;
   readonly #withAuth: boolean;
-  readonly #promisedUntil = new Map<LeaseId, number>();
-  readonly #endedLeases = new Map<LeaseId, number>();
-  readonly #complaints: string[] = [];
-  readonly story: string[] = [];
+  readonly #violations = new Violations();
+  readonly #leases: LeaseChecker;
+  readonly faultLog: string[] = [];
   #phase: 'begun' | 'faults' | 'over' = 'begun';
   #running = 0;
   /** How often the run came to what it is about: one that never gets there proves nothing. */
-  readonly reached = {
+  readonly coverage = {
     acknowledged: 0,
     unknown: 0,
     movedOn: 0,
@@ -74,8 +69,8 @@ export class ClientFaultRun {
       seed,
       engine,
       onLog: (line) => {
-        if (line.includes('moving to another etcd endpoint')) this.reached.movedOn++;
-        if (line.includes(' error ')) this.story.push(line);
+        if (line.includes('moving to another etcd endpoint')) this.coverage.movedOn++;
+        if (line.includes(' error ')) this.faultLog.push(line);
       },
     });
     const world = this.#world;
@@ -86,7 +81,13 @@ export class ClientFaultRun {
       () => world.now,
       judges.map((name) => checkers[name]()),
     );
-    const observer = this.#observe(observeMembers(this.#bus));
+    this.#leases = new LeaseChecker({
+      ttlSeconds: leaseTtlSeconds,
+      now: () => world.now,
+      violations: this.#violations,
+      coverage: this.coverage,
+    });
+    const observer = this.#leases.observe(observeMembers(this.#bus));
     const snapshotEntries = 5 + this.#faults.integer(50);
     this.#cluster = new ServedCluster(world, {
       observer,
@@ -99,7 +100,7 @@ export class ClientFaultRun {
   }
 
   /** Faults for so long, then none, and the verdict. @throws when a promise was broken */
-  async play(forMillis: number): Promise<void> {
+  async run(forMillis: number): Promise<void> {
     const world = this.#world;
     await this.#until('a first leader', () => this.#cluster.whole, 10_000);
     for (const host of this.#clients) host.boot((platform) => this.#client(host, platform));
@@ -117,30 +118,20 @@ export class ClientFaultRun {
     await this.#until('everyone is up again', () => this.#cluster.whole, 15_000);
     this.#phase = 'over';
     await this.#until('all clients end', () => this.#running === 0, 30_000);
-    const found = [
-      ...this.#complaints,
-      ...this.#bus.finish().map((each) => `${each.checker}: ${each.message}`),
-    ];
-    if (found.length > 0) throw new Error(found.join('\n'));
+    this.#violations.finish(this.#bus);
   }
 
   async #until(what: string, condition: () => boolean, millisMax: number): Promise<void> {
     const result = await this.#world.run({ until: condition, forMillis: millisMax });
     if (result.failure !== undefined) throw result.failure.error;
-    this.#checkNow();
+    this.#violations.check(this.#bus);
     if (result.reason !== 'until') throw new Error(`${what}: not within ${millisMax} ms (${result.reason})`);
   }
 
   async #pass(forMillis: number): Promise<void> {
     const result = await this.#world.run({ forMillis });
     if (result.failure !== undefined) throw result.failure.error;
-    this.#checkNow();
-  }
-
-  #checkNow(): void {
-    const [violation] = this.#bus.violations;
-    if (violation !== undefined) throw new Error(`${violation.checker}: ${violation.message}`);
-    if (this.#complaints.length > 0) throw new Error(this.#complaints.join('\n'));
+    this.#violations.check(this.#bus);
   }
 
   // ── The nemesis ─────────────────────────────────────────────────────────────────────────────────
@@ -151,7 +142,7 @@ export class ClientFaultRun {
     const host = random.pick(this.#servers);
     const other = random.pick(this.#servers.filter((each) => each !== host));
     const client = random.pick(this.#clients);
-    this.story.push(`${world.now.toFixed(0)} ${kind} ${host.name} ${other.name} ${client.name}`);
+    this.faultLog.push(`${world.now.toFixed(0)} ${kind} ${host.name} ${other.name} ${client.name}`);
     switch (kind) {
       case 'power':
         return host.crash();
@@ -191,7 +182,7 @@ export class ClientFaultRun {
   }
 
   #healAll(): void {
-    this.story.push(`${this.#world.now.toFixed(0)} all healed`);
+    this.faultLog.push(`${this.#world.now.toFixed(0)} all healed`);
     this.#world.healAll();
     for (const host of this.#servers) if (!host.isUp) host.restart();
   }
@@ -230,31 +221,21 @@ export class ClientFaultRun {
     let values = 0;
     while (this.#phase !== 'over') {
       await clock.sleep(random.between(1, 60));
-      const key = `${prefix}${random.integer(keys)}`;
-      const value = `${name}-${++values}`;
-      const draw = random.integer(20);
-      if (draw === 0) {
+      const operation = randomOperation(random, `${name}-${++values}`, seen);
+      if (operation === 'compact') {
         await attempt(etcd.compact(Math.max(1, newest - random.integer(30))));
         continue;
       }
-      const operation: KvOperation =
-        draw < 7
-          ? { type: 'get', key }
-          : draw < 14
-            ? { type: 'put', key, value }
-            : draw < 18
-              ? { type: 'cas', key, from: seen.get(key), to: value }
-              : { type: 'delete', key };
       const client = `${name}.${life}`;
       this.#bus.emit({ type: 'client-call', client, operation });
       const outcome = await outcomeOf(performKvOperation(etcd, operation));
       this.#bus.emit({ type: 'client-return', client, outcome });
-      if (outcome.type === 'got') seen.set(key, outcome.value);
+      if (outcome.type === 'got') seen.set(operation.key, outcome.value);
       if ('revision' in outcome) newest = outcome.revision;
       if (outcome.type === 'unknown') {
         life++;
-        this.reached.unknown++;
-      } else this.reached.acknowledged++;
+        this.coverage.unknown++;
+      } else this.coverage.acknowledged++;
     }
     this.#running--;
   }
@@ -268,7 +249,7 @@ export class ClientFaultRun {
       const end = watch.closed;
       if (end === undefined) return;
       if (end.compactRevision === undefined) {
-        this.#complaints.push(`${name} was closed: ${end.reason}`);
+        this.#violations.add(`${name} was closed: ${end.reason}`);
         return;
       }
       watch = this.#watch(`${name}.${++life}`, etcd, end.compactRevision);
@@ -286,7 +267,7 @@ export class ClientFaultRun {
       if (asked !== watch) watch.handle.requestProgress();
       asked = watch;
       if (clock.monotonicMillis() > until) {
-        this.#complaints.push(
+        this.#violations.add(
           `${name} has not told of revision ${last} within 10 s, but of ${watch.revision}`,
         );
         break;
@@ -309,12 +290,12 @@ export class ClientFaultRun {
         await clock.sleep(random.between(0, 400));
         const draw = random.integer(4);
         if (draw === 0) {
-          this.reached.pauses++;
+          this.coverage.pauses++;
           const stood = watch.created;
           watch.handle.pause();
           const before = watch.revision;
           await clock.sleep(random.between(0, 500));
-          if (stood && watch.revision !== before) this.#complaints.push(`${name} speaks while paused`);
+          if (stood && watch.revision !== before) this.#violations.add(`${name} speaks while paused`);
           watch.handle.resume();
         } else if (draw === 1) watch.handle.requestProgress();
       }
@@ -336,34 +317,34 @@ export class ClientFaultRun {
       },
     };
     const request = start === undefined ? all : { ...all, startRevision: start };
-    this.reached.streams++;
+    this.coverage.streams++;
     state.handle = etcd.watch(
       { ...request, progressNotify: this.#random.chance(0.5) },
       {
         created: (revision) => {
-          if (state.created) this.#complaints.push(`${name} is created twice`);
+          if (state.created) this.#violations.add(`${name} is created twice`);
           state.created = true;
           state.revision = start === undefined ? revision : start - 1;
           this.#bus.emit({ type: 'watch-started', watch: name, range: all, afterRevision: state.revision });
         },
         events: (events, revision) => {
-          if (!state.created) this.#complaints.push(`${name} speaks before it is created`);
-          this.reached.watchEvents += events.length;
+          if (!state.created) this.#violations.add(`${name} speaks before it is created`);
+          this.coverage.watchEvents += events.length;
           this.#bus.emit({ type: 'watch-events', watch: name, events, revision });
           state.revision = revision;
         },
         progress: (revision) => {
-          if (!state.created) this.#complaints.push(`${name} speaks before it is created`);
+          if (!state.created) this.#violations.add(`${name} speaks before it is created`);
           if (revision < state.revision) {
-            this.#complaints.push(`${name} went back from ${state.revision} to ${revision}`);
+            this.#violations.add(`${name} went back from ${state.revision} to ${revision}`);
           }
-          this.reached.progress++;
+          this.coverage.progress++;
           this.#bus.emit({ type: 'watch-progress', watch: name, revision });
           state.revision = revision;
         },
         closed: (end) => {
           state.closed = end;
-          if (end.compactRevision !== undefined) this.reached.compacted++;
+          if (end.compactRevision !== undefined) this.coverage.compacted++;
           if (state.created) this.#bus.emit({ type: 'watch-ended', watch: name });
         },
       },
@@ -378,44 +359,16 @@ export class ClientFaultRun {
       const begun = this.#world.now;
       const lease = await attempt(etcd.leaseGrant(leaseTtlSeconds));
       if (lease === undefined) continue;
-      this.#promise(lease.id, begun);
+      this.#leases.renewed(lease.id, begun);
       for (let i = this.#random.integer(8); i > 0 && this.#phase === 'faults'; i--) {
         await clock.sleep(this.#random.between(100, 1500));
         const from = this.#world.now;
         const ttl = await attempt(etcd.leaseKeepAlive(lease.id));
         if (ttl === 0) break;
-        if (ttl !== undefined) this.#promise(lease.id, from);
+        if (ttl !== undefined) this.#leases.renewed(lease.id, from);
       }
     }
     this.#running--;
-  }
-
-  #promise(id: LeaseId, from: number): void {
-    this.reached.renewals++;
-    const until = from + leaseTtlSeconds * 1000 - 20;
-    const ended = this.#endedLeases.get(id);
-    if (ended !== undefined && ended < until) {
-      this.#complaints.push(`lease ${id} ended at ${ended} though promised at ${from} until ${until}`);
-    }
-    this.#promisedUntil.set(id, until);
-  }
-
-  #observe(inner: MemberObserver): MemberObserver {
-    return {
-      ...inner,
-      applied: (member, entry, store, ...rest) => {
-        inner.applied(member, entry, store, ...rest);
-        if (entry.type === 'conf-change' || entry.data.length === 0) return;
-        const { request } = decodeProposal(entry.data);
-        if (request.type !== 'lease-revoke' || this.#endedLeases.has(request.id)) return;
-        const { now } = this.#world;
-        this.#endedLeases.set(request.id, now);
-        this.reached.leasesEnded++;
-        const until = this.#promisedUntil.get(request.id) ?? 0;
-        if (now < until)
-          this.#complaints.push(`lease ${request.id} ended at ${now}, promised until ${until}`);
-      },
-    };
   }
 }
 
