@@ -279,7 +279,7 @@ class DialledPeer {
       this.#link = undefined;
       this.#sinceMillis = undefined;
       if (this.#stop.signal.aborted) return;
-      if (reason !== loggedReason) logger.info('failed to connect to peer, retrying', { member, reason });
+      if (reason !== loggedReason) logger.info('no connection to peer, retrying', { member, reason });
       loggedReason = reason;
       await this.#wakeup.wait(reconnectMillis, this.#stop.signal);
     }

@@ -228,12 +228,12 @@ describe('signed tokens', () => {
     expect(await open('simple')).toBeInstanceOf(SimpleTokens);
     expect(await open('jwt,pub-key=p,priv-key=k,sign-method=RS256,ttl=1h30m')).toBeInstanceOf(SignedTokens);
     await expect(open('jwt,pub-key=p')).rejects.toThrow('invalid auth signature method');
-    await expect(open('jwt,pub-key')).rejects.toThrow('pub-key in jwt,pub-key is not NAME=VALUE');
+    await expect(open('jwt,pub-key')).rejects.toThrow('"pub-key" in jwt,pub-key: expected NAME=VALUE');
     await expect(open('jwt,ttl=1m,ttl=2m')).rejects.toThrow('ttl is given twice');
     await expect(open('jwt,priv-key=k,sign-method=RS256,ttl=soon')).rejects.toThrow(
       'ttl=soon is no duration',
     );
-    await expect(open('magic')).rejects.toThrow('magic is no type of token');
+    await expect(open('magic')).rejects.toThrow('unknown token type "magic"');
   });
 });
 

@@ -30,7 +30,7 @@ describe('the version that a leader says the cluster has', () => {
   });
 
   it('is no place for an older release', () => {
-    expect(releaseIncompatibility('3.5.21', '3.6.0')).toContain('this is release 3.5.21');
+    expect(releaseIncompatibility('3.5.21', '3.6.0')).toContain('release 3.5.21 is older than');
     expect(releaseIncompatibility('3.6.0', '3.6.0')).toBeUndefined();
     expect(releaseIncompatibility('3.6.0', '3.5.0')).toBeUndefined();
     expect(releaseIncompatibility('3.5.21', undefined)).toBeUndefined();

@@ -187,7 +187,7 @@ describe('the JSON gateway', () => {
     await lines.next();
     const waiting = lines.next();
     await lines.return?.();
-    expect(cancelled).toBe('the client left');
+    expect(cancelled).toBe('client disconnected');
     expect(await waiting).toEqual({ done: true, value: undefined });
   });
 
@@ -207,7 +207,7 @@ describe('the JSON gateway', () => {
     call!.onCancelled = (reason) => reasons.push(reason);
     expect(call!.cancelled).toBe(false);
     leaving.abort();
-    expect([call!.cancelled, reasons]).toEqual([true, ['the client left']]);
+    expect([call!.cancelled, reasons]).toEqual([true, ['client disconnected']]);
     // Nobody is there to read it; that it comes lets the connection go.
     await answer;
     call!.reply(PutResponse.encode({}));

@@ -124,13 +124,13 @@ describe('the check of a data directory', () => {
     const bare = await filled(3);
     await bare.removeTree(`${directory}/db-0`);
     expect((await verified(bare)).problems).toEqual([
-      `${directory}/db-0 is missing: restore it as it was, or replace this member`,
+      `${directory}/db-0 is missing: restore the original, or replace this member`,
     ]);
 
     const ahead = await filled(30);
     const newest = (await ahead.list(`${directory}/wal`)).at(-1)!;
     await ahead.remove(`${directory}/wal/${newest}`);
-    expect((await verified(ahead)).problems[0]).toMatch(/applied, but the log ends at|knows of commit/);
+    expect((await verified(ahead)).problems[0]).toMatch(/applied, but the log ends at|has commit index/);
   });
 
   it('finds a backend that contradicts itself, or cannot be read', async () => {
@@ -155,7 +155,7 @@ describe('the check of a data directory', () => {
       const report = await verified(disk);
       expect(report.sound).toBe(false);
       expect(report.problems).toHaveLength(1);
-      expect(report.problems[0]).toContain(`${directory}/db-0 contradicts itself`);
+      expect(report.problems[0]).toContain(`${directory}/db-0 is inconsistent`);
       expect(report.backend).toBeUndefined();
     }
   });
@@ -164,8 +164,8 @@ describe('the check of a data directory', () => {
     const disk = await filled(1);
     disk.lock = () => Promise.reject(new DiskError('ELOCKED', directory, 'taken'));
     await expect(verified(disk)).rejects.toThrow(
-      new DataDirectoryError(`a member runs on ${directory}: stop it first`),
+      new DataDirectoryError(`data directory ${directory} is in use by a running member: stop it first`),
     );
-    await expect(verified(new MemoryDisk())).rejects.toThrow('there is no data directory member');
+    await expect(verified(new MemoryDisk())).rejects.toThrow('data directory member does not exist');
   });
 });

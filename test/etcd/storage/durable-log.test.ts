@@ -178,7 +178,7 @@ describe('a durable log', () => {
       },
       async (platform) => {
         await expect(open(platform)).rejects.toThrow(
-          /^\/var\/lib\/store\/db-0 is missing: restore it as it was, or replace this member/,
+          /^\/var\/lib\/store\/db-0 is missing: restore the original, or replace this member/,
         );
       },
     );
