@@ -140,6 +140,6 @@ export class GrpcKeepAlives {
     this.#renewals.clear();
     this.#timer?.cancel();
     this.#timer = undefined;
-    for (const { result: response } of renewals) response.reject(error);
+    for (const { result } of renewals) result.reject(error);
   }
 }

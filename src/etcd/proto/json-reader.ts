@@ -7,7 +7,7 @@ export type JsonNode = {
   /** The value's source text. */
   readonly text: string;
   /** The 1-based line and column, such as `1:8`. */
-  readonly place: string;
+  readonly position: string;
 } & (
   | { readonly type: 'object'; readonly members: readonly (readonly [name: JsonString, value: JsonNode])[] }
   | { readonly type: 'array'; readonly items: readonly JsonNode[] }
@@ -26,7 +26,7 @@ interface StringValue {
   readonly surrogateError: (() => JsonError) | undefined;
 }
 
-export type JsonString = Pick<JsonNode, 'text' | 'place'> & StringValue;
+export type JsonString = Pick<JsonNode, 'text' | 'position'> & StringValue;
 
 /**
  * Reports invalid JSON, or JSON that does not match the message. `message` is Go's text, which gateway
@@ -79,10 +79,10 @@ export class JsonReader {
     if (nesting > nestingMax) throw new JsonError('exceeded max depth');
     this.#skipSpace();
     const from = this.#at;
-    const place = this.#position(from);
-    const node = (): { readonly text: string; readonly place: string } => ({
+    const position = this.#position(from);
+    const node = (): { readonly text: string; readonly position: string } => ({
       text: this.#text.slice(from, this.#at),
-      place,
+      position,
     });
     const char = this.#peek();
     switch (char) {
@@ -114,7 +114,7 @@ export class JsonReader {
 
   #stringNode(): JsonString {
     const from = this.#at;
-    const place = this.#position(from);
+    const position = this.#position(from);
     this.#unpairedAt = undefined;
     const string = this.#string();
     const unpairedAt = this.#unpairedAt;
@@ -122,18 +122,18 @@ export class JsonReader {
       type: 'string',
       string,
       text: this.#text.slice(from, this.#at),
-      place,
-      surrogateError: unpairedAt === undefined ? undefined : () => this.#surrogateError(unpairedAt, place),
+      position,
+      surrogateError: unpairedAt === undefined ? undefined : () => this.#surrogateError(unpairedAt, position),
     };
   }
 
   /**
    * Returns the error of Go's protojson, which expects the low surrogate in the next six bytes of the value.
    */
-  #surrogateError(at: number, place: string): JsonError {
+  #surrogateError(at: number, position: string): JsonError {
     if (this.#at - at < escapeLength) return new JsonError('proto: unexpected EOF');
     const other = JSON.stringify(this.#text.slice(at, at + escapeLength));
-    return new JsonError(`proto: syntax error (line ${place}): invalid escape code ${other} in string`);
+    return new JsonError(`proto: syntax error (line ${position}): invalid escape code ${other} in string`);
   }
 
   #members(nesting: number): (readonly [JsonString, JsonNode])[] {

@@ -67,13 +67,13 @@ export function fromJson<T extends object>(type: MessageType<T>, node: JsonNode)
       continue;
     }
     if (set.has(field.property))
-      throw new JsonError(`proto: (line ${name.place}): duplicate field ${name.text}`);
+      throw new JsonError(`proto: (line ${name.position}): duplicate field ${name.text}`);
     set.add(field.property);
     if (member.type === 'null') continue;
     if (field.oneof !== undefined) {
       if (set.has(`oneof ${field.oneof}`)) {
         throw new JsonError(
-          `proto: (line ${name.place}): error parsing ${name.text}, oneof ${type.name}.${field.oneof} is already set`,
+          `proto: (line ${name.position}): error parsing ${name.text}, oneof ${type.name}.${field.oneof} is already set`,
         );
       }
       set.add(`oneof ${field.oneof}`);
@@ -170,13 +170,13 @@ function integerOf(text: string): bigint | undefined {
 
 function invalid({ protoName }: TableField, node: JsonNode, type: string): JsonError {
   return new JsonError(
-    `proto: (line ${node.place}): invalid value for ${type} field ${propertyOf(protoName)}: ${tokenOf(node)}`,
+    `proto: (line ${node.position}): invalid value for ${type} field ${propertyOf(protoName)}: ${tokenOf(node)}`,
   );
 }
 
 function unexpected(node: JsonNode): JsonError {
   if (node.type === 'string' && node.surrogateError !== undefined) return node.surrogateError();
-  return new JsonError(`proto: syntax error (line ${node.place}): unexpected token ${tokenOf(node)}`);
+  return new JsonError(`proto: syntax error (line ${node.position}): unexpected token ${tokenOf(node)}`);
 }
 
 /** Returns the token that Go has read when it detects a type mismatch. */
