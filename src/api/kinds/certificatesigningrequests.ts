@@ -75,10 +75,10 @@ export const certificateSigningRequests: Resource = define(
       return withConditions(object, old, conditions, context);
     },
     validate: (object) => requestProblems(object).list,
-    validateUpdate: (object, old) => changeProblems(object, old).list,
+    validateUpdate: (object, old) => updateProblems(object, old).list,
     validateStatusUpdate(object, old) {
       const errors = requestProblems(object);
-      errors.addAll(changeProblems(object, old).list);
+      errors.addAll(updateProblems(object, old).list);
       for (const type of decisions) {
         if (countOf(object, type) > countOf(old, type))
           errors.forbidden('status.conditions', `updates may not add a condition of type "${type}"`);
@@ -101,7 +101,7 @@ export const certificateSigningRequests: Resource = define(
             conditionsOf(object),
             context,
           ),
-        problems: (object, old) => changeProblems(object, old).list,
+        problems: (object, old) => updateProblems(object, old).list,
       },
     },
   },
@@ -215,13 +215,14 @@ function checkSignerName(name: string, field: string, errors: FieldErrors): void
   }
   if (domain.length > domainMaxLength) errors.tooLong(field, domainMaxLength);
   const labels = domain.split('.');
-  const say = (label: string, problems: readonly string[]): readonly string[] =>
+  const labelProblems = (label: string, problems: readonly string[]): readonly string[] =>
     problems.map((problem) => `validating label ${JSON.stringify(label)}: ${problem}`);
-  for (const label of labels) errors.problems(field, domain, say(label, dnsLabelProblems(label)));
+  for (const label of labels) errors.problems(field, domain, labelProblems(label, dnsLabelProblems(label)));
   if (labels.length < 2) {
     errors.invalid(field, 'should be a domain with at least two segments separated by dots', domain);
   }
-  for (const label of path.split('.')) errors.problems(field, path, say(label, dnsSubdomainProblems(label)));
+  for (const label of path.split('.'))
+    errors.problems(field, path, labelProblems(label, dnsSubdomainProblems(label)));
 }
 
 function checkConditions(object: JsonMap, errors: FieldErrors): void {
@@ -230,9 +231,9 @@ function checkConditions(object: JsonMap, errors: FieldErrors): void {
   eachAt(mapOf(object['status'])['conditions'], path, (condition, at) => {
     const type = textOf(condition['type']);
     const status = textOf(condition['status']);
-    const isFact = decisions.includes(type) || type === 'Failed';
+    const mustBeTrue = decisions.includes(type) || type === 'Failed';
     if (type === '') errors.required(`${at}.type`);
-    errors.oneOf(`${at}.status`, status, isFact ? ['True'] : ['False', 'True', 'Unknown']);
+    errors.oneOf(`${at}.status`, status, mustBeTrue ? ['True'] : ['False', 'True', 'Unknown']);
     const opposite = decisions.find((decision) => decisions.includes(type) && decision !== type);
     if (opposite !== undefined && seen.has(opposite)) {
       errors.invalid(path, 'Approved and Denied conditions are mutually exclusive', type);
@@ -243,7 +244,7 @@ function checkConditions(object: JsonMap, errors: FieldErrors): void {
 }
 
 /** Validates an update, which may not remove an Approved, Denied or Failed condition. */
-function changeProblems(object: JsonMap, old: JsonMap): FieldErrors {
+function updateProblems(object: JsonMap, old: JsonMap): FieldErrors {
   const errors = new FieldErrors();
   if (equalJson(object['status'], old['status'])) return errors;
   for (const type of [...decisions, 'Failed']) {

@@ -139,9 +139,10 @@ function checkUpdateStrategy(strategy: JsonMap, errors: FieldErrors): void {
   checkIntOrPercent(maxSurge, `${field}.maxSurge`, errors);
   checkAtMost100Percent(maxUnavailable, `${field}.maxUnavailable`, errors);
   checkAtMost100Percent(maxSurge, `${field}.maxSurge`, errors);
-  const goes = intOrPercentValue(maxUnavailable) !== 0;
-  const comes = intOrPercentValue(maxSurge) !== 0;
-  if (goes && comes)
+  const allowsUnavailable = intOrPercentValue(maxUnavailable) !== 0;
+  const allowsSurge = intOrPercentValue(maxSurge) !== 0;
+  if (allowsUnavailable && allowsSurge)
     errors.invalid(`${field}.maxSurge`, 'may not be set when maxUnavailable is non-zero', maxSurge);
-  if (!goes && !comes) errors.required(`${field}.maxUnavailable`, 'cannot be 0 when maxSurge is 0');
+  if (!allowsUnavailable && !allowsSurge)
+    errors.required(`${field}.maxUnavailable`, 'cannot be 0 when maxSurge is 0');
 }

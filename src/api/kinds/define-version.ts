@@ -19,16 +19,16 @@ export interface Conversion {
  * delegates defaulting and validation to the storage version.
  */
 export function defineVersion(groupVersion: string, stored: Resource, conversion: Conversion): Resource {
-  const facts = resourceInfo(groupVersion, stored.resource);
-  const schema = structNamed(typeName(facts.group, facts.version, facts.kind));
+  const info = resourceInfo(groupVersion, stored.resource);
+  const schema = structNamed(typeName(info.group, info.version, info.kind));
   const toStored = (object: ApiObject): ApiObject => converted(object, stored, conversion.toStored);
   const fromStored = (object: ApiObject): ApiObject =>
-    converted(object, { ...facts, schema }, conversion.fromStored);
+    converted(object, { ...info, schema }, conversion.fromStored);
   return {
-    ...facts,
+    ...info,
     schema,
     storagePrefix: stored.storagePrefix,
-    subresources: facts.subresources.filter(({ name }) =>
+    subresources: info.subresources.filter(({ name }) =>
       stored.subresources.some((served) => served.name === name),
     ),
     fieldReader(label) {

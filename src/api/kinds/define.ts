@@ -82,7 +82,7 @@ export interface KindPart {
    * Returns a reason if the subresource cannot be used on this object at all. No other errors are then
    * reported.
    */
-  refusal?(old: JsonMap): string | undefined;
+  forbiddenReason?(old: JsonMap): string | undefined;
   /** Validates the change. The general validation of the kind runs as well. */
   problems(object: JsonMap, old: JsonMap): readonly FieldError[];
 }
@@ -102,20 +102,20 @@ export function defineView(groupVersion: string, resource: string, definition: V
 
 /** Like `defineView`, for a kind that is not in the generated schema. */
 export function viewOf(
-  facts: ResourceInfo & Pick<Resource, 'isCustom' | 'publishedSchema'>,
+  info: ResourceInfo & Pick<Resource, 'isCustom' | 'publishedSchema'>,
   { deprecation, fields, cells }: ViewDefinition,
 ): View {
   return {
-    ...facts,
+    ...info,
     ...(deprecation === undefined ? {} : { deprecation }),
     fieldReader(label) {
       if (label === 'metadata.name') return ({ metadata }) => metadata.name;
       // As in Kubernetes, kinds without selectable fields of their own accept metadata.namespace even if they
       // are cluster-scoped.
-      if (label === 'metadata.namespace' && (facts.namespaced || facts.selectableFields.length === 0))
+      if (label === 'metadata.namespace' && (info.namespaced || info.selectableFields.length === 0))
         return ({ metadata }) => metadata.namespace ?? '';
       const own = fields !== undefined && Object.hasOwn(fields, label) ? fields[label] : undefined;
-      const read = own ?? (facts.selectableFields.includes(label) ? textReader(label) : undefined);
+      const read = own ?? (info.selectableFields.includes(label) ? textReader(label) : undefined);
       return read && ((object) => read(object as unknown as JsonMap));
     },
     cellsOf: (object, nowMillis) =>
@@ -252,7 +252,7 @@ function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Str
       : {}),
     updatePart(name, object, old, context) {
       const part = must(definition.parts?.[name], () => `the kind has no subresource ${name}`);
-      const detail = part.refusal?.(inner(old));
+      const detail = part.forbiddenReason?.(inner(old));
       // kube-apiserver prints an empty field path as `[]`.
       if (detail !== undefined)
         return { object: old, problems: [{ type: 'Forbidden', field: '[]', detail }] };

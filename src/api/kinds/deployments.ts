@@ -104,8 +104,8 @@ function validateDeployment(object: JsonMap): readonly FieldError[] {
 export function checkReplicaTemplate(spec: JsonMap, kind: string, errors: FieldErrors): void {
   const { selector } = spec;
   const template = mapOf(spec['template']);
-  const words = { empty: 'empty selector is invalid for deployment', broken: 'invalid label selector' };
-  if (!checkOwnSelector(selector, 'spec', words, errors)) return;
+  const messages = { empty: 'empty selector is invalid for deployment', broken: 'invalid label selector' };
+  if (!checkOwnSelector(selector, 'spec', messages, errors)) return;
   checkSelected(selector, template, 'spec.template', errors);
   checkTemplate(template, 'spec.template', errors);
   checkRunsForever(mapOf(template['spec']), 'spec.template.spec', kind, errors);

@@ -15,7 +15,7 @@ export const ephemeralContainers: KindPart = {
       spec: given.length === 0 ? spec : { ...spec, ephemeralContainers: given },
     };
   },
-  refusal: (old) => (isMirror(old) ? 'static pods do not support ephemeral containers' : undefined),
+  forbiddenReason: (old) => (isMirror(old) ? 'static pods do not support ephemeral containers' : undefined),
   problems(pod, old) {
     const errors = new FieldErrors();
     const listed = (one: typeof pod) => listOf(mapOf(one['spec'])['ephemeralContainers']).map(mapOf);

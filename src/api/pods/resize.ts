@@ -24,7 +24,7 @@ export const resize: KindPart = {
       spec: { ...before, resources: spec['resources'], ...Object.fromEntries(lists) },
     };
   },
-  refusal(old) {
+  forbiddenReason(old) {
     if (isMirror(old)) return 'static pods cannot be resized';
     return mapOf(mapOf(old['spec'])['os'])['name'] === 'windows'
       ? 'windows pods cannot be resized'
