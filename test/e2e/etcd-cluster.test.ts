@@ -8,8 +8,9 @@ import { EtcdProcess, freePorts, startCluster, type EtcdOptions, type Ports } fr
 import { etcdctl, etcdctlOk, eventually, gateway, hashesOf, runDrydock, Writers } from './etcd-tools.ts';
 
 /**
- * Clusters of real `drydock etcd` processes while clients write all the time: members come and go, are killed and replaced.
- * Nothing acknowledged is lost, revisions never fall, and in the end all members have the same history (HashKV).
+ * Adds, removes, kills and replaces members of real `drydock etcd` clusters under continuous writes. No
+ * acknowledged write may be lost, revisions may never decrease, and all members must end with the same
+ * HashKV.
  */
 
 const cleanups: (() => Promise<void>)[] = [];
@@ -38,7 +39,7 @@ interface Listed {
   }[];
 }
 
-/** Who is in the cluster, as `member` sees it; ids as etcdctl takes them. */
+/** Returns the membership as `member` sees it, with IDs in the hexadecimal form that etcdctl accepts. */
 async function listed(
   member: EtcdProcess,
 ): Promise<{ id: string; name: string; peerUrl: string; learner: boolean }[]> {
@@ -66,7 +67,9 @@ async function leaderOf(members: readonly EtcdProcess[]): Promise<EtcdProcess> {
   });
 }
 
-/** A member as `etcdctl member add` announces it: everybody is named, and the state is `existing`. */
+/**
+ * Creates a member with the flags that `etcdctl member add` prints: all members listed, and state `existing`.
+ */
 async function newcomer(
   name: string,
   members: readonly EtcdProcess[],
@@ -90,7 +93,10 @@ async function newcomer(
   );
 }
 
-/** Strict reconfiguration wants links that have stood for five seconds, as etcd's does. */
+/**
+ * Adds a member. It retries because strict reconfiguration, as in etcd, requires links that have been up for
+ * 5 s.
+ */
 async function add(via: EtcdProcess, member: EtcdProcess, ...flags: readonly string[]): Promise<void> {
   await eventually(`adding ${member.name}`, async () => {
     await etcdctlOk(via, 'member', 'add', member.name, `--peer-urls=${member.peerUrl}`, ...flags);
@@ -111,7 +117,7 @@ describe('a cluster of drydock etcd processes that changes under load', requires
     const second = await newcomer('second', [first]);
     await add(first, second, '--learner');
     await second.start();
-    // A learner that has caught up is promoted; before, the leader says that it has not.
+    // The leader rejects the promotion until the learner has caught up.
     await eventually('the promotion', async () => {
       await etcdctlOk(first, 'member', 'promote', await idOf(second, first));
     });
@@ -129,7 +135,7 @@ describe('a cluster of drydock etcd processes that changes under load', requires
       ['third', false],
     ]);
 
-    // The first one leads, and is removed by another.
+    // Remove the first member, which is the leader, through another member.
     expect((await leaderOf([first, second, third])).name).toBe(first.name);
     writers.turnTo([second, third]);
     const removed = await idOf(first, second);
@@ -138,12 +144,12 @@ describe('a cluster of drydock etcd processes that changes under load', requires
     expect(first.exitCode).toBe(1);
     expect(first.output.trim().split('\n').at(-1)).toMatch(/^drydock: .* removed from the cluster/);
     await writers.progress();
-    // Its data is no way back.
+    // A removed member cannot rejoin with its old data.
     await expect(first.start()).rejects.toThrow(
       /drydock: .* was permanently removed from the cluster: to rejoin, add it again/,
     );
 
-    // A fourth, and then the third loses its disk and is replaced under the same name and address.
+    // Add a fourth member. Then the third loses its disk and is replaced under the same name and address.
     const fourth = await newcomer('fourth', [second, third]);
     await add(second, fourth);
     await fourth.start();
@@ -197,7 +203,7 @@ describe('a cluster of drydock etcd processes that changes under load', requires
     const left = members.filter((member) => !lost.includes(member));
     writers.turnTo(left);
     await writers.progress(200);
-    // Without a third one there is no quorum: nothing is acknowledged, and reads that need one wait in vain.
+    // Losing a third member loses the quorum: no write is acknowledged, but serializable reads still succeed.
     const third = must(left[0]);
     await third.stop('SIGKILL');
     await sleep(200);
@@ -244,14 +250,14 @@ describe('a member of a cluster of drydock etcd processes', () => {
     ];
     const own = (ports: Ports, name = one.name): string => `${name}=http://127.0.0.1:${ports.peer}`;
 
-    // Its directory is in use.
+    // The data directory is in use.
     const ports = await freePorts();
     const used = await runDrydock([...flagsOf(one.dataDirectory, ports), '--initial-cluster', own(ports)]);
     expect(used.code).toBe(1);
     expect(used.output).toMatch(/drydock: .*(in use|uses|runs)/);
 
     await one.stop();
-    // The directory is another member's.
+    // The data directory belongs to another member.
     const another = await runDrydock([
       ...flagsOf(one.dataDirectory, ports, 'other'),
       '--initial-cluster',
@@ -260,7 +266,7 @@ describe('a member of a cluster of drydock etcd processes', () => {
     expect(another.code).toBe(1);
     expect(another.output).toMatch(/drydock: .* holds (the )?data of/);
 
-    // The others refuse one who comes from a cluster with another token, and one whom nobody has announced.
+    // The cluster rejects a member with another cluster token, and a member that was never added.
     await one.start();
     const stranger = await runDrydock(
       [

@@ -11,8 +11,9 @@ import { type Flavour } from './etcd-process.ts';
 import { eventually } from './etcd-tools.ts';
 
 /**
- * What kube-apiserver's storage layer (apiserver/pkg/storage/etcd3, client/v3/kubernetes) asks of etcd, call by call, and all
- * else it never asks: every answer of drydock is compared with a real etcd's, field by field, and then with what that layer relies on.
+ * Replays every kind of call that kube-apiserver's storage layer (apiserver/pkg/storage/etcd3,
+ * client/v3/kubernetes) makes. Each response of drydock is compared with a real etcd's, field by field, and
+ * then checked for the properties that the layer relies on.
  */
 
 const flavours: [Flavour, Flavour] = ['etcd', 'drydock'];
@@ -32,7 +33,7 @@ const modIs = (at: string, revision: Ref | number): Fields => ({
 const versionIs = (at: string, version: number): Fields => ({ key: at, target: 0, result: 0, version });
 const range = (at: string): Fields => ({ request_range: { key: at } });
 
-/** OptimisticPut: a create, or an update of what was read. */
+/** Builds an OptimisticPut: a create, or an update that is conditional on the revision last read. */
 const put = (name: string, value: string, expected: Ref | number, lease?: Ref): Step => ({
   call: 'KV.Txn',
   request: {
@@ -50,7 +51,7 @@ const put = (name: string, value: string, expected: Ref | number, lease?: Ref): 
   },
 });
 
-/** OptimisticDelete */
+/** Builds an OptimisticDelete. */
 const remove = (name: string, expected: Ref | number): Step => ({
   call: 'KV.Txn',
   request: {
@@ -60,7 +61,7 @@ const remove = (name: string, expected: Ref | number): Step => ({
   },
 });
 
-/** What an answer calls its revision gets a name. */
+/** Binds fields of the step's response to names that later steps can refer to. */
 const named = (step: Step, bind: Readonly<Record<string, string>>): Step => ({ ...step, bind }) as Step;
 
 describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout: 120_000 }, () => {
@@ -94,12 +95,13 @@ describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout
       remove('a', { ref: 'a2' }),
       remove('a', { ref: 'a2' }),
     );
-    // A create that comes after the delete of the same name counts from one.
+    // A key that is created again after a delete starts at version 1.
     await play(put('a', 'v3', 0), get(key('a')), remove('nobody', 0), put('nobody', 'x', 5));
-    // The conditional delete that watches what it deleted, and the guarded update of a lease's object.
+    // Create an object with a lease.
     await play({ call: 'Lease.LeaseGrant', request: { TTL: 3600, ID: 7001 }, bind: { lease: 'ID' } });
     await play(named(put('event', 'e1', 0, { ref: 'lease' }), { e1: 'header.revision' }), get(key('event')));
-    // Ids of our own, for they count in the hash at the end. Several objects share a lease; an update may move an object to another one.
+    // Lease IDs are explicit because they enter the final hash. Objects share a lease, and an update may move
+    // an object to another lease.
     await play({ call: 'Lease.LeaseGrant', request: { TTL: 3600, ID: 7002 }, bind: { other: 'ID' } });
     await play(put('event', 'e2', { ref: 'e1' }, { ref: 'other' }), put('event2', 'e', 0, { ref: 'lease' }));
     await play({ call: 'Lease.LeaseTimeToLive', request: { ID: { ref: 'lease' }, keys: true } });
@@ -135,7 +137,7 @@ describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout
       put('p99', 'new', 0),
     );
     for (let more = true; more;) {
-      // The continue key is the last one and a zero.
+      // The continue key is the last key followed by a zero byte.
       const next = await ask(page(`${seen.at(-1)}\0`, { ref: 'list' }));
       seen.push(...keysOf(next));
       more = next['more'] === true;
@@ -178,12 +180,12 @@ describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout
       { call: 'KV.Put', request: { key: '/registry/other/x', value: 'not seen' } },
       { settle: true },
     );
-    // Consistent lists from the watch cache ask for progress and wait for a revision that is at least the newest.
+    // Consistent lists from the watch cache request progress and wait for the latest revision.
     for (let i = 0; i < 3; i++) {
       await play({ call: 'KV.Put', request: { key: '/registry/other/x', value: `${i}` } });
       await play({ send: 'w', request: { progress_request: {} } }, { settle: true });
     }
-    // One that begins in the future, and one on a single object.
+    // Watch a single object, starting at a future revision.
     await play(
       { open: 'v', method: 'Watch.Watch', metadata: { hasleader: 'true' } },
       {
@@ -204,7 +206,8 @@ describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout
       { cancel: 'w' },
       { settle: true },
     );
-    // Progress that nobody asks for comes when it comes: it is looked at on a stream of its own, and not compared.
+    // The timing of periodic progress notifications varies, so they are checked on a separate stream and not
+    // compared.
     await play(
       { open: 'n', method: 'Watch.Watch', metadata: { hasleader: 'true' } },
       {
@@ -248,7 +251,7 @@ describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout
       { call: 'KV.Compact', request: { revision: { ref: 'compacted' } } },
       { call: 'KV.Compact', request: { revision: { ref: 'list' } } },
     );
-    // A page and a watch that were too slow.
+    // A list page and a watch whose revision has been compacted.
     await play(
       { call: 'KV.Range', request: { key: prefix, range_end: end, limit: 10, revision: { ref: 'list' } } },
       { open: 'late', method: 'Watch.Watch', metadata: { hasleader: 'true' } },
@@ -281,7 +284,7 @@ describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout
         .map(Number);
       expect(major! * 1e6 + minor! * 1e3 + patch!).toBeGreaterThanOrEqual(3_005_013);
     }
-    // Kubernetes 1.37 tries the stream first, and falls back when there is none; drydock has it.
+    // Kubernetes 1.37 tries RangeStream first and falls back to Range. drydock implements it.
     const drydock = pair.sides[1];
     drydock.open('list', 'KV.RangeStream');
     drydock.send('list', { key: prefix, range_end: end });

@@ -20,7 +20,10 @@ import {
   type Ended,
 } from './etcd-tools.ts';
 
-/** Snapshots, the quota and the offline check of real `drydock etcd` processes, as `etcdctl` and people use them. */
+/**
+ * Tests snapshots, the quota and the offline check on real `drydock etcd` processes, through etcdctl and the
+ * CLI.
+ */
 
 const cleanups: (() => Promise<void> | void)[] = [];
 
@@ -44,7 +47,7 @@ function restore(file: string, directory: string, ...flags: readonly string[]): 
   return runDrydock(['etcd', 'snapshot', 'restore', file, '--data-dir', directory, ...flags]);
 }
 
-/** One sentence on standard error, and no stack. */
+/** Expects exit code 1 and an error message without a stack trace. */
 function expectRefusal({ code, output }: Ended, sentence: RegExp): void {
   expect(output).toMatch(sentence);
   expect(output).not.toMatch(/^ {4}at /m);
@@ -62,7 +65,7 @@ describe('a snapshot that etcdctl saves', requires('etcdctl'), () => {
     await etcdctlOk(member, 'put', 'leased', 'x', `--lease=${lease}`);
     await etcdctlOk(member, 'user', 'add', 'reader:secret');
     const before = await etcdctlOk(member, 'get', '', '--prefix', '--write-out=json');
-    // While it is written to: what is saved is the state of one moment.
+    // Save during concurrent writes: the snapshot must be consistent.
     const writers = new Writers([member]);
     await etcdctlOk(member, 'snapshot', 'save', backup);
     await writers.stop();
@@ -72,7 +75,7 @@ describe('a snapshot that etcdctl saves', requires('etcdctl'), () => {
     const one = await restore(backup, lone);
     expect(one.code, one.output).toBe(0);
     const ports = await freePorts();
-    // It was restored as a member at the default address; where it really is, it says when it starts.
+    // The restore recorded the default address. The member publishes its real address when it starts.
     const alone = await started({ dataDirectory: lone, ports });
     expect(await etcdctlOk(alone, 'user', 'list')).toBe('reader\n');
     expect(await etcdctlOk(alone, 'lease', 'timetolive', lease, '--keys')).toContain('leased');
@@ -132,12 +135,12 @@ describe('a snapshot that etcdctl saves', requires('etcdctl'), () => {
       /^drydock: cannot read .*nowhere/,
     );
     expect(existsSync(join(files, 'new'))).toBe(false);
-    // A file with a right hash that no member gave.
+    // With the hash check skipped, a file that no member wrote is still rejected.
     const foreign = join(files, 'foreign');
     writeFileSync(foreign, Buffer.alloc(512));
     const skipped = await restore(foreign, join(files, 'foreign-data'), '--skip-hash-check');
     expectRefusal(skipped, /it is no snapshot that a drydock member gave/);
-    // Where a member's data are, or anything else.
+    // The target contains a member's data, or other files.
     expectRefusal(
       await restore(backup, member.dataDirectory),
       /is not empty: name a --data-dir that is not there yet/,
@@ -216,7 +219,8 @@ describe('the quota', requires('etcdctl'), () => {
     const status = await etcdctlOk(member, 'endpoint', 'status', '--write-out=json');
     expect(status).toContain('alarm:NOSPACE');
 
-    // Small ones are refused too, and leases; reads, deletes, compactions and what only deletes go on.
+    // Small puts and lease grants are rejected too. Reads, deletes, compactions and delete-only transactions
+    // succeed.
     expect((await etcdctl(member, 'put', 'small', 'x')).output).toContain('database space exceeded');
     expect((await etcdctl(member, 'lease', 'grant', '10')).output).toContain('database space exceeded');
     expect(await etcdctlOk(member, 'get', 'other', '--keys-only')).toContain('other');
@@ -227,7 +231,7 @@ describe('the quota', requires('etcdctl'), () => {
       key: base64('k'),
     });
 
-    // Disarmed without having made room, the next put raises it again.
+    // If the alarm is disarmed without freeing space, the next put raises it again.
     expect(await etcdctlOk(member, 'alarm', 'disarm')).toMatch(/alarm:NOSPACE/);
     expect((await etcdctl(member, 'put', 'k', 'x'.repeat(100_000))).output).toContain(
       'database space exceeded',
@@ -239,7 +243,7 @@ describe('the quota', requires('etcdctl'), () => {
     expect(await etcdctlOk(member, 'alarm', 'list')).toBe('');
     await put('k');
     expect(await health(member)).toEqual([200, '{"health":"true","reason":""}']);
-    // An alarm outlives its member's process.
+    // An alarm survives a restart.
     expect(await fill()).toContain('database space exceeded');
     await member.stop('SIGKILL');
     await member.start();
@@ -258,7 +262,7 @@ describe('the quota', requires('etcdctl'), () => {
     const [first, small] = [must(members[0]), must(members[1])];
     const value = base64('x'.repeat(100_000));
     for (let i = 0; i < 6; i++) await gateway(first, '/v3/kv/put', { key: base64('k'), value });
-    // Only the small one looks at its own quota; what it raises, all obey.
+    // Each member checks only its own quota, but all members enforce an alarm.
     await eventually('the small one to be full', async () => {
       const { output } = await etcdctl(small, 'put', 'k', 'x');
       expect(output).toContain('database space exceeded');

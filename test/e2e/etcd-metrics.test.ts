@@ -6,7 +6,10 @@ import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { requires } from '../requirements.ts';
 import { EtcdProcess, startCluster, type Flavour } from './etcd-process.ts';
 
-/** Series of the queries in etcd's mixin (dashboards and alerts) and of its Grafana dashboard, beside what Go's runtime tells. */
+/**
+ * The series that etcd's mixin (dashboards and alerts) and its Grafana dashboard query, except those of the
+ * Go runtime.
+ */
 const watchedByOperators = [
   'etcd_debugging_mvcc_slow_watcher_total',
   'etcd_debugging_mvcc_watch_stream_total',
@@ -49,7 +52,7 @@ const watchedByOperators = [
   'process_start_time_seconds',
 ];
 
-/** Families that only a real etcd has, and why. */
+/** Metric families that only a real etcd has, each with the reason. */
 const notOurs: readonly (readonly [RegExp, string])[] = [
   [/^go_|^etcd_server_go_version$/, 'of the Go runtime'],
   [/^promhttp_/, "of Go's Prometheus client, about itself"],
@@ -80,7 +83,7 @@ function families(text: string): Map<string, string> {
   return new Map([...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map(([, name, type]) => [name!, type!]));
 }
 
-/** A bit of everything that is counted. */
+/** Makes one call of each kind that the metrics count. */
 async function use(member: EtcdProcess): Promise<void> {
   const etcd = new GrpcEtcdClient(createOsPlatform({ hostname: 'metrics' }), {
     endpoints: [{ host: '127.0.0.1', port: member.ports.client }],
@@ -107,7 +110,7 @@ describe('metrics', () => {
     const members = await startCluster('drydock', 3);
     try {
       await use(members[0]!);
-      // The first pings between members are answered within that time.
+      // Wait for the first pings between members.
       await new Promise((resolve) => setTimeout(resolve, 2500));
       const text = await textOf(members[0]!);
       expect(watchedByOperators.filter((series) => !text.includes(`\n${series}`))).toEqual([]);
@@ -140,7 +143,7 @@ describe('metrics', () => {
         ([name, type]) => ours.get(name) !== type && !notOurs.some(([pattern]) => pattern.test(name)),
       );
       expect(missing).toEqual([]);
-      // A reason that nothing needs any more is to go.
+      // An exception that is no longer needed must be removed.
       const needless = notOurs.filter(
         ([pattern]) => ![...theirs.keys()].some((name) => pattern.test(name) && !ours.has(name)),
       );

@@ -15,7 +15,10 @@ import { requires } from '../requirements.ts';
 import { EtcdProcess, freePorts, type EtcdOptions, type Flavour } from './etcd-process.ts';
 import { base64, call, gateway } from './etcd-tools.ts';
 
-/** What flags do to real `drydock etcd` processes; what becomes of their texts is in test/cli/etcd-flags.test.ts. */
+/**
+ * Tests the effect of flags on real `drydock etcd` processes. test/cli/etcd-flags.test.ts tests their
+ * parsing.
+ */
 
 const folder = mkdtempSync(join(tmpdir(), 'drydock-options-'));
 const cleanups: (() => Promise<void>)[] = [];
@@ -44,7 +47,9 @@ interface Answer {
   readonly text: string;
 }
 
-/** A request with whatever Host and Origin. */
+/**
+ * Sends a request with arbitrary Host and Origin headers, and returns only the CORS headers of the response.
+ */
 function ask(
   port: number,
   path: string,
@@ -277,7 +282,7 @@ describe('TLS', () => {
     const outside = out.start().catch(() => 'ended');
     await Promise.all(allowed.map((each) => each.start()));
     await gateway(allowed[0]!, '/v3/kv/put', put);
-    // It dials the others, who cut it off, and they have no link to it that would stand: it never gets to serve.
+    // The other members close its connections, so it never becomes ready.
     expect(await Promise.race([outside, new Promise((resolve) => setTimeout(resolve, 3000, 'waits'))])).toBe(
       'waits',
     );
@@ -303,7 +308,7 @@ describe('the data of a cluster whose quorum is lost', () => {
     expect(left).toHaveLength(1);
     await gateway(forced, '/v3/kv/put', put);
     await forced.stop();
-    // Once is enough.
+    // The flag is needed only once.
     const again = await member(1);
     await again.start();
     await gateway(again, '/v3/kv/put', put);

@@ -9,13 +9,13 @@ import { findTool } from '../tools.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 
-/** What may serve: a real etcd, or this checkout's build of `drydock etcd`. Both take etcd's flags. */
+/** The implementation: a real etcd, or `drydock etcd`. Both accept etcd's flags. */
 export type Flavour = 'etcd' | 'drydock';
 
 const drydock = join(root, 'dist/program/cli/drydock.js');
 const readyLine = 'ready to serve client requests';
 const readyMillisMax = 30_000;
-/** Of what a process prints, the end is kept: enough to say why it stopped. */
+/** How much of the end of the process's output is retained, to explain why it stopped. */
 const outputCharsMax = 20_000;
 
 export { findTool };
@@ -23,16 +23,16 @@ export { findTool };
 export interface EtcdOptions {
   readonly flavour: Flavour;
   readonly name?: string;
-  /** A folder to go on with; without one it gets a new one, removed in `close`. */
+  /** An existing data directory. Defaults to a temporary one, which `close` removes. */
   readonly dataDirectory?: string;
   readonly ports?: Ports;
-  /** `NAME=URL,…` of all first members; without it this one alone. */
+  /** `NAME=URL,…` for all initial members. Defaults to this member alone. */
   readonly initialCluster?: string;
   readonly initialClusterState?: 'new' | 'existing';
   readonly scheme?: 'http' | 'https';
-  /** Of the peers' side; default http. */
+  /** The scheme of the peer URL. Defaults to http. */
   readonly peerScheme?: 'http' | 'https';
-  /** More flags, as on the command line. */
+  /** Additional command-line flags. */
   readonly flags?: readonly string[];
 }
 
@@ -41,7 +41,7 @@ export interface Ports {
   readonly peer: number;
 }
 
-/** One member as a real process: started, killed, started again on the same data. */
+/** One member as a real process, which can be killed and restarted on the same data. */
 export class EtcdProcess {
   readonly name: string;
   readonly ports: Ports;
@@ -59,19 +59,19 @@ export class EtcdProcess {
     this.dataDirectory = options.dataDirectory ?? join(must(this.#folder), 'data');
   }
 
-  /** Made, and not started. */
+  /** Creates a member without starting it. */
   static async create(options: EtcdOptions): Promise<EtcdProcess> {
     return new EtcdProcess(options, options.ports ?? (await freePorts()));
   }
 
-  /** Made, started and ready. @throws with its output when it ends instead */
+  /** Creates and starts a member. Throws with its output if it exits before it is ready. */
   static async start(options: EtcdOptions): Promise<EtcdProcess> {
     const member = await EtcdProcess.create(options);
     await member.start();
     return member;
   }
 
-  /** `127.0.0.1:PORT` of the clients' side. */
+  /** The client address, as `127.0.0.1:PORT`. */
   get endpoint(): string {
     return `127.0.0.1:${this.ports.client}`;
   }
@@ -92,12 +92,12 @@ export class EtcdProcess {
     return this.#child !== undefined && this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** How its last life ended; undefined while it runs, and null when a signal ended it. */
+  /** The last exit code. It is undefined while the process runs, and null if a signal killed it. */
   get exitCode(): number | null | undefined {
     return this.running ? undefined : this.#child?.exitCode;
   }
 
-  /** The end of what it printed. */
+  /** The end of the process's output. */
   get output(): string {
     return this.#output;
   }
@@ -108,7 +108,7 @@ export class EtcdProcess {
     return Number(must(found)[1]) * 1024;
   }
 
-  /** Starts the process and resolves when it says it serves. @throws with its output when it ends before */
+  /** Starts the process and waits until it is ready. Throws with its output if it exits first. */
   async start(): Promise<void> {
     assert(!this.running, `${this.name} runs already`);
     const { flavour, flags = [], initialCluster, initialClusterState } = this.#options;
@@ -149,7 +149,7 @@ export class EtcdProcess {
     });
   }
 
-  /** Sends a signal and waits for the end. Does nothing when it has ended. */
+  /** Sends a signal and waits for the process to exit. Does nothing if it has already exited. */
   async stop(signal: 'SIGTERM' | 'SIGKILL' | 'SIGINT' = 'SIGTERM'): Promise<void> {
     const child = this.#child;
     if (child === undefined || !this.running) return;
@@ -164,7 +164,7 @@ export class EtcdProcess {
   }
 }
 
-/** Makes a cluster of `count` members, started together. */
+/** Starts a new cluster of `count` members. */
 export async function startCluster(
   flavour: Flavour,
   count: number,
@@ -184,13 +184,16 @@ export async function startCluster(
   return members;
 }
 
-/** Files of tests run at once, each worker with ports of its own. */
+/** Test files run in parallel, so each worker has its own port range. */
 const portsEach = 500;
 const workers = (portMax - portMin) / portsEach;
 const worker = Number(process.env['VITEST_POOL_ID'] ?? 0) % workers;
 let portsTaken = 0;
 
-/** Two ports of 127.0.0.1 that nothing listens on at the moment, and that nobody else gets soon: a member may be down for a while. */
+/**
+ * Returns two free ports on 127.0.0.1. They are not handed out again soon, because a member may be down for a
+ * while.
+ */
 export async function freePorts(): Promise<Ports> {
   return { client: await freePort(), peer: await freePort() };
 }

@@ -12,13 +12,13 @@ import { EtcdProcess, freePorts, type EtcdOptions } from './etcd-process.ts';
 import { base64, call, etcdctl, etcdctlOk, gateway, runDrydock, type CallOptions } from './etcd-tools.ts';
 
 /**
- * TLS of real `drydock etcd` processes: clients of HTTP/2 and HTTP/1.1, with certificates and without, and members among
- * themselves. Users by certificate are in etcd-auth.test.ts.
+ * Tests TLS on real `drydock etcd` processes: HTTP/2 and HTTP/1.1 clients, client certificates and peers.
+ * etcd-auth.test.ts tests authentication by certificate.
  */
 
 const folder = mkdtempSync(join(tmpdir(), 'drydock-tls-'));
 
-/** Files of one certificate, and what is in them. */
+/** The files of one certificate, and their contents. */
 interface Held {
   readonly files: { readonly ca: string; readonly cert: string; readonly key: string };
   readonly pem: { readonly ca: string; readonly cert: string; readonly key: string };
@@ -26,7 +26,7 @@ interface Held {
 
 let server: Held;
 let client: Held;
-/** Signed by another authority. */
+/** Signed by another CA. */
 let stranger: Held;
 
 beforeAll(async () => {
@@ -113,7 +113,7 @@ describe('clients over TLS', () => {
       const options = { ca, minVersion: version, maxVersion: version };
       expect(await getByHttp2(member, '/version', options)).toContain('"etcdserver"');
     }
-    // Whoever knows another authority does not believe it, and it does not speak plainly.
+    // A client that trusts another CA rejects the server, and the server rejects plaintext.
     await expect(call(`${member.clientUrl}/health`, { tls: { ca: stranger.pem.ca } })).rejects.toThrow();
     await expect(call(`http://${member.endpoint}/health`)).rejects.toThrow();
   }, 60_000);
@@ -143,7 +143,7 @@ describe('clients over TLS', () => {
     const foreign = { ...stranger.pem, ca };
     await expect(call(`${member.clientUrl}/health`, { tls: foreign })).rejects.toThrow();
     await expect(getByHttp2(member, '/health', { ca })).rejects.toThrow();
-    // Those who were refused do no harm to those who are not.
+    // The rejected connections do not affect valid clients.
     expect((await call(`${member.clientUrl}/health`, tlsOf(client))).status).toBe(200);
   }, 60_000);
 
@@ -179,7 +179,7 @@ describe('members over mutual TLS', () => {
       peerScheme: 'https',
       flags: peerFlags(held),
     });
-    // Two are a quorum; the third has a certificate that nobody trusts.
+    // Two members form a quorum. The third has an untrusted certificate.
     const [first, second] = await Promise.all([created(optionsOf(0, server)), created(optionsOf(1, server))]);
     await Promise.all([first.start(), second.start()]);
     await gateway(first, '/v3/kv/put', { key: base64('k'), value: base64('v') });
@@ -191,7 +191,7 @@ describe('members over mutual TLS', () => {
     await wrong.stop();
     expect(await starting).toContain('ended with 0');
 
-    // Nor is the port open to one who comes without any.
+    // The peer port also rejects a connection without a certificate.
     const told = await new Promise<string>((resolve) => {
       const options = { host: '127.0.0.1', port: must(ports[0]).peer, ca: server.pem.ca };
       const socket = tlsConnect(options);

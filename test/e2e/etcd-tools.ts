@@ -10,14 +10,14 @@ import { type EtcdProcess } from './etcd-process.ts';
 
 const drydock = join(resolve(import.meta.dirname, '../..'), 'dist/program/cli/drydock.js');
 
-/** How a command ended; `output` is what it printed on both streams. */
+/** The result of a command. `output` combines standard output and standard error. */
 export interface Ended {
   readonly code: number | null;
   readonly stdout: string;
   readonly output: string;
 }
 
-/** Runs a command to its end; one that goes on too long is ended. */
+/** Runs a command to completion, or kills it after `millisMax`. */
 export function run(
   command: string,
   args: readonly string[],
@@ -41,18 +41,18 @@ export function run(
   });
 }
 
-/** `drydock ARGS`, run to its end. */
+/** Runs `drydock ARGS` to completion. */
 export function runDrydock(args: readonly string[], options?: Parameters<typeof run>[2]): Promise<Ended> {
   return run(process.execPath, [drydock, ...args], options);
 }
 
-/** etcdctl against a member. */
+/** Runs etcdctl against a member. */
 export function etcdctl(member: EtcdProcess, ...args: readonly string[]): Promise<Ended> {
   const env = { ...process.env, ETCDCTL_API: '3' };
   return run(must(findTool('etcdctl')), [`--endpoints=${member.clientUrl}`, ...args], { env });
 }
 
-/** The same, which must go well; what it printed. */
+/** Runs etcdctl against a member, asserts that it succeeds, and returns its standard output. */
 export async function etcdctlOk(member: EtcdProcess, ...args: readonly string[]): Promise<string> {
   const { code, stdout, output } = await etcdctl(member, ...args);
   assert(code === 0, `etcdctl ${args.join(' ')} of ${member.name}: ${output}`);
@@ -74,7 +74,7 @@ export interface CallOptions {
 
 const plainAgent = new PlainAgent({ keepAlive: true });
 
-/** One request over HTTP/1.1, plain or over TLS. Rejects when there is no answer. */
+/** Sends one HTTP/1.1 request, with TLS for an https URL. Rejects if there is no response. */
 export function call(url: string, options: CallOptions = {}): Promise<HttpAnswer> {
   const { method = 'GET', body, tls, headers, millisMax = 10_000 } = options;
   return new Promise((resolve_, reject) => {
@@ -94,7 +94,7 @@ export function call(url: string, options: CallOptions = {}): Promise<HttpAnswer
   });
 }
 
-/** A call of the JSON gateway. @throws when it is not answered with 200 */
+/** Calls the JSON gateway. Throws unless the status is 200. */
 export async function gateway<T = Readonly<Record<string, unknown>>>(
   member: EtcdProcess,
   path: string,
@@ -121,7 +121,7 @@ interface Ranged {
   }[];
 }
 
-/** Everything that a member has below a prefix, linearizable: values and revisions by key. */
+/** Returns the value and revision of every key with a prefix, from a linearizable read. */
 export async function readAll(
   member: EtcdProcess,
   prefix: string,
@@ -145,7 +145,7 @@ interface Hashed {
   readonly compact_revision?: string;
 }
 
-/** Waits until all members have applied the same, and tells their hashes of it, by name. */
+/** Waits until all members have applied the current revision, and returns their HashKV by member name. */
 export async function hashesOf(members: readonly EtcdProcess[]): Promise<ReadonlyMap<string, string>> {
   const { header } = await gateway<Ranged>(must(members[0]), '/v3/kv/range', { key: base64('x') });
   const hashes = new Map<string, string>();
@@ -158,7 +158,7 @@ export async function hashesOf(members: readonly EtcdProcess[]): Promise<Readonl
   return hashes;
 }
 
-/** Tries until it goes well; fails with the last error. */
+/** Retries `attempt` until it succeeds. After `millisMax`, throws with the last error as the cause. */
 export async function eventually<T>(what: string, attempt: () => Promise<T>, millisMax = 30_000): Promise<T> {
   const until = performance.now() + millisMax;
   for (;;) {
@@ -172,12 +172,12 @@ export async function eventually<T>(what: string, attempt: () => Promise<T>, mil
 }
 
 const keysPerClient = 5;
-/** A client that got no answer turns to another member; not faster than this. */
+/** The delay before a client whose write failed tries the next member. */
 const retryMillis = 50;
 
 /**
- * Clients that write all the time, each to keys of its own, to any of `members` that answers. A value is written once: a write
- * whose outcome is unknown is followed by a newer one, so what is found later is the newest that was acknowledged or newer.
+ * Clients that write continuously, each to its own keys, rotating over `members`. Values increase and a
+ * failed write is never retried, so a key must hold its last acknowledged value or a later one.
  */
 export class Writers {
   acknowledged = 0;
@@ -194,7 +194,7 @@ export class Writers {
     this.#clients = Array.from({ length: clients }, (_, i) => this.#write(i));
   }
 
-  /** Writes to these from now on. */
+  /** Sends subsequent writes to these members. */
   turnTo(members: readonly EtcdProcess[]): void {
     this.#members = members;
   }
@@ -212,13 +212,13 @@ export class Writers {
     }
   }
 
-  /** @throws AssertionError when revisions fell */
+  /** Stops the clients. Throws an AssertionError if a client saw the revision decrease. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await Promise.all(this.#clients);
   }
 
-  /** Holds what `member` has to what was acknowledged. @throws AssertionError */
+  /** Asserts that `member` has every acknowledged write. */
   async check(member: EtcdProcess): Promise<void> {
     const found = await readAll(member, this.#prefix);
     assert(this.#newest.size > 0, 'something was acknowledged');
