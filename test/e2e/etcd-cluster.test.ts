@@ -108,8 +108,8 @@ async function expectEqual(members: readonly EtcdProcess[]): Promise<void> {
   expect(new Set(hashes.values()).size, JSON.stringify([...hashes])).toBe(1);
 }
 
-describe('a cluster of drydock etcd processes that changes under load', requires('etcdctl'), () => {
-  it('grows from one to three by a learner and a voter, loses its first leader, and has a member replaced', async () => {
+describe('a drydock etcd cluster that is reconfigured under load', requires('etcdctl'), () => {
+  it('grows from one member to three with a learner and a voter, removes its first leader, and replaces a member', async () => {
     const first = must((await clusterOf(1))[0]);
     const writers = ended(new Writers([first]));
     await writers.progress();
@@ -140,7 +140,7 @@ describe('a cluster of drydock etcd processes that changes under load', requires
     writers.turnTo([second, third]);
     const removed = await idOf(first, second);
     await eventually('the removal', () => etcdctlOk(second, 'member', 'remove', removed));
-    await eventually('the end of the removed one', async () => expect(first.running).toBe(false));
+    await eventually('the removed member to exit', async () => expect(first.running).toBe(false));
     expect(first.exitCode).toBe(1);
     expect(first.output.trim().split('\n').at(-1)).toMatch(/^drydock: .* removed from the cluster/);
     await writers.progress();
@@ -167,7 +167,7 @@ describe('a cluster of drydock etcd processes that changes under load', requires
     await expectEqual([second, fourth, replacement]);
   }, 120_000);
 
-  it('keeps everything when its leader, a follower, and all members are killed', async () => {
+  it('loses no write when its leader, a follower and then all members are killed', async () => {
     const members = await clusterOf(3, ['--snapshot-count=200']);
     const writers = ended(new Writers(members));
     await writers.progress();
@@ -193,7 +193,7 @@ describe('a cluster of drydock etcd processes that changes under load', requires
     await expectEqual(members);
   }, 120_000);
 
-  it('of five goes on without two, and brings them back', async () => {
+  it('of five members tolerates the loss of two, and recovers them', async () => {
     const members = await clusterOf(5, ['--snapshot-count=100']);
     const writers = ended(new Writers(members));
     await writers.progress();
@@ -229,8 +229,8 @@ describe('a cluster of drydock etcd processes that changes under load', requires
   }, 120_000);
 });
 
-describe('a member of a cluster of drydock etcd processes', () => {
-  it('is refused with a reason when its token, its id or its data are of another', async () => {
+describe('a member of a drydock etcd cluster', () => {
+  it('fails with a clear error if its token, ID or data belong to another cluster or member', async () => {
     const members = await clusterOf(1);
     const one = must(members[0]);
     const flagsOf = (directory: string, ports: Ports, name = one.name): string[] => [

@@ -43,7 +43,7 @@ describe('the data directory of drydock etcd', requires('etcd', 'etcdctl'), () =
   });
 
   it(
-    'is rejected by name and left unchanged if it is etcd’s, as are its snapshots',
+    'is rejected and left unchanged if etcd wrote it, and so are snapshots of etcd',
     { timeout: 120_000 },
     async () => {
       const etcd = await start({ flavour: 'etcd' });

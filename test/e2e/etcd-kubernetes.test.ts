@@ -64,7 +64,7 @@ const remove = (name: string, expected: Ref | number): Step => ({
 /** Binds fields of the step's response to names that later steps can refer to. */
 const named = (step: Step, bind: Readonly<Record<string, string>>): Step => ({ ...step, bind }) as Step;
 
-describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout: 120_000 }, () => {
+describe('the calls of Kubernetes’ storage layer', { ...requires('etcd'), timeout: 120_000 }, () => {
   let pair: Pair;
   const play = (...steps: readonly Step[]): Promise<void> => pair.play(steps);
   const ask = (step: Step): Promise<Fields> => pair.step(step) as Promise<Fields>;
@@ -81,7 +81,7 @@ describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout
     expect(pair.comparisons).toBeGreaterThan(60);
   });
 
-  it('creates, updates and deletes by the revision that it saw, and is shown what is there when it lost', async () => {
+  it('create, update and delete conditionally, and return the current value on a conflict', async () => {
     await play(named(put('a', 'v1', 0), { a1: 'header.revision' }));
     expect(await ask(put('a', 'again', 0))).toMatchObject({
       responses: [{ response_range: { count: 1, kvs: [{ key: key('a'), value: 'v1', version: 1 }] } }],
@@ -114,7 +114,7 @@ describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout
     await play(put('late', 'x', 0, { ref: 'other' }));
   });
 
-  it('lists in pages that all show one revision, while others write', async () => {
+  it('list in pages at one revision during concurrent writes', async () => {
     for (let i = 0; i < 25; i++) await play(put(`p${String(i).padStart(2, '0')}`, `v${i}`, 0));
     const page = (from: string, revision?: Ref): Step => ({
       call: 'KV.Range',
@@ -158,7 +158,7 @@ describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout
     );
   });
 
-  it('watches from the revision of its list, with what was before, a leader, and progress on request', async () => {
+  it('watch from the revision of a list, with prev_kv, a required leader and progress requests', async () => {
     const watch: Step = {
       send: 'w',
       request: {
@@ -233,7 +233,7 @@ describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout
     for (const side of pair.sides) side.forgetMessages();
   });
 
-  it('compacts as one of several API servers that agree by a key’s version', async () => {
+  it('compact, coordinating several API servers through the version of a key', async () => {
     const compactAt = (version: number): Step => ({
       call: 'KV.Txn',
       request: {
@@ -272,7 +272,7 @@ describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout
     );
   });
 
-  it('asks how the member is, and finds a version that it trusts with progress requests', async () => {
+  it('read the member’s status, which reports a version that supports progress requests', async () => {
     await play({ call: 'Maintenance.Status' }, get('health'), {
       call: 'KV.Range',
       request: { key: 'health', serializable: true },

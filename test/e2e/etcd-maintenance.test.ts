@@ -113,7 +113,7 @@ describe('a snapshot that etcdctl saves', requires('etcdctl'), () => {
     expect([...(await readAll(first, 'k/')).keys()].length).toBe(keptKvs.length + 1);
   }, 60_000);
 
-  it('is refused when it is damaged, cut or something else, and where something is already', async () => {
+  it('is rejected if it is corrupt, truncated or not a snapshot, or if the target directory is not empty', async () => {
     const files = folder();
     const backup = join(files, 'backup.db');
     const member = await started();
@@ -151,7 +151,7 @@ describe('a snapshot that etcdctl saves', requires('etcdctl'), () => {
 });
 
 describe('drydock etcd check', () => {
-  it('finds a stopped member’s directory sound, refuses a running one’s, and finds damage', async () => {
+  it('passes a stopped member’s directory, rejects a running member’s, and detects corruption', async () => {
     const member = await started();
     for (let i = 0; i < 50; i++) {
       await gateway(member, '/v3/kv/put', { key: base64(`k${i}`), value: base64('x'.repeat(1000)) });
@@ -196,7 +196,7 @@ describe('the quota', requires('etcdctl'), () => {
     return [status, text.trim()];
   };
 
-  it('raises NOSPACE, under which only what takes space is refused; a compaction alone makes room', async () => {
+  it('raises NOSPACE, which rejects only requests that need space; a compaction alone frees space', async () => {
     const member = await started({ flags: ['--quota-backend-bytes', `${1024 * 1024}`] });
     const value = base64('x'.repeat(100_000));
     const put = (key: string): Promise<unknown> => gateway(member, '/v3/kv/put', { key: base64(key), value });
@@ -209,7 +209,7 @@ describe('the quota', requires('etcdctl'), () => {
           return String(error);
         }
       }
-      return 'there was room for everything';
+      return 'the quota was never exceeded';
     };
     expect(await fill()).toMatch(/429.*etcdserver: mvcc: database space exceeded/);
     const alarmed = await etcdctlOk(member, 'alarm', 'list');
@@ -250,7 +250,7 @@ describe('the quota', requires('etcdctl'), () => {
     expect(await etcdctlOk(member, 'alarm', 'list')).toContain('NOSPACE');
   }, 60_000);
 
-  it('of one member that is full is everybody’s alarm', async () => {
+  it('of one member raises the alarm for the whole cluster', async () => {
     const flags = ['--quota-backend-bytes', `${512 * 1024}`];
     const ports = await Promise.all([freePorts(), freePorts(), freePorts()]);
     const initialCluster = ports.map(({ peer }, i) => `m${i}=http://127.0.0.1:${peer}`).join(',');
@@ -263,7 +263,7 @@ describe('the quota', requires('etcdctl'), () => {
     const value = base64('x'.repeat(100_000));
     for (let i = 0; i < 6; i++) await gateway(first, '/v3/kv/put', { key: base64('k'), value });
     // Each member checks only its own quota, but all members enforce an alarm.
-    await eventually('the small one to be full', async () => {
+    await eventually('the member with the small quota to be full', async () => {
       const { output } = await etcdctl(small, 'put', 'k', 'x');
       expect(output).toContain('database space exceeded');
     });

@@ -54,25 +54,31 @@ const watchedByOperators = [
 
 /** Metric families that only a real etcd has, each with the reason. */
 const notOurs: readonly (readonly [RegExp, string])[] = [
-  [/^go_|^etcd_server_go_version$/, 'of the Go runtime'],
-  [/^promhttp_/, "of Go's Prometheus client, about itself"],
-  [/^process_(virtual_memory_max_bytes|network_)/, "of Go's Prometheus client: nothing of etcd reads them"],
-  [/^etcd_grpc_proxy_/, 'of the gRPC proxy, which a member is not'],
-  [/^etcd_debugging_store_/, 'of the v2 store, gone with etcd 3.6'],
-  [/^etcd_debugging_disk_backend_commit_/, 'of phases of a bbolt commit'],
+  [/^go_|^etcd_server_go_version$/, 'describes the Go runtime'],
+  [/^promhttp_/, "describes Go's Prometheus client"],
+  [
+    /^process_(virtual_memory_max_bytes|network_)/,
+    "comes from Go's Prometheus client, and no etcd dashboard uses it",
+  ],
+  [/^etcd_grpc_proxy_/, 'describes the gRPC proxy, not a member'],
+  [/^etcd_debugging_store_/, 'describes the v2 store, which etcd 3.6 removed'],
+  [/^etcd_debugging_disk_backend_commit_/, 'describes the phases of a bbolt commit'],
   [
     /^etcd_(debugging_snap_save_|snap_)/,
-    'of snapshot files, which are not made here: the backend is the snapshot',
+    'describes snapshot files, and drydock uses the backend as its snapshot',
   ],
   [
     /^etcd_debugging_mvcc_(db|index)_compaction_(pause|keys)/,
-    'of pauses that a compaction makes here nobody feel',
+    "describes compaction pauses, which do not block drydock's clients",
   ],
   [
     /^etcd_debugging_mvcc_(events|pending_events)_total$/,
-    'an event is encoded once for all who watch, and not counted for each',
+    'drydock encodes an event once for all watchers, and does not count it for each',
   ],
-  [/^etcd_mvcc_hash_duration_seconds$/, 'of Hash over the whole file: here it is HashKV'],
+  [
+    /^etcd_mvcc_hash_duration_seconds$/,
+    'describes Hash over the whole file, which drydock implements as HashKV',
+  ],
 ];
 
 async function textOf(member: EtcdProcess): Promise<string> {
@@ -106,7 +112,7 @@ async function use(member: EtcdProcess): Promise<void> {
 }
 
 describe('metrics', () => {
-  it('have every series that dashboards and alerts of etcd ask for', async () => {
+  it('include every series that etcd’s dashboards and alerts query', async () => {
     const members = await startCluster('drydock', 3);
     try {
       await use(members[0]!);
@@ -122,7 +128,7 @@ describe('metrics', () => {
     }
   }, 60_000);
 
-  describe('beside those of a real etcd', requires('etcd'), () => {
+  describe('compared with a real etcd', requires('etcd'), () => {
     const texts = new Map<Flavour, string>();
 
     beforeAll(async () => {
@@ -136,7 +142,7 @@ describe('metrics', () => {
 
     afterAll(() => texts.clear());
 
-    it('have its names and types, but for those with a reason', () => {
+    it('have the same names and types, except for the listed families', () => {
       const theirs = families(texts.get('etcd')!);
       const ours = families(texts.get('drydock')!);
       const missing = [...theirs].filter(
@@ -150,7 +156,7 @@ describe('metrics', () => {
       expect(needless.map(([pattern]) => pattern.source)).toEqual([]);
     });
 
-    it('count the same calls alike, with the same labels and buckets', () => {
+    it('count the same calls equally, with the same labels and buckets', () => {
       const counted = [
         /^etcd_debugging_lease_(granted|renewed|revoked)_total .*$/gm,
         /^etcd_debugging_lease_ttl_total_bucket.*$/gm,

@@ -73,7 +73,7 @@ function ask(
 
 const put = { key: base64('k'), value: base64('v') };
 
-describe('what browsers may ask', () => {
+describe('browser access', () => {
   const flags = ['--cors', 'http://a.example:80', '--host-whitelist', 'good.example,localhost'];
 
   async function answers(flavour: Flavour): Promise<readonly Answer[]> {
@@ -89,7 +89,7 @@ describe('what browsers may ask', () => {
     ];
   }
 
-  it('is as --cors and --host-whitelist say', async () => {
+  it('follows --cors and --host-whitelist', async () => {
     const [own, other, , bad, options] = await answers('drydock');
     expect(own).toMatchObject({
       status: 200,
@@ -101,13 +101,13 @@ describe('what browsers may ask', () => {
     expect(options).toMatchObject({ status: 200, text: '' });
   });
 
-  it('is what a real etcd answers', requires('etcd'), async () => {
+  it('gets the same responses as from a real etcd', requires('etcd'), async () => {
     expect(await answers('drydock')).toEqual(await answers('etcd'));
   });
 });
 
-describe('addresses and what is served there', () => {
-  it('can be of HTTP apart, of metrics, without a gateway, with times of methods', async () => {
+describe('listener and logging flags', () => {
+  it('set separate HTTP and metrics URLs, disable the gateway, and enable latency histograms', async () => {
     const http = await freePorts();
     const member = await started({
       flags: [
@@ -127,7 +127,7 @@ describe('addresses and what is served there', () => {
     );
   });
 
-  it('log where they are told to, and of flags that change nothing', async () => {
+  it('select log outputs, and flags without effect are logged', async () => {
     const log = join(folder, 'member.log');
     const config = join(folder, 'etcd.conf.yml');
     const member = await created({});
@@ -205,7 +205,7 @@ describe('TLS', () => {
     writeFileSync(files.crl, PemConverter.encode(crl.rawData, 'X509 CRL'));
   });
 
-  it('needs no certificates with --auto-tls and --peer-auto-tls, and keeps those that it made', async () => {
+  it('generates certificates with --auto-tls and --peer-auto-tls, and reuses them after a restart', async () => {
     const tls = { scheme: 'https', peerScheme: 'https', flags: ['--auto-tls', '--peer-auto-tls'] } as const;
     const ports = [await freePorts(), await freePorts(), await freePorts()];
     const initialCluster = ports.map(({ peer }, i) => `m${i}=https://127.0.0.1:${peer}`).join(',');
@@ -227,7 +227,7 @@ describe('TLS', () => {
     });
   }, 90_000);
 
-  it('is of the versions and suites that are allowed', async () => {
+  it('uses only the allowed versions and cipher suites', async () => {
     const flags = ['--tls-max-version=TLS1.2', '--cipher-suites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384'];
     const member = await started({ scheme: 'https', flags: [...flagsOf('server'), ...flags] });
     const { ca } = pemOf('server');
@@ -242,7 +242,7 @@ describe('TLS', () => {
     socket.destroy();
   });
 
-  it('turns away clients whose certificate is for another host, or was revoked', async () => {
+  it('rejects a client certificate that is for another host or revoked', async () => {
     const member = await started({
       scheme: 'https',
       flags: [
@@ -266,7 +266,7 @@ describe('TLS', () => {
     await expect(damaged.start()).rejects.toThrow(/drydock: --client-crl-file: its file is no good for TLS/);
   });
 
-  it('keeps members out that have another common name', async () => {
+  it('rejects a peer whose common name is not allowed', async () => {
     const ports = [await freePorts(), await freePorts(), await freePorts()];
     const initialCluster = ports.map(({ peer }, i) => `m${i}=https://127.0.0.1:${peer}`).join(',');
     const member = (i: number, certificate: string): Promise<EtcdProcess> =>
@@ -289,8 +289,8 @@ describe('TLS', () => {
   }, 60_000);
 });
 
-describe('the data of a cluster whose quorum is lost', () => {
-  it('goes on with one member by --force-new-cluster, and keeps the others out', async () => {
+describe('a cluster that has lost its quorum', () => {
+  it('continues as one member with --force-new-cluster, and rejects the former members', async () => {
     const ports = [await freePorts(), await freePorts(), await freePorts()];
     const initialCluster = ports.map(({ peer }, i) => `m${i}=http://127.0.0.1:${peer}`).join(',');
     const data = (i: number): string => join(folder, `lost-${i}`);

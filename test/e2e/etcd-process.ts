@@ -85,7 +85,7 @@ export class EtcdProcess {
   }
 
   get pid(): number {
-    return must(this.#child?.pid, `${this.name} does not run`);
+    return must(this.#child?.pid, `${this.name} has not been started`);
   }
 
   get running(): boolean {
@@ -110,7 +110,7 @@ export class EtcdProcess {
 
   /** Starts the process and waits until it is ready. Throws with its output if it exits first. */
   async start(): Promise<void> {
-    assert(!this.running, `${this.name} runs already`);
+    assert(!this.running, `${this.name} is already running`);
     const { flavour, flags = [], initialCluster, initialClusterState } = this.#options;
     const own = Object.entries({
       name: this.name,
@@ -125,7 +125,7 @@ export class EtcdProcess {
     own.push(...flags);
     const [command, args] =
       flavour === 'etcd'
-        ? [must(findTool('etcd'), 'etcd is not here'), own]
+        ? [must(findTool('etcd'), 'etcd is not installed'), own]
         : [process.execPath, [drydock, 'etcd', ...own]];
     const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child = child;
@@ -144,7 +144,7 @@ export class EtcdProcess {
       child.stderr.on('data', read);
       child.once('exit', (code, signal) => {
         clearTimeout(timer);
-        reject(new Error(`${this.name} ended with ${code ?? signal}:\n${this.#output}`));
+        reject(new Error(`${this.name} exited with ${code ?? signal}:\n${this.#output}`));
       });
     });
   }

@@ -132,7 +132,7 @@ describe('clients over TLS', () => {
     expect(mistrusted.code).not.toBe(0);
   });
 
-  it('are turned away without a certificate of the right authority where one is asked', async () => {
+  it('are rejected without a certificate from the trusted CA if one is required', async () => {
     const flags = [...serverFlags(), `--trusted-ca-file=${server.files.ca}`, '--client-cert-auth'];
     const member = await started({ scheme: 'https', flags });
     const { ca } = server.pem;
@@ -169,7 +169,7 @@ describe('clients over TLS', () => {
 });
 
 describe('members over mutual TLS', () => {
-  it('form a cluster, and refuse who shows no certificate or one of another authority', async () => {
+  it('form a cluster, and reject a peer without a certificate or with one from another CA', async () => {
     const ports = await Promise.all([freePorts(), freePorts(), freePorts()]);
     const initialCluster = ports.map(({ peer }, i) => `m${i}=https://127.0.0.1:${peer}`).join(',');
     const optionsOf = (i: number, held: Held): Partial<EtcdOptions> => ({
@@ -189,7 +189,7 @@ describe('members over mutual TLS', () => {
     expect(wrong.output).not.toContain('ready to serve client requests');
     expect(wrong.output).toMatch(/no link to a member/);
     await wrong.stop();
-    expect(await starting).toContain('ended with 0');
+    expect(await starting).toContain('exited with 0');
 
     // The peer port also rejects a connection without a certificate.
     const told = await new Promise<string>((resolve) => {
@@ -207,7 +207,7 @@ describe('members over mutual TLS', () => {
     expect(value.kvs).toHaveLength(1);
   }, 60_000);
 
-  it('need an authority, and files that are there', async () => {
+  it('require a CA and readable certificate files', async () => {
     const flags = ['--listen-peer-urls', 'https://127.0.0.1:1'];
     const authority = await runDrydock([
       'etcd',

@@ -221,7 +221,7 @@ export class Writers {
   /** Asserts that `member` has every acknowledged write. */
   async check(member: EtcdProcess): Promise<void> {
     const found = await readAll(member, this.#prefix);
-    assert(this.#newest.size > 0, 'something was acknowledged');
+    assert(this.#newest.size > 0, 'at least one write was acknowledged');
     for (const [key, { count, revision }] of this.#newest) {
       const now = found.get(key);
       assert(now !== undefined, `${key} was acknowledged at revision ${revision} and is lost`);
@@ -247,7 +247,7 @@ export class Writers {
           { millisMax: 8000 },
         );
         const revision = Number(header.revision);
-        assert(revision > newest, `revisions fell from ${newest} to ${revision} at ${member.name}`);
+        assert(revision > newest, `the revision decreased from ${newest} to ${revision} at ${member.name}`);
         newest = revision;
         this.#newest.set(key, { count, revision });
         this.acknowledged++;
