@@ -43,7 +43,7 @@ function metricsView(
   properties: JsonMap,
   usagesOf: (object: JsonMap) => readonly JsonMap[],
 ): View {
-  const facts = {
+  const info = {
     ...resourceMetrics,
     resource,
     singular: '',
@@ -75,7 +75,7 @@ function metricsView(
       },
     },
   } as const;
-  return viewOf(facts, {
+  return viewOf(info, {
     cells(object) {
       const usages = usagesOf(object);
       return [nameOf(object), sumOf(usages, 'cpu'), sumOf(usages, 'memory'), textOf(object['window'])];

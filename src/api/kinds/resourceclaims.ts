@@ -65,9 +65,9 @@ function specChange(object: JsonMap, old: JsonMap, type: string): FieldErrors {
 /** Formats the state of a claim, such as `pending` or `allocated,reserved`. */
 function stateText(claim: JsonMap): string {
   const { allocation, reservedFor } = mapOf(claim['status']);
-  const isEnding = mapOf(claim['metadata'])['deletionTimestamp'] !== undefined;
-  const states = isEnding ? ['deleted'] : [];
+  const isTerminating = mapOf(claim['metadata'])['deletionTimestamp'] !== undefined;
+  const states = isTerminating ? ['deleted'] : [];
   if (isMap(allocation)) states.push('allocated', ...(listOf(reservedFor).length > 0 ? ['reserved'] : []));
-  else if (!isEnding) states.push('pending');
+  else if (!isTerminating) states.push('pending');
   return states.join(',');
 }

@@ -89,7 +89,7 @@ const scopes = dictionary<ReadonlySet<string> | undefined>({
 });
 
 /** Returns the number of resources in `spec.hard` that the scope does not support. */
-function strangersTo(scope: string, spec: JsonMap): number {
+function countUnsupportedResources(scope: string, spec: JsonMap): number {
   const known = scopes[scope];
   if (known === undefined) return 0;
   return amountsOf(spec['hard']).filter(([name]) => isQuotaResource(name) && !known.has(name)).length;
@@ -97,17 +97,18 @@ function strangersTo(scope: string, spec: JsonMap): number {
 
 function checkScopes(spec: JsonMap, errors: FieldErrors): void {
   const list = listOf(spec['scopes']).map(textOf);
-  const refuse = (detail: string): void => errors.invalid('spec.scopes', detail, spec['scopes']);
+  const reject = (detail: string): void => errors.invalid('spec.scopes', detail, spec['scopes']);
   for (const scope of list) {
-    if (!Object.hasOwn(scopes, scope)) refuse('unsupported scope');
-    for (let i = strangersTo(scope, spec); i > 0; i--) refuse('unsupported scope applied to resource');
+    if (!Object.hasOwn(scopes, scope)) reject('unsupported scope');
+    for (let i = countUnsupportedResources(scope, spec); i > 0; i--)
+      reject('unsupported scope applied to resource');
   }
-  refuseOpposites(list, refuse);
+  rejectConflictingScopes(list, reject);
 }
 
-function refuseOpposites(list: readonly string[], refuse: (detail: string) => void): void {
+function rejectConflictingScopes(list: readonly string[], reject: (detail: string) => void): void {
   for (const scope of ['BestEffort', 'Terminating']) {
-    if (list.includes(scope) && list.includes(`Not${scope}`)) refuse('conflicting scopes');
+    if (list.includes(scope) && list.includes(`Not${scope}`)) reject('conflicting scopes');
   }
 }
 
@@ -118,7 +119,7 @@ function checkScopeSelector(spec: JsonMap, errors: FieldErrors): void {
   for (const { scopeName, operator, values } of requirements) {
     const scope = textOf(scopeName);
     if (!Object.hasOwn(scopes, scope)) errors.invalid(`${field}.scopeName`, 'unsupported scope', scope);
-    for (let i = strangersTo(scope, spec); i > 0; i--) {
+    for (let i = countUnsupportedResources(scope, spec); i > 0; i--) {
       errors.invalid(
         field,
         'unsupported scope applied to resource',
@@ -133,7 +134,7 @@ function checkScopeSelector(spec: JsonMap, errors: FieldErrors): void {
     }
     checkValues(operator, listOf(values), field, errors);
   }
-  refuseOpposites(
+  rejectConflictingScopes(
     requirements.map(({ scopeName }) => textOf(scopeName)),
     (detail) => errors.invalid(field, detail, spec['scopes'] ?? null),
   );

@@ -61,14 +61,14 @@ function specProblems(spec: JsonMap): FieldErrors {
   if (Number(generation) < 0) {
     errors.invalid('spec.pool.generation', 'must be greater than or equal to zero', generation);
   }
-  checkPlace(spec, errors);
+  checkNodeSelection(spec, errors);
   if (sharedCounters !== undefined && devices !== undefined) {
     errors.invalid('spec', 'only one of `sharedCounters` or `devices` is allowed', '');
   }
   const isRich = listOf(devices).map(mapOf).some(isRichDevice);
-  const isPlaced = spec['perDeviceNodeSelection'] === true;
+  const perDeviceNodeSelection = spec['perDeviceNodeSelection'] === true;
   checkEach(devices, isRich ? richDevicesMax : devicesMax, 'spec.devices', errors, (device, path) =>
-    checkDevice(device, isPlaced, path, errors),
+    checkDevice(device, perDeviceNodeSelection, path, errors),
   );
   const namesOf = (list: unknown): readonly string[] => listOf(list).map((one) => textOf(mapOf(one)['name']));
   checkUnique(namesOf(devices), 'spec.devices', errors);
@@ -88,9 +88,9 @@ function isRichDevice({ taints, consumesCounters, attributes }: JsonMap): boolea
   );
 }
 
-const places = ['nodeName', 'nodeSelector', 'allNodes', 'perDeviceNodeSelection'];
+const nodeSelectionFields = ['nodeName', 'nodeSelector', 'allNodes', 'perDeviceNodeSelection'];
 
-function checkPlace(spec: JsonMap, errors: FieldErrors): void {
+function checkNodeSelection(spec: JsonMap, errors: FieldErrors): void {
   checkNodes(textOf(spec['nodeName']), spec['nodeSelector'], 'spec', errors);
   if (spec['nodeName'] === '') {
     errors.invalid('spec.nodeName', 'must be either unset or set to a non-empty string', '');
@@ -103,10 +103,10 @@ function checkPlace(spec: JsonMap, errors: FieldErrors): void {
   for (const name of ['allNodes', 'perDeviceNodeSelection']) {
     if (spec[name] === false) errors.invalid(`spec.${name}`, 'must be either unset or set to true', false);
   }
-  const given = places.filter(
+  const given = nodeSelectionFields.filter(
     (name) => spec[name] !== undefined && spec[name] !== '' && spec[name] !== false,
   );
-  const detail = `exactly one of ${places.map((name) => `\`${name}\``).join(', ')} is required`;
+  const detail = `exactly one of ${nodeSelectionFields.map((name) => `\`${name}\``).join(', ')} is required`;
   if (given.length === 0) errors.required('spec', detail);
   if (given.length > 1) {
     const shown = `{${given.map((name) => `\`${name}\``).join(', ')}}`;

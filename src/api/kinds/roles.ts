@@ -23,11 +23,11 @@ export function checkPolicyRules(role: JsonMap, isNamespaced: boolean, errors: F
     const has = (part: string): boolean => listOf(rule[part]).length > 0;
     if (!has('verbs')) errors.required(`${field}.verbs`, 'verbs must contain at least one value');
     if (has('nonResourceURLs')) {
-      const refuse = (detail: string): void =>
+      const reject = (detail: string): void =>
         errors.invalid(`${field}.nonResourceURLs`, detail, rule['nonResourceURLs']);
-      if (isNamespaced) refuse('namespaced rules cannot apply to non-resource URLs');
+      if (isNamespaced) reject('namespaced rules cannot apply to non-resource URLs');
       if (has('apiGroups') || has('resources') || has('resourceNames')) {
-        refuse('rules cannot apply to both regular resources and non-resource URLs');
+        reject('rules cannot apply to both regular resources and non-resource URLs');
       }
       continue;
     }

@@ -131,9 +131,9 @@ function checkFamilies(spec: JsonMap, configured: readonly IpFamily[], errors: F
   const families = listOf(spec['ipFamilies']).map(textOf);
   const clusterIp = textOf(spec['clusterIP']);
   const policy = spec['ipFamilyPolicy'];
-  const refuse = (detail: string): void => errors.invalid('spec.clusterIPs', detail, spec['clusterIPs']);
-  if (clusterIp !== '' && ips[0] !== clusterIp) refuse('first value must match `clusterIP`');
-  if (clusterIp === '' && ips.length > 0) refuse('must be empty when `clusterIP` is not specified');
+  const reject = (detail: string): void => errors.invalid('spec.clusterIPs', detail, spec['clusterIPs']);
+  if (clusterIp !== '' && ips[0] !== clusterIp) reject('first value must match `clusterIP`');
+  if (clusterIp === '' && ips.length > 0) reject('must be empty when `clusterIP` is not specified');
   for (const [index, family] of families.entries()) {
     const field = `spec.ipFamilies[${index}]`;
     if (family !== 'IPv4' && family !== 'IPv6') errors.notSupported(field, family, ['IPv4', 'IPv6']);
@@ -144,7 +144,7 @@ function checkFamilies(spec: JsonMap, configured: readonly IpFamily[], errors: F
   for (const [index, ip] of ips.entries()) {
     if (index === 0 && ip === 'None') {
       if (ips.length === 1) continue;
-      refuse("'None' must be the first and only value");
+      reject("'None' must be the first and only value");
       areIps = false;
       continue;
     }
@@ -152,10 +152,10 @@ function checkFamilies(spec: JsonMap, configured: readonly IpFamily[], errors: F
     errors.problems(`spec.clusterIPs[${index}]`, ip, problems);
     areIps &&= problems.length === 0;
   }
-  if (ips.length > 2) refuse('may only hold up to 2 values');
+  if (ips.length > 2) reject('may only hold up to 2 values');
   if (!areIps || isHeadless(spec)) return checkConfigured(spec, families, configured, errors);
   if (ips.length > 1 && ips.every((ip) => isIpV6(ip) === isIpV6(ips[0]!))) {
-    refuse('may specify no more than one IP for each IP family');
+    reject('may specify no more than one IP for each IP family');
   }
   for (const [index, ip] of ips.entries()) {
     const family = families[index];
@@ -267,16 +267,16 @@ export function serviceWarnings(service: JsonMap): readonly string[] {
     if (externalIPs !== undefined) warnings.push('spec.externalIPs is ignored for headless services');
     if (sessionAffinity !== 'None') warnings.push('spec.SessionAffinity is ignored for headless services');
   }
-  const isNamed = spec['type'] === 'ExternalName';
-  if (isNamed && externalIPs !== undefined)
+  const isExternalName = spec['type'] === 'ExternalName';
+  if (isExternalName && externalIPs !== undefined)
     warnings.push('spec.externalIPs is ignored when spec.type is "ExternalName"');
-  if (!isNamed && externalName !== undefined)
+  if (!isExternalName && externalName !== undefined)
     warnings.push('spec.externalName is ignored when spec.type is not "ExternalName"');
   return warnings;
 }
 
 /** Validates an update, which may not remove or change allocated values. */
-export function serviceChanges(service: JsonMap, old: JsonMap): FieldErrors {
+export function serviceUpdateProblems(service: JsonMap, old: JsonMap): FieldErrors {
   const errors = new FieldErrors();
   const spec = mapOf(service['spec']);
   const before = mapOf(old['spec']);
@@ -284,8 +284,8 @@ export function serviceChanges(service: JsonMap, old: JsonMap): FieldErrors {
     const detail = `must be 'SingleStack' to release the secondary ${addressLists[list]}`;
     errors.invalid('spec.ipFamilyPolicy', detail, spec['ipFamilyPolicy']);
   }
-  const isNamed = spec['type'] === 'ExternalName' || before['type'] === 'ExternalName';
-  if (!isNamed && !(isHeadless(spec) && isHeadless(before))) {
+  const isExternalName = spec['type'] === 'ExternalName' || before['type'] === 'ExternalName';
+  if (!isExternalName && !(isHeadless(spec) && isHeadless(before))) {
     if (listOf(before['clusterIPs']).length > 0 && listOf(spec['clusterIPs']).length === 0)
       errors.invalid('spec.clusterIPs[0]', 'primary clusterIP can not be unset', spec['clusterIPs'] ?? null);
     const lists = isHeadless(spec) || isHeadless(before) ? ['clusterIPs'] : Object.keys(addressLists);

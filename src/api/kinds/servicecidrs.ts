@@ -19,20 +19,20 @@ export const serviceCidrs: Resource = define('networking.k8s.io/v1', 'servicecid
   cells: (object, nowMillis) => [nameOf(object), cidrsOf(object).join(','), ageOf(object, nowMillis)],
   nameProblems: dnsSubdomainProblems,
   newStatus: () => ({}),
-  validateCreate: (object) => blockProblems(cidrsOf(object)).list,
+  validateCreate: (object) => cidrListProblems(cidrsOf(object)).list,
   validateUpdate(object, old) {
     const errors = new FieldErrors();
-    const blocks = cidrsOf(object);
+    const cidrs = cidrsOf(object);
     const before = cidrsOf(old);
-    const grows = before.length === 1 && blocks.length === 2;
-    if (blocks.length !== before.length && !grows) {
-      errors.invalid(field, 'field is immutable', blocks);
+    const grows = before.length === 1 && cidrs.length === 2;
+    if (cidrs.length !== before.length && !grows) {
+      errors.invalid(field, 'field is immutable', cidrs);
       return errors.list;
     }
-    for (const [index, block] of before.entries()) {
-      errors.immutable(`${field}[${index}]`, blocks[index], block);
+    for (const [index, cidr] of before.entries()) {
+      errors.immutable(`${field}[${index}]`, cidrs[index], cidr);
     }
-    return grows ? [...errors.list, ...blockProblems(blocks).list] : errors.list;
+    return grows ? [...errors.list, ...cidrListProblems(cidrs).list] : errors.list;
   },
 });
 
@@ -40,18 +40,18 @@ function cidrsOf(object: JsonMap): readonly string[] {
   return listOf(mapOf(object['spec'])['cidrs']).map(textOf);
 }
 
-function blockProblems(blocks: readonly string[]): FieldErrors {
+function cidrListProblems(cidrs: readonly string[]): FieldErrors {
   const errors = new FieldErrors();
-  if (blocks.length === 0) errors.required(field, 'at least one CIDR required');
-  if (blocks.length > 2) errors.invalid(field, 'may only hold up to 2 values', { CIDRs: blocks });
-  if (blocks.length === 0 || blocks.length > 2) return errors;
-  for (const [index, block] of blocks.entries()) {
-    errors.problems(`${field}[${index}]`, block, cidrProblems(block));
+  if (cidrs.length === 0) errors.required(field, 'at least one CIDR required');
+  if (cidrs.length > 2) errors.invalid(field, 'may only hold up to 2 values', { CIDRs: cidrs });
+  if (cidrs.length === 0 || cidrs.length > 2) return errors;
+  for (const [index, cidr] of cidrs.entries()) {
+    errors.problems(`${field}[${index}]`, cidr, cidrProblems(cidr));
   }
-  const families = blocks.map((block) => isIpV6(block.split('/')[0]!));
-  if (blocks.length === 2 && families[0] === families[1] && errors.list.length === 0) {
+  const families = cidrs.map((cidr) => isIpV6(cidr.split('/')[0]!));
+  if (cidrs.length === 2 && families[0] === families[1] && errors.list.length === 0) {
     const detail = 'may specify no more than one IP for each IP family, i.e 192.168.0.0/24 and 2001:db8::/64';
-    errors.invalid(field, detail, blocks);
+    errors.invalid(field, detail, cidrs);
   }
   return errors;
 }

@@ -10,7 +10,7 @@ import {
   isExternal,
   isHeadless,
   needsHealthCheck,
-  serviceChanges,
+  serviceUpdateProblems,
   serviceProblems,
   serviceWarnings,
   shortenedLists,
@@ -41,7 +41,7 @@ export function servicesOf(families: readonly IpFamily[]): Resource {
       return isShort ? prepared : withAddressesAndFamilies(prepared, families);
     },
     validate: (service) => serviceProblems(service, families).list,
-    validateUpdate: (service, old) => serviceChanges(service, old).list,
+    validateUpdate: (service, old) => serviceUpdateProblems(service, old).list,
     validateStatusUpdate: (service, old) => balancerStatusProblems(service, old).list,
     warnings: serviceWarnings,
   });
@@ -96,15 +96,15 @@ function withAddressesAndFamilies(service: JsonMap, configured: readonly IpFamil
 
 function defaultFamilies(spec: Record<string, unknown>, configured: readonly IpFamily[]): void {
   // A headless Service without a selector can have endpoints of both families.
-  const isFree = isHeadless(spec) && Object.keys(mapOf(spec['selector'])).length === 0;
-  spec['ipFamilyPolicy'] ??= isFree ? 'RequireDualStack' : 'SingleStack';
+  const isHeadlessWithoutSelector = isHeadless(spec) && Object.keys(mapOf(spec['selector'])).length === 0;
+  spec['ipFamilyPolicy'] ??= isHeadlessWithoutSelector ? 'RequireDualStack' : 'SingleStack';
   const families = listOf(spec['ipFamilies']).map(textOf);
   for (const ip of listOf(spec['clusterIPs']).map(textOf).slice(families.length)) {
     const family = ipOf(ip)?.family;
     if (family !== undefined) families.push(family);
   }
   if (families.length === 0) families.push(configured[0]!);
-  const mayHaveTwo = isFree || configured.length > 1;
+  const mayHaveTwo = isHeadlessWithoutSelector || configured.length > 1;
   if (spec['ipFamilyPolicy'] !== 'SingleStack' && mayHaveTwo && families.length === 1) {
     families.push(families[0] === 'IPv4' ? 'IPv6' : 'IPv4');
   }
@@ -131,8 +131,8 @@ function prepareServiceForUpdate(service: JsonMap, old: JsonMap): JsonMap {
   const dropUnchanged = (...fields: readonly string[]): void => {
     for (const field of fields) if (equalJson(spec[field], before[field])) delete spec[field];
   };
-  const isNamed = spec['type'] === 'ExternalName';
-  if (!isNamed && before['type'] !== 'ExternalName') {
+  const isExternalName = spec['type'] === 'ExternalName';
+  if (!isExternalName && before['type'] !== 'ExternalName') {
     keepAddresses(spec, before);
     spec['ipFamilyPolicy'] ??= before['ipFamilyPolicy'];
     if (spec['ipFamilyPolicy'] === 'SingleStack' && before['ipFamilyPolicy'] !== 'SingleStack') {
@@ -142,7 +142,7 @@ function prepareServiceForUpdate(service: JsonMap, old: JsonMap): JsonMap {
       }
     }
   }
-  if (isNamed && before['type'] !== 'ExternalName') {
+  if (isExternalName && before['type'] !== 'ExternalName') {
     if (textOf(spec['clusterIP']) === '' || spec['clusterIP'] === before['clusterIP']) {
       delete spec['clusterIP'];
       dropUnchanged('clusterIPs');

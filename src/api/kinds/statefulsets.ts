@@ -136,8 +136,8 @@ function validateStatefulSet(object: JsonMap): readonly FieldError[] {
   errors.notNegative('spec.replicas', spec['replicas']);
   errors.notNegative('spec.minReadySeconds', spec['minReadySeconds']);
   errors.notNegative('spec.ordinals.start', mapOf(spec['ordinals'])['start']);
-  const words = { empty: 'empty selector is invalid for statefulset', broken: '' };
-  if (checkOwnSelector(selector, 'spec', words, errors)) {
+  const messages = { empty: 'empty selector is invalid for statefulset', broken: '' };
+  if (checkOwnSelector(selector, 'spec', messages, errors)) {
     const template = templateWithClaims(spec);
     checkSelected(selector, template, 'spec.template', errors);
     checkTemplate(template, 'spec.template', errors);
