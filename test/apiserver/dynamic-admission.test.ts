@@ -57,7 +57,7 @@ function creation(
   const round: MutationRound = {
     isRepeated: false,
     isWanted: false,
-    asked: new Set(),
+    reinvocable: new Set(),
     due: new Set(),
     seen: undefined,
   };

@@ -14,9 +14,9 @@ export interface KeyRevision {
   readonly revision: number;
 }
 
-interface Question {
+interface PendingRead {
   readonly key: Key;
-  readonly answer: Deferred<KeyRevision>;
+  readonly result: Deferred<KeyRevision>;
 }
 
 /**
@@ -27,7 +27,7 @@ interface Question {
 export class RevisionReader {
   readonly #etcd: EtcdClient;
   readonly #clock: Clock;
-  #waiting: Question[] = [];
+  #waiting: PendingRead[] = [];
   #isReading = false;
 
   constructor(etcd: EtcdClient, clock: Clock) {
@@ -37,13 +37,13 @@ export class RevisionReader {
 
   /** Rejects with EtcdError. */
   read(key: Key): Promise<KeyRevision> {
-    const read = { key, answer: deferred<KeyRevision>() };
+    const read = { key, result: deferred<KeyRevision>() };
     this.#waiting.push(read);
     if (!this.#isReading) {
       this.#isReading = true;
       this.#clock.setTimer(0, () => void this.#readAll());
     }
-    return read.answer.promise;
+    return read.result.promise;
   }
 
   async #readAll(): Promise<void> {
@@ -53,17 +53,17 @@ export class RevisionReader {
         await this.#readBatch(reads);
       } catch (error) {
         // This includes unexpected exceptions, which each waiting request contains.
-        for (const { answer } of reads) answer.reject(error);
+        for (const { result } of reads) result.reject(error);
       }
     }
     this.#isReading = false;
   }
 
-  async #readBatch(reads: readonly Question[]): Promise<void> {
+  async #readBatch(reads: readonly PendingRead[]): Promise<void> {
     const [first] = reads;
     if (reads.length === 1 && first !== undefined) {
       const { kvs, header } = await this.#etcd.range({ key: first.key, keysOnly: true });
-      first.answer.resolve(keyRevisionOf(kvs, header.revision));
+      first.result.resolve(keyRevisionOf(kvs, header.revision));
       return;
     }
     const { responses, header } = await this.#etcd.txn({
@@ -71,10 +71,10 @@ export class RevisionReader {
       success: reads.map(({ key }) => ({ type: 'range', request: { key, keysOnly: true } })),
       failure: [],
     });
-    for (const [index, { answer }] of reads.entries()) {
+    for (const [index, { result }] of reads.entries()) {
       const response = responses[index];
       assert(response?.type === 'range', 'a txn must return one range response per key');
-      answer.resolve(keyRevisionOf(response.response.kvs, header.revision));
+      result.resolve(keyRevisionOf(response.response.kvs, header.revision));
     }
   }
 }
