@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { CachedObjects } from '../../src/apiserver/admission/cached-objects.ts';
 import type { Registries } from '../../src/apiserver/registry/registries.ts';
 
-/** Else a server that has just started would let writes pass its webhooks, policies and quotas. */
+/** Otherwise a server that has just started would let writes bypass webhooks, policies and quotas. */
 it.each([
   { ready: false, size: 0, mayHave: true },
   { ready: true, size: 1, mayHave: true },

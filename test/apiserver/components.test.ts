@@ -7,7 +7,10 @@ import { areMet, requires } from '../requirements.ts';
 import { referenceData } from '../tools.ts';
 import { Harness } from './harness.ts';
 
-/** What kube-controller-manager, kube-scheduler and kubelet 1.36 asked a real server, a line for each shape of request. */
+/**
+ * The requests that kube-controller-manager, kube-scheduler and kubelet 1.36 sent to kube-apiserver, one line
+ * per request shape.
+ */
 const summary = resolve(referenceData, 'kubernetes/recorded/components/SUMMARY-protobuf.md');
 const present = areMet('reference-data');
 
@@ -17,14 +20,17 @@ interface Recorded {
   readonly status: number;
 }
 
-/** Their reads of whole resources. Whatever answers 404 to one of them keeps its informer, and the component, from ever starting. */
+/**
+ * Returns their lists and watches. A 404 for any of them would keep the informer, and so the component, from
+ * starting.
+ */
 function recordedReads(): readonly Recorded[] {
   const lines = present ? readFileSync(summary, 'utf8').split('\n') : [];
   const reads = new Map<string, Recorded>();
   for (const line of lines) {
     const [, path = '', shown = '', status = ''] =
       /^\d+ GET (\/apis?\/\S+) \| A: (.*?) +\| (\d+)$/.exec(line) ?? [];
-    // A CustomResourceDefinition of the recording's own; names and what hangs below them; HTTP upgrades.
+    // Skip the recording's own custom resource, named objects, subresources and HTTP upgrades.
     if (path === '' || path.includes('{name}') || path.includes('example.com')) continue;
     const accept = shown
       .replaceAll('POM', 'PartialObjectMetadata')
@@ -49,11 +55,11 @@ describe('the informers of real components', requires('reference-data'), () => {
   it.each(recordedReads())('are answered: GET $path', async ({ path, accept, status }) => {
     const response = await harness.respond('GET', path, undefined, { headers: { accept } });
     expect(response.status).toBe(status);
-    // Discovery is JSON whatever they ask for first.
+    // Discovery is JSON, whichever type they prefer.
     if (status !== 200 || /^\/apis\/[^/]+\/v\d+$/.test(path)) return;
     expect(response.headers['content-type']).toMatch(/^application\/vnd\.kubernetes\.protobuf/);
     if (!path.includes('sendInitialEvents=true')) return;
-    // The reflector waits for this one bookmark, for ever if need be.
+    // The reflector waits indefinitely for this bookmark.
     let seen = '';
     for await (const chunk of response.body as AsyncIterable<Uint8Array>) {
       seen += decodeUtf8(chunk);

@@ -31,7 +31,7 @@ const definition = {
   },
 };
 
-/** `hostPort: a:1` is `host: a, port: 1`. */
+/** Converts between `hostPort: a:1` and `host: a, port: 1`. */
 function converted({ hostPort, host, port, ...rest }: Json, apiVersion: string): Json {
   if (apiVersion === 'example.com/v1') return { ...rest, apiVersion, hostPort: `${host}:${port}` };
   const [name, number] = (hostPort as string).split(':');
@@ -43,7 +43,7 @@ function answerTo({ uid, desiredAPIVersion, objects }: Json): Json {
   return { uid, result: { status: 'Success' }, convertedObjects };
 }
 
-/** As a socket hands it over. */
+/** Yields the bytes in chunks, as a socket does. */
 async function* inPieces(bytes: Uint8Array): AsyncIterable<Uint8Array> {
   const pieceBytes = 65_536;
   for (let at = 0; at < bytes.length; at += pieceBytes) yield bytes.subarray(at, at + pieceBytes);

@@ -67,7 +67,7 @@ describe('objects', () => {
     expect(names.size).toBe(5);
     expect([...names].every((name) => /^run-[bcdfghjklmnpqrstvwxz2456789]{5}$/.test(name))).toBe(true);
 
-    // Whatever name is drawn first is taken by someone else just before.
+    // Another writer takes the first generated name just before the write.
     let taken = 0;
     h.etcd.beforeTxn = ({ compare }) => {
       if (taken++ === 0) {

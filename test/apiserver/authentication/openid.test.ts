@@ -12,7 +12,7 @@ import { testPlatform } from '../test-platform.ts';
 
 const url = 'https://issuer.example/realm';
 
-/** An issuer that publishes its keys and changes them. */
+/** A fake OIDC issuer that publishes and rotates its keys. */
 class Issuer {
   readonly asked: string[] = [];
   isUp = true;
@@ -82,7 +82,7 @@ describe('tokens of an OpenID issuer', () => {
     expect((await review(h, await issuer.token({ sub: 'bob' })))['authenticated']).toBe(true);
     issuer.isUp = false;
     expect((await review(h, await issuer.token({ sub: 'cid' })))['authenticated']).toBe(true);
-    // Unknown keys are asked for once in a while, not for each token that anybody makes.
+    // Keys are refetched at a limited rate, not once for every token with an unknown key.
     issuer.isUp = true;
     issuer.rotate();
     const [before, forged] = [issuer.asked.length, await issuer.token()];

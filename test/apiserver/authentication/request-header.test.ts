@@ -26,7 +26,7 @@ const headers = {
 };
 
 const review = { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' };
-/** Who the server takes the client for, or the status of its refusal. */
+/** Returns the user that the server authenticates, or the status code of its error. */
 async function whoIs(h: Harness, identity: Identity, given: Readonly<Record<string, string>>): Promise<Json> {
   const path = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
   const { status, json } = await h.call('POST', path, review, { identity, headers: given });
@@ -42,7 +42,7 @@ it('believes of users what a proxy says, and nobody else', async () => {
     extra: { 'acme.io/team': ['red'] },
   };
   expect(await whoIs(h, gate, headers)).toEqual(kim);
-  // Its certificate lets a proxy in for others, not for itself.
+  // A proxy's certificate does not authenticate the proxy itself.
   expect(await whoIs(h, gate, {})).toEqual({ status: 401 });
   expect(await whoIs(h, { ...gate, user: 'other' }, headers)).toEqual({ status: 401 });
   const user = { user: 'gate', groups: [] };

@@ -198,7 +198,10 @@ it('takes from a node only mirror pods that it controls and that refer to nothin
 
 const patching = { identity, headers: { 'content-type': 'application/merge-patch+json' } };
 
-/** A pod of `n1` with a claim from a template and an extended resource, and what its status may say of their claims. */
+/**
+ * Creates a pod on `n1` with a templated claim and an extended resource, and returns statuses that name their
+ * claims.
+ */
 async function withClaimingPod(): Promise<{ h: Harness; statuses: readonly [Json, Json] }> {
   const h = await withPods();
   const containers = [{ name: 'c', image: 'i', resources: { limits: { 'example.com/gpu': '1' } } }];

@@ -149,7 +149,7 @@ describeRecorded('the policy that a cluster starts with', () => {
       const partsOf = (object: Json): Json => {
         const { name, namespace, labels, annotations } = object['metadata'] as Json;
         const { rules, aggregationRule, subjects, roleRef } = object;
-        // The rules of an aggregated role come from others.
+        // The rules of an aggregated role are filled in from other roles.
         const own = aggregationRule === undefined ? rules : undefined;
         return { name, namespace, labels, annotations, aggregationRule, subjects, roleRef, rules: own };
       };
@@ -170,7 +170,7 @@ describeRecorded('roles that gather others', () => {
       roles.map((one) =>
         one.aggregationRule === undefined ? one : { ...one, rules: gatheredRules(one, roles) },
       );
-    // `admin` gathers `edit`, which gathers `view`.
+    // `admin` aggregates `edit`, which aggregates `view`.
     const all = settled(settled(settled(ours)));
     for (const name of ['admin', 'edit', 'view']) {
       const rulesOf = (roles: readonly ClusterRole[]) =>
@@ -206,7 +206,7 @@ it.each(['pods/exec', 'pods/attach', 'pods/portforward', 'nodes/proxy'])(
   },
 );
 
-/** A server where `vera` has these rules in the namespace `default`. */
+/** Starts a server on which `vera` has these rules in the namespace `default`. */
 async function withRules(...rules: PolicyRule[]): Promise<Harness> {
   const h = await Harness.start();
   await h.must('POST', `${rbac}/namespaces/default/roles`, role('vera', rules));
