@@ -26,8 +26,8 @@ const change = fc
   .tuple(state, state)
   .filter(([current, previous]) => current !== undefined || previous !== undefined);
 
-describe('listeners of a watch cache', () => {
-  it('with a pin hear what they would see if they heard everything', () => {
+describe('watch cache listeners', () => {
+  it('with a pin receive exactly the changes that their selector would show', () => {
     fc.assert(
       fc.property(fc.array(change, { maxLength: 20 }), node, (changes, value) => {
         const listeners = new CacheListeners();
@@ -44,7 +44,7 @@ describe('listeners of a watch cache', () => {
     );
   });
 
-  it('hear nothing once they are taken away, and of the end but once', () => {
+  it('receive nothing after removal, and are ended only once', () => {
     const listeners = new CacheListeners();
     const heard: string[] = [];
     const named = (name: string) => ({

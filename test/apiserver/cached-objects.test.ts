@@ -8,7 +8,7 @@ it.each([
   { ready: false, size: 0, mayHave: true },
   { ready: true, size: 1, mayHave: true },
   { ready: true, size: 0, mayHave: false },
-])('knows that there are none only from a cache that is filled: %o', ({ mayHave, ...cache }) => {
+])('reports no objects only if the cache is filled: %o', ({ mayHave, ...cache }) => {
   const registries = { find: () => ({}), of: () => ({ cache }) } as unknown as Registries;
   const quotas = { group: '', version: 'v1', resource: 'resourcequotas' };
   expect(new CachedObjects(registries).mayHave(quotas)).toBe(mayHave);

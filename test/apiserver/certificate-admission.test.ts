@@ -12,7 +12,7 @@ async function requestFor(subject: string, signerName: string): Promise<Json> {
   return { metadata: { name: 'r' }, spec };
 }
 
-it('takes no request to be a master, in whatever letters', async () => {
+it('rejects a CSR for system:masters in any string encoding', async () => {
   const h = await Harness.start();
   const bmpString = `#1e1c${Buffer.from('system:masters', 'utf16le').swap16().toString('hex')}`;
   const status = async (group: string) => {
@@ -24,7 +24,7 @@ it('takes no request to be a master, in whatever letters', async () => {
   expect(await status('crew')).toBe(201);
 });
 
-it('lets nobody write a condition who may not sign', async () => {
+it('requires the sign permission to write a condition', async () => {
   const h = await Harness.start();
   const rbac = '/apis/rbac.authorization.k8s.io/v1';
   const rules = [{ apiGroups: ['*'], resources: ['certificatesigningrequests/status'], verbs: ['patch'] }];
@@ -45,7 +45,7 @@ it('lets nobody write a condition who may not sign', async () => {
   expect(json['message']).toContain('user not permitted to sign requests');
 });
 
-it('lets a node ask the signers of kubelets in its own name only', async () => {
+it('lets a node request kubelet certificates only for its own name', async () => {
   const h = await Harness.start();
   const identity = { user: 'system:node:n1', groups: ['system:nodes'] };
   const ask = async (name: string, signer: string) => {

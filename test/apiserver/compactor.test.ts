@@ -5,7 +5,7 @@ import { StoreClient } from './store-client.ts';
 import { testPlatform } from './test-platform.ts';
 
 describe('compaction', () => {
-  it('forgets what is older than one interval, once, although three servers try', async () => {
+  it('compacts revisions older than one interval once, although three servers try', async () => {
     const etcd = new StoreClient();
     const platform = testPlatform();
     const servers = await Promise.all([1, 2, 3].map(() => Harness.start({ etcd, platform })));

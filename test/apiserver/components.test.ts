@@ -46,13 +46,13 @@ function recordedReads(): readonly Recorded[] {
   return [...reads.values()];
 }
 
-describe('the informers of real components', requires('reference-data'), () => {
+describe('the informers of Kubernetes components', requires('reference-data'), () => {
   let harness: Harness;
   beforeAll(async () => {
     harness = await Harness.start();
   });
 
-  it.each(recordedReads())('are answered: GET $path', async ({ path, accept, status }) => {
+  it.each(recordedReads())('are served: GET $path', async ({ path, accept, status }) => {
     const response = await harness.respond('GET', path, undefined, { headers: { accept } });
     expect(response.status).toBe(status);
     // Discovery is JSON, whichever type they prefer.

@@ -62,7 +62,7 @@ async function start(respond: (request: Json) => Json): Promise<Harness> {
   return harness;
 }
 
-describe('versions that a webhook converts', () => {
+describe('versions with a conversion webhook', () => {
   it('show the same objects', async () => {
     const harness = await start(answerTo);
     const watch = await harness.watch(`${old}?watch=true`);
@@ -90,7 +90,7 @@ describe('versions that a webhook converts', () => {
     ]);
   });
 
-  it('are listed however much is stored', async () => {
+  it('can be listed when they exceed one conversion request', async () => {
     const harness = await start(answerTo);
     const hostPort = `${'x'.repeat(900_000)}:1`;
     for (const name of 'abcde')
@@ -131,7 +131,7 @@ describe('versions that a webhook converts', () => {
     },
   );
 
-  it('have owners who know other versions', async () => {
+  it('detect apply conflicts across versions', async () => {
     const harness = await start(answerTo);
     const apply = async (path: string, version: string, spec: Json, manager: string): Promise<Json> => {
       const host = { apiVersion: `example.com/${version}`, kind: 'Host', metadata: { name: 'a' }, ...spec };
@@ -143,7 +143,7 @@ describe('versions that a webhook converts', () => {
     expect(refused['message']).toBe('Apply failed with 1 conflict: conflict with "new": .port');
   });
 
-  it('keep metadata that can be read', async () => {
+  it('reject a conversion that returns invalid metadata', async () => {
     const harness = await start((request) => {
       const answer = answerTo(request);
       for (const { metadata } of answer['convertedObjects']) metadata.labels = { a: 1 };
@@ -159,7 +159,7 @@ describe('versions that a webhook converts', () => {
     expect(answer.json['message']).toContain('returned invalid converted object at index 0');
   });
 
-  it('tell what the webhook says when it fails', async () => {
+  it('report the failure message of the webhook', async () => {
     const harness = await start(({ uid }) => ({ uid, result: { status: 'Failure', message: 'no idea' } }));
     const host = {
       apiVersion: 'example.com/v2',
@@ -176,7 +176,7 @@ describe('versions that a webhook converts', () => {
   });
 });
 
-describe('a definition whose webhook is gone', () => {
+describe('a definition whose webhook fails', () => {
   it('can be deleted', async () => {
     const harness = await start(({ uid }) => ({ uid, result: { status: 'Failure' } }));
     const path = `${definitions}/hosts.example.com`;

@@ -34,7 +34,7 @@ describe('objects', () => {
     expect([status, json['message']]).toEqual([404, 'namespaces "nope" not found']);
   });
 
-  it('cannot be made twice', async () => {
+  it('cannot be created twice', async () => {
     await h.must('POST', configMaps, configMap('a'));
     const { json } = await h.call('POST', configMaps, configMap('a'));
     expect(json).toMatchObject({
@@ -44,7 +44,7 @@ describe('objects', () => {
     });
   });
 
-  it('must agree with the URL', async () => {
+  it('must match the URL', async () => {
     const elsewhere = await h.call('POST', configMaps, configMap('a', {}, { namespace: 'kube-system' }));
     expect(elsewhere.json['message']).toBe(
       'the namespace of the provided object does not match the namespace sent on the request',
@@ -55,7 +55,7 @@ describe('objects', () => {
     expect(wrongKind.status).toBe(400);
   });
 
-  it('get generated names, another one when the first is taken', async () => {
+  it('get a generated name, and another one if the first is taken', async () => {
     const names = new Set<string>();
     for (let i = 0; i < 5; i++) {
       const { metadata } = await h.must('POST', configMaps, {
@@ -124,7 +124,7 @@ describe('objects', () => {
     expect(h.etcd.store.revision).toBe(before);
   });
 
-  it('refuse a write that is based on an older version', async () => {
+  it('reject a write that is based on an older version', async () => {
     const first = await h.must('POST', configMaps, configMap('a', { x: '1' }));
     await h.must('PUT', `${configMaps}/a`, { ...first, data: { x: '2' } });
     const { json } = await h.call('PUT', `${configMaps}/a`, { ...first, data: { x: '3' } });
@@ -138,7 +138,7 @@ describe('objects', () => {
     expect((await h.call('PUT', `${configMaps}/a`, other)).status).toBe(409);
   });
 
-  it('lose no update when two writers meet', async () => {
+  it('lose no update under concurrent writes', async () => {
     await h.must('POST', configMaps, configMap('a', { x: '1' }));
     let other: Promise<unknown> | undefined;
     h.etcd.beforeTxn = async () => {
@@ -162,7 +162,7 @@ describe('objects', () => {
     expect(writes).toBe(updateAttemptsMax);
   });
 
-  it('tell the client to ask again when the outcome of a write is unknown, and try nothing again', async () => {
+  it('return a Timeout without retrying if the outcome of a write is unknown', async () => {
     const { unavailable } = await import('./store-client.ts');
     h.etcd.afterTxn = () => {
       h.etcd.afterTxn = undefined;
@@ -174,7 +174,7 @@ describe('objects', () => {
     expect((await h.get(`${configMaps}/a`)).status).toBe(200);
   });
 
-  it('must have a resourceVersion on update where the kind says so, and may be made by PUT where it says so', async () => {
+  it('require a resourceVersion on update, and can be created by PUT, depending on the kind', async () => {
     const leases = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
     const lease = {
       apiVersion: 'coordination.k8s.io/v1',
@@ -223,14 +223,14 @@ describe('patches', () => {
     expect(json['spec'].containers[0]).toMatchObject({ name: 'c', image: 'nginx' });
   });
 
-  it('conflict only when they name a version', async () => {
+  it('conflict only if they specify a resourceVersion', async () => {
     expect(
       (await h.patch(`${configMaps}/a`, { metadata: { resourceVersion: '1' }, data: { q: '1' } })).status,
     ).toBe(409);
     expect((await h.patch(`${configMaps}/a`, { metadata: { uid: 'x' }, data: { q: '1' } })).status).toBe(422);
   });
 
-  it('end nothing', async () => {
+  it('cannot set deletionTimestamp', async () => {
     const answer = await h.patch(`${configMaps}/a`, {
       metadata: { deletionTimestamp: '2020-01-01T00:00:00Z' },
     });
@@ -240,7 +240,7 @@ describe('patches', () => {
     ]);
   });
 
-  it('need an object and a known form', async () => {
+  it('require an existing object and a supported media type', async () => {
     expect((await h.patch(`${configMaps}/none`, {})).json['message']).toBe('configmaps "none" not found');
     const apply = await h.call(
       'PATCH',
@@ -252,7 +252,7 @@ describe('patches', () => {
   });
 });
 
-it('a key of a Secret that has no value has an empty one', async () => {
+it('a null value in a Secret becomes an empty one', async () => {
   const h = await Harness.start();
   const secret = { metadata: { name: 'a' }, data: { b: null } };
   expect((await h.must('POST', '/api/v1/namespaces/default/secrets', secret))['data']).toEqual({ b: '' });

@@ -8,13 +8,13 @@ function apply(h: Harness, manager: string, spec: Json): Promise<Answer> {
   return h.call('PATCH', `${odds}/a?fieldManager=${manager}`, odd(spec), { headers });
 }
 
-it('lets managers share a map where the schema takes anything', async () => {
+it('lets managers share a map whose schema preserves unknown fields', async () => {
   const h = await serving(version({ values: anything }));
   await apply(h, 'one', { values: { a: 1 } });
   expect((await apply(h, 'other', { values: { b: 2 } })).json['spec']).toEqual({ values: { a: 1, b: 2 } });
 });
 
-it('sees a conflict where a map takes the place of a leaf, and keeps a map from a null', async () => {
+it('reports a conflict when a map replaces a leaf, and does not let null replace a map', async () => {
   const h = await serving(version({ values: { type: 'object', ...anything } }));
   const values = { leaf: 1, map: { a: 1 } };
   await apply(h, 'one', { values });
@@ -24,7 +24,7 @@ it('sees a conflict where a map takes the place of a leaf, and keeps a map from 
   expect((await apply(h, 'other', { values: { map: null } })).json['spec']).toEqual({ values });
 });
 
-it('prunes, and does not refuse, what is applied to an object without properties or within an open one', async () => {
+it('prunes unknown fields that are applied to an object without properties or inside an open one', async () => {
   const open = object({ inner: object({ a: text }), embedded }, anything);
   const h = await serving(version({ bare: { type: 'object' }, open }));
   const { json } = await apply(h, 'one', { bare: { stray: 1 }, open: { inner: { stray: 1 } } });

@@ -8,7 +8,7 @@ it('keeps an empty list as a default', async () => {
   expect((await h.must('POST', odds, odd({})))['spec']).toEqual({ names: [] });
 });
 
-it('knows no fields in a value of a wrong type', async () => {
+it('reports the fields of a value with the wrong type as unknown', async () => {
   const item = object({ a: text });
   const h = await serving(version({ text, item, list: { type: 'array', items: item } }));
   const spec = { text: { a: 'a' }, item: [{ a: 'a' }], list: { a: 'a' } };
@@ -22,25 +22,25 @@ describe('the metadata of an embedded resource', () => {
   beforeAll(async () => void (h = await serving(version({ embedded }))));
   const having = (metadata: unknown) => tried(h, { embedded: { apiVersion: 'v1', kind: 'Pod', metadata } });
 
-  it('takes the form of all metadata', async () => {
+  it('is normalized like other metadata', async () => {
     const { json } = await having({ name: '', creationTimestamp: null, labels: {}, finalizers: ['plain'] });
     expect(json['spec'].embedded.metadata).toEqual({ finalizers: ['plain'] });
   });
 
-  it('must be readable', async () => {
+  it('must match the ObjectMeta schema', async () => {
     expect(causesOf(await having({ labels: { a: 1 } }))).toEqual([
       '400 Odd in version "v1" cannot be handled as a Odd: spec.embedded.metadata: Invalid value: {"labels":{"a":1}}: json: cannot unmarshal number into Go struct field ObjectMeta.labels of type string',
     ]);
   });
 
-  it('must name a namespace that there can be', async () => {
+  it('must have a valid namespace', async () => {
     expect(causesOf(await having({ namespace: 'B_' }))).toEqual([
       expect.stringContaining('spec.embedded.metadata.namespace: Invalid value: "B_"'),
     ]);
   });
 });
 
-it('warns once of a finalizer without a domain', async () => {
+it('warns once about a finalizer without a domain', async () => {
   const h = await serving(version({ text }));
   const metadata = { name: 'a', finalizers: ['mine', 'orphan', 'example.com/mine'] };
   expect((await h.call('POST', odds, odd({}, { metadata }))).headers['warning']).toBe(
@@ -49,7 +49,7 @@ it('warns once of a finalizer without a domain', async () => {
   expect((await h.patch(`${odds}/a`, { spec: { text: 'a' } })).headers['warning']).toBeUndefined();
 });
 
-it.each(['', 'example.com/v2'])('refuses the apiVersion %j', async (apiVersion) => {
+it.each(['', 'example.com/v2'])('rejects the apiVersion %j', async (apiVersion) => {
   const h = await serving(version({}));
   expect(causesOf(await h.call('POST', odds, odd({}, { apiVersion })))).toEqual([
     `400 the API version in the data (${apiVersion}) does not match the expected API version (example.com/v1)`,

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { definitions, odd, odds, serving, version } from './odd-kind.ts';
 import { settle } from './test-platform.ts';
 
-it('says of a definition that it waits for its objects', async () => {
+it('marks a deleted definition as Terminating while it has objects', async () => {
   const h = await serving(version({}));
   await h.must('POST', odds, odd({}, { metadata: { name: 'a', finalizers: ['example.com/hold'] } }));
   await h.must('DELETE', `${definitions}/odds.example.com`);

@@ -60,8 +60,8 @@ async function review(h: Harness, token: string): Promise<Json> {
 
 const bySubject = { username: { claim: 'sub', prefix: 'x:' }, groups: { claim: 'roles', prefix: 'r:' } };
 
-describe('tokens of an OpenID issuer', () => {
-  it('are users by their claims', async () => {
+describe('OIDC tokens', () => {
+  it('map their claims to a user', async () => {
     const { issuer, h } = await withConfiguration({ claimMappings: bySubject });
     const token = await issuer.token({ roles: ['dev', 'ops'] });
     expect((await review(h, token))['user']).toEqual({
@@ -74,7 +74,7 @@ describe('tokens of an OpenID issuer', () => {
     expect(issuer.asked).toEqual(['/realm/.well-known/openid-configuration', '/realm/keys']);
   });
 
-  it('are believed when the issuer has new keys, and while it is away', async () => {
+  it('are accepted after a key rotation and while the issuer is down', async () => {
     const { issuer, h } = await withConfiguration({ claimMappings: bySubject });
     expect((await review(h, await issuer.token()))['authenticated']).toBe(true);
     issuer.rotate();
@@ -100,13 +100,13 @@ describe('tokens of an OpenID issuer', () => {
     [{ tier: 'free' }, 'oidc: required claim tier value does not match. Got = free, want = paid'],
     [{ tier: undefined }, 'oidc: required claim tier not present in ID token'],
     [{ iss: 'https://other.example' }, 'invalid bearer token'],
-  ])('are refused with %j', async (claims, error) => {
+  ])('are rejected with %j', async (claims, error) => {
     const claimValidationRules = [{ claim: 'tier', requiredValue: 'paid' }];
     const { issuer, h } = await withConfiguration({ claimMappings: bySubject, claimValidationRules });
     expect(await review(h, await issuer.token({ tier: 'paid', ...claims }))).toEqual({ user: {}, error });
   });
 
-  it('are read and judged by expressions', async () => {
+  it('are mapped and validated by CEL expressions', async () => {
     const { issuer, h } = await withConfiguration({
       claimMappings: {
         username: { expression: 'claims.email_verified ? claims.email : "nobody"' },
@@ -131,7 +131,7 @@ describe('tokens of an OpenID issuer', () => {
 });
 
 describe('an AuthenticationConfiguration', () => {
-  it('may let nobodies ask at some paths only', async () => {
+  it('can limit anonymous access to some paths', async () => {
     const anonymous = { enabled: true, conditions: [{ path: '/livez' }] };
     const { h } = await withConfiguration({ claimMappings: bySubject }, anonymous);
     const nobody = { identity: null };
@@ -139,7 +139,7 @@ describe('an AuthenticationConfiguration', () => {
     expect((await h.call('GET', '/readyz', undefined, nobody)).status).toBe(401);
   });
 
-  it('names each field that is wrong', () => {
+  it('reports every invalid field', () => {
     const file = {
       apiVersion: 'apiserver.config.k8s.io/v1',
       kind: 'AuthenticationConfiguration',
@@ -159,7 +159,7 @@ describe('an AuthenticationConfiguration', () => {
   });
 });
 
-it('takes no configuration with a misspelt rule', async () => {
+it('rejects a configuration with a misspelled field', async () => {
   await expect(withConfiguration({ claimMappings: bySubject, claimValidationRule: [] })).rejects.toThrow(
     'strict decoding error: unknown field "jwt[0].claimValidationRule"',
   );
@@ -168,7 +168,7 @@ it('takes no configuration with a misspelt rule', async () => {
   ).rejects.toThrow('unknown field "anonymous.condition"');
 });
 
-it('lets nobody in whom an expression gives no name', async () => {
+it('rejects a token whose username expression returns ""', async () => {
   const username = { expression: 'claims.sub == "bob" ? claims.sub : ""' };
   const { issuer, h } = await withConfiguration({ claimMappings: { username } });
   expect(await review(h, await issuer.token())).toEqual({
@@ -178,7 +178,7 @@ it('lets nobody in whom an expression gives no name', async () => {
 });
 
 it.each(['claims.email', 'claims.?email.orValue("")'])(
-  'names nobody %s unless that is verified',
+  'requires email_verified to be checked if the username is %s',
   async (expression) => {
     const claimMappings = { username: { expression } };
     await expect(withConfiguration({ claimMappings })).rejects.toThrow('claims.email_verified must be used');

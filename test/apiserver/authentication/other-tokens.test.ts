@@ -11,8 +11,8 @@ async function whoIs(h: Harness, token: string): Promise<Json> {
 
 const nobody = { user: {}, error: 'invalid bearer token' };
 
-describe('a table of tokens', () => {
-  it('says whose each is', async () => {
+describe('a static token file', () => {
+  it('maps each token to its user', async () => {
     const tokenAuthFile = parseTokenTable('# mine\nt1,ann,u1,"a,b"\nt2,"b ""bob""",u2\n');
     const h = await Harness.start({ more: { tokenAuthFile } });
     expect((await whoIs(h, 't1'))['user']).toEqual({
@@ -24,12 +24,12 @@ describe('a table of tokens', () => {
     expect(await whoIs(h, 't3')).toEqual(nobody);
   });
 
-  it('is refused when a line lacks a user', () => {
+  it('is rejected if a line has too few fields', () => {
     expect(() => parseTokenTable('a,b,c\nt1,ann')).toThrow('line 2');
   });
 });
 
-describe('tokens of joining nodes', () => {
+describe('bootstrap tokens', () => {
   const dataOf = (more: Json = {}): Json => ({
     'token-id': 'abcdef',
     'token-secret': '0123456789abcdef',
@@ -47,7 +47,7 @@ describe('tokens of joining nodes', () => {
     return h;
   }
 
-  it('make a bootstrapper, and never a master', async () => {
+  it('grant bootstrapper groups and never system:masters', async () => {
     const h = await withSecret(dataOf());
     expect((await whoIs(h, 'abcdef.0123456789abcdef'))['user']).toEqual({
       username: 'system:bootstrap:abcdef',
@@ -56,7 +56,7 @@ describe('tokens of joining nodes', () => {
     expect(await whoIs(h, 'abcdef.0123456789abcdee')).toEqual(nobody);
   });
 
-  it('count until they expire, and only for that', async () => {
+  it('are rejected if expired or not meant for authentication', async () => {
     const over = await withSecret(dataOf({ expiration: '2001-01-01T00:00:00Z' }));
     expect(await whoIs(over, 'abcdef.0123456789abcdef')).toEqual(nobody);
     const signing = await withSecret(dataOf({ 'usage-bootstrap-authentication': 'false' }));

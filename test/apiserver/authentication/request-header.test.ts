@@ -33,7 +33,7 @@ async function whoIs(h: Harness, identity: Identity, given: Readonly<Record<stri
   return status === 201 ? (json['status'].userInfo as Json) : { status };
 }
 
-it('believes of users what a proxy says, and nobody else', async () => {
+it('trusts identity headers only from an allowed proxy', async () => {
   const h = await Harness.start({ more: { tls, requestHeader } });
   const kim = {
     username: 'kim',
@@ -52,7 +52,7 @@ it('believes of users what a proxy says, and nobody else', async () => {
   expect(await whoIs(h, both, {})).toMatchObject({ username: 'gate' });
 });
 
-it('tells the servers of extensions whom to believe, and keeps what other servers told', async () => {
+it('publishes its CAs to extension servers and keeps those of other servers', async () => {
   const etcd = new StoreClient();
   const path = '/api/v1/namespaces/kube-system/configmaps/extension-apiserver-authentication';
   const first = await Harness.start({ etcd, more: { tls } });
@@ -74,7 +74,7 @@ it('tells the servers of extensions whom to believe, and keeps what other server
   expect((await third.get(path)).json['metadata']).toEqual(metadata);
 });
 
-it('counts nobody as authenticated whom a proxy calls anonymous', async () => {
+it('does not add system:authenticated to an anonymous user from a proxy', async () => {
   const h = await Harness.start({ more: { tls, requestHeader } });
   expect(await whoIs(h, gate, { 'x-remote-user': 'system:anonymous' })).toEqual({ status: 403 });
   const unknown = { 'x-remote-user': 'kim', 'x-remote-group': 'system:unauthenticated' };

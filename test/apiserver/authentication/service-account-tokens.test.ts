@@ -35,8 +35,8 @@ async function whoIs(h: Harness, token: string): Promise<Json> {
   return (json['status'] as Json)['userInfo'] ?? json;
 }
 
-describe('tokens of service accounts', () => {
-  it('make their holder the account, for an hour', async () => {
+describe('service account tokens', () => {
+  it('authenticate as the account for one hour', async () => {
     const { h, account } = await withAccount();
     const request = await tokenFor(h);
     expect(request).toMatchObject({
@@ -55,7 +55,7 @@ describe('tokens of service accounts', () => {
     expect(await whoIs(h, token)).toMatchObject({ code: 401, reason: 'Unauthorized' });
   });
 
-  it('end with the pod that they are bound to', async () => {
+  it('become invalid when their bound pod is deleted', async () => {
     const { h } = await withAccount();
     const made = await h.must('POST', pods, pod('p', { spec: { serviceAccountName: 'bot', nodeName: 'n' } }));
     const boundObjectRef = { kind: 'Pod', name: 'p', uid: made['metadata'].uid };
@@ -63,7 +63,10 @@ describe('tokens of service accounts', () => {
     expect(spec.expirationSeconds).toBe(3607);
     const claims = await simulatedKeyRing.verify(status.token as string);
     const year = 365 * 24 * 3600;
-    expect(Number(claims?.['exp']) - Number(claims?.['iat']), 'clients that never read it again').toBe(year);
+    expect(
+      Number(claims?.['exp']) - Number(claims?.['iat']),
+      'extended for clients that never reload it',
+    ).toBe(year);
     expect((await whoIs(h, status.token as string))['extra']).toMatchObject({
       'authentication.kubernetes.io/pod-name': ['p'],
       'authentication.kubernetes.io/pod-uid': [made['metadata'].uid],
@@ -74,7 +77,7 @@ describe('tokens of service accounts', () => {
     expect(await whoIs(h, status.token as string)).toMatchObject({ code: 401 });
   });
 
-  it('are reviewed for those that they are meant for', async () => {
+  it('pass a TokenReview only for their audiences', async () => {
     const { h } = await withAccount();
     const { status } = await tokenFor(h, { audiences: ['x', 'y'] });
     const review = async (audiences: readonly string[]): Promise<Json> => {
@@ -90,7 +93,7 @@ describe('tokens of service accounts', () => {
     });
   });
 
-  it('refuse what nobody signed', async () => {
+  it('are rejected without a valid signature', async () => {
     const { h } = await withAccount();
     const { status } = await tokenFor(h);
     const forged = `${String(status.token).slice(0, -1)}x`;
@@ -111,7 +114,7 @@ describe('keys', () => {
     ] as const;
   };
 
-  it('sign as one, and believe all', async () => {
+  it('sign with one key and verify with all', async () => {
     const [rsa, rsaPublic] = pemOf('rsa');
     const [ec, ecPublic] = pemOf('ec');
     const [old, now] = [await openKeyRing([], ec), await openKeyRing([`${rsaPublic}${ecPublic}`], rsa)];
@@ -125,7 +128,7 @@ describe('keys', () => {
   });
 });
 
-it('lets in no token for another audience because it was reviewed for that one', async () => {
+it('does not accept a token for another audience after a TokenReview has cached it', async () => {
   const { h } = await withAccount();
   const audiences = [''];
   const token = (await tokenFor(h, { audiences }))['status'].token as string;
@@ -134,7 +137,7 @@ it('lets in no token for another audience because it was reviewed for that one',
   expect(await whoIs(h, token)).toMatchObject({ code: 401 });
 });
 
-it('gives no token for a namesake of the account that is meant', async () => {
+it('issues no token if the requested account UID does not match', async () => {
   const { h, account } = await withAccount();
   const status = async (uid: unknown) =>
     (await h.call('POST', `${accounts}/bot/token`, { metadata: { uid }, spec: {} })).status;

@@ -6,7 +6,7 @@ import { Harness } from '../harness.ts';
 import type { Json } from '../harness.ts';
 import { testPlatform } from '../test-platform.ts';
 
-it('asks a webhook whose a token is, and remembers that', async () => {
+it('authenticates tokens through a webhook and caches the responses', async () => {
   const asked: Json[] = [];
   const user = { username: 'ann', uid: '7', groups: ['dev'], extra: { k: ['v'] } };
   const platform = testPlatform(1, async (_address, { body }: HttpRequest) => {

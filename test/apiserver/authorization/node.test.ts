@@ -31,7 +31,7 @@ async function withPods(): Promise<Harness> {
 }
 
 describe('a node', () => {
-  it('reads what its pods refer to, as long as they are there', async () => {
+  it('can read what its pods reference while those pods exist', async () => {
     const h = await withPods();
     const status = async (path: string) => (await h.call('GET', path, undefined, { identity })).status;
     for (const name of ['mine', 'pull']) expect(await status(`${secrets}/${name}`), name).toBe(200);
@@ -47,7 +47,7 @@ describe('a node', () => {
     );
   });
 
-  it('sees its own pods, node and lease, and no others', async () => {
+  it('can read only its own pods, node and lease', async () => {
     const h = await withPods();
     const cases: readonly (readonly [method: string, path: string, status: number])[] = [
       ['GET', `${pods}/here`, 200],
@@ -70,7 +70,7 @@ describe('a node', () => {
     }
   });
 
-  it('reads the secret of a container that was added to debug a pod', async () => {
+  it('can read the secret of an ephemeral container', async () => {
     const h = await withPods();
     const ephemeralContainers = [
       { name: 'd', image: 'busybox', envFrom: [{ secretRef: { name: 'nobodys' } }] },
@@ -80,7 +80,7 @@ describe('a node', () => {
     expect((await h.call('GET', `${secrets}/nobodys`, undefined, { identity })).status).toBe(200);
   });
 
-  it('gets only tokens that end with a pod of its own', async () => {
+  it('gets only tokens that are bound to its own pods', async () => {
     const h = await withPods();
     const accounts = '/api/v1/namespaces/default/serviceaccounts';
     await h.must('POST', accounts, { metadata: { name: 'robot' } });
@@ -100,14 +100,14 @@ describe('a node', () => {
     expect(answers.map(({ status }) => status)).toEqual([201, 403, 403]);
   });
 
-  it('is one by name and group', async () => {
+  it('needs both the user name and the group', async () => {
     const h = await withPods();
     const alone = { user: 'system:node:n1', groups: [] };
     expect((await h.call('GET', `${secrets}/mine`, undefined, { identity: alone })).status).toBe(403);
   });
 });
 
-it('gives a node tokens for the audiences of its pod, and for those that it is granted', async () => {
+it('issues tokens to a node only for the audiences of its pod and those granted by RBAC', async () => {
   const h = await withPods();
   const accounts = '/api/v1/namespaces/default/serviceaccounts';
   await h.must('POST', accounts, { metadata: { name: 'robot' } });
@@ -157,7 +157,7 @@ it('gives a node tokens for the audiences of its pod, and for those that it is g
   expect((await ask('vault', 'unused')).json['message']).toContain('node may only request 0 or 1 audiences');
 });
 
-it('takes from a node only mirror pods that it controls and that refer to nothing', async () => {
+it('accepts from a node only mirror pods that it controls and that reference no objects', async () => {
   const h = await withPods();
   const { metadata } = await h.must('POST', '/api/v1/nodes', { metadata: { name: 'n1' } });
   const owner = { apiVersion: 'v1', kind: 'Node', name: 'n1', uid: metadata.uid, controller: true };
@@ -215,7 +215,7 @@ async function withClaimingPod(): Promise<{ h: Harness; statuses: readonly [Json
   return { h, statuses };
 }
 
-it('lets no node say which resource claims its pod has', async () => {
+it('does not let a node set the resource claims in a pod status', async () => {
   const { h, statuses } = await withClaimingPod();
   const write = async (status: Json) =>
     (await h.call('PATCH', `${pods}/p/status`, { status }, patching)).status;
@@ -226,7 +226,7 @@ it('lets no node say which resource claims its pod has', async () => {
   expect(await write({ phase: 'Running' })).toBe(200);
 });
 
-it('lets a node read the claim that was made for the extended resources of its pod', async () => {
+it('lets a node read the claim for the extended resources of its pod', async () => {
   const { h, statuses } = await withClaimingPod();
   await h.patch(`${pods}/p/status`, { status: statuses[1] });
   await settle();
@@ -234,7 +234,7 @@ it('lets a node read the claim that was made for the extended resources of its p
   expect((await h.call('GET', claim, undefined, { identity })).status).toBe(404);
 });
 
-it('lets a node say of a claim how its volume grows, and nothing else', async () => {
+it('lets a node update only the volume expansion fields of a claim status', async () => {
   const h = await withPods();
   const claims = '/api/v1/namespaces/default/persistentvolumeclaims';
   const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };

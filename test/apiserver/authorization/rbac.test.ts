@@ -35,7 +35,7 @@ function binding(name: string, roleRef: string, subject: string, kind = 'RoleBin
 const readConfigMaps: PolicyRule = { apiGroups: [''], resources: ['configmaps'], verbs: ['get', 'list'] };
 
 describe('RBAC', () => {
-  it('allows what a bound role allows, where it is bound, until it is not', async () => {
+  it('allows what a bound role allows, in that namespace, until the binding is deleted', async () => {
     const h = await Harness.start();
     await h.must('POST', `${rbac}/clusterroles`, role('reader', [readConfigMaps], 'ClusterRole'));
     const list = (namespace: string, user = as('vera')) =>
@@ -55,7 +55,7 @@ describe('RBAC', () => {
     expect((await list('default')).status).toBe(403);
   });
 
-  it('says what a binding lacks that leads nowhere', async () => {
+  it('reports a binding whose role does not exist', async () => {
     const h = await Harness.start();
     await h.must('POST', `${rbac}/clusterrolebindings`, {
       ...binding('b', 'ClusterRole:gone', 'Group:crew', 'ClusterRoleBinding'),
@@ -66,7 +66,7 @@ describe('RBAC', () => {
     );
   });
 
-  it('lets nobody give away what he does not have', async () => {
+  it('prevents granting permissions that the user does not hold', async () => {
     const h = await Harness.start();
     const all = ['create', 'update', 'patch'];
     const mayWrite = { apiGroups: ['rbac.authorization.k8s.io'], resources: ['*'], verbs: all };
@@ -100,7 +100,7 @@ describe('RBAC', () => {
   });
 });
 
-describe('coverage of rules', () => {
+describe('rule coverage', () => {
   const some = <T>(...values: T[]) =>
     fc.uniqueArray(fc.constantFrom(...values), { minLength: 1, maxLength: 2 });
   const verbs = ['get', 'list'];
@@ -126,7 +126,7 @@ describe('coverage of rules', () => {
     ),
   ]);
 
-  it('finds nothing missing only where every request that one allows the others allow', () => {
+  it('reports every request that the wanted rule allows and the owned rules do not', () => {
     fc.assert(
       fc.property(fc.array(rule, { maxLength: 4 }), rule, (owned, wanted) => {
         const missing = missingRules(owned, [wanted]);
@@ -142,9 +142,9 @@ describe('coverage of rules', () => {
   });
 });
 
-describeRecorded('the policy that a cluster starts with', () => {
+describeRecorded('the bootstrap policy', () => {
   for (const resource of ['clusterroles', 'clusterrolebindings']) {
-    it(`has the ${resource} of a real one, and drydock’s own`, () => {
+    it(`has the ${resource} of a Kubernetes cluster, plus drydock’s own`, () => {
       const { items } = recordedJson(`recorded/golden/rbac-${resource}.json`) as { items: Json[] };
       const partsOf = (object: Json): Json => {
         const { name, namespace, labels, annotations } = object['metadata'] as Json;
@@ -162,8 +162,8 @@ describeRecorded('the policy that a cluster starts with', () => {
   }
 });
 
-describeRecorded('roles that gather others', () => {
-  it('have the rules that those of a real cluster have', () => {
+describeRecorded('aggregated roles', () => {
+  it('have the same rules as in a Kubernetes cluster', () => {
     const { items } = recordedJson('recorded/golden/rbac-clusterroles.json') as { items: ClusterRole[] };
     const ours = bootstrapPolicy()['clusterroles'] as unknown as readonly ClusterRole[];
     const settled = (roles: readonly ClusterRole[]): readonly ClusterRole[] =>
@@ -181,7 +181,7 @@ describeRecorded('roles that gather others', () => {
 });
 
 it.each(['pods/exec', 'pods/attach', 'pods/portforward', 'nodes/proxy'])(
-  'gives no stream of %s to who may only read',
+  'denies %s streams to a read-only user',
   async (way) => {
     const h = await Harness.start();
     const root = '/apis/rbac.authorization.k8s.io/v1';
@@ -215,7 +215,7 @@ async function withRules(...rules: PolicyRule[]): Promise<Harness> {
   return h;
 }
 
-it('counts a namespace as being in itself', async () => {
+it('authorizes a Namespace as being in itself', async () => {
   const h = await withRules({ apiGroups: [''], resources: ['namespaces'], verbs: ['get', 'list'] });
   const get = (rest: string) => h.call('GET', `/api/v1/namespaces${rest}`, undefined, as('vera'));
   expect((await get('/default')).status).toBe(200);
@@ -225,7 +225,7 @@ it('counts a namespace as being in itself', async () => {
   );
 });
 
-it('judges a watch by the name in its path', async () => {
+it('authorizes a watch by the name in its path', async () => {
   const h = await withRules({
     apiGroups: [''],
     resources: ['secrets'],
@@ -247,14 +247,14 @@ const writeRoles = {
 };
 const everything = { apiGroups: ['*'], resources: ['*'], verbs: ['*'] };
 
-it('tells who may not escalate that his rule has no verbs', async () => {
+it('reports a rule without verbs as invalid, even to a user who cannot escalate', async () => {
   const h = await withRules(writeRoles);
   const rules = [{ apiGroups: [''], resources: ['pods'] }, null];
   const { json } = await h.call('POST', roles, { ...role('r', []), rules }, as('vera'));
   expect(json['message']).toContain('rules[0].verbs: Required value');
 });
 
-it('takes no rule apart into more pieces than it can hold', async () => {
+it('refuses to expand a rule into too many simple rules', async () => {
   const h = await withRules(writeRoles, { ...everything, apiGroups: ['own.example'] });
   const many = Array.from({ length: 50 }, (_, i) => `x${i}`);
   const wide = { apiGroups: ['own.example'], resources: many, resourceNames: many, verbs: many };
@@ -263,7 +263,7 @@ it('takes no rule apart into more pieces than it can hold', async () => {
   expect((json['message'] as string).slice(-100)).toContain('too many RBAC permissions to compare');
 });
 
-it('lets who could not write a role take its owners and finalizers away', async () => {
+it('lets a user remove owners and finalizers from a role that the user could not grant', async () => {
   const h = await withRules(writeRoles);
   const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid: '1' }];
   const metadata = { name: 'r', ownerReferences, finalizers: ['example.com/kept'] };
@@ -277,13 +277,13 @@ it('lets who could not write a role take its owners and finalizers away', async 
   expect(await status({ labels: { gathered: 'true' } })).toBe(403);
 });
 
-it('lets who may escalate one role escalate no other that begins like it', async () => {
+it('does not apply the escalate permission for one name to a generateName prefix', async () => {
   const h = await withRules(writeRoles, { ...writeRoles, verbs: ['escalate'], resourceNames: ['e'] });
   const wanted = { ...role('', [everything]), metadata: { generateName: 'e' } };
   expect((await h.call('POST', roles, wanted, as('vera'))).status).toBe(403);
 });
 
-it('lets who may escalate one role do so only where the path names it', async () => {
+it('applies the escalate permission for one name only if the path has that name', async () => {
   const h = await withRules(writeRoles, { ...writeRoles, verbs: ['escalate'], resourceNames: ['e'] });
   const wanted = { apiVersion: 'rbac.authorization.k8s.io/v1', kind: 'Role', ...role('e', [everything]) };
   expect((await h.call('POST', roles, wanted, as('vera'))).status).toBe(403);
@@ -291,7 +291,7 @@ it('lets who may escalate one role do so only where the path names it', async ()
   expect((await h.call('PATCH', `${roles}/e?fieldManager=a`, wanted, options)).status).toBe(201);
 });
 
-it('remembers what a user has, but not for a namespace as long as a review can name', () => {
+it('caches the rules of a user, except for an oversized namespace name', () => {
   const resolver = new RuleResolver();
   const user = { name: 'u', uid: '', groups: [], extra: {} };
   const isRemembered = (namespace: string) =>
@@ -299,7 +299,7 @@ it('remembers what a user has, but not for a namespace as long as a review can n
   expect(['default', 'x'.repeat(100_000)].map(isRemembered)).toEqual([true, false]);
 });
 
-it('lets who elects a leader in kube-system keep leases there', async () => {
+it('lets leader election accounts use leases in kube-system only', async () => {
   const h = await Harness.start();
   for (const account of ['kube-scheduler', 'kube-controller-manager', 'leader-election-controller']) {
     const user = as(`system:serviceaccount:kube-system:${account}`);

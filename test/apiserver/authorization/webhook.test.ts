@@ -7,7 +7,7 @@ import { configMaps, Harness } from '../harness.ts';
 import type { Json } from '../harness.ts';
 import { testPlatform } from '../test-platform.ts';
 
-it('asks a webhook, remembers what it said, and has no opinion when it is silent', async () => {
+it('calls the webhook, caches its decisions and has no opinion when it is down', async () => {
   const asked: Json[] = [];
   let status: Json | undefined = { allowed: true };
   const platform = testPlatform(1, async (_address, request: HttpRequest) => {
