@@ -11,10 +11,10 @@ const from = memberId('1');
 const to = memberId('2');
 const voters = [from, to, memberId('3')];
 const data = new Uint8Array(256).fill(0x61);
-/** Logs are cut back at this length, as a member does, so that a long run measures a steady state. */
+/** Logs are compacted at this length, as in a real member, so that a long run measures a steady state. */
 const logLengthMax = 10_000;
 
-/** The least a driver can do: storage in memory, a state machine that only counts. */
+/** A minimal Raft driver, with in-memory storage and a state machine that only tracks the applied index. */
 class Member {
   readonly id: MemberId;
   readonly storage = new MemoryStorage(bootstrapSnapshot({ voters, learners: [] }));
@@ -77,7 +77,7 @@ class Cluster {
   }
 }
 
-/** A follower fed by hand, in term 2. */
+/** A follower in term 2 that receives synthetic messages. */
 class Follower {
   readonly #member = new Member(to);
   #last = index(1);

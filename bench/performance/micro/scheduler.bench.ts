@@ -9,7 +9,7 @@ export const name = 'scheduler';
 const podsPerNode = 4;
 const podsTried = 256;
 
-/** One scheduling cycle on a half-full cluster: what every policy pays for each pod. */
+/** Measures one scheduling cycle on a half-full cluster, which is the per-pod cost of every policy. */
 export function cases(): { name: string; run: () => void }[] {
   return [100, 1000, 5000].map((nodeCount) => {
     const podCount = nodeCount * podsPerNode + podsTried;

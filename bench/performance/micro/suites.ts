@@ -5,17 +5,17 @@ import * as raft from './raft.bench.ts';
 import * as scheduler from './scheduler.bench.ts';
 import * as wal from './wal.bench.ts';
 
-/** One operation to be timed. `run` performs it once. */
+/** One operation to time. `run` performs it once. */
 export interface BenchCase {
   readonly name: string;
   readonly run: () => void | Promise<void>;
 }
 
-/** The micro-benchmarks of one part. `cases` prepares what they work on. */
+/** The micro-benchmarks of one component. `cases` sets up their data. */
 export interface BenchSuite {
   readonly name: string;
   readonly cases: () => readonly BenchCase[];
 }
 
-/** Every suite: one file and one line here. */
+/** All suites. To add one, create its file and list it here. */
 export const suites: readonly BenchSuite[] = [raft, wal, grpc, mvcc, api, scheduler];

@@ -9,7 +9,7 @@ import type { WalRecord } from '../../../src/wal/wal.ts';
 
 export const name = 'wal';
 
-/** What a commit pays: the write and the fdatasync on this host's disk, and the checksum alone. */
+/** Measures the cost of a commit: a write and fdatasync on this host's disk, and separately the checksum. */
 export function cases(): { name: string; run: () => void | Promise<void> }[] {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-bench-'));
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }));

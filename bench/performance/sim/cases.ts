@@ -10,7 +10,7 @@ import { Trace } from '../../../sim/core/trace.ts';
 import { CpuTime } from './cpu-time.ts';
 import { fullStack, largeCluster, storeOnly } from './scenarios.ts';
 
-/** One line of the table. A row without a target is there to be known. */
+/** One row of the results table. A row without a target is informational. */
 export interface Row {
   readonly id: string;
   readonly title: string;
@@ -18,13 +18,13 @@ export interface Row {
   readonly atLeast?: number;
 }
 
-/** Figures by the id of their row. */
+/** Measured values by row ID. */
 export type Figures = Readonly<Record<string, number>>;
 
 export interface BenchCase {
   readonly name: string;
   readonly rows: readonly Row[];
-  /** `quick`: a part of the work, to see that it runs. */
+  /** Runs the case. With `quick`, it runs only part of the workload, as a smoke test. */
   readonly measure: (quick: boolean) => Promise<Figures>;
 }
 
@@ -65,7 +65,7 @@ export const cases: readonly BenchCase[] = [
       const calls = new CallCounter();
       await playSeeds(quick ? 1 : 30, () => scenario);
       const played = await playSeeds(quick ? 1 : 30, () => scenario, { recorders: [calls] });
-      // A tenth of the first minute is the compiler's, and ten seconds are few on a machine that others use too.
+      // JIT compilation takes a tenth of the first minute, and ten seconds is too short on a shared machine.
       const later = await playSeeds(quick ? 1 : 150, () => scenario, { after: 30 });
       return {
         speed: played.simulatedSeconds / played.cpuSeconds,
@@ -163,13 +163,13 @@ interface Played {
 
 interface PlayOptions {
   readonly recorders?: readonly Checker[];
-  /** Seeds up to this one are left out. */
+  /** The run starts at the seed after this one. */
   readonly after?: number;
-  /** The swarm looks for seeds that fail, and may find one: its CPU time counts, and nothing else. */
+  /** Tolerates failed seeds, which the swarm is designed to find. Only their CPU time is counted. */
   readonly mayFail?: boolean;
 }
 
-/** Else a figure of a run that failed does not exist. */
+/** Runs `count` consecutive seeds and sums their figures. Throws if one fails, unless `mayFail` is set. */
 async function playSeeds(
   count: number,
   scenarioOf: (seed: number) => Scenario,
@@ -198,7 +198,7 @@ function broken({ scenario, seed, violations }: SimulationReport): string {
   return `${scenario}, seed ${seed}: ${first?.checker ?? 'nothing'}: ${first?.message ?? ''}`;
 }
 
-/** Events of a hundred hosts, each of which schedules its next. */
+/** Measures the bare event loop with 100 hosts, each of whose events schedules the next. */
 async function eventsPerSecond(events: number, awaits: boolean): Promise<number> {
   const loop = new EventLoop(1, nodeEngine, new Trace());
   const settled = Promise.resolve();
@@ -235,7 +235,7 @@ function residentMegabytes(): number {
   return process.memoryUsage().rss / 1e6;
 }
 
-/** Counts what clients ask. */
+/** Counts client requests. */
 class CallCounter implements Checker {
   readonly name = 'call-counter';
   readonly sees = ['client-call', 'lease-call'] as const;
@@ -248,7 +248,7 @@ class CallCounter implements Checker {
   finish(): undefined {}
 }
 
-/** Notes when so many pods run for the first time. */
+/** Records the time at which the given number of pods is first running. */
 class StartWatcher implements Checker {
   readonly name = 'start-watcher';
   readonly sees = ['process-changed'] as const;

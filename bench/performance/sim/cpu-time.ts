@@ -1,4 +1,4 @@
-/** CPU time of this process, its compiler's and its collector's threads too, since this was made. */
+/** Measures the process's CPU time since construction, including the JIT and garbage collector threads. */
 export class CpuTime {
   readonly #start = process.cpuUsage();
 

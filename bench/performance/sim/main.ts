@@ -8,15 +8,16 @@ import { cases } from './cases.ts';
 import { measuredRows, renderTable, type MeasuredRow } from './report.ts';
 
 /**
- * Measures how fast the dock is: simulated seconds per second of CPU, for a store, the whole stack, and a large cluster.
+ * Measures the simulator's speed in simulated seconds per CPU second, for a store, a full cluster and a large
+ * cluster.
  *
- * This file chooses cases and stores what they measured; cases.ts says what is measured, scenarios.ts what is played. Benchmarks
- * are never tests, so a missed target does not fail the run. What must hold:
+ * This file selects cases and saves the results. cases.ts defines the measurements and scenarios.ts the
+ * scenarios. Benchmarks are not tests, so a missed target does not fail the run. The method guarantees that:
  *
- * 1. CPU time counts, of all threads of the process, and not the time that goes by: the machine may be busy.
- * 2. Every run is judged by every judge of its kind, and one that failed makes no figure better: it ends the bench, or is a seed
- *    of the swarm that counts for nothing.
- * 3. Short runs are played unmeasured before they count: in a sweep the compiler is warm.
+ * 1. It measures the CPU time of all threads instead of wall time, because the machine may be busy.
+ * 2. Every run uses all applicable checkers. A failed run never improves a result: it aborts the benchmark
+ *    or, in the swarm, counts only as CPU time.
+ * 3. Short runs have an unmeasured warm-up, because the JIT is warm during a sweep.
  */
 
 interface Options {

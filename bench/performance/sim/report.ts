@@ -3,7 +3,7 @@ import Table from 'cli-table3';
 import { stdoutColors as colors } from '../../../src/host/terminal/colors.ts';
 import type { BenchCase, Figures, Row } from './cases.ts';
 
-/** A row as it is stored: bench/results/sim.json. */
+/** A row as saved in bench/results/sim.json. */
 export interface MeasuredRow extends Row {
   readonly case: string;
   readonly figure: number;

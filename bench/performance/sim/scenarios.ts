@@ -2,7 +2,7 @@ import { storeJudges, type CheckerName } from '../../../sim/checkers/registry.ts
 import type { RawScenario } from '../../../sim/scenario/parse-scenario.ts';
 import type { RawObject } from '../../../sim/scenario/read-objects.ts';
 
-/** What looks at the cluster above it. */
+/** Checkers for the cluster layers above the store. */
 const clusterJudges: readonly CheckerName[] = [
   'no-double-bind',
   'no-overcommit',
@@ -12,7 +12,7 @@ const clusterJudges: readonly CheckerName[] = [
   'caches-forward',
 ];
 
-/** Pods that run until they are told to end. */
+/** Returns a ReplicationController whose pods run until they are terminated. */
 function work(name: string, replicas: number): RawObject {
   const controller = {
     apiVersion: 'v1',
@@ -39,7 +39,7 @@ function work(name: string, replicas: number): RawObject {
   return controller;
 }
 
-/** Five members with the timing of etcd's defaults, under faults of every kind of thing that breaks. */
+/** Five store members with etcd's default timing, under process, network, disk and clock faults. */
 export const storeOnly: RawScenario = {
   name: 'bench-store',
   cluster: {
@@ -78,7 +78,10 @@ export const storeOnly: RawScenario = {
   duration: '100s',
 };
 
-/** The whole cluster at work and under faults. `timing`: Kubernetes' own, or that of the scenarios in scenarios/. */
+/**
+ * A full cluster under load and faults. `timing` selects the Kubernetes defaults, or the fast profile that
+ * the files in scenarios/ use.
+ */
 export const fullStack = (timing: 'default' | 'fast'): RawScenario => ({
   name: 'bench-full-stack',
   cluster: { servers: 3, agents: 10, timing },
@@ -103,8 +106,8 @@ export const fullStack = (timing: 'default' | 'fast'): RawScenario => ({
 });
 
 /**
- * Kubernetes' own times, as in a cluster of a thousand nodes: each renews its lease every ten seconds. `pods`: a multiple of 500.
- * Once all run there is a deployment's worth of change, and a node that dies.
+ * A large cluster with the Kubernetes default timing, in which each node renews its lease every ten seconds.
+ * Once all pods run, the scenario scales one controller and crashes a node. `pods` must be a multiple of 500.
  */
 export function largeCluster(agents: number, pods: number): RawScenario {
   const running = { 'pods-running': { count: pods } };
