@@ -59,7 +59,7 @@ class Cluster {
   constructor() {
     this.leader.node.campaign();
     this.settle();
-    assert(this.leader.node.role === 'leader', 'the first member leads');
+    assert(this.leader.node.role === 'leader', 'the first member must be the leader');
   }
 
   settle(): void {

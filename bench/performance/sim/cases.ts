@@ -32,7 +32,7 @@ export const cases: readonly BenchCase[] = [
   {
     name: 'loop',
     rows: [
-      { id: 'sync', title: 'bare loop, events that do nothing', unit: 'events/s' },
+      { id: 'sync', title: 'bare loop, empty events', unit: 'events/s' },
       { id: 'async', title: 'bare loop, events that await once', unit: 'events/s' },
     ],
     async measure(quick) {
@@ -47,12 +47,12 @@ export const cases: readonly BenchCase[] = [
     rows: [
       {
         id: 'speed',
-        title: '5 members, faults, clients and judges',
+        title: '5 members with faults, clients and checkers',
         unit: 'simulated s per CPU s',
         atLeast: 300,
       },
-      { id: 'event', title: '… each event', unit: 'µs' },
-      { id: 'operations', title: '… of clients', unit: 'operations per simulated s' },
+      { id: 'event', title: '… cost per event', unit: 'µs' },
+      { id: 'operations', title: '… client load', unit: 'operations per simulated s' },
       {
         id: 'sweep',
         title: '… in the next 150 seeds, as in a sweep',
@@ -78,10 +78,10 @@ export const cases: readonly BenchCase[] = [
   {
     name: 'swarm',
     rows: [
-      { id: 'seeds', title: 'seeds of 10 simulated s', unit: 'an hour and core', atLeast: 200_000 / 24 },
-      { id: 'speed', title: '… with what comes before and after', unit: 'simulated s per CPU s' },
-      { id: 'failed', title: '… that failed, and count for nothing', unit: 'seeds' },
-      { id: 'resident', title: '… memory grows in their second half by', unit: 'MB' },
+      { id: 'seeds', title: 'seeds of 10 simulated s', unit: 'per core-hour', atLeast: 200_000 / 24 },
+      { id: 'speed', title: '… including setup and teardown', unit: 'simulated s per CPU s' },
+      { id: 'failed', title: '… failed, and excluded from the rate', unit: 'seeds' },
+      { id: 'resident', title: '… memory growth in the second half', unit: 'MB' },
     ],
     async measure(quick) {
       const half = quick ? 5 : 100;
@@ -103,13 +103,13 @@ export const cases: readonly BenchCase[] = [
     rows: [
       {
         id: 'speed',
-        title: '3 servers, 10 agents, faults and judges',
+        title: '3 servers and 10 agents with faults and checkers',
         unit: 'simulated s per CPU s',
         atLeast: 30,
       },
       {
         id: 'fast',
-        title: '… with heartbeats each second, for failover within seconds',
+        title: '… with 1 s heartbeats, for fast failover',
         unit: 'simulated s per CPU s',
         atLeast: 30,
       },
@@ -129,12 +129,12 @@ export const cases: readonly BenchCase[] = [
     rows: [
       {
         id: 'speed',
-        title: '1,000 nodes and 10,000 pods: once they run',
+        title: '1,000 nodes and 10,000 pods, steady state',
         unit: 'simulated s per CPU s',
         atLeast: 1,
       },
-      { id: 'whole', title: '… and with all that it takes to start them', unit: 'simulated s per CPU s' },
-      { id: 'start', title: '… each pod that starts', unit: 'ms of CPU' },
+      { id: 'whole', title: '… including startup', unit: 'simulated s per CPU s' },
+      { id: 'start', title: '… cost per pod start', unit: 'ms of CPU' },
       { id: 'resident', title: '… memory', unit: 'MB' },
     ],
     async measure(quick) {
@@ -142,7 +142,7 @@ export const cases: readonly BenchCase[] = [
       const scenario = readScenario(largeCluster(quick ? 50 : 1000, pods));
       const start = new StartWatcher(pods);
       const played = await playSeeds(1, () => scenario, { recorders: [start] });
-      assert(start.startedAt !== undefined, 'all pods have run');
+      assert(start.startedAt !== undefined, 'all pods must have started');
       const { simulatedSeconds, cpuSeconds } = start.startedAt;
       return {
         speed: (played.simulatedSeconds - simulatedSeconds) / (played.cpuSeconds - cpuSeconds),

@@ -30,11 +30,11 @@ const names = cases.map(({ name }) => name);
 const results = join(process.cwd(), 'bench/results');
 
 const program = new Command('bench:sim')
-  .description('measure the simulator: how much simulated time a second of CPU plays')
-  .option('--only <case>', `measure this case only, repeatable: ${names.join(', ')}`, chosenCase, [])
-  .option('--quick', 'a part of the work: to see that it runs')
+  .description("measure the simulator's speed in simulated seconds per CPU second")
+  .option('--only <case>', `case to run, repeatable: ${names.join(', ')}`, chosenCase, [])
+  .option('--quick', 'run only part of the workload, as a smoke test')
   .option('--json', 'print JSON instead of the table')
-  .addHelpText('after', `\nThe figures are also stored in bench/results/sim.json.`);
+  .addHelpText('after', `\nThe results are also saved in bench/results/sim.json.`);
 
 function chosenCase(name: string, before: readonly string[]): string[] {
   if (!names.includes(name)) throw new InvalidArgumentError(`choose from ${names.join(', ')}`);
