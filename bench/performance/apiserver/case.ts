@@ -51,7 +51,7 @@ export function callAll(count: number, call: Call, expected: number): Promise<vo
  * Like `callAll`, but takes turns with the other server. Returns the server's CPU time per call in
  * microseconds, including its background work between turns.
  */
-export async function microsEach(
+export async function measureCpuMicros(
   { server, turn }: Context,
   count: number,
   call: Call,

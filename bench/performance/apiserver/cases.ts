@@ -1,7 +1,7 @@
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { Slots } from '../../../src/base/slots.ts';
 import type { LoadClient } from './client.ts';
-import { callAll, microsEach, type Case, type Context, type Figure } from './case.ts';
+import { callAll, measureCpuMicros, type Case, type Context, type Figure } from './case.ts';
 import { flood } from './flood.ts';
 import { heartbeats } from './heartbeats.ts';
 import type { Server } from './server.ts';
@@ -42,7 +42,7 @@ export function contextOf(server: Server, client: LoadClient, scale: number, tur
 }
 
 /** Encodes a typical Deployment pod. It is 2.3 kB when stored, like the pods behind the reference values. */
-function podNamed(name: string): Uint8Array {
+function encodePod(name: string): Uint8Array {
   return encodeUtf8(
     JSON.stringify({
       apiVersion: 'v1',
@@ -78,12 +78,12 @@ async function* create(context: Context): AsyncGenerator<Figure, void> {
   const { server, client, pods: count } = context;
   yield { title: 'ready', unit: 'ms', value: server.readyMillis, real: 7000, target: 1000 };
   const ask = (index: number): ReturnType<LoadClient['ask']> =>
-    client.ask('POST', pods, podNamed(nameOf(index)));
+    client.ask('POST', pods, encodePod(nameOf(index)));
   // Warm up, because the first requests are slower. JIT compilation is still a quarter of the cost of the
   // rest.
   const warm = Math.ceil(count / 5);
-  await microsEach(context, warm, ask, 201);
-  const value = await microsEach(context, count - warm, (index) => ask(warm + index), 201);
+  await measureCpuMicros(context, warm, ask, 201);
+  const value = await measureCpuMicros(context, count - warm, (index) => ask(warm + index), 201);
   yield { title: 'create a pod', unit: 'µs CPU', value, real: 2550, target: 640 };
 }
 
@@ -91,8 +91,8 @@ async function* get(context: Context): AsyncGenerator<Figure, void> {
   const { client, pods: count } = context;
   const ask = (index: number): ReturnType<LoadClient['ask']> =>
     client.ask('GET', `${pods}/${nameOf(index % count)}`);
-  await microsEach(context, Math.ceil(count / 5), ask, 200);
-  const value = await microsEach(context, 2 * count, ask, 200);
+  await measureCpuMicros(context, Math.ceil(count / 5), ask, 200);
+  const value = await measureCpuMicros(context, 2 * count, ask, 200);
   yield { title: 'get a pod', unit: 'µs CPU', value, real: 875, target: 130 };
 }
 
@@ -107,8 +107,8 @@ function patchOne({ client, pods: count }: Context, index: number): ReturnType<L
 async function* patch(context: Context): AsyncGenerator<Figure, void> {
   const { pods: count } = context;
   const warm = Math.ceil(count / 5);
-  await microsEach(context, warm, (index) => patchOne(context, index), 200);
-  const value = await microsEach(context, count - warm, (index) => patchOne(context, index), 200);
+  await measureCpuMicros(context, warm, (index) => patchOne(context, index), 200);
+  const value = await measureCpuMicros(context, count - warm, (index) => patchOne(context, index), 200);
   yield { title: 'merge patch a pod', unit: 'µs CPU', value, real: 3300, target: 825 };
 }
 
@@ -120,8 +120,8 @@ async function* list(context: Context): AsyncGenerator<Figure, void> {
     ['list a page of 500', '?limit=500', 1000, 32_000, 1600],
   ] as const) {
     const ask = (): ReturnType<LoadClient['ask']> => client.ask('GET', pods + query);
-    await microsEach(context, Math.ceil((lists * scale) / 5), ask, 200);
-    const micros = await microsEach(context, Math.ceil(lists * scale), ask, 200);
+    await measureCpuMicros(context, Math.ceil((lists * scale) / 5), ask, 200);
+    const micros = await measureCpuMicros(context, Math.ceil(lists * scale), ask, 200);
     yield { title, unit: 'ms CPU', value: micros / 1000, real: real / 1000, target: target / 1000 };
   }
 }
@@ -130,12 +130,12 @@ async function* list(context: Context): AsyncGenerator<Figure, void> {
 async function* pages(context: Context): AsyncGenerator<Figure, void> {
   const { client, scale, pods: count } = context;
   const ask = async (token = ''): ReturnType<LoadClient['ask']> => {
-    const answer = await client.ask('GET', `${pods}?limit=500&continue=${token}`);
-    const next = /"continue":"([^"]+)"/.exec(decodeUtf8(answer.body.subarray(0, 1024)))?.[1];
-    return next === undefined ? answer : ask(next);
+    const response = await client.ask('GET', `${pods}?limit=500&continue=${token}`);
+    const next = /"continue":"([^"]+)"/.exec(decodeUtf8(response.body.subarray(0, 1024)))?.[1];
+    return next === undefined ? response : ask(next);
   };
-  await microsEach(context, Math.ceil(20 * scale), () => ask(), 200);
-  const micros = await microsEach(context, Math.ceil(100 * scale), () => ask(), 200);
+  await measureCpuMicros(context, Math.ceil(20 * scale), () => ask(), 200);
+  const micros = await measureCpuMicros(context, Math.ceil(100 * scale), () => ask(), 200);
   yield {
     title: `list ${count} pods in pages of 500`,
     unit: 'ms CPU',
@@ -149,11 +149,11 @@ async function* pages(context: Context): AsyncGenerator<Figure, void> {
 async function* watch(context: Context): AsyncGenerator<Figure, void> {
   const { server, client, scale } = context;
   const events = Math.ceil(20 * scale) * burst;
-  const seen = { lines: 0 };
+  const received = { lines: 0 };
   const countLines = (chunk: Uint8Array): void => {
-    for (let at = chunk.indexOf(10); at >= 0; at = chunk.indexOf(10, at + 1)) seen.lines++;
+    for (let at = chunk.indexOf(10); at >= 0; at = chunk.indexOf(10, at + 1)) received.lines++;
   };
-  const alone = await microsEach(context, events, (index) => patchOne(context, index), 200);
+  const writeMicros = await measureCpuMicros(context, events, (index) => patchOne(context, index), 200);
   // Watch from the current state, without initial events.
   const path = `${pods}?watch=true&sendInitialEvents=false&resourceVersionMatch=NotOlderThan`;
   await Promise.all(Array.from({ length: watcherCount }, () => client.watch(path, countLines)));
@@ -163,12 +163,13 @@ async function* watch(context: Context): AsyncGenerator<Figure, void> {
     await callAll(burst, (index) => patchOne(context, sent + index), 200);
     const expected = (sent + burst) * watcherCount;
     const until = performance.now() + burstMillisMax;
-    while (seen.lines < expected) {
-      if (performance.now() > until) throw new Error(`received ${seen.lines} events, expected ${expected}`);
+    while (received.lines < expected) {
+      if (performance.now() > until)
+        throw new Error(`received ${received.lines} events, expected ${expected}`);
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
   }
-  const micros = (server.cpuMillis() - before) * 1000 - alone * events;
+  const micros = (server.cpuMillis() - before) * 1000 - writeMicros * events;
   yield {
     title: `event per watcher, ${watcherCount} watchers`,
     unit: 'µs CPU',
@@ -195,8 +196,8 @@ async function* goLists(context: Context): AsyncGenerator<Figure, void> {
     ['a Table', 'application/json;as=Table;v=v1;g=meta.k8s.io'],
   ] as const) {
     const ask = (): ReturnType<LoadClient['ask']> => client.read(pods, { accept, 'accept-encoding': 'gzip' });
-    await microsEach(context, Math.ceil(10 * scale), ask, 200);
-    const micros = await microsEach(context, Math.ceil(50 * scale), ask, 200);
+    await measureCpuMicros(context, Math.ceil(10 * scale), ask, 200);
+    const micros = await measureCpuMicros(context, Math.ceil(50 * scale), ask, 200);
     yield { title: `list ${count} pods as ${form}, gzipped`, unit: 'ms CPU', value: micros / 1000 };
   }
 }
@@ -206,11 +207,11 @@ async function* goLists(context: Context): AsyncGenerator<Figure, void> {
  */
 async function* createLater(context: Context): AsyncGenerator<Figure, void> {
   const { client, pods: count } = context;
-  let made = 0;
+  let created = 0;
   // Use a namespace without watchers.
   const path = '/api/v1/namespaces/kube-public/pods';
-  const ask = (): ReturnType<LoadClient['ask']> => client.ask('POST', path, podNamed(nameOf(made++)));
-  await microsEach(context, count, ask, 201);
-  const value = await microsEach(context, count, ask, 201);
+  const ask = (): ReturnType<LoadClient['ask']> => client.ask('POST', path, encodePod(nameOf(created++)));
+  await measureCpuMicros(context, count, ask, 201);
+  const value = await measureCpuMicros(context, count, ask, 201);
   yield { title: `create a pod, after ${2 * count}`, unit: 'µs CPU', value, real: 2550, target: 640 };
 }

@@ -9,7 +9,7 @@ export interface Credentials {
   readonly key: string;
 }
 
-export interface Answer {
+export interface BufferedResponse {
   readonly status: number;
   readonly body: Uint8Array;
 }
@@ -18,9 +18,9 @@ type Headers = Readonly<Record<string, string>>;
 
 /** The HTTP client that generates load. It buffers whole responses, and streams watches. */
 export interface LoadClient {
-  ask(method: string, path: string, body?: Uint8Array, contentType?: string): Promise<Answer>;
+  ask(method: string, path: string, body?: Uint8Array, contentType?: string): Promise<BufferedResponse>;
   /** Sends a GET request with the given headers. */
-  read(path: string, headers: Headers): Promise<Answer>;
+  read(path: string, headers: Headers): Promise<BufferedResponse>;
   /** Opens a watch and resolves once it is established. `onBytes` receives each chunk. */
   watch(path: string, onBytes: (chunk: Uint8Array) => void): Promise<void>;
   close(): void;
@@ -38,7 +38,12 @@ export class Http1Client implements LoadClient {
     this.#agent = new Agent({ ...credentials, keepAlive: true, maxSockets: socketsMax });
   }
 
-  ask(method: string, path: string, body?: Uint8Array, contentType = 'application/json'): Promise<Answer> {
+  ask(
+    method: string,
+    path: string,
+    body?: Uint8Array,
+    contentType = 'application/json',
+  ): Promise<BufferedResponse> {
     return this.#exchange(
       method,
       path,
@@ -47,28 +52,28 @@ export class Http1Client implements LoadClient {
     );
   }
 
-  read(path: string, headers: Headers): Promise<Answer> {
+  read(path: string, headers: Headers): Promise<BufferedResponse> {
     return this.#exchange('GET', path, headers);
   }
 
-  #exchange(method: string, path: string, headers: Headers, body?: Uint8Array): Promise<Answer> {
+  #exchange(method: string, path: string, headers: Headers, body?: Uint8Array): Promise<BufferedResponse> {
     return new Promise((resolve, reject) => {
-      const asked = request(this.#options(method, path, headers), (response) => {
+      const outgoing = request(this.#options(method, path, headers), (response) => {
         const chunks: Uint8Array[] = [];
         response.on('data', (chunk: Uint8Array) => chunks.push(chunk));
         response.on('end', () => resolve({ status: response.statusCode ?? 0, body: concatBytes(chunks) }));
       });
-      asked.once('error', reject).end(body);
+      outgoing.once('error', reject).end(body);
     });
   }
 
   watch(path: string, onBytes: (chunk: Uint8Array) => void): Promise<void> {
     return new Promise((resolve, reject) => {
-      const asked = request(this.#options('GET', path, {}), (response) => {
+      const outgoing = request(this.#options('GET', path, {}), (response) => {
         response.on('data', onBytes).on('error', () => {});
         resolve();
       });
-      asked.once('error', reject).end();
+      outgoing.once('error', reject).end();
     });
   }
 
@@ -100,15 +105,20 @@ export class Http2Client implements LoadClient {
     this.#session.once('connect', () => this.#session.setLocalWindowSize(64 * 1024 * 1024));
   }
 
-  ask(method: string, path: string, body?: Uint8Array, contentType = 'application/json'): Promise<Answer> {
+  ask(
+    method: string,
+    path: string,
+    body?: Uint8Array,
+    contentType = 'application/json',
+  ): Promise<BufferedResponse> {
     return this.#exchange(method, path, body === undefined ? {} : { 'content-type': contentType }, body);
   }
 
-  read(path: string, headers: Headers): Promise<Answer> {
+  read(path: string, headers: Headers): Promise<BufferedResponse> {
     return this.#exchange('GET', path, headers);
   }
 
-  #exchange(method: string, path: string, headers: Headers, body?: Uint8Array): Promise<Answer> {
+  #exchange(method: string, path: string, headers: Headers, body?: Uint8Array): Promise<BufferedResponse> {
     return new Promise((resolve, reject) => {
       const stream = this.#session.request(
         { ':method': method, ':path': path, accept: 'application/json', ...headers },

@@ -25,7 +25,7 @@ function ask(session: ClientHttp2Session): Promise<number> {
   });
 }
 
-async function askForEver(session: ClientHttp2Session): Promise<never> {
+async function sendForever(session: ClientHttp2Session): Promise<never> {
   for (;;) {
     const seconds = await ask(session);
     if (seconds === 0) continue;
@@ -36,6 +36,6 @@ async function askForEver(session: ClientHttp2Session): Promise<never> {
 
 await Promise.all(
   Array.from({ length: connections }, () => connect(url, credentials)).flatMap((session) =>
-    Array.from({ length: streams }, () => askForEver(session)),
+    Array.from({ length: streams }, () => sendForever(session)),
   ),
 );

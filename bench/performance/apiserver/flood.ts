@@ -5,7 +5,7 @@ import { Worker } from 'node:worker_threads';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { quantile } from '../../scheduling/replay/metrics.ts';
 import type { Context, Figure } from './case.ts';
-import { Http2Client, type Answer, type LoadClient } from './client.ts';
+import { Http2Client, type BufferedResponse, type LoadClient } from './client.ts';
 
 const phaseMillis = 4000;
 const lease = '/apis/coordination.k8s.io/v1/namespaces/default/leases/calm';
@@ -13,7 +13,7 @@ const lease = '/apis/coordination.k8s.io/v1/namespaces/default/leases/calm';
 let renewals = 0;
 
 /** What the cache answers alone, what has to ask the store, and what changes it. */
-const requests: Readonly<Record<string, (client: LoadClient) => Promise<Answer>>> = {
+const requests: Readonly<Record<string, (client: LoadClient) => Promise<BufferedResponse>>> = {
   'a read of the cache': (client) => client.ask('GET', '/api/v1/namespaces?resourceVersion=0'),
   'a get': (client) => client.ask('GET', lease),
   'a write': (client) => {

@@ -6,7 +6,7 @@ import { Command, Option } from 'commander';
 
 import { Slots } from '../../../src/base/slots.ts';
 import { stdoutColors as colors } from '../../../src/host/terminal/colors.ts';
-import { Workplace } from '../etcd/processes.ts';
+import { Workspace } from '../etcd/processes.ts';
 import { machine } from '../machine.ts';
 import type { Case, Context, Figure } from './case.ts';
 import { cases, contextOf, pacedCases } from './cases.ts';
@@ -63,31 +63,31 @@ function renderTable(figures: readonly Figure[]): string {
   });
   const rounded = (value: number): string => value.toFixed(value < 100 ? 1 : 0);
   for (const { title, unit, value, real, target } of figures) {
-    const judged =
+    const verdict =
       target === undefined
         ? ['', '']
         : [`≤ ${rounded(target)}`, value <= target ? colors.green('✔') : colors.red('✘')];
     const beside = real === undefined ? ['', ''] : [rounded(real), (value / real).toFixed(2)];
-    table.push([title, unit, beside[0], rounded(value), beside[1], ...judged]);
+    table.push([title, unit, beside[0], rounded(value), beside[1], ...verdict]);
   }
   return table.toString();
 }
 
-async function start(workplace: Workplace, command: readonly [string, ...string[]]): Promise<Context> {
+async function start(workplace: Workspace, command: readonly [string, ...string[]]): Promise<Context> {
   const server = await Server.start(workplace, drydock, command);
   const client = new (options.http1 === true ? Http1Client : Http2Client)(server.port, server.credentials);
   return contextOf(server, client, options.quick === true ? 0.1 : 1, turn);
 }
 
-async function figuresOf(run: Case, context: Context): Promise<readonly Figure[]> {
+async function runCase(run: Case, context: Context): Promise<readonly Figure[]> {
   const figures: Figure[] = [];
   for await (const figure of run(context)) figures.push(figure);
   return figures;
 }
 
 /** Replaces the reference value with the one measured in this run. Relative targets are scaled to match. */
-function beside(figure: Figure, theirs: readonly Figure[]): Figure {
-  const real = theirs.find(({ title }) => title === figure.title)?.value;
+function beside(figure: Figure, reference: readonly Figure[]): Figure {
+  const real = reference.find(({ title }) => title === figure.title)?.value;
   if (real === undefined) return figure;
   if (figure.title === 'ready' || figure.real === undefined || figure.target === undefined)
     return { ...figure, real };
@@ -100,7 +100,7 @@ function progress(text: string): void {
 
 async function main(): Promise<void> {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
-  const workplace = new Workplace(results);
+  const workplace = new Workspace(results);
   const { cpuProf, only = Object.keys(cases) } = options;
   const nodeFlags = cpuProf === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${cpuProf}`];
   const ours = await start(workplace, [process.execPath, ...nodeFlags, drydock, 'apiserver']);
@@ -109,11 +109,11 @@ async function main(): Promise<void> {
   for (const [name, run] of Object.entries(cases)) {
     if (name !== 'create' && !only.includes(name)) continue;
     progress(name);
-    const measuring = figuresOf(run, ours);
+    const measuring = runCase(run, ours);
     if (pacedCases.has(run)) await measuring;
     const isAlone = real === undefined || name === 'heartbeats';
-    const [own, theirs] = await Promise.all([measuring, isAlone ? [] : figuresOf(run, real)]);
-    figures.push(...own.map((figure) => beside(figure, theirs)));
+    const [own, reference] = await Promise.all([measuring, isAlone ? [] : runCase(run, real)]);
+    figures.push(...own.map((figure) => beside(figure, reference)));
   }
   progress('');
   for (const { client, server } of real === undefined ? [ours] : [ours, real]) {

@@ -7,7 +7,7 @@ import {
   freePort,
   residentBytes,
   type RunningProcess,
-  type Workplace,
+  type Workspace,
 } from '../etcd/processes.ts';
 import { Http1Client, type Credentials } from './client.ts';
 
@@ -42,12 +42,12 @@ export class Server {
    * @throws Error with the server's log if it exits or does not become ready
    */
   static async start(
-    workplace: Workplace,
+    workplace: Workspace,
     drydock: string,
     [program, ...args]: readonly [string, ...string[]],
   ): Promise<Server> {
-    const folder = workplace.folder('apiserver');
-    const authority = await createAuthority(folder);
+    const directory = workplace.createDirectory('apiserver');
+    const authority = await createAuthority(directory);
     const server = await issueCertificate(authority, {
       commonName: 'kube-apiserver',
       organizations: [],
@@ -58,13 +58,13 @@ export class Server {
       organizations: ['system:masters'],
       hosts: [],
     });
-    writeFileSync(`${folder}/server.crt`, server.cert);
-    writeFileSync(`${folder}/server.key`, server.key);
+    writeFileSync(`${directory}/server.crt`, server.cert);
+    writeFileSync(`${directory}/server.key`, server.key);
     const [client, peer, port] = [await freePort(), await freePort(), await freePort()];
     workplace.start(process.execPath, [
       drydock,
       'etcd',
-      `--data-dir=${folder}/etcd`,
+      `--data-dir=${directory}/etcd`,
       `--listen-client-urls=http://127.0.0.1:${client}`,
       `--advertise-client-urls=http://127.0.0.1:${client}`,
       `--listen-peer-urls=http://127.0.0.1:${peer}`,
@@ -81,12 +81,12 @@ export class Server {
       `--etcd-servers=http://127.0.0.1:${client}`,
       '--bind-address=127.0.0.1',
       `--secure-port=${port}`,
-      `--tls-cert-file=${folder}/server.crt`,
-      `--tls-private-key-file=${folder}/server.key`,
-      `--client-ca-file=${folder}/ca.crt`,
+      `--tls-cert-file=${directory}/server.crt`,
+      `--tls-private-key-file=${directory}/server.key`,
+      `--client-ca-file=${directory}/ca.crt`,
       '--service-account-issuer=https://kubernetes.default.svc',
-      `--service-account-key-file=${folder}/server.crt`,
-      `--service-account-signing-key-file=${folder}/server.key`,
+      `--service-account-key-file=${directory}/server.crt`,
+      `--service-account-signing-key-file=${directory}/server.key`,
       '--disable-admission-plugins=ServiceAccount',
     ]);
     const http = new Http1Client(port, admin);
@@ -122,7 +122,7 @@ export class Server {
     return residentBytes(this.#running.pid).total;
   }
 
-  stop(workplace: Workplace): Promise<void> {
+  stop(workplace: Workspace): Promise<void> {
     return workplace.stop(this.#running);
   }
 }

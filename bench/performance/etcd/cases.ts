@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Connection, type Method } from './connection.ts';
 import { h2load } from './h2load.ts';
-import type { Workplace } from './processes.ts';
+import type { Workspace } from './processes.ts';
 import { keyCount, keyOf, putLoad, putRequests, value } from './put-load.ts';
 import {
   compact,
@@ -39,7 +39,7 @@ export type Figures = Readonly<Record<string, number>>;
 
 export interface CaseContext {
   readonly contestant: Contestant;
-  readonly workplace: Workplace;
+  readonly workplace: Workspace;
   readonly h2loadProgram: string;
   /** How long a load lasts. */
   readonly seconds: number;
@@ -70,7 +70,7 @@ const atMost = (ratio: number): Target => ({ of: 'ratio', bound: 'at most', valu
 /** Starts a store with 10,000 keys of 256 bytes in it. */
 export async function preloadedStore(
   contestant: Contestant,
-  workplace: Workplace,
+  workplace: Workspace,
   memberCount: number,
 ): Promise<Store> {
   const store = await Store.start(contestant, workplace, memberCount);
@@ -315,7 +315,7 @@ const putOne: BenchCase = {
 
 /** h2load does not look at grpc-status: that every put was made is seen by the revision. */
 async function puts(
-  workplace: Workplace,
+  workplace: Workspace,
   options: Omit<Parameters<typeof h2load>[1], 'method' | 'body'>,
 ): ReturnType<typeof h2load> {
   const revision = async (): Promise<number> => revisionOf(await ask(options.port, status, emptyRequest));

@@ -70,7 +70,7 @@ export class Connection {
       });
     });
     socket.on('data', (bytes) => this.#read(bytes));
-    this.#begin();
+    this.#sendPreface();
   }
 
   static async open(port: number): Promise<Connection> {
@@ -123,7 +123,7 @@ export class Connection {
     this.#socket.destroy();
   }
 
-  #begin(): void {
+  #sendPreface(): void {
     const bytes = Buffer.alloc(preface.length + frameHeaderBytes + 6 + frameHeaderBytes + 4);
     bytes.set(preface);
     let at = preface.length;

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 
 import type { Method } from './connection.ts';
-import type { Workplace } from './processes.ts';
+import type { Workspace } from './processes.ts';
 
 export interface H2loadOptions {
   readonly program: string;
@@ -31,7 +31,7 @@ export interface H2loadFigures {
  * Runs h2load on one thread and parses its results. Throws if a request failed or had an HTTP status other
  * than 200.
  */
-export async function h2load(workplace: Workplace, options: H2loadOptions): Promise<H2loadFigures> {
+export async function h2load(workplace: Workspace, options: H2loadOptions): Promise<H2loadFigures> {
   const bodyFile = workplace.file('h2load-body');
   const logFile = workplace.file('h2load-log');
   writeFileSync(bodyFile, options.body);

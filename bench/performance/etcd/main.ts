@@ -5,7 +5,7 @@ import { Command, InvalidArgumentError } from 'commander';
 
 import { machine } from '../machine.ts';
 import { cases, preloadedStore, type Figures, type Fixture } from './cases.ts';
-import { Workplace } from './processes.ts';
+import { Workspace } from './processes.ts';
 import { measuredRows, renderTable, type MeasuredRow } from './report.ts';
 import { Store, type Contestant } from './store.ts';
 
@@ -48,7 +48,7 @@ const program = new Command('bench:etcd')
     'drydock.js to measure, or any program that accepts the flags of etcd',
     join(import.meta.dirname, '../../../program/cli/drydock.js'),
   )
-  .option('--only <case>', `case to run, repeatable: ${names.join(', ')}`, chosenCase, [])
+  .option('--only <case>', `case to run, repeatable: ${names.join(', ')}`, collectCase, [])
   .option('--rounds <n>', 'rounds per case', positive, 3)
   .option('--seconds <n>', 'duration of each load in seconds', positive, 4)
   .option('--quick', 'run one round of one second and a tenth of the fixed workloads, as a smoke test')
@@ -60,7 +60,7 @@ const program = new Command('bench:etcd')
   .option('--json', 'print JSON instead of the table')
   .addHelpText('after', `\nThe results are also saved in bench/results/etcd.json.`);
 
-function chosenCase(name: string, before: readonly string[]): string[] {
+function collectCase(name: string, before: readonly string[]): string[] {
   if (!names.includes(name)) throw new InvalidArgumentError(`choose from ${names.join(', ')}`);
   return [...before, name];
 }
@@ -72,14 +72,14 @@ function positive(text: string): number {
 }
 
 /** Resolves a program name or path as a shell would. Returns undefined if it does not exist. */
-function found(name: string): string | undefined {
+function findProgram(name: string): string | undefined {
   if (name.includes('/')) return existsSync(name) ? resolve(name) : undefined;
-  const folders = (process.env['PATH'] ?? '').split(delimiter);
-  return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
+  const directories = (process.env['PATH'] ?? '').split(delimiter);
+  return directories.map((directory) => join(directory, name)).find((path) => existsSync(path));
 }
 
-function required(name: string, remedy: string): string {
-  const path = found(name);
+function requireProgram(name: string, remedy: string): string {
+  const path = findProgram(name);
   if (path === undefined) {
     process.stderr.write(`bench:etcd: ${name} not found: ${remedy}\n`);
     process.exit(2);
@@ -95,9 +95,9 @@ function progress(text: string): void {
 class Fixtures {
   #kind: Fixture = 'none';
   #stores = new Map<Contestant, Store>();
-  readonly #workplace: Workplace;
+  readonly #workplace: Workspace;
 
-  constructor(workplace: Workplace) {
+  constructor(workplace: Workspace) {
     this.#workplace = workplace;
   }
 
@@ -117,18 +117,21 @@ class Fixtures {
 
 async function main(): Promise<void> {
   const options = program.parse().opts<Options>();
-  const h2loadProgram = required(options.h2load, "install Debian's nghttp2-client, or specify --h2load PATH");
+  const h2loadProgram = requireProgram(
+    options.h2load,
+    "install Debian's nghttp2-client, or specify --h2load PATH",
+  );
   const etcd: Contestant = {
     name: 'etcd',
-    command: [required(options.etcd, "install Debian's etcd-server, or specify --etcd PATH")],
+    command: [requireProgram(options.etcd, "install Debian's etcd-server, or specify --etcd PATH")],
   };
-  const entry = required(options.drydock, 'npm run build');
+  const entry = requireProgram(options.drydock, 'npm run build');
   const drydock: Contestant = {
     name: 'drydock',
     command: entry.endsWith('.js') ? [process.execPath, entry, 'etcd'] : [entry],
   };
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
-  const workplace = new Workplace(resolve(options.dataDir));
+  const workplace = new Workspace(resolve(options.dataDir));
   const fixtures = new Fixtures(workplace);
   const quick = options.quick === true;
   const seconds = quick ? 1 : options.seconds;

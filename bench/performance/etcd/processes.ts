@@ -8,7 +8,7 @@ import { join } from 'node:path';
  * (proc(5)).
  */
 const millisPerTick = 10;
-const logBytesKept = 4_000;
+const logTailBytes = 4_000;
 const stopMillisMax = 10_000;
 
 /** Returns the CPU time that a process and all its threads have used, in milliseconds. */
@@ -37,7 +37,7 @@ export interface RunningProcess {
 }
 
 /** Owns the processes and directories of one run, and removes them however the run ends. */
-export class Workplace {
+export class Workspace {
   readonly #base: string;
   readonly #children = new Set<ChildProcess>();
 
@@ -47,11 +47,11 @@ export class Workplace {
     this.#base = mkdtempSync(join(parent, 'etcd-run-'));
     process.once('exit', () => {
       for (const child of this.#children) child.kill('SIGKILL');
-      this.removeFolder(this.#base);
+      this.removeDirectory(this.#base);
     });
   }
 
-  folder(name: string): string {
+  createDirectory(name: string): string {
     return mkdtempSync(join(this.#base, `${name}-`));
   }
 
@@ -59,7 +59,7 @@ export class Workplace {
     return join(this.#base, name);
   }
 
-  removeFolder(path: string): void {
+  removeDirectory(path: string): void {
     // Retry, because a process that was just killed may still complete a write.
     rmSync(path, { recursive: true, force: true, maxRetries: 20, retryDelay: 50 });
   }
@@ -70,7 +70,7 @@ export class Workplace {
     this.#children.add(child);
     let log = '';
     child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      log = (log + text).slice(-logBytesKept);
+      log = (log + text).slice(-logTailBytes);
       onLog(text);
     });
     const ended = new Promise<string>((resolve) => {
@@ -89,12 +89,13 @@ export class Workplace {
     let errors = '';
     child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
     child.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text));
-    const how = await new Promise<string>((resolve) => {
+    const exitStatus = await new Promise<string>((resolve) => {
       child.once('error', (error) => resolve(error.message));
       child.once('close', (code, signal) => resolve(signal ?? `exit code ${code}`));
     });
     this.#children.delete(child);
-    if (how !== 'exit code 0') throw new Error(`${program} failed (${how}): ${errors || output}`);
+    if (exitStatus !== 'exit code 0')
+      throw new Error(`${program} failed (${exitStatus}): ${errors || output}`);
     return output;
   }
 

@@ -43,8 +43,8 @@ export async function putLoad(options: PutLoadOptions): Promise<LoadFigures> {
   for (let i = 0; i < options.connections; i++) connections.push(await Connection.open(port));
   let started = 0;
   let done = 0;
-  const began = performance.now();
-  const endsAt = began + seconds * 1000;
+  const startedAt = performance.now();
+  const endsAt = startedAt + seconds * 1000;
   try {
     await new Promise<void>((resolve, reject) => {
       const next = (connection: Connection): void => {
@@ -66,5 +66,5 @@ export async function putLoad(options: PutLoadOptions): Promise<LoadFigures> {
   } finally {
     for (const connection of connections) connection.close();
   }
-  return { done, seconds: (performance.now() - began) / 1000 };
+  return { done, seconds: (performance.now() - startedAt) / 1000 };
 }

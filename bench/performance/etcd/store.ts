@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { Connection } from './connection.ts';
-import { cpuMillis, freePort, residentBytes, type RunningProcess, type Workplace } from './processes.ts';
+import { cpuMillis, freePort, residentBytes, type RunningProcess, type Workspace } from './processes.ts';
 import { emptyRequest, isLeader, range, rangeRequest, status } from './requests.ts';
 
 /** One of the two stores being compared. `command` must accept the flags of etcd. */
@@ -28,24 +28,32 @@ export class Store {
   readonly contestant: Contestant;
   /** Time from process start to the first linearizable read, for the slowest member. */
   readonly startMillis: number;
-  readonly #workplace: Workplace;
+  readonly #workplace: Workspace;
   readonly #members: readonly Member[];
 
-  private constructor(contestant: Contestant, workplace: Workplace, members: readonly Member[]) {
+  private constructor(contestant: Contestant, workplace: Workspace, members: readonly Member[]) {
     this.contestant = contestant;
     this.#workplace = workplace;
     this.#members = members;
     this.startMillis = Math.max(...members.map((member) => member.startMillis));
   }
 
-  static async start(contestant: Contestant, workplace: Workplace, memberCount = 1): Promise<Store> {
+  static async start(contestant: Contestant, workplace: Workspace, memberCount = 1): Promise<Store> {
     const ports: MemberPorts[] = [];
     for (let i = 0; i < memberCount; i++) {
       ports.push({ name: `m${i}`, client: await freePort(), peer: await freePort() });
     }
     const cluster = ports.map(({ name, peer }) => `${name}=http://127.0.0.1:${peer}`).join(',');
     const members = await Promise.all(
-      ports.map((own) => Member.start(contestant, workplace, own, cluster, workplace.folder(own.name))),
+      ports.map((memberPorts) =>
+        Member.start(
+          contestant,
+          workplace,
+          memberPorts,
+          cluster,
+          workplace.createDirectory(memberPorts.name),
+        ),
+      ),
     );
     return new Store(contestant, workplace, members);
   }
@@ -84,14 +92,14 @@ export class Store {
   async restart(): Promise<Store> {
     await this.#stopAll();
     const { contestant } = this;
-    const members = await Promise.all(this.#members.map((member) => member.startAgain()));
+    const members = await Promise.all(this.#members.map((member) => member.restart()));
     return new Store(contestant, this.#workplace, members);
   }
 
   /** Stops the members and removes their data. */
   async remove(): Promise<void> {
     await this.#stopAll();
-    for (const { dataDirectory } of this.#members) this.#workplace.removeFolder(dataDirectory);
+    for (const { dataDirectory } of this.#members) this.#workplace.removeDirectory(dataDirectory);
   }
 
   async #stopAll(): Promise<void> {
@@ -104,12 +112,12 @@ class Member {
   readonly running: RunningProcess;
   readonly dataDirectory: string;
   readonly startMillis: number;
-  readonly startAgain: () => Promise<Member>;
-  readonly #workplace: Workplace;
+  readonly restart: () => Promise<Member>;
+  readonly #workplace: Workspace;
   #ended: string | undefined;
 
   private constructor(
-    workplace: Workplace,
+    workplace: Workspace,
     running: RunningProcess,
     port: number,
     dataDirectory: string,
@@ -121,26 +129,26 @@ class Member {
     this.port = port;
     this.dataDirectory = dataDirectory;
     this.startMillis = startMillis;
-    this.startAgain = startAgain;
-    void running.ended.then((how) => {
-      this.#ended = how;
+    this.restart = startAgain;
+    void running.ended.then((outcome) => {
+      this.#ended = outcome;
     });
   }
 
   static async start(
     { name, command: [program, ...command] }: Contestant,
-    workplace: Workplace,
-    own: MemberPorts,
+    workplace: Workspace,
+    memberPorts: MemberPorts,
     cluster: string,
     dataDirectory: string,
   ): Promise<Member> {
-    const client = `http://127.0.0.1:${own.client}`;
-    const peer = `http://127.0.0.1:${own.peer}`;
-    const args = [...command, '--name', own.name, '--data-dir', dataDirectory];
+    const client = `http://127.0.0.1:${memberPorts.client}`;
+    const peer = `http://127.0.0.1:${memberPorts.peer}`;
+    const args = [...command, '--name', memberPorts.name, '--data-dir', dataDirectory];
     args.push('--listen-client-urls', client, '--advertise-client-urls', client);
     args.push('--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer);
     args.push('--initial-cluster', cluster, '--quota-backend-bytes', String(quotaBytes));
-    const began = performance.now();
+    const startedAt = performance.now();
     let isReady = (): void => {};
     const ready = new Promise<string>((resolve) => {
       isReady = () => resolve('ready');
@@ -150,13 +158,13 @@ class Member {
       log = log.slice(-readyLine.length) + text;
       if (log.includes(readyLine)) isReady();
     });
-    const late = sleep(startMillisMax, `not ready after ${startMillisMax / 1000} s`, { ref: false });
-    const how = await Promise.race([ready, running.ended, late]);
-    if (how !== 'ready') throw new Error(`${name} did not start (${how}):\n${running.log()}`);
-    await answers(own.client, began + startMillisMax);
-    const startMillis = performance.now() - began;
-    return new Member(workplace, running, own.client, dataDirectory, startMillis, () =>
-      Member.start({ name, command: [program, ...command] }, workplace, own, cluster, dataDirectory),
+    const timeout = sleep(startMillisMax, `not ready after ${startMillisMax / 1000} s`, { ref: false });
+    const outcome = await Promise.race([ready, running.ended, timeout]);
+    if (outcome !== 'ready') throw new Error(`${name} did not start (${outcome}):\n${running.log()}`);
+    await waitForRead(memberPorts.client, startedAt + startMillisMax);
+    const startMillis = performance.now() - startedAt;
+    return new Member(workplace, running, memberPorts.client, dataDirectory, startMillis, () =>
+      Member.start({ name, command: [program, ...command] }, workplace, memberPorts, cluster, dataDirectory),
     );
   }
 
@@ -172,7 +180,7 @@ class Member {
 }
 
 /** Retries a linearizable read until it succeeds or the time `until` passes. */
-async function answers(port: number, until: number): Promise<void> {
+async function waitForRead(port: number, until: number): Promise<void> {
   for (;;) {
     let connection: Connection | undefined;
     try {

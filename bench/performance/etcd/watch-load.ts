@@ -38,9 +38,10 @@ export async function watchLoad(options: WatchLoadOptions): Promise<WatchLoadFig
   const all = new Promise<void>((resolve) => (onAll = resolve));
   try {
     const ended = new Promise<never>((_, reject) => {
-      const late = (): void => reject(new Error(`received ${events} of ${expected} events after one minute`));
-      setTimeout(late, waitMillisMax).unref();
-      const begin = async (): Promise<void> => {
+      const onTimeout = (): void =>
+        reject(new Error(`received ${events} of ${expected} events after one minute`));
+      setTimeout(onTimeout, waitMillisMax).unref();
+      const openWatches = async (): Promise<void> => {
         for (let i = 0; i < streams; i++) {
           const connection = await Connection.open(port);
           connections.push(connection);
@@ -60,11 +61,11 @@ export async function watchLoad(options: WatchLoadOptions): Promise<WatchLoadFig
           }
         }
       };
-      begin().catch(reject);
+      openWatches().catch(reject);
     });
     ended.catch(() => {});
     await Promise.race([allCreated, ended]);
-    const began = performance.now();
+    const startedAt = performance.now();
     const requests = putRequests(prefix, keys);
     const load = putLoad({
       port,
@@ -74,7 +75,7 @@ export async function watchLoad(options: WatchLoadOptions): Promise<WatchLoadFig
       count: puts,
     });
     await Promise.race([Promise.all([load, all]), ended]);
-    return { events, seconds: (performance.now() - began) / 1000 };
+    return { events, seconds: (performance.now() - startedAt) / 1000 };
   } finally {
     for (const connection of connections) connection.close();
   }

@@ -120,16 +120,16 @@ export function cases(): readonly { readonly name: string; readonly run: () => v
   const json = encodeUtf8(JSON.stringify(object));
   const shuffledJson = encodeUtf8(JSON.stringify(shuffled(object)));
   const protobuf = encodeProtobuf(object, 'v1.Pod');
-  const of = (bytes: Uint8Array): string => `${bytes.length} bytes`;
+  const sizeOf = (bytes: Uint8Array): string => `${bytes.length} bytes`;
   return [
-    { name: `JSON.parse alone, ${of(json)}`, run: () => void JSON.parse(decodeUtf8(json)) },
-    { name: `pod from JSON, strict, ${of(json)}`, run: () => void decodeJson(json, 'v1.Pod', 'Strict') },
+    { name: `JSON.parse alone, ${sizeOf(json)}`, run: () => void JSON.parse(decodeUtf8(json)) },
+    { name: `pod from JSON, strict, ${sizeOf(json)}`, run: () => void decodeJson(json, 'v1.Pod', 'Strict') },
     {
       name: 'pod from JSON in another order',
       run: () => void decodeJson(shuffledJson, 'v1.Pod', 'Strict'),
     },
     { name: 'pod to JSON', run: () => void encodeUtf8(JSON.stringify(object)) },
-    { name: `pod from protobuf, ${of(protobuf)}`, run: () => void decodeProtobuf(protobuf, 'v1.Pod') },
+    { name: `pod from protobuf, ${sizeOf(protobuf)}`, run: () => void decodeProtobuf(protobuf, 'v1.Pod') },
     { name: 'pod to protobuf', run: () => void encodeProtobuf(object, 'v1.Pod') },
     { name: 'canonical form of a canonical pod', run: () => void canonicalize(object, 'v1.Pod') },
   ];

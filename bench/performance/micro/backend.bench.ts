@@ -12,13 +12,13 @@ import { LmdbBackends, type LmdbBackend } from '../../../src/platform/os/lmdb-ba
 const records = Number(process.argv[2] ?? 500_000);
 const recordBytes = Number(process.argv[3] ?? 300);
 /** The number of puts that a member applies per event loop iteration. */
-const putsPerTurn = 64;
+const putsPerIteration = 64;
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-backend-'));
 process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
 const random = (below: number): number => Math.floor(Math.random() * below);
 
-async function measured(what: string, count: number, run: () => void | Promise<void>): Promise<void> {
+async function measure(what: string, count: number, run: () => void | Promise<void>): Promise<void> {
   let longest = 0;
   let before = performance.now();
   const watch = setInterval(() => {
@@ -47,7 +47,7 @@ function resident(): string {
   return `RSS ${mib('RssAnon')} anonymous + ${mib('RssFile')} mapped MiB`;
 }
 
-const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
+const yieldToEventLoop = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 const file = (): string => `${Math.round(statSync(`${directory}/data.mdb`).size / 2 ** 20)} MiB`;
 
 /** Writes `count` records, at a rate of at most `perSecond`. */
@@ -57,13 +57,13 @@ async function puts(backend: LmdbBackend, first: number, count: number, perSecon
     while (((performance.now() - start) * perSecond) / 1000 < i) {
       await new Promise((resolve) => void setTimeout(resolve, 1));
     }
-    for (const end = Math.min(count, i + putsPerTurn); i < end; i++) {
+    for (const end = Math.min(count, i + putsPerIteration); i < end; i++) {
       // Allocate a new buffer for each record, as a member does.
       backend.put(first + i, 0, new Uint8Array(recordBytes).fill(i));
       backend.setValue('applied', new Uint8Array(24));
       backend.commit();
     }
-    await turn();
+    await yieldToEventLoop();
     if (i % 4096 === 0) await backend.drained();
   }
   await backend.flush();
@@ -71,38 +71,38 @@ async function puts(backend: LmdbBackend, first: number, count: number, perSecon
 
 let backend = await new LmdbBackends().open(directory);
 const paced = Math.min(records, 150_000);
-await measured('put, one commit each, 50 000/s', paced, () => puts(backend, 1, paced, 50_000));
-await measured('put, one commit each', records - paced, () => puts(backend, paced + 1, records - paced));
+await measure('put, one commit each, 50 000/s', paced, () => puts(backend, 1, paced, 50_000));
+await measure('put, one commit each', records - paced, () => puts(backend, paced + 1, records - paced));
 console.log(`file ${file()}, live ${Math.round(backend.liveBytes / 2 ** 20)} MiB`);
 const reads = 300_000;
-await measured('get, newest 10 000', reads, () => {
+await measure('get, newest 10 000', reads, () => {
   for (let i = 0; i < reads; i++) backend.get(records - random(10_000), 0);
 });
-await measured('get, random, cold pages', reads, () => {
+await measure('get, random, cold pages', reads, () => {
   for (let i = 0; i < reads; i++) backend.get(1 + random(records), 0);
 });
-await measured('get, random', reads, () => {
+await measure('get, random', reads, () => {
   for (let i = 0; i < reads; i++) backend.get(1 + random(records), 0);
 });
 await backend.close();
-await measured('open', 1, async () => void (backend = await new LmdbBackends().open(directory)));
-await measured('scan', records, () => {
+await measure('open', 1, async () => void (backend = await new LmdbBackends().open(directory)));
+await measure('scan', records, () => {
   let seen = 0;
   backend.scan(0, Infinity, () => void seen++);
   if (seen !== records) throw new Error(`scanned ${seen} records, expected ${records}`);
 });
-await measured('delete 49 of 50, oldest first', (records * 49) / 50, async () => {
+await measure('delete 49 of 50, oldest first', (records * 49) / 50, async () => {
   for (let main = 1; main <= records;) {
     for (const end = Math.min(records, main + 1000); main <= end; main++) {
       if (main % 50 !== 0) backend.delete(main, 0);
     }
     backend.commit();
-    await turn();
+    await yieldToEventLoop();
     await backend.drained();
   }
   await backend.flush();
 });
 console.log(`file ${file()}, live ${Math.round(backend.liveBytes / 2 ** 20)} MiB`);
-await measured('put again, into freed pages', records, () => puts(backend, records + 1, records));
+await measure('put again, into freed pages', records, () => puts(backend, records + 1, records));
 console.log(`file ${file()}, live ${Math.round(backend.liveBytes / 2 ** 20)} MiB`);
 await backend.close();

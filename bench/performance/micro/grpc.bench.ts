@@ -24,16 +24,16 @@ export function cases(): { name: string; run: () => void }[] {
   ]);
   const server = new GrpcServer(platform, { methods });
 
-  const turnOf = (path: string, calls: number): (() => void) => {
+  const burstOf = (path: string, calls: number): (() => void) => {
     let connection = server.accept(sink);
-    const begin = (): void => {
+    const reconnect = (): void => {
       connection = server.accept(sink);
       // Avoid flow control: start with windows of 2^31-1 and replenish them in every iteration.
       connection.data(
         concatBytes([preface, frame(frameType.settings, 0, 0, [0, 4, 0x7f, 0xff, 0xff, 0xff])]),
       );
     };
-    begin();
+    reconnect();
     const head = encodeHeaders([
       ':method',
       'POST',
@@ -50,7 +50,7 @@ export function cases(): { name: string; run: () => void }[] {
     return () => {
       if (id > idsPerConnection) {
         connection.closed();
-        begin();
+        reconnect();
         id = 1;
       }
       const parts = [window];
@@ -62,8 +62,8 @@ export function cases(): { name: string; run: () => void }[] {
     };
   };
   return [
-    { name: `${burst} unary calls with ${replyBytes} B replies`, run: turnOf('/b.B/Echo', burst) },
-    { name: '1 reply of 3 MB in 10 000 pieces', run: turnOf('/b.B/List', 1) },
+    { name: `${burst} unary calls with ${replyBytes} B replies`, run: burstOf('/b.B/Echo', burst) },
+    { name: '1 reply of 3 MB in 10 000 pieces', run: burstOf('/b.B/List', 1) },
   ];
 }
 

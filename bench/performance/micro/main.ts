@@ -20,7 +20,7 @@ interface Measured {
  * Benchmarks are not tests: they measure speed, not correctness.
  */
 const chosen = process.argv.slice(2);
-const folder = join(process.cwd(), 'bench/results');
+const directory = join(process.cwd(), 'bench/results');
 const measured: Measured[] = [];
 
 for (const suite of suites) {
@@ -36,8 +36,8 @@ for (const suite of suites) {
   }
 }
 
-mkdirSync(folder, { recursive: true });
-const file = join(folder, 'micro.json');
+mkdirSync(directory, { recursive: true });
+const file = join(directory, 'micro.json');
 const machine = { node: process.version, cpu: cpus()[0]?.model ?? 'unknown', cores: cpus().length };
 writeFileSync(file, `${JSON.stringify({ machine, measured }, null, 2)}\n`);
 for (const { suite, name, opsPerSecond } of measured) {

@@ -86,10 +86,10 @@ export function cases(): { name: string; run: () => void }[] {
     {
       name: 'HashKV of 100 000 records',
       run: () => {
-        const begun = hashed.hashKv();
-        if (!begun.ok) throw new Error(begun.error.code);
-        while (begun.value.step(10_000));
-        begun.value.close();
+        const started = hashed.hashKv();
+        if (!started.ok) throw new Error(started.error.code);
+        while (started.value.step(10_000));
+        started.value.close();
       },
     },
     { name: 'CRC-32C of 1 MiB', run: () => void crc32c(megabyte) },
