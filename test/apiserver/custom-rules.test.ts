@@ -39,7 +39,7 @@ it('keeps the old value from the message of a rule that does not look at it', as
   ]);
 });
 
-/** A server that has an object with this spec, and whose schema has come to have these properties since. */
+/** Starts a server that has an object with `spec`, then tightens the schema to these properties. */
 async function tightened(spec: Json, properties: Json): Promise<Harness> {
   const h = await serving(version({}, { schema: { openAPIV3Schema: { type: 'object', ...anything } } }));
   await h.must('POST', odds, odd(spec));

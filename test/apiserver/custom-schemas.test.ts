@@ -7,7 +7,7 @@ import { causesOf, definition, definitions, embedded, object, text, version } fr
 let h: Harness;
 beforeAll(async () => void (h = await Harness.start()));
 
-/** Why a definition with this schema is refused; `$` is the schema's place. */
+/** Returns the validation errors of a definition with this schema. `$` stands for the schema's path. */
 async function faultsOf(openAPIV3Schema: Json): Promise<readonly string[]> {
   const body = definition([version({}, { schema: { openAPIV3Schema } })]);
   const causes = causesOf(await h.call('POST', `${definitions}?dryRun=All`, body));

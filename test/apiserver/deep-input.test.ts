@@ -4,7 +4,10 @@ import { nestingMax } from '../../src/api/formats/nesting.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { Harness } from './harness.ts';
 
-/** Well-formed input that nests: what is let in, everything behind the door can walk. */
+/**
+ * Deeply nested but well-formed input. Whatever the decoders accept, the rest of the server must be able to
+ * traverse.
+ */
 
 let api: Harness;
 beforeAll(async () => void (api = await Harness.start()));

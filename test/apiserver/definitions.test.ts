@@ -93,7 +93,7 @@ describe('what is made to keep the server busy', () => {
   const ruled = (rule: string): Json => ({ type: 'string', 'x-kubernetes-validations': [{ rule }] });
 
   async function statusOf(h: Harness, ...request: Parameters<Harness['call']>): Promise<number> {
-    // Not by the clock: other tests run beside this one.
+    // Measure CPU time, because other tests run concurrently.
     const start = process.cpuUsage();
     const { status } = await h.call(...request);
     expect(process.cpuUsage(start).user / 1000).toBeLessThan(patienceMillis);
@@ -123,7 +123,7 @@ describe('what is made to keep the server busy', () => {
         : { items: { type: 'integer' } }),
       'x-kubernetes-validations': [{ rule: 'self == oldSelf' }],
     };
-    // Atomic: who owns each item is not asked here.
+    // The object is atomic, so that field ownership is not tracked per item.
     const h = await defining({
       spec: { type: 'object', 'x-kubernetes-map-type': 'atomic', properties: { list } },
     });

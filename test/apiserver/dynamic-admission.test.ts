@@ -19,7 +19,7 @@ import type { HttpRequest, HttpResponse } from '../../src/platform/http.ts';
 import type { Json } from './harness.ts';
 import { testPlatform } from './test-platform.ts';
 
-/** A cluster that has these objects, by resource, and these webhooks, by path. */
+/** Returns a fake admission context with these objects, by resource, and these webhooks, by path. */
 function contextOf(
   objects: Readonly<Record<string, readonly Json[]>>,
   webhooks: Readonly<Record<string, (review: Json) => Json>> = {},
@@ -138,7 +138,7 @@ describe('policies that are expressions', () => {
   });
 
   it('have one budget for all their expressions', async () => {
-    // It costs 810,000, and no time.
+    // This has a CEL cost of 810,000 but runs quickly.
     const dear = { name: 'c', expression: 'object.data.a.contains(object.data.a)' };
     const messageOf = async (spec: Json): Promise<unknown> =>
       (await refusalOf(cluster(spec), creation({ a: 'a'.repeat(9000) })))?.['message'];

@@ -18,7 +18,7 @@ function held(holderIdentity: string, leaseTransitions: number): Json {
   };
 }
 
-/** Writes as the leader that a lease names. */
+/** Returns request options with the fencing token of a lease. */
 const as = (lease: Json) => ({
   headers: { [fencingTokenHeader]: fencingTokenOf(lease as unknown as Lease) },
 });

@@ -3,7 +3,10 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { Harness, type Json } from './harness.ts';
 import { settle } from './test-platform.ts';
 
-/** What the comparison with a real kube-apiserver found (test/kubernetes), kept for where there is none. */
+/**
+ * Regression tests for differences that the comparison with kube-apiserver (test/kubernetes) found. They run
+ * without it.
+ */
 
 let api: Harness;
 beforeEach(async () => void (api = await Harness.start()));

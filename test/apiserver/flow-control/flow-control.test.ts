@@ -96,7 +96,7 @@ describe('the seats of a server', () => {
         }
         const given = shares.reduce((sum, share) => sum + share, 0);
         const possible = asked.some(({ wanted }) => wanted > 0) ? Math.min(seats, sumOf('most')) : 0;
-        // Each share is rounded. What nobody wants is not given out.
+        // Each share is rounded. Seats that no level wants are not allocated.
         if (asked.every(({ wanted }) => wanted > 0) && seats >= sumOf('kept')) {
           expect(Math.abs(given - possible)).toBeLessThanOrEqual(asked.length / 2 + 0.5);
         }
@@ -192,7 +192,7 @@ describe('a flood', () => {
         answered++;
       }
     };
-    // A store that answers many at once, as one does whose answers come in one packet.
+    // Simulate a store whose responses arrive together in one packet.
     let packet = deferred<void>();
     const pass = (): Promise<void> => packet.promise;
     const deliver = (): void => {
@@ -241,7 +241,8 @@ describe('a flood', () => {
       await Promise.all(Array.from({ length: 20 }, () => h.get(path)));
       await turn();
     }
-    // Nine seats, each begun in one turn and answered in the next. One piece in a turn would make five.
+    // Each of nine seats starts in one iteration and responds in the next. One unit of work per iteration
+    // would complete only five.
     expect(answered - before).toBeGreaterThanOrEqual(4 * 9);
     await Promise.all(flood);
   });
