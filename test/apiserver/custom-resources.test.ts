@@ -69,7 +69,7 @@ async function withWidgets(...options: Parameters<typeof definition>): Promise<H
 }
 
 describe('custom resources', () => {
-  it('are served when their definition is established, and are in all documents', async () => {
+  it('are served once their definition is established, and appear in discovery and OpenAPI', async () => {
     const harness = await withWidgets();
     const { status } = (await harness.get(`${definitions}/widgets.example.com`)).json;
     expect(status.conditions.map(({ type, status: value }: Json) => `${type}=${value}`)).toEqual([
@@ -91,7 +91,7 @@ describe('custom resources', () => {
     expect((await harness.get('/openapi/v2', { accept })).text).toContain('com.example.v1.Widget');
   });
 
-  it('take every patch that their document offers, for kubectl chooses by it', async () => {
+  it('accept every patch type that their OpenAPI document lists, because kubectl relies on it', async () => {
     const harness = await withWidgets();
     const { paths } = (await harness.get('/openapi/v3/apis/example.com/v1')).json;
     const { patch, put } = paths['/apis/example.com/v1/namespaces/{namespace}/widgets/{name}'];
@@ -108,7 +108,7 @@ describe('custom resources', () => {
     expect(Object.keys(put.requestBody.content)).toEqual(['application/json', 'application/yaml']);
   });
 
-  it('are pruned, defaulted and checked', async () => {
+  it('are pruned, defaulted and validated', async () => {
     const harness = await withWidgets();
     const made = await harness.call('POST', widgets, widget('a', { size: 1, junk: 1 }, { extra: 1 }));
     expect(made.json['spec']).toEqual({ size: 1, color: 'red', replicas: 1 });
@@ -125,7 +125,7 @@ describe('custom resources', () => {
     );
   });
 
-  it('change as their rules let them', async () => {
+  it('enforce transition rules', async () => {
     const harness = await withWidgets();
     await harness.must('POST', widgets, widget('a', { size: 1 }));
     const first = await harness.patch(`${widgets}/a`, { spec: { fixed: 'one' } });
@@ -181,7 +181,7 @@ describe('custom resources', () => {
     expect([seen.json['apiVersion'], seen.json['spec']]).toEqual(['example.com/v2', { size: 3 }]);
   });
 
-  it('go before their definition does', async () => {
+  it('are deleted before their definition', async () => {
     const harness = await withWidgets();
     await harness.must('POST', widgets, widget('a', { size: 1 }));
     const deleted = await harness.call('DELETE', `${definitions}/widgets.example.com`);
@@ -192,7 +192,7 @@ describe('custom resources', () => {
     expect((await harness.get(widgets)).status).toBe(404);
   });
 
-  it('get no company while their definition waits for the last of them', async () => {
+  it('cannot be created while their definition is terminating', async () => {
     const harness = await withWidgets();
     const held = widget('a', { size: 1 }, { metadata: { name: 'a', finalizers: ['example.com/held'] } });
     await harness.must('POST', widgets, held);
@@ -214,7 +214,7 @@ describe('custom resources', () => {
     expect((await harness.get(`${widgets}/a`)).status).toBe(200);
   });
 
-  it('have lists of the kind that their definition says', async () => {
+  it('use the listKind of their definition', async () => {
     const names = { plural: 'widgets', kind: 'Widget', listKind: 'WidgetSet' };
     const harness = await withWidgets([], { names });
     expect((await harness.get(widgets)).json).toMatchObject({ kind: 'WidgetSet', items: [] });
@@ -222,7 +222,7 @@ describe('custom resources', () => {
     expect(Object.keys(json['components'].schemas)).toContain('com.example.v1.WidgetSet');
   });
 
-  it('wait for names that others have', async () => {
+  it('are not established while their names conflict', async () => {
     const harness = await withWidgets();
     const other = definition();
     other['metadata'].name = 'gadgets.example.com';
@@ -238,14 +238,14 @@ describe('custom resources', () => {
   });
 });
 
-it('a custom resource whose keys come in another order is not written again', async () => {
+it('a custom resource is not written again if only its key order changes', async () => {
   const harness = await withWidgets();
   const made = await harness.must('POST', widgets, widget('a', { size: 1, color: 'red', replicas: 1 }));
   const spec = { replicas: 1, color: 'red', size: 1 };
   expect(await harness.must('PUT', `${widgets}/a`, { ...made, spec })).toEqual(made);
 });
 
-it('a status is owned with the object where no subresource writes it, whatever the schema says', async () => {
+it('the status is owned with the object only if there is no status subresource, whatever the schema', async () => {
   const anything = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
   const ownedIn = async (openAPIV3Schema: Json, subresources: Json): Promise<readonly string[]> => {
     const version = { name: 'v1', served: true, storage: true, schema: { openAPIV3Schema }, subresources };
@@ -259,7 +259,7 @@ it('a status is owned with the object where no subresource writes it, whatever t
   expect(await ownedIn(anything, { status: {} })).toEqual(['f:spec']);
 });
 
-it('a custom resource is scaled by who has not read it', async () => {
+it('a custom resource can be scaled without a resourceVersion', async () => {
   const harness = await withWidgets();
   await harness.must('POST', widgets, widget('a', { size: 1 }));
   const scale = {

@@ -22,7 +22,7 @@ const ruled = (schema: Json, rule: string, more: Json = {}): Json => ({
   'x-kubernetes-validations': [{ rule, ...more }],
 });
 
-it('shows the value that breaks a rule, unless it has parts', async () => {
+it('shows the value that fails a rule, unless it is an object', async () => {
   const h = await serving(version({ count: ruled(integer, 'self < 5'), item: ruled(object({}), 'false') }));
   expect(causesOf(await tried(h, { count: 7, item: {} }))).toEqual([
     'spec.count: Invalid value: 7: failed rule: self < 5',
@@ -30,7 +30,7 @@ it('shows the value that breaks a rule, unless it has parts', async () => {
   ]);
 });
 
-it('keeps the old value from the message of a rule that does not look at it', async () => {
+it('does not give oldSelf to the message expression of a rule that does not use it', async () => {
   const more = { messageExpression: "'was %d'.format([oldSelf])", message: 'too many' };
   const h = await serving(version({ count: ruled(integer, 'self < 5', more) }));
   await h.must('POST', odds, odd({ count: 1 }));
@@ -49,7 +49,7 @@ async function tightened(spec: Json, properties: Json): Promise<Harness> {
   return h;
 }
 
-it('warns of a rule that was broken before', async () => {
+it('warns about a rule that the old value already failed', async () => {
   const h = await tightened({ count: 7 }, { count: ruled(integer, 'self < 5') });
   const warning = '299 - "spec.count: Invalid value: 7: failed rule: self < 5"';
   for (const [path, part] of [
@@ -61,7 +61,7 @@ it('warns of a rule that was broken before', async () => {
   }
 });
 
-it('forgives a list of type map that is as it was but for its order', async () => {
+it('ratchets a map list that is unchanged except for its order', async () => {
   const keyed = { 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['key'] };
   const list = {
     type: 'array',
@@ -76,7 +76,7 @@ it('forgives a list of type map that is as it was but for its order', async () =
   expect(causesOf(await changed(2, 3))).toEqual(['spec.list: Too many: 2: must have at most 1 item']);
 });
 
-it('forgives an update no embedded resource, and does not look at those in a status', async () => {
+it('does not ratchet embedded resources, and does not validate them in a status update', async () => {
   const h = await tightened({ embedded: { kind: 'Pod' } }, { embedded });
   expect(causesOf(await h.patch(`${odds}/a`, { spec: { other: 1 } }))).toEqual([
     'spec.embedded.apiVersion: Required value',

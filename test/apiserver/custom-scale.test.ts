@@ -9,14 +9,14 @@ const scale = {
 };
 const scaled = version({ count: anything, selector: anything }, { subresources: { scale } });
 
-it('refuses what no Scale could show', async () => {
+it('rejects values that a Scale cannot represent', async () => {
   expect(causesOf(await tried(await serving(scaled), { count: '50%', selector: { a: 'b' } }))).toEqual([
     '.spec.count: Invalid value: 0: .spec.count accessor error: 50% is of the type string, expected int64',
     '.spec.selector: Invalid value: "": .spec.selector accessor error: map[a:b] is of the type map[string]interface {}, expected string',
   ]);
 });
 
-it('names its own field when it is scaled below nothing', async () => {
+it('names its own field when it is scaled below zero', async () => {
   const h = await serving(scaled);
   await h.must('POST', odds, odd({ count: 1 }));
   expect(causesOf(await h.patch(`${odds}/a/scale`, { spec: { replicas: -1 } }))).toEqual([
@@ -24,7 +24,7 @@ it('names its own field when it is scaled below nothing', async () => {
   ]);
 });
 
-it('takes no strategic merge patch, not even of its Scale', async () => {
+it('rejects a strategic merge patch of its Scale', async () => {
   const h = await serving(scaled);
   await h.must('POST', odds, odd({ count: 1 }));
   const headers = { 'content-type': 'application/strategic-merge-patch+json' };

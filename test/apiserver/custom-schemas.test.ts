@@ -17,7 +17,7 @@ async function faultsOf(openAPIV3Schema: Json): Promise<readonly string[]> {
 it.each([
   { type: 'array', items: object({ a: text }), default: [{ stray: 1 }] },
   object({ a: text }, { default: { kind: 'a' } }),
-])('refuses the unknown fields in the default $default', async (field) => {
+])('rejects unknown fields in the default $default', async (field) => {
   expect(await faultsOf(object({ field }))).toEqual([
     expect.stringContaining('must not have unknown fields'),
   ]);
@@ -27,23 +27,23 @@ it.each([
   { type: 'object', additionalProperties: text, default: { a: 'a' } },
   { ...embedded, default: { apiVersion: 'v1', kind: 'Pod', metadata: { stray: 1 } } },
   { ...embedded, properties: { metadata: { type: 'object', default: { labels: { a: 'a' } } } } },
-])('takes the default in %j', async (field) => {
+])('accepts the default in %j', async (field) => {
   expect(await faultsOf(object({ field }))).toEqual([]);
 });
 
-it('lets a junctor below the root speak of fields that are not there', async () => {
+it('allows a nested oneOf to name fields that the schema lacks', async () => {
   const oneOf = [{ properties: { stray: {} } }];
   expect(await faultsOf(object({ field: object({ a: text }, { oneOf }) }))).toEqual([]);
 });
 
-it('refuses rules in a junctor', async () => {
+it('rejects validation rules in allOf', async () => {
   const allOf = [{ 'x-kubernetes-validations': [{ rule: 'true' }] }];
   expect(await faultsOf(object({ a: text }, { allOf }))).toEqual([
     '$.allOf[0].x-kubernetes-validations: Forbidden: must be empty to be structural',
   ]);
 });
 
-it('takes an example of metadata', async () => {
+it('accepts an example for metadata', async () => {
   expect(await faultsOf(object({ metadata: { type: 'object', example: { name: 'a' } } }))).toEqual([]);
 });
 
@@ -56,18 +56,18 @@ it.each([
     { type: 'array', 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['a'] },
     'items: Required value: must have a schema if x-kubernetes-list-type is map',
   ],
-])('says of %j: %s', async (field, fault) => {
+])('reports for %j: %s', async (field, fault) => {
   expect(await faultsOf(object({ field }))).toContain(`$.properties[field].${fault}`);
 });
 
-it('measures a warning of deprecation in bytes', async () => {
+it('measures the length of a deprecation warning in bytes', async () => {
   const body = definition([version({}, { deprecated: true, deprecationWarning: 'é'.repeat(129) })]);
   expect(causesOf(await h.call('POST', definitions, body))).toEqual([
     expect.stringContaining('must be <= 256 characters long'),
   ]);
 });
 
-it('holds a webhook that converts to the rules and defaults of those that admit', async () => {
+it('validates and defaults a conversion webhook like an admission webhook', async () => {
   const converting = (clientConfig: Json) => {
     const conversion = { strategy: 'Webhook', webhook: { conversionReviewVersions: ['v1'], clientConfig } };
     return h.call('POST', `${definitions}?dryRun=All`, definition([version({})], { conversion }));

@@ -31,7 +31,7 @@ it.each([
     4,
     ['spec.a: Invalid value: -2: factor MultipleOf declared for spec.a must be positive: -2'],
   ],
-])('holds a number of %j to its range', async (schema, value, faults) => {
+])('checks the range of a number with schema %j', async (schema, value, faults) => {
   expect(await faultsOf(schema, value)).toEqual(faults);
 });
 
@@ -53,6 +53,6 @@ it.each([
       'spec.a.b: Invalid value: 1: spec.a.b in body should be greater than or equal to 5',
     ],
   ],
-])('gives the causes that the real server gives by %j', async (schema, value, faults) => {
+])('returns the same causes as kube-apiserver for %j', async (schema, value, faults) => {
   expect(await faultsOf(schema, value)).toEqual(faults);
 });

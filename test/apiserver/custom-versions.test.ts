@@ -6,20 +6,20 @@ const v1 = version({ both: text, one: { ...text, default: '1' } });
 const v2 = version({ both: text, two: { ...text, default: '2' }, new: text }, { name: 'v2', storage: false });
 const oddsV2 = odds.replace('v1', 'v2');
 
-it('keeps of an object what the version knows in which it is stored', async () => {
+it('keeps only the fields that the storage version defines', async () => {
   const h = await serving(v1, v2);
   const made = await h.must('POST', oddsV2, odd({ both: 'a', new: 'b' }, { apiVersion: 'example.com/v2' }));
   expect(made['spec']).toEqual({ both: 'a' });
   expect((await h.must('GET', `${odds}/a`))['spec']).toEqual({ both: 'a', one: '1' });
 });
 
-it('shows an object without the defaults of the version in which it is only read', async () => {
+it('does not apply the defaults of a version that is only read', async () => {
   const h = await serving(v1, v2);
   await h.must('POST', odds, odd({ both: 'a' }));
   expect((await h.must('GET', `${oddsV2}/a`))['spec']).toEqual({ both: 'a' });
 });
 
-it('tells in discovery that all versions are stored alike, and of which version a status is', async () => {
+it('publishes one storage version hash for all versions, and the version of a status', async () => {
   const h = await serving({ ...v1, subresources: { status: {} } }, v2);
   const hashOf = async (name: string): Promise<string> =>
     (await h.must('GET', `/apis/example.com/${name}`))['resources'][0].storageVersionHash;

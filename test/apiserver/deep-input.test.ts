@@ -70,7 +70,7 @@ describe.each([nestingMax - 10, nestingMax + 10, 3000, 50_000])('%i levels', (de
   });
 });
 
-it('refuses a patch that doubles its depth with each step', async () => {
+it('rejects a patch that doubles its depth with each operation', async () => {
   const copies = Array.from({ length: 16 }, (_, step) => ({
     op: 'copy',
     from: '/a',
@@ -81,11 +81,11 @@ it('refuses a patch that doubles its depth with each step', async () => {
 });
 
 it.each([
-  ['names nothing', 'data: *nobody'],
-  ['holds itself', 'data: &self { a: *self }'],
+  ['is undefined', 'data: *nobody'],
+  ['refers to itself', 'data: &self { a: *self }'],
   ['merges a number', 'a: &one 1\ndata: { <<: *one }'],
   ['multiplies', `a: &a [1]\nb: &b [${'*a,'.repeat(50)}]\ndata: [${'*b,'.repeat(50)}]`],
-])('refuses an alias that %s', async (_, text) => {
+])('rejects an alias that %s', async (_, text) => {
   expect(await send('POST', revisions, 'yaml', text)).toBe(400);
 });
 
@@ -93,10 +93,10 @@ it.each([
   ['a long sum', `${'1 + '.repeat(390)}1 > 0`, 201],
   ['a long path', `object${'.a'.repeat(790)} == 1`, 201],
   ['many parentheses', `${'('.repeat(245)}true${')'.repeat(245)}`, 201],
-  ['an endless sum', `${'1 + '.repeat(20_000)}1 > 0`, 422],
-  ['an endless path', `object${'.a'.repeat(20_000)} == 1`, 422],
-  ['an endless pattern', `'a'.matches('${'('.repeat(20_000)}a${')'.repeat(20_000)}')`, 422],
-])('answers to %s in CEL', async (_, expression, status) => {
+  ['an excessively long sum', `${'1 + '.repeat(20_000)}1 > 0`, 422],
+  ['an excessively long path', `object${'.a'.repeat(20_000)} == 1`, 422],
+  ['an excessively nested pattern', `'a'.matches('${'('.repeat(20_000)}a${')'.repeat(20_000)}')`, 422],
+])('handles %s in CEL', async (_, expression, status) => {
   const resourceRules = [{ apiGroups: [''], apiVersions: ['v1'], operations: ['*'], resources: ['pods'] }];
   const policy = {
     metadata: { name: 'p' },

@@ -37,15 +37,15 @@ async function defining(...options: Parameters<typeof definition>): Promise<Harn
   return h;
 }
 
-describe('a definition of what is built in', () => {
-  it('leaves the built-in kind in its place', async () => {
+describe('a definition that shadows a built-in resource', () => {
+  it('does not replace the built-in kind', async () => {
     const name = 'ingresses.networking.k8s.io';
     const h = await defining(undefined, {}, name);
     expect((await h.must('GET', `${definitions}/${name}`))['status'].acceptedNames.kind).toBe('Thing');
     expect((await h.must('GET', '/apis/networking.k8s.io/v1/ingresses'))['kind']).toBe('IngressList');
   });
 
-  it('takes none of its objects along', async () => {
+  it('does not delete built-in objects when it is deleted', async () => {
     const name = 'customresourcedefinitions.apiextensions.k8s.io';
     const h = await defining(undefined, { name: 'v2' }, name);
     await h.must('POST', definitions, definition());
@@ -62,7 +62,7 @@ describe('a definition of what is built in', () => {
 describe('a definition that is deleted', () => {
   const path = `${definitions}/things.example.com`;
 
-  it('takes its objects along though no version is served', async () => {
+  it('deletes its objects even if no version is served', async () => {
     const h = await defining();
     await h.must('POST', things, thing({}));
     await h.patch(path, definition(undefined, { served: false }));
@@ -73,7 +73,7 @@ describe('a definition that is deleted', () => {
     expect((await h.must('GET', things))['items']).toEqual([]);
   });
 
-  it('leaves the objects of its successor alone', async () => {
+  it('does not delete the objects of a new definition with the same name', async () => {
     const h = await defining();
     await h.must('POST', things, thing({}, { finalizers: ['example.com/stuck'] }));
     await h.must('DELETE', path);
@@ -87,7 +87,7 @@ describe('a definition that is deleted', () => {
   });
 });
 
-describe('what is made to keep the server busy', () => {
+describe('input that could take superlinear time', () => {
   const patienceMillis = 3_000;
   const noDuration = `${'11s'.repeat(30)}!`;
   const ruled = (rule: string): Json => ({ type: 'string', 'x-kubernetes-validations': [{ rule }] });
@@ -104,16 +104,16 @@ describe('what is made to keep the server busy', () => {
     ['a format', { type: 'string', format: 'duration' }, `${'1'.repeat(100_000)}!`],
     ['duration()', ruled("duration(self) > duration('1s')"), noDuration],
     ['double()', ruled('double(self) > 1.0'), `${'1'.repeat(100_000)}!`],
-  ])('is refused at once by %s', async (_, spec, value) => {
+  ])('is rejected quickly by %s', async (_, spec, value) => {
     expect(await statusOf(await defining({ spec }), 'POST', things, thing(value))).toBe(422);
   });
 
-  it('is taken at once by a format that passes over its end', async () => {
+  it('is accepted quickly by a format that ignores trailing text', async () => {
     const h = await defining({ spec: { type: 'string', format: 'duration' } });
     expect(await statusOf(h, 'POST', things, thing(noDuration))).toBe(201);
   });
 
-  it.each(['map', 'set'])('is a long %s that is soon compared with its former self', async (type) => {
+  it.each(['map', 'set'])('is compared quickly with its old value as a long %s', async (type) => {
     const keyed = { type: 'object', required: ['k'], properties: { k: { type: 'integer' } } };
     const list = {
       type: 'array',
@@ -135,7 +135,7 @@ describe('what is made to keep the server busy', () => {
     expect(await put(items.toReversed())).toBe(200);
   });
 
-  it('is refused at once as a schedule', async () => {
+  it('is rejected quickly as a schedule', async () => {
     const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'i' }] } };
     const spec = { schedule: `@every ${noDuration}`, jobTemplate: { spec: { template } } };
     const path = '/apis/batch/v1/namespaces/default/cronjobs';
@@ -144,7 +144,7 @@ describe('what is made to keep the server busy', () => {
 });
 
 describe('a custom object', () => {
-  it('is refused for a date-time that its rule cannot read', async () => {
+  it('is rejected for a date-time that its rule cannot parse', async () => {
     const [format, value] = ['date-time', '2020-01-01t00:00:00z'];
     const rules = [{ rule: 'self == self' }];
     const h = await defining({ spec: { type: 'string', format, 'x-kubernetes-validations': rules } });
@@ -152,14 +152,14 @@ describe('a custom object', () => {
     expect([status, json['message']]).toEqual([422, expect.stringContaining('evaluating rule')]);
   });
 
-  it('is refused in words that know whether there was an old value', async () => {
+  it('is rejected with a message that can test for an old value', async () => {
     const messageExpression = "oldSelf.hasValue() ? 'changed' : 'new'";
     const rules = [{ rule: 'oldSelf.hasValue()', optionalOldSelf: true, messageExpression }];
     const h = await defining({ spec: { type: 'string', 'x-kubernetes-validations': rules } });
     expect((await h.call('POST', things, thing('a'))).json['message']).toMatch(/: new$/);
   });
 
-  it('shows rules fields that are named by reserved words, and none that are null', async () => {
+  it('exposes fields with reserved names to rules, and hides null fields', async () => {
     const properties = { namespace: { type: 'string' }, none: { type: 'string', nullable: true } };
     const rule = "self.namespace == 'a' && self.__namespace__ == 'a' && !has(self.none)";
     const h = await defining({
@@ -174,7 +174,7 @@ describe('a custom object', () => {
     expect((await h.must('POST', things, thing([{ a: 1 }])))['spec']).toEqual([{ a: 1 }]);
   });
 
-  it.each(['', '/status'])('is the same in whatever order its keys are sent to it%s', async (below) => {
+  it.each(['', '/status'])('is unchanged by an update%s that only reorders keys', async (below) => {
     const h = await defining({ spec: anything, status: anything }, { subresources: { status: {} } });
     await h.must('POST', things, thing({ a: 1, b: 2 }));
     const { json: before } = await h.patch(`${things}/a/status`, { status: { a: 1, b: 2 } });
@@ -183,7 +183,7 @@ describe('a custom object', () => {
     expect(after['metadata'].resourceVersion).toBe(before['metadata'].resourceVersion);
   });
 
-  it('has a status that repeats no keys, and counts no less than nothing', async () => {
+  it('rejects a status with duplicate keys or negative replicas', async () => {
     const conditions = {
       type: 'array',
       'x-kubernetes-list-type': 'map',
@@ -205,7 +205,7 @@ describe('a custom object', () => {
   });
 });
 
-it('has no scale of an object without replicas, until somebody says how many', async () => {
+it('has no scale for an object without replicas until they are set', async () => {
   const scale = { specReplicasPath: '.spec.count', statusReplicasPath: '.status.count' };
   const h = await defining(undefined, { subresources: { scale } });
   await h.must('POST', things, thing({}));
@@ -218,7 +218,7 @@ it('has no scale of an object without replicas, until somebody says how many', a
   expect((await h.must('GET', path))['spec']).toEqual({});
 });
 
-it('serves a definition when its conversion webhook has a bundle that can be read, and lets it keep one', async () => {
+it('serves a definition only with a valid conversion CA bundle, which then cannot be made invalid', async () => {
   const h = await Harness.start();
   const path = `${definitions}/things.example.com`;
   const trusting = (pem: string): Json => {

@@ -17,7 +17,7 @@ describe('a DELETE', () => {
     );
   };
 
-  it('removes at once and says what', async () => {
+  it('removes the object at once and identifies it in a Status', async () => {
     const { metadata } = await h.must('POST', configMaps, configMap('a'));
     const { json } = await h.call('DELETE', `${configMaps}/a`);
     expect(json).toEqual({
@@ -30,7 +30,7 @@ describe('a DELETE', () => {
     expect((await h.call('DELETE', `${configMaps}/a`)).json['message']).toBe('configmaps "a" not found');
   });
 
-  it('of a Job warns those who do not say what becomes of its pods', async () => {
+  it('of a Job warns if no propagation policy is set', async () => {
     const jobs = '/apis/batch/v1/namespaces/default/jobs';
     const warningOf = async (query: string): Promise<string | undefined> =>
       (await h.call('DELETE', `${jobs}/j${query}`)).headers['warning'];
@@ -38,7 +38,7 @@ describe('a DELETE', () => {
     expect(await warningOf('?propagationPolicy=Orphan')).toBe(undefined);
   });
 
-  it('gives a running pod its grace, and the kubelet the last word', async () => {
+  it('gives a running pod a grace period and lets the kubelet remove it', async () => {
     await scheduled('p');
     const first = await h.must('DELETE', `${pods}/p`);
     expect(first['metadata']).toMatchObject({
@@ -64,7 +64,7 @@ describe('a DELETE', () => {
     expect((await h.get(`${pods}/p`)).status).toBe(404);
   });
 
-  it('changes nothing within a grace period, unless it shortens that', async () => {
+  it('changes nothing during a grace period, unless it shortens the period', async () => {
     await scheduled('p');
     await h.must('DELETE', `${pods}/p`);
     const finished = (await h.patch(`${pods}/p/status`, { status: { phase: 'Succeeded' } })).json;
@@ -77,13 +77,13 @@ describe('a DELETE', () => {
     });
   });
 
-  it('removes a pod at once that no node has', async () => {
+  it('removes an unscheduled pod at once', async () => {
     await h.must('POST', pods, pod('p'));
     await h.must('DELETE', `${pods}/p`);
     expect((await h.get(`${pods}/p`)).status).toBe(404);
   });
 
-  it('waits for finalizers, which nobody may add then', async () => {
+  it('waits for finalizers and allows no new ones', async () => {
     await h.must('POST', configMaps, configMap('a', {}, { finalizers: ['example.com/a', 'example.com/b'] }));
     const watch = await h.watch(`${configMaps}?watch=1`);
     const marked = await h.must('DELETE', `${configMaps}/a`);
@@ -98,7 +98,7 @@ describe('a DELETE', () => {
     expect(watch.summary()).toEqual(['ADDED a', 'MODIFIED a', 'MODIFIED a', 'DELETED a']);
   });
 
-  it('is only accepted for who says orphanDependents=false, while the object stays', async () => {
+  it('returns 202 for orphanDependents=false if the object remains', async () => {
     await h.must('POST', configMaps, configMap('held', {}, { finalizers: ['example.com/a'] }));
     await h.must('POST', configMaps, configMap('free'));
     const statusOf = async (name: string): Promise<number> =>
@@ -106,14 +106,14 @@ describe('a DELETE', () => {
     expect([await statusOf('held'), await statusOf('free')]).toEqual([202, 200]);
   });
 
-  it('never meets the finalizers of two policies', async () => {
+  it('never sees both cascading finalizers, because validation rejects them', async () => {
     const finalizers = ['orphan', 'foregroundDeletion'];
     expect((await h.call('POST', configMaps, configMap('h', {}, { finalizers }))).json['message']).toBe(
       'ConfigMap "h" is invalid: metadata.finalizers: Invalid value: ["orphan","foregroundDeletion"]: finalizer orphan and foregroundDeletion cannot be both set',
     );
   });
 
-  it('is refused when it was meant for another version', async () => {
+  it('is rejected if the resourceVersion precondition fails', async () => {
     await h.must('POST', configMaps, configMap('a'));
     const { json } = await h.call('DELETE', `${configMaps}/a`, { preconditions: { resourceVersion: '1' } });
     expect(json).toMatchObject({ code: 409, reason: 'Conflict' });
@@ -146,11 +146,11 @@ describe('a DELETE', () => {
       ['Orphan', undefined, '?propagationPolicy=Orphan', ['example.com/mine', 'orphan']],
       ["the kind's own policy", undefined, '', ['example.com/mine', 'orphan']],
       ['the deprecated orphanDependents', { orphanDependents: false }, '', ['example.com/mine']],
-    ])('tells the garbage collector: %s', async (_name, body, query, finalizers) => {
+    ])('sets the finalizer for the garbage collector: %s', async (_name, body, query, finalizers) => {
       expect(await finalizersAfter(body, query)).toEqual(finalizers);
     });
 
-    it('lets a second DELETE change the first ones mind', async () => {
+    it('lets a second DELETE change the propagation policy', async () => {
       await finalizersAfter({ propagationPolicy: 'Foreground' });
       expect(await finalizersAfter(undefined)).toEqual(['example.com/mine', 'foregroundDeletion']);
       expect(await finalizersAfter({ propagationPolicy: 'Background' })).toEqual(['example.com/mine']);
@@ -158,12 +158,12 @@ describe('a DELETE', () => {
       expect((await h.get(`${controllers}/web`)).status).toBe(404);
     });
 
-    it('refuses a policy that is none', async () => {
+    it('rejects an invalid propagation policy', async () => {
       expect((await h.call('DELETE', `${controllers}/web?propagationPolicy=Sideways`)).status).toBe(422);
     });
   });
 
-  it('of a namespace ends it in two steps, and nothing is made in it meanwhile', async () => {
+  it('of a namespace takes two steps and blocks new objects in between', async () => {
     const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'n' } };
     await h.must('POST', '/api/v1/namespaces', namespace);
     await h.must('POST', '/api/v1/namespaces/n/configmaps', configMap('a'));
@@ -186,7 +186,7 @@ describe('a DELETE', () => {
   });
 });
 
-it.each([3e11, 1e13])('a pod that is given %d seconds ends at a time that can be read', async (seconds) => {
+it.each([3e11, 1e13])('a grace period of %d seconds gives a valid deletionTimestamp', async (seconds) => {
   const h = await Harness.start();
   await h.must('POST', pods, pod('p', { spec: { nodeName: 'n1', terminationGracePeriodSeconds: seconds } }));
   const { metadata } = await h.must('DELETE', `${pods}/p`);
@@ -195,7 +195,7 @@ it.each([3e11, 1e13])('a pod that is given %d seconds ends at a time that can be
   expect((await h.get(`${pods}/p`)).status).toBe(404);
 });
 
-it('a collection is deleted as far as its limit says', async () => {
+it('deleting a collection honours its limit', async () => {
   const h = await Harness.start();
   for (const name of 'abc') await h.must('POST', configMaps, configMap(name));
   const { metadata } = await h.must('DELETE', `${configMaps}?limit=1`);
@@ -203,14 +203,14 @@ it('a collection is deleted as far as its limit says', async () => {
   expect((await h.get(configMaps)).json['items']).toMatchObject([{ metadata: { name: 'c' } }]);
 });
 
-it.each(['uid', 'resourceVersion'])('an empty %s as a precondition holds for no object', async (field) => {
+it.each(['uid', 'resourceVersion'])('an empty %s precondition matches no object', async (field) => {
   const h = await Harness.start();
   await h.must('POST', configMaps, configMap('a'));
   expect((await h.call('DELETE', `${configMaps}/a`, { preconditions: { [field]: '' } })).status).toBe(409);
 });
 
 it.each(['api/v1', 'apis/events.k8s.io/v1'])(
-  'an event of %s waits for no garbage collector',
+  'an event of %s does not wait for the garbage collector',
   async (version) => {
     const h = await Harness.start();
     const event = { metadata: { name: 'e' }, involvedObject: { namespace: 'default' } };
@@ -224,7 +224,7 @@ it.each(['api/v1', 'apis/events.k8s.io/v1'])(
 it.each([
   ['serviceaccounts', {}],
   ['services', { spec: { ports: [{ port: 80 }] } }],
-])('one of %s is shown as it was when it is gone', async (plural, rest) => {
+])('deleting one of %s returns its last state', async (plural, rest) => {
   const h = await Harness.start();
   const path = `/api/v1/namespaces/default/${plural}`;
   const made = await h.must('POST', path, { metadata: { name: 'a' }, ...rest });
@@ -232,7 +232,7 @@ it.each([
   expect(await h.must('DELETE', `${path}/a`)).toEqual({ ...made, metadata });
 });
 
-it('what was deleted does not come back when its last reader writes', async () => {
+it('an update does not recreate a deleted object', async () => {
   const h = await Harness.start();
   const path = '/api/v1/namespaces/default/services/a';
   const made = await h.must('PUT', path, { metadata: { name: 'a' }, spec: { ports: [{ port: 80 }] } });
@@ -240,7 +240,7 @@ it('what was deleted does not come back when its last reader writes', async () =
   expect((await h.call('PUT', path, made)).status).toBe(409);
 });
 
-it('finalizers that come too late are named in order, each once', async () => {
+it('finalizers added after deletion are reported sorted and without duplicates', async () => {
   const h = await Harness.start();
   await h.must('POST', configMaps, configMap('a', {}, { finalizers: ['a.io/a'] }));
   await h.must('DELETE', `${configMaps}/a`);
@@ -250,7 +250,7 @@ it('finalizers that come too late are named in order, each once', async () => {
   expect(json['message']).toContain('found new finalizers []string{"a.io/b", "a.io/c"}');
 });
 
-it('the first DELETE of a namespace marks it though nothing holds it, and later ones wait until it is empty', async () => {
+it('the first DELETE of a namespace only marks it, and later ones wait until it is empty', async () => {
   const h = await Harness.start();
   const [free, held] = ['/api/v1/namespaces/free', '/api/v1/namespaces/held'];
   for (const name of ['free', 'held']) await h.must('POST', '/api/v1/namespaces', { metadata: { name } });
@@ -263,7 +263,7 @@ it('the first DELETE of a namespace marks it though nothing holds it, and later 
   expect(await h.must('DELETE', held, { propagationPolicy: 'Orphan' })).toEqual(marked);
 });
 
-it('a collection that is deleted is shown as it was before', async () => {
+it('deleting a collection returns the objects as they were before', async () => {
   const h = await Harness.start();
   const { metadata } = await h.must('POST', configMaps, configMap('a', {}, { finalizers: ['a.io/a'] }));
   expect((await h.must('DELETE', configMaps))['items'][0].metadata).toEqual(metadata);
@@ -276,7 +276,7 @@ it.each(['uid', 'resourceVersion'])('a %s in the query is a precondition too', a
   await h.must('DELETE', `${configMaps}/a?${field}=${metadata[field]}`);
 });
 
-it('a pod that waited only for its dependents is shown as it was when a second DELETE ends it', async () => {
+it('a second DELETE that removes a pod waiting for its dependents returns its previous state', async () => {
   const h = await Harness.start();
   await h.must('POST', pods, pod('p'));
   await h.must('DELETE', `${pods}/p?propagationPolicy=Foreground`);
@@ -315,7 +315,7 @@ describe('a pod whose grace period becomes 0', () => {
     expect(await h.must('GET', `${pods}/p`)).toEqual(created);
   });
 
-  it('does not take with it a pod that is created between the two writes', async () => {
+  it('does not delete a pod that is created between the two writes', async () => {
     const h = await Harness.start();
     const first = await h.must('POST', pods, pod('p'));
     let second;

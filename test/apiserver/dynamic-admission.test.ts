@@ -83,7 +83,7 @@ function creation(
 const namespaces = [{ metadata: { name: 'n', labels: { on: 'yes' } } }];
 const rules = [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['configmaps'] }];
 
-describe('policies that are expressions', () => {
+describe('admission policies', () => {
   const cluster = (spec: Json, binding: Json = {}): AdmissionContext =>
     contextOf({
       namespaces,
@@ -107,7 +107,7 @@ describe('policies that are expressions', () => {
     }
   };
 
-  it('refuse what breaks them, in the words of their author', async () => {
+  it('deny a violating request with the message of the policy', async () => {
     const context = cluster({
       variables: [{ name: 'n', expression: 'size(object.data)' }],
       validations: [
@@ -127,7 +127,7 @@ describe('policies that are expressions', () => {
     });
   });
 
-  it('fail as they say when an expression does', async () => {
+  it('apply their failure policy when an expression fails', async () => {
     const validations = [{ expression: 'object.data.none == "x"' }];
     const status = await refusalOf(cluster({ validations }), creation({ a: '1' }));
     expect(status!['message']).toContain(
@@ -137,7 +137,7 @@ describe('policies that are expressions', () => {
     expect(await refusalOf(open, creation({ a: '1' }))).toBeUndefined();
   });
 
-  it('have one budget for all their expressions', async () => {
+  it('share one cost budget among their expressions', async () => {
     // This has a CEL cost of 810,000 but runs quickly.
     const dear = { name: 'c', expression: 'object.data.a.contains(object.data.a)' };
     const messageOf = async (spec: Json): Promise<unknown> =>
@@ -148,7 +148,7 @@ describe('policies that are expressions', () => {
     expect(await messageOf({ matchConditions: times(4) })).toContain('running out of cost budget');
   });
 
-  it('are about what they match, and may only warn', async () => {
+  it('apply only to matching requests, and can warn instead of denying', async () => {
     const validations = [{ expression: 'false' }];
     const elsewhere = { matchResources: { namespaceSelector: { matchLabels: { on: 'no' } } } };
     expect(await refusalOf(cluster({ validations }, elsewhere), creation({}))).toBeUndefined();
@@ -174,7 +174,7 @@ describe('policies that are expressions', () => {
     expect((await refusalOf(bound('none'), creation({})))!['message']).toContain('no params found');
   });
 
-  it('change objects by parts and by patches', async () => {
+  it('mutate objects with apply configurations and JSON patches', async () => {
     const context = contextOf({
       namespaces,
       mutatingadmissionpolicies: [
@@ -218,7 +218,7 @@ describe('webhooks', () => {
     patch: Buffer.from(JSON.stringify([{ op: 'add', path, value }])).toString('base64'),
   });
 
-  it('change an object one after the other; who wants to, sees what came later', async () => {
+  it('mutate in sequence, and are reinvoked after later changes if they ask for it', async () => {
     const seen: string[] = [];
     const configurations = [
       {
@@ -246,7 +246,7 @@ describe('webhooks', () => {
     expect(seen).toEqual(['a', 'a,b']);
   });
 
-  it('refuse, warn, and fail as they are told', async () => {
+  it('can deny, warn, and fail open or closed', async () => {
     const answers: Readonly<Record<string, () => Json>> = {
       '/no': () => ({ allowed: false, status: { message: 'not today', code: 403 }, warnings: ['careful'] }),
     };

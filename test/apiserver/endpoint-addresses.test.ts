@@ -4,7 +4,7 @@ import { leasedAddresses } from '../../src/apiserver/presence/endpoint-addresses
 import { StoreCluster } from '../etcd/store-cluster.ts';
 
 describe('the addresses of API servers', () => {
-  it('stay without a write while they are renewed, go when not, and come back', async () => {
+  it('renew without a write, expire if not renewed, and can return', async () => {
     const cluster = new StoreCluster(1);
     const leader = await cluster.elect();
     const addresses = leasedAddresses(cluster.client(leader));
@@ -18,7 +18,7 @@ describe('the addresses of API servers', () => {
       await renew('a');
     }
     expect(await renew('a')).toEqual(['a']);
-    expect(store.revision, 'only the end of b').toBe(before + 1);
+    expect(store.revision, 'only the expiry of b').toBe(before + 1);
     expect(await renew('b')).toEqual(['a', 'b']);
   });
 });

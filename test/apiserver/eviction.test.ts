@@ -31,7 +31,7 @@ it('the eviction of a pod with two budgets fails', async () => {
   expect([status, json['message']]).toEqual([500, expect.stringContaining('more than one')]);
 });
 
-it('an eviction that means another pod leaves the budget alone', async () => {
+it('an eviction whose UID precondition fails does not change the budget', async () => {
   await makeBudget('a', 3);
   const allowed = async (): Promise<unknown> =>
     (await h.get(`${budgets}/a`)).json['status'].disruptionsAllowed;
@@ -39,7 +39,7 @@ it('an eviction that means another pod leaves the budget alone', async () => {
   expect([(await evict()).status, await allowed()]).toEqual([201, 2]);
 });
 
-it('the last eviction that a budget allows says so, and the evictor owns nothing', async () => {
+it('the last allowed eviction updates the budget condition, and the evictor owns no fields', async () => {
   await makeBudget('a', 1);
   await h.must('POST', `${pods}/p/eviction?fieldManager=evictor`, { metadata: { name: 'p' } });
   const [budget, evicted] = [await h.get(`${budgets}/a`), await h.get(`${pods}/p`)];
@@ -51,7 +51,7 @@ it('the last eviction that a budget allows says so, and the evictor owns nothing
   expect(budget.text + evicted.text).not.toContain('evictor');
 });
 
-it('takes an eviction of policy/v1beta1, and of no other version', async () => {
+it('accepts an eviction of policy/v1beta1 but not of an unknown version', async () => {
   const status = async (apiVersion: string): Promise<number> =>
     (await h.call('POST', `${pods}/p/eviction`, { apiVersion, kind: 'Eviction', metadata: { name: 'p' } }))
       .status;

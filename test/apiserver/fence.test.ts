@@ -28,8 +28,8 @@ async function change(h: Harness, { spec }: Json): Promise<void> {
   expect((await h.patch(`${leases}/boss`, { spec })).status).toBe(200);
 }
 
-describe('a write in the name of a leader', () => {
-  it('is refused once somebody else leads, whatever it does; others never notice', async () => {
+describe('a write with a fencing token', () => {
+  it('is rejected for every verb once the leader has changed, while other writes succeed', async () => {
     const h = await Harness.start();
     const [a, b] = [held('a b', 0), held('b', 1)];
     await h.must('POST', leases, a);
@@ -55,7 +55,7 @@ describe('a write in the name of a leader', () => {
     await h.must('PUT', `${maps}/two`, named('two', { k: 'anybody' }));
   });
 
-  it('is refused when nobody leads, or the same one again', async () => {
+  it('is rejected if there is no leader, or the same holder has a new term', async () => {
     const h = await Harness.start();
     await h.must('POST', leases, held('a', 0));
     await change(h, held('', 0));
@@ -67,7 +67,7 @@ describe('a write in the name of a leader', () => {
     expect((await h.call('POST', maps, named('two'), as(held('a', 1)))).status).toBe(409);
   });
 
-  it('has a conflict of its own told as before, and says what a turn is', async () => {
+  it('reports its own conflicts normally, and is rejected if the token is malformed', async () => {
     const h = await Harness.start();
     const a = held('a', 0);
     await h.must('POST', leases, a);

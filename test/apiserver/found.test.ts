@@ -34,7 +34,7 @@ it.each([
   ],
   ['a Secret of the type constructor', `${core}/secrets`, { metadata, type: 'constructor' }, 201],
   [
-    'a quota of that scope',
+    'a quota with the scope constructor',
     `${core}/resourcequotas`,
     { metadata, spec: { hard: { pods: '1' }, scopes: ['constructor'] } },
     422,
@@ -46,11 +46,11 @@ it.each([
     { metadata, spec: { selector: { a: '*' }, template: { spec: podSpec() } } },
     422,
   ],
-])('answers to %s', async (_, path, object, status) => {
+])('responds correctly to %s', async (_, path, object, status) => {
   expect((await api.call('POST', path, object)).status).toBe(status);
 });
 
-it('asks a webhook without rules about nothing', async () => {
+it('never calls a webhook that has no rules', async () => {
   const clientConfig = { service: { namespace: 'default', name: 'nobody' } };
   const webhooks = [
     { name: 'a.example.com', clientConfig, sideEffects: 'None', admissionReviewVersions: ['v1'] },
@@ -63,7 +63,7 @@ it('asks a webhook without rules about nothing', async () => {
   expect((await api.call('POST', `${core}/configmaps`, { metadata })).status).toBe(201);
 });
 
-it('gives admin access to devices only where the namespace is labelled for it', async () => {
+it('allows admin access to devices only in a labelled namespace', async () => {
   const requests = [{ name: 'a', exactly: { deviceClassName: 'c', adminAccess: true } }];
   const claim = () =>
     api.call('POST', '/apis/resource.k8s.io/v1/namespaces/default/resourceclaims', {
@@ -77,7 +77,7 @@ it('gives admin access to devices only where the namespace is labelled for it', 
 });
 
 describe('a new pod', () => {
-  it('has its label keys in its selectors', async () => {
+  it('has its label keys merged into its affinity selectors', async () => {
     const term = { topologyKey: 'zone', labelSelector: {}, mismatchLabelKeys: ['track', 'none'] };
     const { spec } = await makePod(
       podSpec({ affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } }),
@@ -89,12 +89,12 @@ describe('a new pod', () => {
     );
   });
 
-  it('says that it waits at a gate', async () => {
+  it('reports that it has a scheduling gate', async () => {
     const { status } = await makePod(podSpec({ schedulingGates: [{ name: 'a' }] }));
     expect(status.conditions).toMatchObject([{ type: 'PodScheduled', reason: 'SchedulingGated' }]);
   });
 
-  it('asks for thousandths, and may have a budget for one resource', async () => {
+  it('has its requests rounded up to thousandths, and may set pod-level requests for one resource', async () => {
     const { spec } = await makePod(
       podSpec({ resources: { requests: { cpu: '1' } } }, { requests: { cpu: '0.0015', memory: '1Gi' } }),
     );
@@ -102,7 +102,7 @@ describe('a new pod', () => {
   });
 });
 
-it('says in an evicted pod that it was, unless another pod was meant or nothing is to happen', async () => {
+it('marks an evicted pod, unless a precondition fails or it is a dry run', async () => {
   await makePod(podSpec({ nodeName: 'n1' }));
   const evict = async (deleteOptions: object): Promise<readonly [number, boolean]> => {
     const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata, deleteOptions };

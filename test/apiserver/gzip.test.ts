@@ -18,7 +18,7 @@ beforeAll(async () => {
   await harness.must('POST', configMaps, configMap('short', { a: 'x'.repeat(127 * 1024) }));
 });
 
-it.each([configMaps, `${configMaps}/long`])('compresses %s for who accepts it', async (path) => {
+it.each([configMaps, `${configMaps}/long`])('compresses %s for a client that accepts gzip', async (path) => {
   const response = await harness.respond('GET', path, undefined, { headers });
   expect(response.headers).toMatchObject({ 'content-encoding': 'gzip', vary: 'Accept-Encoding' });
   expect(response.headers).not.toHaveProperty('content-length');
@@ -30,14 +30,14 @@ it.each([
   [`${configMaps}/short`, 'gzip'],
   [`${configMaps}?watch=true`, 'gzip'],
   [configMaps, 'gzip;q=0'],
-])('leaves %s as it is for who accepts %s', async (path, accepted) => {
+])('does not compress %s for Accept-Encoding %s', async (path, accepted) => {
   const response = await harness.respond('GET', path, undefined, {
     headers: { 'accept-encoding': accepted },
   });
   expect(response.headers).not.toHaveProperty('content-encoding');
 });
 
-it('compresses little more than is read, and lets go when the client leaves', async () => {
+it('compresses little more than is read, and closes the source when the client disconnects', async () => {
   const chunk = randomBytes(64 * 1024);
   const source = { chunks: 0, isClosed: false };
   async function* body(): AsyncGenerator<Uint8Array> {
@@ -59,7 +59,7 @@ it('compresses little more than is read, and lets go when the client leaves', as
   await vi.waitFor(() => expect(source.isClosed).toBe(true));
 });
 
-it('compresses a chunk once, wherever it stands in an answer', async () => {
+it('compresses a shared chunk once, wherever it is in a response', async () => {
   const [shared, own] = [Buffer.from('shared'.repeat(30_000)), Buffer.from('own')];
   const compressed = async (...chunks: readonly Buffer[]): Promise<readonly Uint8Array[]> => {
     const whole = Buffer.concat(chunks);

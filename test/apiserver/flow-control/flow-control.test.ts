@@ -16,7 +16,7 @@ const settings = { seats: 4, queues: 64, handSize: 6, queueLengthLimit: 50 };
 const serviceMillis = 10;
 
 describe('fair queues', () => {
-  it('keep the latency of others within twice its usual while one user floods the server', async () => {
+  it('keep the latency of other users within twice the normal value while one user floods the server', async () => {
     const clock = new ManualClock();
     const queues = new FairQueues(clock, settings);
     const request = async (user: string): Promise<number | undefined> => {
@@ -38,10 +38,12 @@ describe('fair queues', () => {
     expect(Math.max(...latencies)).toBeLessThanOrEqual(2 * serviceMillis);
     const answers = await Promise.all(flood);
     const served = answers.filter((millis) => millis !== undefined).length;
-    expect(served, 'its own queues full, and no more').toBe(settings.seats + 6 * settings.queueLengthLimit);
+    expect(served, 'the flood fills only its own queues').toBe(
+      settings.seats + 6 * settings.queueLengthLimit,
+    );
   });
 
-  it('give a free seat to who has had least, whoever else waits for the next turn', async () => {
+  it('give a free seat to the flow with the least seat time, ahead of queued requests', async () => {
     const clock = new ManualClock();
     const queues = new FairQueues(clock, settings);
     const seated: { readonly user: string; readonly seat: Seat | undefined }[] = [];
@@ -57,7 +59,7 @@ describe('fair queues', () => {
     expect(seated.map(({ user }) => user).indexOf('other')).toBe(settings.seats);
   });
 
-  it('deal each flow different queues, always the same', () => {
+  it('deal each flow a stable hand of distinct queues', () => {
     fc.assert(
       fc.property(
         fc.string(),
@@ -74,7 +76,7 @@ describe('fair queues', () => {
   });
 });
 
-describe('the seats of a server', () => {
+describe('seat allocation', () => {
   const claims = fc.array(
     fc
       .tuple(fc.nat(100), fc.nat(100), fc.nat(200), fc.double({ min: 0, max: 300, noNaN: true }))
@@ -85,7 +87,7 @@ describe('the seats of a server', () => {
     { minLength: 1, maxLength: 10 },
   );
 
-  it('are all given out, to each what he needs and no more than he may have', () => {
+  it('distributes all seats within the needs and the limits of each level', () => {
     fc.assert(
       fc.property(fc.nat(2_000), claims, (seats, asked) => {
         const shares = shareSeats(seats, asked);
@@ -105,7 +107,7 @@ describe('the seats of a server', () => {
     );
   });
 
-  it('are lent by levels that have nothing to do, and taken back', async () => {
+  it('lends the seats of idle levels and reclaims them', async () => {
     const clock = new ManualClock();
     const level = (name: string, more: Json) => ({
       metadata: { name },
@@ -137,19 +139,19 @@ describe('the seats of a server', () => {
     };
     ask('busy', 30);
     await clock.advance(1);
-    expect(served, 'its own').toBe(10);
+    expect(served, 'its nominal seats').toBe(10);
     await pass();
-    expect(served, 'and half as many as it has, borrowed').toBe(15);
+    expect(served, 'plus 50% borrowed').toBe(15);
     ask('idle', 10);
     await clock.advance(1);
-    expect(served, 'what it has not lent').toBeLessThan(10);
+    expect(served, 'only the seats that it has not lent').toBeLessThan(10);
     await pass();
-    expect(served, 'all that is its own').toBe(10);
+    expect(served, 'all of its nominal seats').toBe(10);
   });
 });
 
 describe('the server', () => {
-  it('names the schema and the level of a request, and turns away what is too much', async () => {
+  it('reports the flow schema and priority level, and rejects excess requests', async () => {
     const h = await Harness.start();
     await settle();
     const group = '/apis/flowcontrol.apiserver.k8s.io/v1';
@@ -178,7 +180,7 @@ describe('the server', () => {
 describe('a flood', () => {
   const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-  it('has one answer in each turn of the event loop, and others are heard in between', async () => {
+  it('gets one response per event loop iteration, and other users are served in between', async () => {
     const h = await Harness.start({ more: { authorizationMode: ['AlwaysAllow'] } });
     const path = '/api/v1/namespaces';
     let now = h.platform.clock.monotonicMillis();
@@ -227,7 +229,7 @@ describe('a flood', () => {
     await Promise.all(flood);
   });
 
-  it('is not starved by one of those who never wait', async () => {
+  it('is not starved by a flood of exempt requests', async () => {
     const h = await Harness.start({ more: { authorizationMode: ['AlwaysAllow'] } });
     const path = '/api/v1/namespaces?resourceVersion=0';
     let answered = 0;
@@ -247,7 +249,7 @@ describe('a flood', () => {
     await Promise.all(flood);
   });
 
-  it('does not hold back what the store has answered to others', async () => {
+  it('does not delay the completed requests of other users', async () => {
     const h = await Harness.start({ more: { authorizationMode: ['AlwaysAllow'] } });
     const packet = deferred<void>();
     h.etcd.beforeTxn = () => packet.promise;
@@ -272,7 +274,7 @@ describe('a flood', () => {
 
 describeRecorded('the defaults', () => {
   for (const resource of ['flowschemas', 'prioritylevelconfigurations']) {
-    it(`are the ${resource} of a real server`, () => {
+    it(`are the ${resource} of kube-apiserver`, () => {
       const { items } = recordedJson(`recorded/golden/${resource}.json`) as { items: Json[] };
       const real = items.map(({ metadata, spec }) => [metadata.name, metadata.annotations, spec]);
       const ours = flowControlObjects
@@ -284,7 +286,7 @@ describeRecorded('the defaults', () => {
   }
 });
 
-it('a flow schema says whether its priority level exists', async () => {
+it('a flow schema reports whether its priority level exists', async () => {
   const harness = await Harness.start();
   const group = '/apis/flowcontrol.apiserver.k8s.io/v1';
   const conditions = async () =>
