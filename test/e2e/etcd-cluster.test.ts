@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { must } from '../../src/base/assert.ts';
 import { requires } from '../requirements.ts';
 import { EtcdProcess, freePorts, startCluster, type EtcdOptions, type Ports } from './etcd-process.ts';
-import { etcdctl, etcdctlOk, eventually, gateway, hashesOf, runDrydock, Writers } from './etcd-tools.ts';
+import { etcdctl, etcdctlOk, eventually, gateway, fetchHashes, runDrydock, Writers } from './etcd-tools.ts';
 
 /**
  * Adds, removes, kills and replaces members of real `drydock etcd` clusters under continuous writes. No
@@ -19,18 +19,18 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).toReversed()) await cleanup();
 });
 
-function ended<T extends EtcdProcess | Writers>(one: T): T {
+function closeAfterTest<T extends EtcdProcess | Writers>(one: T): T {
   cleanups.push(() => (one instanceof Writers ? one.stop() : one.close()));
   return one;
 }
 
-async function clusterOf(count: number, flags: readonly string[] = []): Promise<EtcdProcess[]> {
+async function startTestCluster(count: number, flags: readonly string[] = []): Promise<EtcdProcess[]> {
   const members = await startCluster('drydock', count, flags);
-  for (const member of members) ended(member);
+  for (const member of members) closeAfterTest(member);
   return members;
 }
 
-interface Listed {
+interface MemberList {
   readonly members: readonly {
     readonly ID: string;
     readonly name?: string;
@@ -40,10 +40,10 @@ interface Listed {
 }
 
 /** Returns the membership as `member` sees it, with IDs in the hexadecimal form that etcdctl accepts. */
-async function listed(
+async function listMembers(
   member: EtcdProcess,
 ): Promise<{ id: string; name: string; peerUrl: string; learner: boolean }[]> {
-  const { members } = await gateway<Listed>(member, '/v3/cluster/member/list', {});
+  const { members } = await gateway<MemberList>(member, '/v3/cluster/member/list', {});
   return members.map(({ ID, name = '', peerURLs, isLearner = false }) => ({
     id: BigInt(ID).toString(16),
     name,
@@ -52,15 +52,15 @@ async function listed(
   }));
 }
 
-async function idOf(member: EtcdProcess, seenBy: EtcdProcess): Promise<string> {
-  const found = (await listed(seenBy)).find(({ peerUrl }) => peerUrl === member.peerUrl);
+async function findMemberId(member: EtcdProcess, seenBy: EtcdProcess): Promise<string> {
+  const found = (await listMembers(seenBy)).find(({ peerUrl }) => peerUrl === member.peerUrl);
   return must(found, `${member.name} is a member`).id;
 }
 
-async function leaderOf(members: readonly EtcdProcess[]): Promise<EtcdProcess> {
+async function findLeader(members: readonly EtcdProcess[]): Promise<EtcdProcess> {
   return await eventually('a leader', async () => {
     const status = await gateway<{ leader: string }>(must(members[0]), '/v3/maintenance/status', {});
-    const leading = (await listed(must(members[0]))).find(
+    const leading = (await listMembers(must(members[0]))).find(
       ({ id }) => id === BigInt(status.leader).toString(16),
     );
     return must(members.find(({ name }) => name === leading?.name));
@@ -70,7 +70,7 @@ async function leaderOf(members: readonly EtcdProcess[]): Promise<EtcdProcess> {
 /**
  * Creates a member with the flags that `etcdctl member add` prints: all members listed, and state `existing`.
  */
-async function newcomer(
+async function createJoiningMember(
   name: string,
   members: readonly EtcdProcess[],
   ports: Ports | undefined = undefined,
@@ -81,7 +81,7 @@ async function newcomer(
     ...members.map((one) => `${one.name}=${one.peerUrl}`),
     `${name}=http://127.0.0.1:${own.peer}`,
   ];
-  return ended(
+  return closeAfterTest(
     await EtcdProcess.create({
       flavour: 'drydock',
       name,
@@ -104,41 +104,41 @@ async function add(via: EtcdProcess, member: EtcdProcess, ...flags: readonly str
 }
 
 async function expectEqual(members: readonly EtcdProcess[]): Promise<void> {
-  const hashes = await hashesOf(members);
+  const hashes = await fetchHashes(members);
   expect(new Set(hashes.values()).size, JSON.stringify([...hashes])).toBe(1);
 }
 
 describe('a drydock etcd cluster that is reconfigured under load', requires('etcdctl'), () => {
   it('grows from one member to three with a learner and a voter, removes its first leader, and replaces a member', async () => {
-    const first = must((await clusterOf(1))[0]);
-    const writers = ended(new Writers([first]));
+    const first = must((await startTestCluster(1))[0]);
+    const writers = closeAfterTest(new Writers([first]));
     await writers.progress();
 
-    const second = await newcomer('second', [first]);
+    const second = await createJoiningMember('second', [first]);
     await add(first, second, '--learner');
     await second.start();
     // The leader rejects the promotion until the learner has caught up.
     await eventually('the promotion', async () => {
-      await etcdctlOk(first, 'member', 'promote', await idOf(second, first));
+      await etcdctlOk(first, 'member', 'promote', await findMemberId(second, first));
     });
-    writers.turnTo([first, second]);
+    writers.switchTo([first, second]);
     await writers.progress();
 
-    const third = await newcomer('third', [first, second]);
+    const third = await createJoiningMember('third', [first, second]);
     await add(first, third);
     await third.start();
-    writers.turnTo([first, second, third]);
+    writers.switchTo([first, second, third]);
     await writers.progress();
-    expect((await listed(third)).map(({ name, learner }) => [name, learner]).toSorted()).toEqual([
+    expect((await listMembers(third)).map(({ name, learner }) => [name, learner]).toSorted()).toEqual([
       [first.name, false],
       ['second', false],
       ['third', false],
     ]);
 
     // Remove the first member, which is the leader, through another member.
-    expect((await leaderOf([first, second, third])).name).toBe(first.name);
-    writers.turnTo([second, third]);
-    const removed = await idOf(first, second);
+    expect((await findLeader([first, second, third])).name).toBe(first.name);
+    writers.switchTo([second, third]);
+    const removed = await findMemberId(first, second);
     await eventually('the removal', () => etcdctlOk(second, 'member', 'remove', removed));
     await eventually('the removed member to exit', async () => expect(first.running).toBe(false));
     expect(first.exitCode).toBe(1);
@@ -150,17 +150,17 @@ describe('a drydock etcd cluster that is reconfigured under load', requires('etc
     );
 
     // Add a fourth member. Then the third loses its disk and is replaced under the same name and address.
-    const fourth = await newcomer('fourth', [second, third]);
+    const fourth = await createJoiningMember('fourth', [second, third]);
     await add(second, fourth);
     await fourth.start();
-    writers.turnTo([second, fourth]);
+    writers.switchTo([second, fourth]);
     await third.stop('SIGKILL');
     rmSync(third.dataDirectory, { recursive: true });
-    await etcdctlOk(second, 'member', 'remove', await idOf(third, second));
-    const replacement = await newcomer('third', [second, fourth], third.ports);
+    await etcdctlOk(second, 'member', 'remove', await findMemberId(third, second));
+    const replacement = await createJoiningMember('third', [second, fourth], third.ports);
     await add(second, replacement);
     await replacement.start();
-    writers.turnTo([second, fourth, replacement]);
+    writers.switchTo([second, fourth, replacement]);
     await writers.progress();
     await writers.stop();
     for (const member of [second, fourth, replacement]) await writers.check(member);
@@ -168,16 +168,16 @@ describe('a drydock etcd cluster that is reconfigured under load', requires('etc
   }, 120_000);
 
   it('loses no write when its leader, a follower and then all members are killed', async () => {
-    const members = await clusterOf(3, ['--snapshot-count=200']);
-    const writers = ended(new Writers(members));
+    const members = await startTestCluster(3, ['--snapshot-count=200']);
+    const writers = closeAfterTest(new Writers(members));
     await writers.progress();
 
-    const leader = await leaderOf(members);
+    const leader = await findLeader(members);
     await leader.stop('SIGKILL');
-    writers.turnTo(members.filter((member) => member !== leader));
+    writers.switchTo(members.filter((member) => member !== leader));
     await writers.progress();
     await leader.start();
-    writers.turnTo(members);
+    writers.switchTo(members);
 
     const follower = must(members.find((member) => member !== leader));
     await follower.stop('SIGKILL');
@@ -194,14 +194,14 @@ describe('a drydock etcd cluster that is reconfigured under load', requires('etc
   }, 120_000);
 
   it('of five members tolerates the loss of two, and recovers them', async () => {
-    const members = await clusterOf(5, ['--snapshot-count=100']);
-    const writers = ended(new Writers(members));
+    const members = await startTestCluster(5, ['--snapshot-count=100']);
+    const writers = closeAfterTest(new Writers(members));
     await writers.progress();
-    const leader = await leaderOf(members);
+    const leader = await findLeader(members);
     const lost = [leader, must(members.find((member) => member !== leader))];
     await Promise.all(lost.map((member) => member.stop('SIGKILL')));
     const left = members.filter((member) => !lost.includes(member));
-    writers.turnTo(left);
+    writers.switchTo(left);
     await writers.progress(200);
     // Losing a third member loses the quorum: no write is acknowledged, but serializable reads still succeed.
     const third = must(left[0]);
@@ -221,7 +221,7 @@ describe('a drydock etcd cluster that is reconfigured under load', requires('etc
     );
     expect(serializable.output).toContain('"Count" : 40');
     await Promise.all([third, ...lost].map((member) => member.start()));
-    writers.turnTo(members);
+    writers.switchTo(members);
     await writers.progress();
     await writers.stop();
     for (const member of members) await writers.check(member);
@@ -231,7 +231,7 @@ describe('a drydock etcd cluster that is reconfigured under load', requires('etc
 
 describe('a member of a drydock etcd cluster', () => {
   it('fails with a clear error if its token, ID or data belong to another cluster or member', async () => {
-    const members = await clusterOf(1);
+    const members = await startTestCluster(1);
     const one = must(members[0]);
     const flagsOf = (directory: string, ports: Ports, name = one.name): string[] => [
       'etcd',

@@ -66,8 +66,8 @@ const named = (step: Step, bind: Readonly<Record<string, string>>): Step => ({ .
 
 describe('the calls of Kubernetes’ storage layer', { ...requires('etcd'), timeout: 120_000 }, () => {
   let pair: Pair;
-  const play = (...steps: readonly Step[]): Promise<void> => pair.play(steps);
-  const ask = (step: Step): Promise<Fields> => pair.step(step) as Promise<Fields>;
+  const runSteps = (...steps: readonly Step[]): Promise<void> => pair.play(steps);
+  const runStep = (step: Step): Promise<Fields> => pair.step(step) as Promise<Fields>;
 
   beforeAll(async () => {
     pair = await Pair.start('kubernetes', {
@@ -82,40 +82,46 @@ describe('the calls of Kubernetes’ storage layer', { ...requires('etcd'), time
   });
 
   it('create, update and delete conditionally, and return the current value on a conflict', async () => {
-    await play(named(put('a', 'v1', 0), { a1: 'header.revision' }));
-    expect(await ask(put('a', 'again', 0))).toMatchObject({
+    await runSteps(named(put('a', 'v1', 0), { a1: 'header.revision' }));
+    expect(await runStep(put('a', 'again', 0))).toMatchObject({
       responses: [{ response_range: { count: 1, kvs: [{ key: key('a'), value: 'v1', version: 1 }] } }],
     });
-    expect(await ask(named(put('a', 'v2', { ref: 'a1' }), { a2: 'header.revision' }))).toMatchObject({
+    expect(await runStep(named(put('a', 'v2', { ref: 'a1' }), { a2: 'header.revision' }))).toMatchObject({
       succeeded: true,
     });
-    await play(
+    await runSteps(
       put('a', 'late', { ref: 'a1' }),
       remove('a', { ref: 'a1' }),
       remove('a', { ref: 'a2' }),
       remove('a', { ref: 'a2' }),
     );
     // A key that is created again after a delete starts at version 1.
-    await play(put('a', 'v3', 0), get(key('a')), remove('nobody', 0), put('nobody', 'x', 5));
+    await runSteps(put('a', 'v3', 0), get(key('a')), remove('nobody', 0), put('nobody', 'x', 5));
     // Create an object with a lease.
-    await play({ call: 'Lease.LeaseGrant', request: { TTL: 3600, ID: 7001 }, bind: { lease: 'ID' } });
-    await play(named(put('event', 'e1', 0, { ref: 'lease' }), { e1: 'header.revision' }), get(key('event')));
+    await runSteps({ call: 'Lease.LeaseGrant', request: { TTL: 3600, ID: 7001 }, bind: { lease: 'ID' } });
+    await runSteps(
+      named(put('event', 'e1', 0, { ref: 'lease' }), { e1: 'header.revision' }),
+      get(key('event')),
+    );
     // Lease IDs are explicit because they enter the final hash. Objects share a lease, and an update may move
     // an object to another lease.
-    await play({ call: 'Lease.LeaseGrant', request: { TTL: 3600, ID: 7002 }, bind: { other: 'ID' } });
-    await play(put('event', 'e2', { ref: 'e1' }, { ref: 'other' }), put('event2', 'e', 0, { ref: 'lease' }));
-    await play({ call: 'Lease.LeaseTimeToLive', request: { ID: { ref: 'lease' }, keys: true } });
-    await play({ call: 'Lease.LeaseTimeToLive', request: { ID: { ref: 'other' }, keys: true } });
-    await play(
+    await runSteps({ call: 'Lease.LeaseGrant', request: { TTL: 3600, ID: 7002 }, bind: { other: 'ID' } });
+    await runSteps(
+      put('event', 'e2', { ref: 'e1' }, { ref: 'other' }),
+      put('event2', 'e', 0, { ref: 'lease' }),
+    );
+    await runSteps({ call: 'Lease.LeaseTimeToLive', request: { ID: { ref: 'lease' }, keys: true } });
+    await runSteps({ call: 'Lease.LeaseTimeToLive', request: { ID: { ref: 'other' }, keys: true } });
+    await runSteps(
       { call: 'Lease.LeaseRevoke', request: { ID: { ref: 'other' } } },
       get(key('event')),
       get(key('event2')),
     );
-    await play(put('late', 'x', 0, { ref: 'other' }));
+    await runSteps(put('late', 'x', 0, { ref: 'other' }));
   });
 
   it('list in pages at one revision during concurrent writes', async () => {
-    for (let i = 0; i < 25; i++) await play(put(`p${String(i).padStart(2, '0')}`, `v${i}`, 0));
+    for (let i = 0; i < 25; i++) await runSteps(put(`p${String(i).padStart(2, '0')}`, `v${i}`, 0));
     const page = (from: string, revision?: Ref): Step => ({
       call: 'KV.Range',
       request: {
@@ -126,26 +132,26 @@ describe('the calls of Kubernetes’ storage layer', { ...requires('etcd'), time
       },
       bind: { page: 'header.revision' },
     });
-    const keysOf = (answer: Fields): string[] =>
-      (answer['kvs'] as readonly Fields[]).map((kv) => String(kv['key']));
-    const first = await ask({ ...page(prefix), bind: { list: 'header.revision' } } as Step);
+    const keysOf = (response: Fields): string[] =>
+      (response['kvs'] as readonly Fields[]).map((kv) => String(kv['key']));
+    const first = await runStep({ ...page(prefix), bind: { list: 'header.revision' } } as Step);
     expect(first).toMatchObject({ more: true, count: 27 });
     const seen = keysOf(first);
-    await play(
+    await runSteps(
       remove('p20', 0),
       { call: 'KV.DeleteRange', request: { key: key('p20') } },
       put('p99', 'new', 0),
     );
     for (let more = true; more;) {
       // The continue key is the last key followed by a zero byte.
-      const next = await ask(page(`${seen.at(-1)}\0`, { ref: 'list' }));
+      const next = await runStep(page(`${seen.at(-1)}\0`, { ref: 'list' }));
       seen.push(...keysOf(next));
       more = next['more'] === true;
     }
     expect(seen).toHaveLength(27);
     expect(new Set(seen).size).toBe(27);
     expect(seen).toContain(key('p20'));
-    await play(
+    await runSteps(
       { call: 'KV.Range', request: { key: prefix, range_end: end, count_only: true } },
       { call: 'KV.Range', request: { key: prefix, range_end: end, limit: 1, revision: { ref: 'list' } } },
       { call: 'KV.Range', request: { key: prefix, range_end: end, serializable: true, limit: 3 } },
@@ -170,10 +176,10 @@ describe('the calls of Kubernetes’ storage layer', { ...requires('etcd'), time
         },
       },
     };
-    await play({ open: 'w', method: 'Watch.Watch', metadata: { hasleader: 'true' } }, watch, {
+    await runSteps({ open: 'w', method: 'Watch.Watch', metadata: { hasleader: 'true' } }, watch, {
       settle: true,
     });
-    await play(
+    await runSteps(
       named(put('watched', 'v1', 0), { w1: 'header.revision' }),
       put('watched', 'v2', { ref: 'w1' }),
       { call: 'KV.DeleteRange', request: { key: key('watched') } },
@@ -182,11 +188,11 @@ describe('the calls of Kubernetes’ storage layer', { ...requires('etcd'), time
     );
     // Consistent lists from the watch cache request progress and wait for the latest revision.
     for (let i = 0; i < 3; i++) {
-      await play({ call: 'KV.Put', request: { key: '/registry/other/x', value: `${i}` } });
-      await play({ send: 'w', request: { progress_request: {} } }, { settle: true });
+      await runSteps({ call: 'KV.Put', request: { key: '/registry/other/x', value: `${i}` } });
+      await runSteps({ send: 'w', request: { progress_request: {} } }, { settle: true });
     }
     // Watch a single object, starting at a future revision.
-    await play(
+    await runSteps(
       { open: 'v', method: 'Watch.Watch', metadata: { hasleader: 'true' } },
       {
         send: 'v',
@@ -208,7 +214,7 @@ describe('the calls of Kubernetes’ storage layer', { ...requires('etcd'), time
     );
     // The timing of periodic progress notifications varies, so they are checked on a separate stream and not
     // compared.
-    await play(
+    await runSteps(
       { open: 'n', method: 'Watch.Watch', metadata: { hasleader: 'true' } },
       {
         send: 'n',
@@ -226,7 +232,7 @@ describe('the calls of Kubernetes’ storage layer', { ...requires('etcd'), time
         expect(one).not.toHaveProperty('events');
       }
     }
-    await play({ cancel: 'n' });
+    await runSteps({ cancel: 'n' });
     await eventually('the end of the stream', async () => {
       for (const { ended } of logs) expect(ended).toBeDefined();
     });
@@ -243,16 +249,16 @@ describe('the calls of Kubernetes’ storage layer', { ...requires('etcd'), time
       },
       bind: { compacted: 'header.revision' },
     });
-    await play(compactAt(0), compactAt(0), compactAt(1), compactAt(1));
-    expect(await ask(compactAt(1))).toMatchObject({
+    await runSteps(compactAt(0), compactAt(0), compactAt(1), compactAt(1));
+    expect(await runStep(compactAt(1))).toMatchObject({
       responses: [{ response_range: { kvs: [{ key: compactKey, version: 2 }] } }],
     });
-    await play(
+    await runSteps(
       { call: 'KV.Compact', request: { revision: { ref: 'compacted' } } },
       { call: 'KV.Compact', request: { revision: { ref: 'list' } } },
     );
     // A list page and a watch whose revision has been compacted.
-    await play(
+    await runSteps(
       { call: 'KV.Range', request: { key: prefix, range_end: end, limit: 10, revision: { ref: 'list' } } },
       { open: 'late', method: 'Watch.Watch', metadata: { hasleader: 'true' } },
       {
@@ -273,13 +279,13 @@ describe('the calls of Kubernetes’ storage layer', { ...requires('etcd'), time
   });
 
   it('read the member’s status, which reports a version that supports progress requests', async () => {
-    await play({ call: 'Maintenance.Status' }, get('health'), {
+    await runSteps({ call: 'Maintenance.Status' }, get('health'), {
       call: 'KV.Range',
       request: { key: 'health', serializable: true },
     });
     for (const side of pair.sides) {
-      const answer = await side.unary({ call: 'Maintenance.Status' });
-      const [major, minor, patch] = String('ok' in answer && answer.ok['version'])
+      const response = await side.unary({ call: 'Maintenance.Status' });
+      const [major, minor, patch] = String('ok' in response && response.ok['version'])
         .split('.')
         .map(Number);
       expect(major! * 1e6 + minor! * 1e3 + patch!).toBeGreaterThanOrEqual(3_005_013);
@@ -294,6 +300,6 @@ describe('the calls of Kubernetes’ storage layer', { ...requires('etcd'), time
     expect(stream.ended).toMatchObject({ code: 0 });
     const kvs = stream.messages.flatMap((one) => (one['range_response'] as Fields)['kvs'] ?? []);
     expect(kvs.length).toBeGreaterThan(20);
-    await play({ call: 'Maintenance.HashKV' });
+    await runSteps({ call: 'Maintenance.HashKV' });
   });
 });

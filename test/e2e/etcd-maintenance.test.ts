@@ -13,11 +13,11 @@ import {
   etcdctlOk,
   eventually,
   gateway,
-  hashesOf,
+  fetchHashes,
   readAll,
   runDrydock,
   Writers,
-  type Ended,
+  type CommandResult,
 } from './etcd-tools.ts';
 
 /**
@@ -31,34 +31,34 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).toReversed()) await cleanup();
 });
 
-async function started(options: Partial<EtcdOptions> = {}): Promise<EtcdProcess> {
+async function startMember(options: Partial<EtcdOptions> = {}): Promise<EtcdProcess> {
   const member = await EtcdProcess.start({ flavour: 'drydock', ...options });
   cleanups.push(() => member.close());
   return member;
 }
 
-function folder(): string {
+function createTempDirectory(): string {
   const path = mkdtempSync(join(tmpdir(), 'drydock-maintenance-'));
   cleanups.push(() => rmSync(path, { recursive: true, force: true }));
   return path;
 }
 
-function restore(file: string, directory: string, ...flags: readonly string[]): Promise<Ended> {
+function restore(file: string, directory: string, ...flags: readonly string[]): Promise<CommandResult> {
   return runDrydock(['etcd', 'snapshot', 'restore', file, '--data-dir', directory, ...flags]);
 }
 
 /** Expects exit code 1 and an error message without a stack trace. */
-function expectRefusal({ code, output }: Ended, sentence: RegExp): void {
-  expect(output).toMatch(sentence);
+function expectFailure({ code, output }: CommandResult, message: RegExp): void {
+  expect(output).toMatch(message);
   expect(output).not.toMatch(/^ {4}at /m);
   expect(code, output).toBe(1);
 }
 
 describe('a snapshot that etcdctl saves', requires('etcdctl'), () => {
   it('is restored to one member and to three, with all keys, leases and users', async () => {
-    const files = folder();
+    const files = createTempDirectory();
     const backup = join(files, 'backup.db');
-    const member = await started();
+    const member = await startMember();
     for (let i = 0; i < 20; i++) await etcdctlOk(member, 'put', `k/${i % 7}`, `value ${i}`);
     await etcdctlOk(member, 'del', 'k/0');
     const lease = must(/lease (\w+) granted/.exec(await etcdctlOk(member, 'lease', 'grant', '1000'))?.[1]);
@@ -76,7 +76,7 @@ describe('a snapshot that etcdctl saves', requires('etcdctl'), () => {
     expect(one.code, one.output).toBe(0);
     const ports = await freePorts();
     // The restore recorded the default address. The member publishes its real address when it starts.
-    const alone = await started({ dataDirectory: lone, ports });
+    const alone = await startMember({ dataDirectory: lone, ports });
     expect(await etcdctlOk(alone, 'user', 'list')).toBe('reader\n');
     expect(await etcdctlOk(alone, 'lease', 'timetolive', lease, '--keys')).toContain('leased');
     for (const text of ['value 19', 'value 18']) {
@@ -97,8 +97,15 @@ describe('a snapshot that etcdctl saves', requires('etcdctl'), () => {
     for (const [i, own] of threePorts.entries()) {
       const name = must('abc'[i]);
       const dataDirectory = join(files, name);
-      const made = await restore(backup, dataDirectory, '--name', name, '--initial-cluster', initialCluster);
-      expect(made.code, made.output).toBe(0);
+      const result = await restore(
+        backup,
+        dataDirectory,
+        '--name',
+        name,
+        '--initial-cluster',
+        initialCluster,
+      );
+      expect(result.code, result.output).toBe(0);
       const options = { name, ports: own, dataDirectory, initialCluster };
       const process_ = await EtcdProcess.create({ flavour: 'drydock', ...options });
       cleanups.push(() => process_.close());
@@ -108,15 +115,15 @@ describe('a snapshot that etcdctl saves', requires('etcdctl'), () => {
     const [first, second] = [must(members[0]), must(members[1])];
     await etcdctlOk(first, 'put', 'k/new', 'written');
     expect(await etcdctlOk(second, 'get', 'k/new', '--print-value-only')).toBe('written\n');
-    const hashes = await hashesOf(members);
+    const hashes = await fetchHashes(members);
     expect(new Set(hashes.values()).size, JSON.stringify([...hashes])).toBe(1);
     expect([...(await readAll(first, 'k/')).keys()].length).toBe(keptKvs.length + 1);
   }, 60_000);
 
   it('is rejected if it is corrupt, truncated or not a snapshot, or if the target directory is not empty', async () => {
-    const files = folder();
+    const files = createTempDirectory();
     const backup = join(files, 'backup.db');
-    const member = await started();
+    const member = await startMember();
     await etcdctlOk(member, 'put', 'k', 'v');
     await etcdctlOk(member, 'snapshot', 'save', backup);
     const sound = readFileSync(backup);
@@ -128,9 +135,9 @@ describe('a snapshot that etcdctl saves', requires('etcdctl'), () => {
     ] as const) {
       const path = join(files, name);
       writeFileSync(path, bytes);
-      expectRefusal(await restore(path, join(files, 'new')), /^drydock: .* is damaged or cut: /);
+      expectFailure(await restore(path, join(files, 'new')), /^drydock: .* is damaged or cut: /);
     }
-    expectRefusal(
+    expectFailure(
       await restore(join(files, 'nowhere'), join(files, 'new')),
       /^drydock: cannot read .*nowhere/,
     );
@@ -139,26 +146,26 @@ describe('a snapshot that etcdctl saves', requires('etcdctl'), () => {
     const foreign = join(files, 'foreign');
     writeFileSync(foreign, Buffer.alloc(512));
     const skipped = await restore(foreign, join(files, 'foreign-data'), '--skip-hash-check');
-    expectRefusal(skipped, /it is no snapshot that a drydock member gave/);
+    expectFailure(skipped, /it is no snapshot that a drydock member gave/);
     // The target contains a member's data, or other files.
-    expectRefusal(
+    expectFailure(
       await restore(backup, member.dataDirectory),
       /is not empty: name a --data-dir that is not there yet/,
     );
-    expectRefusal(await restore(backup, files), /is not empty/);
+    expectFailure(await restore(backup, files), /is not empty/);
     expect(await etcdctlOk(member, 'get', 'k', '--print-value-only')).toBe('v\n');
   }, 60_000);
 });
 
 describe('drydock etcd check', () => {
   it('passes a stopped member’s directory, rejects a running member’s, and detects corruption', async () => {
-    const member = await started();
+    const member = await startMember();
     for (let i = 0; i < 50; i++) {
       await gateway(member, '/v3/kv/put', { key: base64(`k${i}`), value: base64('x'.repeat(1000)) });
     }
-    const check = (...args: readonly string[]): Promise<Ended> =>
+    const check = (...args: readonly string[]): Promise<CommandResult> =>
       runDrydock(['etcd', 'check', member.dataDirectory, ...args]);
-    expectRefusal(await check(), /^drydock: a member runs on .*: stop it first/);
+    expectFailure(await check(), /^drydock: a member runs on .*: stop it first/);
     await member.stop('SIGKILL');
 
     const sound = await check();
@@ -183,7 +190,7 @@ describe('drydock etcd check', () => {
     await expect(member.start()).rejects.toThrow(/drydock: .* at byte .*replace this member/);
     writeFileSync(segment, bytes);
     await member.start();
-    expectRefusal(
+    expectFailure(
       await runDrydock(['etcd', 'check', join(member.dataDirectory, 'nothing')]),
       /there is no data directory/,
     );
@@ -197,7 +204,7 @@ describe('the quota', requires('etcdctl'), () => {
   };
 
   it('raises NOSPACE, which rejects only requests that need space; a compaction alone frees space', async () => {
-    const member = await started({ flags: ['--quota-backend-bytes', `${1024 * 1024}`] });
+    const member = await startMember({ flags: ['--quota-backend-bytes', `${1024 * 1024}`] });
     const value = base64('x'.repeat(100_000));
     const put = (key: string): Promise<unknown> => gateway(member, '/v3/kv/put', { key: base64(key), value });
     await put('other');
@@ -256,7 +263,7 @@ describe('the quota', requires('etcdctl'), () => {
     const initialCluster = ports.map(({ peer }, i) => `m${i}=http://127.0.0.1:${peer}`).join(',');
     const members = await Promise.all(
       ports.map((own, i) =>
-        started({ name: `m${i}`, ports: own, initialCluster, ...(i === 1 && { flags }) }),
+        startMember({ name: `m${i}`, ports: own, initialCluster, ...(i === 1 && { flags }) }),
       ),
     );
     const [first, small] = [must(members[0]), must(members[1])];

@@ -53,7 +53,7 @@ const watchedByOperators = [
 ];
 
 /** Metric families that only a real etcd has, each with the reason. */
-const notOurs: readonly (readonly [RegExp, string])[] = [
+const etcdOnlyFamilies: readonly (readonly [RegExp, string])[] = [
   [/^go_|^etcd_server_go_version$/, 'describes the Go runtime'],
   [/^promhttp_/, "describes Go's Prometheus client"],
   [
@@ -81,7 +81,7 @@ const notOurs: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-async function textOf(member: EtcdProcess): Promise<string> {
+async function fetchMetrics(member: EtcdProcess): Promise<string> {
   return await (await fetch(`${member.clientUrl}/metrics`)).text();
 }
 
@@ -90,14 +90,14 @@ function families(text: string): Map<string, string> {
 }
 
 /** Makes one call of each kind that the metrics count. */
-async function use(member: EtcdProcess): Promise<void> {
+async function exercise(member: EtcdProcess): Promise<void> {
   const etcd = new GrpcEtcdClient(createOsPlatform({ hostname: 'metrics' }), {
     endpoints: [{ host: '127.0.0.1', port: member.ports.client }],
   });
   const value = encodeUtf8('1');
   const created = new Promise<void>((resolve) => {
-    const told = { created: () => resolve(), events: () => {}, progress: () => {}, closed: () => {} };
-    etcd.watch({ key: 'a' }, told);
+    const handlers = { created: () => resolve(), events: () => {}, progress: () => {}, closed: () => {} };
+    etcd.watch({ key: 'a' }, handlers);
   });
   await created;
   await etcd.put({ key: 'a', value });
@@ -115,10 +115,10 @@ describe('metrics', () => {
   it('include every series that etcd’s dashboards and alerts query', async () => {
     const members = await startCluster('drydock', 3);
     try {
-      await use(members[0]!);
+      await exercise(members[0]!);
       // Wait for the first pings between members.
       await new Promise((resolve) => setTimeout(resolve, 2500));
-      const text = await textOf(members[0]!);
+      const text = await fetchMetrics(members[0]!);
       expect(watchedByOperators.filter((series) => !text.includes(`\n${series}`))).toEqual([]);
       expect(/etcd_network_peer_received_bytes_total\{From="\w+"\} [1-9]/.test(text)).toBe(true);
       expect(/etcd_network_peer_round_trip_time_seconds_count\{To="\w+"\} [1-9]/.test(text)).toBe(true);
@@ -134,8 +134,8 @@ describe('metrics', () => {
     beforeAll(async () => {
       for (const flavour of ['etcd', 'drydock'] as const) {
         const member = await EtcdProcess.start({ flavour });
-        await use(member);
-        texts.set(flavour, await textOf(member));
+        await exercise(member);
+        texts.set(flavour, await fetchMetrics(member));
         await member.close();
       }
     }, 60_000);
@@ -146,11 +146,12 @@ describe('metrics', () => {
       const theirs = families(texts.get('etcd')!);
       const ours = families(texts.get('drydock')!);
       const missing = [...theirs].filter(
-        ([name, type]) => ours.get(name) !== type && !notOurs.some(([pattern]) => pattern.test(name)),
+        ([name, type]) =>
+          ours.get(name) !== type && !etcdOnlyFamilies.some(([pattern]) => pattern.test(name)),
       );
       expect(missing).toEqual([]);
       // An exception that is no longer needed must be removed.
-      const needless = notOurs.filter(
+      const needless = etcdOnlyFamilies.filter(
         ([pattern]) => ![...theirs.keys()].some((name) => pattern.test(name) && !ours.has(name)),
       );
       expect(needless.map(([pattern]) => pattern.source)).toEqual([]);

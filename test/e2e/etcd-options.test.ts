@@ -20,28 +20,28 @@ import { base64, call, gateway } from './etcd-tools.ts';
  * parsing.
  */
 
-const folder = mkdtempSync(join(tmpdir(), 'drydock-options-'));
+const directory = mkdtempSync(join(tmpdir(), 'drydock-options-'));
 const cleanups: (() => Promise<void>)[] = [];
 
 afterEach(async () => {
   for (const cleanup of cleanups.splice(0).toReversed()) await cleanup();
 });
 
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-async function created(options: Partial<EtcdOptions>): Promise<EtcdProcess> {
+async function createMember(options: Partial<EtcdOptions>): Promise<EtcdProcess> {
   const member = await EtcdProcess.create({ flavour: 'drydock', ...options });
   cleanups.push(() => member.close());
   return member;
 }
 
-async function started(options: Partial<EtcdOptions>): Promise<EtcdProcess> {
-  const member = await created(options);
+async function startMember(options: Partial<EtcdOptions>): Promise<EtcdProcess> {
+  const member = await createMember(options);
   await member.start();
   return member;
 }
 
-interface Answer {
+interface CorsResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly text: string;
@@ -50,20 +50,22 @@ interface Answer {
 /**
  * Sends a request with arbitrary Host and Origin headers, and returns only the CORS headers of the response.
  */
-function ask(
+function sendRequest(
   port: number,
   path: string,
   headers: Readonly<Record<string, string>>,
   method = 'GET',
-): Promise<Answer> {
+): Promise<CorsResponse> {
   return new Promise((resolve, reject) => {
     const sent = request({ host: '127.0.0.1', port, path, method, headers }, (response) => {
       let text = '';
       response.setEncoding('utf8').on('data', (chunk: string) => (text += chunk));
       response.once('end', () => {
-        const told = Object.entries(response.headers).filter(([name]) => name.startsWith('access-control-'));
-        const told2 = Object.fromEntries(told.map(([name, value]) => [name, String(value)]));
-        resolve({ status: response.statusCode ?? 0, headers: told2, text });
+        const corsEntries = Object.entries(response.headers).filter(([name]) =>
+          name.startsWith('access-control-'),
+        );
+        const corsHeaders = Object.fromEntries(corsEntries.map(([name, value]) => [name, String(value)]));
+        resolve({ status: response.statusCode ?? 0, headers: corsHeaders, text });
       });
     });
     sent.once('error', reject);
@@ -76,21 +78,21 @@ const put = { key: base64('k'), value: base64('v') };
 describe('browser access', () => {
   const flags = ['--cors', 'http://a.example:80', '--host-whitelist', 'good.example,localhost'];
 
-  async function answers(flavour: Flavour): Promise<readonly Answer[]> {
-    const member = await started({ flavour, flags });
+  async function collectResponses(flavour: Flavour): Promise<readonly CorsResponse[]> {
+    const member = await startMember({ flavour, flags });
     const { client: port } = member.ports;
     const origin = 'http://a.example:80';
     return [
-      await ask(port, '/health', { host: 'localhost', origin }),
-      await ask(port, '/health', { host: 'localhost', origin: 'http://b.example:80' }),
-      await ask(port, '/health', { host: 'good.example:99' }),
-      await ask(port, '/health', { host: 'bad.example:99' }),
-      await ask(port, '/v3/kv/range', { host: 'localhost', origin }, 'OPTIONS'),
+      await sendRequest(port, '/health', { host: 'localhost', origin }),
+      await sendRequest(port, '/health', { host: 'localhost', origin: 'http://b.example:80' }),
+      await sendRequest(port, '/health', { host: 'good.example:99' }),
+      await sendRequest(port, '/health', { host: 'bad.example:99' }),
+      await sendRequest(port, '/v3/kv/range', { host: 'localhost', origin }, 'OPTIONS'),
     ];
   }
 
   it('follows --cors and --host-whitelist', async () => {
-    const [own, other, , bad, options] = await answers('drydock');
+    const [own, other, , bad, options] = await collectResponses('drydock');
     expect(own).toMatchObject({
       status: 200,
       headers: { 'access-control-allow-origin': 'http://a.example:80' },
@@ -102,14 +104,14 @@ describe('browser access', () => {
   });
 
   it('gets the same responses as from a real etcd', requires('etcd'), async () => {
-    expect(await answers('drydock')).toEqual(await answers('etcd'));
+    expect(await collectResponses('drydock')).toEqual(await collectResponses('etcd'));
   });
 });
 
 describe('listener and logging flags', () => {
   it('set separate HTTP and metrics URLs, disable the gateway, and enable latency histograms', async () => {
     const http = await freePorts();
-    const member = await started({
+    const member = await startMember({
       flags: [
         `--listen-client-http-urls=http://127.0.0.1:${http.client}`,
         `--listen-metrics-urls=http://127.0.0.1:${http.peer}`,
@@ -128,9 +130,9 @@ describe('listener and logging flags', () => {
   });
 
   it('select log outputs, and flags without effect are logged', async () => {
-    const log = join(folder, 'member.log');
-    const config = join(folder, 'etcd.conf.yml');
-    const member = await created({});
+    const log = join(directory, 'member.log');
+    const config = join(directory, 'etcd.conf.yml');
+    const member = await createMember({});
     writeFileSync(
       config,
       `name: default
@@ -146,7 +148,7 @@ log-format: console
 log-outputs: [stderr, ${log}]
 `,
     );
-    const configured = await created({
+    const configured = await createMember({
       ports: member.ports,
       dataDirectory: member.dataDirectory,
       flags: ['--config-file', config],
@@ -168,32 +170,32 @@ log-outputs: [stderr, ${log}]
 
 describe('TLS', () => {
   let authority: Authority;
-  const files = { ca: join(folder, 'ca'), crl: join(folder, 'crl') };
+  const files = { ca: join(directory, 'ca'), crl: join(directory, 'crl') };
   const flagsOf = (name: string, prefix = ''): string[] => [
-    `--${prefix}cert-file=${join(folder, `${name}.crt`)}`,
-    `--${prefix}key-file=${join(folder, `${name}.key`)}`,
+    `--${prefix}cert-file=${join(directory, `${name}.crt`)}`,
+    `--${prefix}key-file=${join(directory, `${name}.key`)}`,
     `--${prefix}trusted-ca-file=${files.ca}`,
   ];
   const pemOf = (name: string): { cert: string; key: string; ca: string } => ({
-    cert: readFileSync(join(folder, `${name}.crt`), 'utf8'),
-    key: readFileSync(join(folder, `${name}.key`), 'utf8'),
+    cert: readFileSync(join(directory, `${name}.crt`), 'utf8'),
+    key: readFileSync(join(directory, `${name}.key`), 'utf8'),
     ca: readFileSync(files.ca, 'utf8'),
   });
 
   beforeAll(async () => {
-    authority = await createAuthority(join(folder, 'authority'), 'options');
+    authority = await createAuthority(join(directory, 'authority'), 'options');
     for (const [name, hosts] of [
       ['server', ['127.0.0.1', 'localhost']],
       ['member', ['127.0.0.1']],
       ['other', ['127.0.0.1', 'other.example']],
       ['revoked', ['127.0.0.1']],
     ] as const) {
-      const made = await issueCertificate(authority, { commonName: name, organizations: [], hosts });
-      writeFileSync(join(folder, `${name}.crt`), made.cert);
-      writeFileSync(join(folder, `${name}.key`), made.key);
-      writeFileSync(files.ca, made.ca);
+      const issued = await issueCertificate(authority, { commonName: name, organizations: [], hosts });
+      writeFileSync(join(directory, `${name}.crt`), issued.cert);
+      writeFileSync(join(directory, `${name}.key`), issued.key);
+      writeFileSync(files.ca, issued.ca);
     }
-    const revoked = new PeculiarCertificate(readFileSync(join(folder, 'revoked.crt')));
+    const revoked = new PeculiarCertificate(readFileSync(join(directory, 'revoked.crt')));
     const crl = await X509CrlGenerator.create({
       issuer: authority.certificate.subject,
       thisUpdate: new Date(Date.now() - 60_000),
@@ -210,7 +212,7 @@ describe('TLS', () => {
     const ports = [await freePorts(), await freePorts(), await freePorts()];
     const initialCluster = ports.map(({ peer }, i) => `m${i}=https://127.0.0.1:${peer}`).join(',');
     const members = await Promise.all(
-      ports.map((each, i) => created({ ...tls, name: `m${i}`, ports: each, initialCluster })),
+      ports.map((each, i) => createMember({ ...tls, name: `m${i}`, ports: each, initialCluster })),
     );
     await Promise.all(members.map((member) => member.start()));
     const [first] = members;
@@ -229,7 +231,7 @@ describe('TLS', () => {
 
   it('uses only the allowed versions and cipher suites', async () => {
     const flags = ['--tls-max-version=TLS1.2', '--cipher-suites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384'];
-    const member = await started({ scheme: 'https', flags: [...flagsOf('server'), ...flags] });
+    const member = await startMember({ scheme: 'https', flags: [...flagsOf('server'), ...flags] });
     const { ca } = pemOf('server');
     const socket = await new Promise<TLSSocket>((resolve, reject) => {
       const each = tlsConnect({ port: member.ports.client, host: '127.0.0.1', ca }, () => resolve(each));
@@ -243,7 +245,7 @@ describe('TLS', () => {
   });
 
   it('rejects a client certificate that is for another host or revoked', async () => {
-    const member = await started({
+    const member = await startMember({
       scheme: 'https',
       flags: [
         ...flagsOf('server'),
@@ -257,7 +259,7 @@ describe('TLS', () => {
     expect(await health('other')).toMatchObject({ status: 200 });
     await expect(health('member')).rejects.toThrow();
     await expect(health('revoked')).rejects.toThrow();
-    const damaged = await created({
+    const damaged = await createMember({
       scheme: 'https',
       flags: [...flagsOf('server'), `--client-crl-file=${files.ca}.none`],
     });
@@ -270,7 +272,7 @@ describe('TLS', () => {
     const ports = [await freePorts(), await freePorts(), await freePorts()];
     const initialCluster = ports.map(({ peer }, i) => `m${i}=https://127.0.0.1:${peer}`).join(',');
     const member = (i: number, certificate: string): Promise<EtcdProcess> =>
-      created({
+      createMember({
         name: `m${i}`,
         ports: must(ports[i]),
         peerScheme: 'https',
@@ -293,9 +295,9 @@ describe('a cluster that has lost its quorum', () => {
   it('continues as one member with --force-new-cluster, and rejects the former members', async () => {
     const ports = [await freePorts(), await freePorts(), await freePorts()];
     const initialCluster = ports.map(({ peer }, i) => `m${i}=http://127.0.0.1:${peer}`).join(',');
-    const data = (i: number): string => join(folder, `lost-${i}`);
+    const data = (i: number): string => join(directory, `lost-${i}`);
     const member = (i: number, flags: readonly string[] = []): Promise<EtcdProcess> =>
-      created({ name: `m${i}`, ports: must(ports[i]), initialCluster, dataDirectory: data(i), flags });
+      createMember({ name: `m${i}`, ports: must(ports[i]), initialCluster, dataDirectory: data(i), flags });
     const members = [await member(0), await member(1), await member(2)];
     await Promise.all(members.map((each) => each.start()));
     await gateway(members[0]!, '/v3/kv/put', put);
@@ -313,7 +315,7 @@ describe('a cluster that has lost its quorum', () => {
     await again.start();
     await gateway(again, '/v3/kv/put', put);
     await expect(members[0]!.start()).rejects.toThrow(/removed from the cluster/);
-    const none = await created({ flags: ['--force-new-cluster'] });
+    const none = await createMember({ flags: ['--force-new-cluster'] });
     await expect(none.start()).rejects.toThrow(/holds no data that could be gone on with alone/);
   }, 90_000);
 });

@@ -47,7 +47,7 @@ export class EtcdProcess {
   readonly ports: Ports;
   readonly dataDirectory: string;
   readonly #options: EtcdOptions;
-  readonly #folder: string | undefined;
+  readonly #tempDirectory: string | undefined;
   #child: ChildProcess | undefined;
   #output = '';
 
@@ -55,8 +55,9 @@ export class EtcdProcess {
     this.#options = options;
     this.name = options.name ?? 'default';
     this.ports = ports;
-    if (options.dataDirectory === undefined) this.#folder = mkdtempSync(join(tmpdir(), 'drydock-etcd-'));
-    this.dataDirectory = options.dataDirectory ?? join(must(this.#folder), 'data');
+    if (options.dataDirectory === undefined)
+      this.#tempDirectory = mkdtempSync(join(tmpdir(), 'drydock-etcd-'));
+    this.dataDirectory = options.dataDirectory ?? join(must(this.#tempDirectory), 'data');
   }
 
   /** Creates a member without starting it. */
@@ -160,7 +161,7 @@ export class EtcdProcess {
 
   async close(): Promise<void> {
     await this.stop('SIGKILL');
-    if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true });
+    if (this.#tempDirectory !== undefined) rmSync(this.#tempDirectory, { recursive: true, force: true });
   }
 }
 

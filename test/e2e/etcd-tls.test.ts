@@ -16,30 +16,34 @@ import { base64, call, etcdctl, etcdctlOk, gateway, runDrydock, type CallOptions
  * etcd-auth.test.ts tests authentication by certificate.
  */
 
-const folder = mkdtempSync(join(tmpdir(), 'drydock-tls-'));
+const directory = mkdtempSync(join(tmpdir(), 'drydock-tls-'));
 
 /** The files of one certificate, and their contents. */
-interface Held {
+interface Credentials {
   readonly files: { readonly ca: string; readonly cert: string; readonly key: string };
   readonly pem: { readonly ca: string; readonly cert: string; readonly key: string };
 }
 
-let server: Held;
-let client: Held;
+let server: Credentials;
+let client: Credentials;
 /** Signed by another CA. */
-let stranger: Held;
+let stranger: Credentials;
 
 beforeAll(async () => {
-  const make = async (authorityName: string, name: string, hosts: readonly string[]): Promise<Held> => {
+  const make = async (
+    authorityName: string,
+    name: string,
+    hosts: readonly string[],
+  ): Promise<Credentials> => {
     const authority = must(await authorities.get(authorityName));
     const pem = await issueCertificate(authority, { commonName: name, organizations: [], hosts });
-    const path = (kind: string): string => join(folder, `${authorityName}-${name}.${kind}`);
+    const path = (kind: string): string => join(directory, `${authorityName}-${name}.${kind}`);
     const files = { ca: path('ca'), cert: path('crt'), key: path('key') };
     for (const kind of ['ca', 'cert', 'key'] as const) writeFileSync(files[kind], pem[kind]);
     return { files, pem };
   };
   const authorities = new Map(
-    ['ours', 'theirs'].map((name) => [name, createAuthority(join(folder, name), name)] as const),
+    ['ours', 'theirs'].map((name) => [name, createAuthority(join(directory, name), name)] as const),
   );
   server = await make('ours', 'server', ['127.0.0.1', 'localhost']);
   client = await make('ours', 'client', []);
@@ -47,7 +51,7 @@ beforeAll(async () => {
 });
 
 afterAll(() => {
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 const cleanups: (() => Promise<void>)[] = [];
@@ -56,28 +60,28 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).toReversed()) await cleanup();
 });
 
-async function created(options: Partial<EtcdOptions>): Promise<EtcdProcess> {
+async function createMember(options: Partial<EtcdOptions>): Promise<EtcdProcess> {
   const member = await EtcdProcess.create({ flavour: 'drydock', ...options });
   cleanups.push(() => member.close());
   return member;
 }
 
-async function started(options: Partial<EtcdOptions>): Promise<EtcdProcess> {
-  const member = await created(options);
+async function startMember(options: Partial<EtcdOptions>): Promise<EtcdProcess> {
+  const member = await createMember(options);
   await member.start();
   return member;
 }
 
 const serverFlags = (): string[] => [`--cert-file=${server.files.cert}`, `--key-file=${server.files.key}`];
 
-const peerFlags = ({ files }: Held): string[] => [
+const peerFlags = ({ files }: Credentials): string[] => [
   `--peer-cert-file=${files.cert}`,
   `--peer-key-file=${files.key}`,
   `--peer-trusted-ca-file=${files.ca}`,
   '--peer-client-cert-auth',
 ];
 
-const tlsOf = ({ pem }: Held): CallOptions => ({ tls: pem });
+const tlsOf = ({ pem }: Credentials): CallOptions => ({ tls: pem });
 
 /** GET over HTTP/2, which ALPN must have chosen. */
 async function getByHttp2(member: EtcdProcess, path: string, tls: ConnectionOptions): Promise<string> {
@@ -100,7 +104,7 @@ async function getByHttp2(member: EtcdProcess, path: string, tls: ConnectionOpti
 
 describe('clients over TLS', () => {
   it('are served by HTTP/2 and HTTP/1.1 on one port, with TLS 1.2 and 1.3, and not in plain text', async () => {
-    const member = await started({ scheme: 'https', flags: serverFlags() });
+    const member = await startMember({ scheme: 'https', flags: serverFlags() });
     const { ca } = server.pem;
     expect(await call(`${member.clientUrl}/health`, { tls: { ca } })).toEqual({
       status: 200,
@@ -119,7 +123,7 @@ describe('clients over TLS', () => {
   }, 60_000);
 
   it('include etcdctl, if it trusts the CA', { ...requires('etcdctl'), timeout: 60_000 }, async () => {
-    const member = await started({ scheme: 'https', flags: serverFlags() });
+    const member = await startMember({ scheme: 'https', flags: serverFlags() });
     await etcdctlOk(member, `--cacert=${server.files.ca}`, 'put', 'k', 'v');
     expect(await etcdctlOk(member, `--cacert=${server.files.ca}`, 'get', 'k')).toBe('k\nv\n');
     const mistrusted = await etcdctl(
@@ -134,7 +138,7 @@ describe('clients over TLS', () => {
 
   it('are rejected without a certificate from the trusted CA if one is required', async () => {
     const flags = [...serverFlags(), `--trusted-ca-file=${server.files.ca}`, '--client-cert-auth'];
-    const member = await started({ scheme: 'https', flags });
+    const member = await startMember({ scheme: 'https', flags });
     const { ca } = server.pem;
     expect((await call(`${member.clientUrl}/health`, tlsOf(client))).status).toBe(200);
     const { cert, key } = client.pem;
@@ -152,7 +156,7 @@ describe('clients over TLS', () => {
     { ...requires('etcdctl'), timeout: 60_000 },
     async () => {
       const flags = [...serverFlags(), `--trusted-ca-file=${server.files.ca}`, '--client-cert-auth'];
-      const member = await started({ scheme: 'https', flags });
+      const member = await startMember({ scheme: 'https', flags });
       const own = [`--cacert=${server.files.ca}`, `--cert=${client.files.cert}`, `--key=${client.files.key}`];
       expect(await etcdctlOk(member, ...own, 'put', 'k', 'v')).toBe('OK\n');
       const without = await etcdctl(
@@ -172,18 +176,21 @@ describe('members over mutual TLS', () => {
   it('form a cluster, and reject a peer without a certificate or with one from another CA', async () => {
     const ports = await Promise.all([freePorts(), freePorts(), freePorts()]);
     const initialCluster = ports.map(({ peer }, i) => `m${i}=https://127.0.0.1:${peer}`).join(',');
-    const optionsOf = (i: number, held: Held): Partial<EtcdOptions> => ({
+    const optionsOf = (i: number, credentials: Credentials): Partial<EtcdOptions> => ({
       name: `m${i}`,
       ports: must(ports[i]),
       initialCluster,
       peerScheme: 'https',
-      flags: peerFlags(held),
+      flags: peerFlags(credentials),
     });
     // Two members form a quorum. The third has an untrusted certificate.
-    const [first, second] = await Promise.all([created(optionsOf(0, server)), created(optionsOf(1, server))]);
+    const [first, second] = await Promise.all([
+      createMember(optionsOf(0, server)),
+      createMember(optionsOf(1, server)),
+    ]);
     await Promise.all([first.start(), second.start()]);
     await gateway(first, '/v3/kv/put', { key: base64('k'), value: base64('v') });
-    const wrong = await created(optionsOf(2, stranger));
+    const wrong = await createMember(optionsOf(2, stranger));
     const starting = wrong.start().catch((error: unknown) => String(error));
     await new Promise((resolve) => setTimeout(resolve, 3000));
     expect(wrong.output).not.toContain('ready to serve client requests');
@@ -192,7 +199,7 @@ describe('members over mutual TLS', () => {
     expect(await starting).toContain('exited with 0');
 
     // The peer port also rejects a connection without a certificate.
-    const told = await new Promise<string>((resolve) => {
+    const outcome = await new Promise<string>((resolve) => {
       const options = { host: '127.0.0.1', port: must(ports[0]).peer, ca: server.pem.ca };
       const socket = tlsConnect(options);
       socket.write('GET / HTTP/1.1\r\nhost: a\r\n\r\n');
@@ -200,9 +207,9 @@ describe('members over mutual TLS', () => {
       socket.once('error', (error) => resolve(String(error)));
       socket.once('close', () => resolve('closed'));
     });
-    expect(told).toMatch(/certificate required|closed|ECONNRESET/);
+    expect(outcome).toMatch(/certificate required|closed|ECONNRESET/);
 
-    const third = await started(optionsOf(2, server));
+    const third = await startMember(optionsOf(2, server));
     const value = await gateway<{ kvs: unknown[] }>(third, '/v3/kv/range', { key: base64('k') });
     expect(value.kvs).toHaveLength(1);
   }, 60_000);

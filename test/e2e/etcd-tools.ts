@@ -11,7 +11,7 @@ import { type EtcdProcess } from './etcd-process.ts';
 const drydock = join(resolve(import.meta.dirname, '../..'), 'dist/program/cli/drydock.js');
 
 /** The result of a command. `output` combines standard output and standard error. */
-export interface Ended {
+export interface CommandResult {
   readonly code: number | null;
   readonly stdout: string;
   readonly output: string;
@@ -22,7 +22,7 @@ export function run(
   command: string,
   args: readonly string[],
   { millisMax = 30_000, env = process.env }: { millisMax?: number; env?: NodeJS.ProcessEnv } = {},
-): Promise<Ended> {
+): Promise<CommandResult> {
   return new Promise((resolve_, reject) => {
     const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'], env });
     let stdout = '';
@@ -42,12 +42,15 @@ export function run(
 }
 
 /** Runs `drydock ARGS` to completion. */
-export function runDrydock(args: readonly string[], options?: Parameters<typeof run>[2]): Promise<Ended> {
+export function runDrydock(
+  args: readonly string[],
+  options?: Parameters<typeof run>[2],
+): Promise<CommandResult> {
   return run(process.execPath, [drydock, ...args], options);
 }
 
 /** Runs etcdctl against a member. */
-export function etcdctl(member: EtcdProcess, ...args: readonly string[]): Promise<Ended> {
+export function etcdctl(member: EtcdProcess, ...args: readonly string[]): Promise<CommandResult> {
   const env = { ...process.env, ETCDCTL_API: '3' };
   return run(must(findTool('etcdctl')), [`--endpoints=${member.clientUrl}`, ...args], { env });
 }
@@ -59,7 +62,7 @@ export async function etcdctlOk(member: EtcdProcess, ...args: readonly string[])
   return stdout;
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   readonly text: string;
 }
@@ -75,7 +78,7 @@ export interface CallOptions {
 const plainAgent = new PlainAgent({ keepAlive: true });
 
 /** Sends one HTTP/1.1 request, with TLS for an https URL. Rejects if there is no response. */
-export function call(url: string, options: CallOptions = {}): Promise<HttpAnswer> {
+export function call(url: string, options: CallOptions = {}): Promise<HttpResponse> {
   const { method = 'GET', body, tls, headers, millisMax = 10_000 } = options;
   return new Promise((resolve_, reject) => {
     const settings = { method, headers: { ...headers }, signal: AbortSignal.timeout(millisMax) };
@@ -112,7 +115,7 @@ export interface GatewayHeader {
   readonly revision: string;
 }
 
-interface Ranged {
+interface RangeResponse {
   readonly header: GatewayHeader;
   readonly kvs?: readonly {
     readonly key: string;
@@ -127,7 +130,7 @@ export async function readAll(
   prefix: string,
 ): Promise<Map<string, { readonly value: string; readonly revision: number }>> {
   const end = prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
-  const { kvs = [] } = await gateway<Ranged>(member, '/v3/kv/range', {
+  const { kvs = [] } = await gateway<RangeResponse>(member, '/v3/kv/range', {
     key: base64(prefix),
     range_end: base64(end),
   });
@@ -139,19 +142,19 @@ export async function readAll(
   );
 }
 
-interface Hashed {
+interface HashResponse {
   readonly header: GatewayHeader;
   readonly hash: number;
   readonly compact_revision?: string;
 }
 
 /** Waits until all members have applied the current revision, and returns their HashKV by member name. */
-export async function hashesOf(members: readonly EtcdProcess[]): Promise<ReadonlyMap<string, string>> {
-  const { header } = await gateway<Ranged>(must(members[0]), '/v3/kv/range', { key: base64('x') });
+export async function fetchHashes(members: readonly EtcdProcess[]): Promise<ReadonlyMap<string, string>> {
+  const { header } = await gateway<RangeResponse>(must(members[0]), '/v3/kv/range', { key: base64('x') });
   const hashes = new Map<string, string>();
   for (const member of members) {
     const { hash, compact_revision: compacted } = await eventually(`the hash of ${member.name}`, () =>
-      gateway<Hashed>(member, '/v3/maintenance/hashkv', { revision: header.revision }),
+      gateway<HashResponse>(member, '/v3/maintenance/hashkv', { revision: header.revision }),
     );
     hashes.set(member.name, `${hash} compacted ${compacted ?? 0}`);
   }
@@ -181,7 +184,7 @@ const retryMillis = 50;
  */
 export class Writers {
   acknowledged = 0;
-  unanswered = 0;
+  failed = 0;
   readonly #newest = new Map<string, { readonly count: number; readonly revision: number }>();
   readonly #prefix: string;
   readonly #clients: readonly Promise<void>[];
@@ -195,7 +198,7 @@ export class Writers {
   }
 
   /** Sends subsequent writes to these members. */
-  turnTo(members: readonly EtcdProcess[]): void {
+  switchTo(members: readonly EtcdProcess[]): void {
     this.#members = members;
   }
 
@@ -253,7 +256,7 @@ export class Writers {
         this.acknowledged++;
       } catch (error) {
         if ((error as Error).name === 'AssertionError') throw error;
-        this.unanswered++;
+        this.failed++;
         await sleep(retryMillis);
       }
     }
