@@ -315,7 +315,7 @@ describe('drydock etcd', () => {
     const member = await EtcdProcess.create({ flavour: 'drydock', flags: ['--auth-token', 'bogus'] });
     try {
       await expect(member.start()).rejects.toThrow(
-        /drydock: invalid --auth-token: .* bogus is no type of token/,
+        /drydock: invalid --auth-token: .*unknown token type "bogus": expected simple or jwt/,
       );
       expect(member.exitCode).toBe(2);
     } finally {
@@ -332,7 +332,10 @@ describe('drydock etcd', () => {
     });
     try {
       const starting = member.start().catch((error: unknown) => error);
-      await vi.waitFor(() => expect(member.output).toContain('asks the others'), 20_000);
+      await vi.waitFor(
+        () => expect(member.output).toContain('querying peers for cluster membership'),
+        20_000,
+      );
       await member.stop('SIGTERM');
       expect(String(await starting)).toContain('b ended with 0');
     } finally {
