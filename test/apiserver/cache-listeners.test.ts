@@ -32,35 +32,35 @@ describe('watch cache listeners', () => {
       fc.property(fc.array(change, { maxLength: 20 }), node, (changes, value) => {
         const listeners = new CacheListeners();
         const events = changes.map(([current, previous], i) => new CacheEvent(i + 1, current, previous));
-        const seenBy = (heard: readonly CacheEvent[]): unknown[] =>
-          heard.flatMap((event) => event.seenThrough((object) => read(object) === value) ?? []);
-        const heard: CacheEvent[] = [];
-        const pinned = { changed: (event: CacheEvent) => void heard.push(event), ended: () => {} };
+        const seenBy = (received: readonly CacheEvent[]): unknown[] =>
+          received.flatMap((event) => event.seenThrough((object) => read(object) === value) ?? []);
+        const received: CacheEvent[] = [];
+        const pinned = { changed: (event: CacheEvent) => void received.push(event), ended: () => {} };
         listeners.add(pinned, { field: 'node', value, read });
         for (const event of events) listeners.notify(event);
-        expect(seenBy(heard)).toEqual(seenBy(events));
-        expect(heard).toHaveLength(seenBy(heard).length);
+        expect(seenBy(received)).toEqual(seenBy(events));
+        expect(received).toHaveLength(seenBy(received).length);
       }),
     );
   });
 
   it('receive nothing after removal, and are ended only once', () => {
     const listeners = new CacheListeners();
-    const heard: string[] = [];
+    const received: string[] = [];
     const named = (name: string) => ({
-      changed: () => void heard.push(`${name} changed`),
-      ended: (why: string) => void heard.push(`${name} ${why}`),
+      changed: () => void received.push(`${name} changed`),
+      ended: (why: string) => void received.push(`${name} ${why}`),
     });
     const removeA = listeners.add(named('a'), { field: 'node', value: 'a', read });
     listeners.add(named('second a'), { field: 'node', value: 'a', read });
     const removeAll = listeners.add(named('all'));
     removeA();
     listeners.notify(new CacheEvent(1, podOn('a'), podOn('b')));
-    expect(heard).toEqual(['all changed', 'second a changed']);
+    expect(received).toEqual(['all changed', 'second a changed']);
     removeAll();
     listeners.end('expired');
     listeners.end('stopped');
     listeners.notify(new CacheEvent(2, podOn('a'), undefined));
-    expect(heard).toEqual(['all changed', 'second a changed', 'second a expired']);
+    expect(received).toEqual(['all changed', 'second a changed', 'second a expired']);
   });
 });

@@ -48,15 +48,15 @@ it('requires the sign permission to write a condition', async () => {
 it('lets a node request kubelet certificates only for its own name', async () => {
   const h = await Harness.start();
   const identity = { user: 'system:node:n1', groups: ['system:nodes'] };
-  const ask = async (name: string, signer: string) => {
+  const requestAs = async (name: string, signer: string) => {
     const request = await requestFor(`O=system:nodes, CN=${name}`, `kubernetes.io/${signer}`);
     return h.call('POST', `${requests}?dryRun=All`, request, { identity });
   };
   for (const signer of ['kubelet-serving', 'kube-apiserver-client-kubelet']) {
-    expect((await ask('system:node:n1', signer)).status).toBe(201);
-    expect((await ask('system:node:n2', signer)).json['message']).toContain(
+    expect((await requestAs('system:node:n1', signer)).status).toBe(201);
+    expect((await requestAs('system:node:n2', signer)).json['message']).toContain(
       'can only create a node CSR with CN=system:node:n1',
     );
   }
-  expect((await ask('system:kube-proxy', 'kube-apiserver-client')).status).toBe(201);
+  expect((await requestAs('system:kube-proxy', 'kube-apiserver-client')).status).toBe(201);
 });

@@ -38,7 +38,7 @@ function converted({ hostPort, host, port, ...rest }: Json, apiVersion: string):
   return { ...rest, apiVersion, host: name, port: number };
 }
 
-function answerTo({ uid, desiredAPIVersion, objects }: Json): Json {
+function conversionResponse({ uid, desiredAPIVersion, objects }: Json): Json {
   const convertedObjects = (objects as Json[]).map((one) => converted(one, desiredAPIVersion as string));
   return { uid, result: { status: 'Success' }, convertedObjects };
 }
@@ -52,8 +52,8 @@ async function* inPieces(bytes: Uint8Array): AsyncIterable<Uint8Array> {
 async function start(respond: (request: Json) => Json): Promise<Harness> {
   const webhook = async (_: unknown, { body }: { readonly body: Uint8Array }): Promise<HttpResponse> => {
     const review = JSON.parse(new TextDecoder().decode(body)) as Json;
-    const answer = { ...review, request: undefined, response: respond(review['request'] as Json) };
-    const sent = JSON.stringify(answer);
+    const response = { ...review, request: undefined, response: respond(review['request'] as Json) };
+    const sent = JSON.stringify(response);
     return { status: 200, headers: {}, body: inPieces(new TextEncoder().encode(sent)) };
   };
   const harness = await Harness.start({ platform: testPlatform(1, webhook) });
@@ -64,20 +64,20 @@ async function start(respond: (request: Json) => Json): Promise<Harness> {
 
 describe('versions with a conversion webhook', () => {
   it('show the same objects', async () => {
-    const harness = await start(answerTo);
+    const harness = await start(conversionResponse);
     const watch = await harness.watch(`${old}?watch=true`);
-    const made = await harness.must('POST', present!, {
+    const created = await harness.must('POST', present!, {
       apiVersion: 'example.com/v2',
       kind: 'Host',
       metadata: { name: 'a' },
       host: 'a.example.com',
       port: '80',
     });
-    expect(made).toMatchObject({ apiVersion: 'example.com/v2', host: 'a.example.com', port: '80' });
+    expect(created).toMatchObject({ apiVersion: 'example.com/v2', host: 'a.example.com', port: '80' });
     expect(await harness.must('GET', `${old}/a`)).toMatchObject({
       apiVersion: 'example.com/v1',
       hostPort: 'a.example.com:80',
-      metadata: { uid: made['metadata'].uid as string },
+      metadata: { uid: created['metadata'].uid as string },
     });
     const change = await harness.patch(`${old}/a`, { hostPort: 'b.example.com:443' });
     expect(change.json).toMatchObject({ hostPort: 'b.example.com:443' });
@@ -91,7 +91,7 @@ describe('versions with a conversion webhook', () => {
   });
 
   it('can be listed when they exceed one conversion request', async () => {
-    const harness = await start(answerTo);
+    const harness = await start(conversionResponse);
     const hostPort = `${'x'.repeat(900_000)}:1`;
     for (const name of 'abcde')
       await harness.must('POST', old!, {
@@ -113,7 +113,7 @@ describe('versions with a conversion webhook', () => {
   it.each([old!, present!])(
     'move to a new storage version when they are written back to %s',
     async (path) => {
-      const harness = await start(answerTo);
+      const harness = await start(conversionResponse);
       await harness.must('POST', old!, {
         apiVersion: 'example.com/v1',
         kind: 'Host',
@@ -132,31 +132,31 @@ describe('versions with a conversion webhook', () => {
   );
 
   it('detect apply conflicts across versions', async () => {
-    const harness = await start(answerTo);
+    const harness = await start(conversionResponse);
     const apply = async (path: string, version: string, spec: Json, manager: string): Promise<Json> => {
       const host = { apiVersion: `example.com/${version}`, kind: 'Host', metadata: { name: 'a' }, ...spec };
       const headers = { 'content-type': 'application/apply-patch+yaml' };
       return (await harness.call('PATCH', `${path}/a?fieldManager=${manager}`, host, { headers })).json;
     };
     await apply(present!, 'v2', { host: 'a.example.com', port: '80' }, 'new');
-    const refused = await apply(old!, 'v1', { hostPort: 'a.example.com:443' }, 'old');
-    expect(refused['message']).toBe('Apply failed with 1 conflict: conflict with "new": .port');
+    const rejected = await apply(old!, 'v1', { hostPort: 'a.example.com:443' }, 'old');
+    expect(rejected['message']).toBe('Apply failed with 1 conflict: conflict with "new": .port');
   });
 
   it('reject a conversion that returns invalid metadata', async () => {
     const harness = await start((request) => {
-      const answer = answerTo(request);
-      for (const { metadata } of answer['convertedObjects']) metadata.labels = { a: 1 };
-      return answer;
+      const response = conversionResponse(request);
+      for (const { metadata } of response['convertedObjects']) metadata.labels = { a: 1 };
+      return response;
     });
-    const answer = await harness.call('POST', present!, {
+    const response = await harness.call('POST', present!, {
       apiVersion: 'example.com/v2',
       kind: 'Host',
       metadata: { name: 'a' },
       host: 'a',
       port: '1',
     });
-    expect(answer.json['message']).toContain('returned invalid converted object at index 0');
+    expect(response.json['message']).toContain('returned invalid converted object at index 0');
   });
 
   it('report the failure message of the webhook', async () => {
@@ -168,8 +168,8 @@ describe('versions with a conversion webhook', () => {
       host: 'a',
       port: '1',
     };
-    const answer = await harness.call('POST', present!, host);
-    expect(answer).toMatchObject({
+    const response = await harness.call('POST', present!, host);
+    expect(response).toMatchObject({
       status: 500,
       json: { message: 'conversion webhook for example.com/v2, Kind=Host failed: no idea' },
     });

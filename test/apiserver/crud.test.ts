@@ -231,10 +231,10 @@ describe('patches', () => {
   });
 
   it('cannot set deletionTimestamp', async () => {
-    const answer = await h.patch(`${configMaps}/a`, {
+    const response = await h.patch(`${configMaps}/a`, {
       metadata: { deletionTimestamp: '2020-01-01T00:00:00Z' },
     });
-    expect([answer.status, answer.json['message']]).toEqual([
+    expect([response.status, response.json['message']]).toEqual([
       422,
       'ConfigMap "a" is invalid: metadata.deletionTimestamp: Invalid value: "2020-01-01T00:00:00Z": field is immutable',
     ]);

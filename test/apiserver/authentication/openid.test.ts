@@ -14,14 +14,14 @@ const url = 'https://issuer.example/realm';
 
 /** A fake OIDC issuer that publishes and rotates its keys. */
 class Issuer {
-  readonly asked: string[] = [];
+  readonly requestedPaths: string[] = [];
   isUp = true;
   #id = 0;
   #pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 
   readonly platform = testPlatform(1, async (_address, { path }: HttpRequest) => {
     if (!this.isUp) throw new NetworkError('ECONNREFUSED', 'nobody listens');
-    this.asked.push(path);
+    this.requestedPaths.push(path);
     const key = { ...this.#pair.publicKey.export({ format: 'jwk' }), kid: `key-${this.#id}`, use: 'sig' };
     const document = path.endsWith('/keys') ? { keys: [key] } : { issuer: url, jwks_uri: `${url}/keys` };
     return { status: 200, headers: {}, body: new TextEncoder().encode(JSON.stringify(document)) };
@@ -34,9 +34,9 @@ class Issuer {
 
   token(claims: Json = {}): Promise<string> {
     const now = this.platform.clock.wallMillis() / 1000;
-    const usual = { iss: url, aud: 'cluster', sub: 'ann', exp: now + 3600 };
+    const defaults = { iss: url, aud: 'cluster', sub: 'ann', exp: now + 3600 };
     const header = { alg: 'ES256', kid: `key-${this.#id}` };
-    return new SignJWT({ ...usual, ...claims }).setProtectedHeader(header).sign(this.#pair.privateKey);
+    return new SignJWT({ ...defaults, ...claims }).setProtectedHeader(header).sign(this.#pair.privateKey);
   }
 }
 
@@ -69,9 +69,9 @@ describe('OIDC tokens', () => {
       groups: ['r:dev', 'r:ops', 'system:authenticated'],
     });
     const identity = { identity: null, headers: { authorization: `Bearer ${token}` } };
-    const answer = await h.call('GET', '/api/v1/nodes', undefined, identity);
-    expect(answer.json['message']).toContain('User "x:ann" cannot list');
-    expect(issuer.asked).toEqual(['/realm/.well-known/openid-configuration', '/realm/keys']);
+    const response = await h.call('GET', '/api/v1/nodes', undefined, identity);
+    expect(response.json['message']).toContain('User "x:ann" cannot list');
+    expect(issuer.requestedPaths).toEqual(['/realm/.well-known/openid-configuration', '/realm/keys']);
   });
 
   it('are accepted after a key rotation and while the issuer is down', async () => {
@@ -85,12 +85,12 @@ describe('OIDC tokens', () => {
     // Keys are refetched at a limited rate, not once for every token with an unknown key.
     issuer.isUp = true;
     issuer.rotate();
-    const [before, forged] = [issuer.asked.length, await issuer.token()];
+    const [before, forged] = [issuer.requestedPaths.length, await issuer.token()];
     issuer.rotate();
     await issuer.platform.clock.advance(2_000);
     for (let i = 0; i < 5; i++)
       expect((await review(h, forged))['error']).toContain('failed to verify signature');
-    expect(issuer.asked.length - before).toBe(2);
+    expect(issuer.requestedPaths.length - before).toBe(2);
   });
 
   it.each([
@@ -134,9 +134,9 @@ describe('an AuthenticationConfiguration', () => {
   it('can limit anonymous access to some paths', async () => {
     const anonymous = { enabled: true, conditions: [{ path: '/livez' }] };
     const { h } = await withConfiguration({ claimMappings: bySubject }, anonymous);
-    const nobody = { identity: null };
-    expect((await h.call('GET', '/livez?verbose', undefined, nobody)).status).toBe(200);
-    expect((await h.call('GET', '/readyz', undefined, nobody)).status).toBe(401);
+    const anonymousClient = { identity: null };
+    expect((await h.call('GET', '/livez?verbose', undefined, anonymousClient)).status).toBe(200);
+    expect((await h.call('GET', '/readyz', undefined, anonymousClient)).status).toBe(401);
   });
 
   it('reports every invalid field', () => {

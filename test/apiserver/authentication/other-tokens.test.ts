@@ -4,24 +4,24 @@ import { parseTokenTable } from '../../../src/apiserver/authentication/tokens/to
 import { Harness } from '../harness.ts';
 import type { Json } from '../harness.ts';
 
-async function whoIs(h: Harness, token: string): Promise<Json> {
+async function reviewToken(h: Harness, token: string): Promise<Json> {
   const review = { apiVersion: 'authentication.k8s.io/v1', kind: 'TokenReview', spec: { token } };
   return (await h.must('POST', '/apis/authentication.k8s.io/v1/tokenreviews', review))['status'] as Json;
 }
 
-const nobody = { user: {}, error: 'invalid bearer token' };
+const unauthenticated = { user: {}, error: 'invalid bearer token' };
 
 describe('a static token file', () => {
   it('maps each token to its user', async () => {
     const tokenAuthFile = parseTokenTable('# mine\nt1,ann,u1,"a,b"\nt2,"b ""bob""",u2\n');
     const h = await Harness.start({ more: { tokenAuthFile } });
-    expect((await whoIs(h, 't1'))['user']).toEqual({
+    expect((await reviewToken(h, 't1'))['user']).toEqual({
       username: 'ann',
       uid: 'u1',
       groups: ['a', 'b', 'system:authenticated'],
     });
-    expect((await whoIs(h, 't2'))['user']).toMatchObject({ username: 'b "bob"' });
-    expect(await whoIs(h, 't3')).toEqual(nobody);
+    expect((await reviewToken(h, 't2'))['user']).toMatchObject({ username: 'b "bob"' });
+    expect(await reviewToken(h, 't3')).toEqual(unauthenticated);
   });
 
   it('is rejected if a line has too few fields', () => {
@@ -49,17 +49,17 @@ describe('bootstrap tokens', () => {
 
   it('grant bootstrapper groups and never system:masters', async () => {
     const h = await withSecret(dataOf());
-    expect((await whoIs(h, 'abcdef.0123456789abcdef'))['user']).toEqual({
+    expect((await reviewToken(h, 'abcdef.0123456789abcdef'))['user']).toEqual({
       username: 'system:bootstrap:abcdef',
       groups: ['system:bootstrappers', 'system:bootstrappers:workers', 'system:authenticated'],
     });
-    expect(await whoIs(h, 'abcdef.0123456789abcdee')).toEqual(nobody);
+    expect(await reviewToken(h, 'abcdef.0123456789abcdee')).toEqual(unauthenticated);
   });
 
   it('are rejected if expired or not meant for authentication', async () => {
     const over = await withSecret(dataOf({ expiration: '2001-01-01T00:00:00Z' }));
-    expect(await whoIs(over, 'abcdef.0123456789abcdef')).toEqual(nobody);
+    expect(await reviewToken(over, 'abcdef.0123456789abcdef')).toEqual(unauthenticated);
     const signing = await withSecret(dataOf({ 'usage-bootstrap-authentication': 'false' }));
-    expect(await whoIs(signing, 'abcdef.0123456789abcdef')).toEqual(nobody);
+    expect(await reviewToken(signing, 'abcdef.0123456789abcdef')).toEqual(unauthenticated);
   });
 });

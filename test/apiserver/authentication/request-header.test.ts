@@ -27,7 +27,11 @@ const headers = {
 
 const review = { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' };
 /** Returns the user that the server authenticates, or the status code of its error. */
-async function whoIs(h: Harness, identity: Identity, given: Readonly<Record<string, string>>): Promise<Json> {
+async function authenticatedUser(
+  h: Harness,
+  identity: Identity,
+  given: Readonly<Record<string, string>>,
+): Promise<Json> {
   const path = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
   const { status, json } = await h.call('POST', path, review, { identity, headers: given });
   return status === 201 ? (json['status'].userInfo as Json) : { status };
@@ -41,15 +45,15 @@ it('trusts identity headers only from an allowed proxy', async () => {
     groups: ['crew', 'system:authenticated'],
     extra: { 'acme.io/team': ['red'] },
   };
-  expect(await whoIs(h, gate, headers)).toEqual(kim);
+  expect(await authenticatedUser(h, gate, headers)).toEqual(kim);
   // A proxy's certificate does not authenticate the proxy itself.
-  expect(await whoIs(h, gate, {})).toEqual({ status: 401 });
-  expect(await whoIs(h, { ...gate, user: 'other' }, headers)).toEqual({ status: 401 });
+  expect(await authenticatedUser(h, gate, {})).toEqual({ status: 401 });
+  expect(await authenticatedUser(h, { ...gate, user: 'other' }, headers)).toEqual({ status: 401 });
   const user = { user: 'gate', groups: [] };
-  expect(await whoIs(h, user, headers)).toMatchObject({ username: 'gate' });
+  expect(await authenticatedUser(h, user, headers)).toMatchObject({ username: 'gate' });
   const both = { ...gate, signedBy: ['ca', 'front-proxy'] };
-  expect(await whoIs(h, both, headers)).toEqual(kim);
-  expect(await whoIs(h, both, {})).toMatchObject({ username: 'gate' });
+  expect(await authenticatedUser(h, both, headers)).toEqual(kim);
+  expect(await authenticatedUser(h, both, {})).toMatchObject({ username: 'gate' });
 });
 
 it('publishes its CAs to extension servers and keeps those of other servers', async () => {
@@ -76,7 +80,7 @@ it('publishes its CAs to extension servers and keeps those of other servers', as
 
 it('does not add system:authenticated to an anonymous user from a proxy', async () => {
   const h = await Harness.start({ more: { tls, requestHeader } });
-  expect(await whoIs(h, gate, { 'x-remote-user': 'system:anonymous' })).toEqual({ status: 403 });
+  expect(await authenticatedUser(h, gate, { 'x-remote-user': 'system:anonymous' })).toEqual({ status: 403 });
   const unknown = { 'x-remote-user': 'kim', 'x-remote-group': 'system:unauthenticated' };
-  expect(await whoIs(h, gate, unknown)).toEqual({ status: 403 });
+  expect(await authenticatedUser(h, gate, unknown)).toEqual({ status: 403 });
 });

@@ -28,7 +28,7 @@ async function tokenFor(h: Harness, spec: Json = {}): Promise<Json> {
   });
 }
 
-async function whoIs(h: Harness, token: string): Promise<Json> {
+async function authenticatedUser(h: Harness, token: string): Promise<Json> {
   const review = { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' };
   const headers = { authorization: `Bearer ${token}` };
   const { json } = await h.call('POST', `${reviews}/selfsubjectreviews`, review, { headers, identity: null });
@@ -45,20 +45,24 @@ describe('service account tokens', () => {
     });
     expect(Date.parse(request['status'].expirationTimestamp) - h.platform.clock.wallMillis()).toBe(3_600_000);
     const token = request['status'].token as string;
-    expect(await whoIs(h, token)).toEqual({
+    expect(await authenticatedUser(h, token)).toEqual({
       username: 'system:serviceaccount:default:bot',
       uid: account['metadata'].uid,
       groups: ['system:serviceaccounts', 'system:serviceaccounts:default', 'system:authenticated'],
       extra: { 'authentication.kubernetes.io/credential-id': [expect.stringMatching(/^JTI=[0-9a-f-]{36}$/)] },
     });
     await h.platform.clock.advance(3_700_000);
-    expect(await whoIs(h, token)).toMatchObject({ code: 401, reason: 'Unauthorized' });
+    expect(await authenticatedUser(h, token)).toMatchObject({ code: 401, reason: 'Unauthorized' });
   });
 
   it('become invalid when their bound pod is deleted', async () => {
     const { h } = await withAccount();
-    const made = await h.must('POST', pods, pod('p', { spec: { serviceAccountName: 'bot', nodeName: 'n' } }));
-    const boundObjectRef = { kind: 'Pod', name: 'p', uid: made['metadata'].uid };
+    const created = await h.must(
+      'POST',
+      pods,
+      pod('p', { spec: { serviceAccountName: 'bot', nodeName: 'n' } }),
+    );
+    const boundObjectRef = { kind: 'Pod', name: 'p', uid: created['metadata'].uid };
     const { status, spec } = await tokenFor(h, { boundObjectRef, expirationSeconds: 3607 });
     expect(spec.expirationSeconds).toBe(3607);
     const claims = await simulatedKeyRing.verify(status.token as string);
@@ -67,14 +71,14 @@ describe('service account tokens', () => {
       Number(claims?.['exp']) - Number(claims?.['iat']),
       'extended for clients that never reload it',
     ).toBe(year);
-    expect((await whoIs(h, status.token as string))['extra']).toMatchObject({
+    expect((await authenticatedUser(h, status.token as string))['extra']).toMatchObject({
       'authentication.kubernetes.io/pod-name': ['p'],
-      'authentication.kubernetes.io/pod-uid': [made['metadata'].uid],
+      'authentication.kubernetes.io/pod-uid': [created['metadata'].uid],
     });
     await h.must('DELETE', `${pods}/p?gracePeriodSeconds=0`);
     await settle();
     await h.platform.clock.advance(11_000);
-    expect(await whoIs(h, status.token as string)).toMatchObject({ code: 401 });
+    expect(await authenticatedUser(h, status.token as string)).toMatchObject({ code: 401 });
   });
 
   it('pass a TokenReview only for their audiences', async () => {
@@ -97,8 +101,8 @@ describe('service account tokens', () => {
     const { h } = await withAccount();
     const { status } = await tokenFor(h);
     const forged = `${String(status.token).slice(0, -1)}x`;
-    expect(await whoIs(h, forged)).toMatchObject({ code: 401 });
-    expect(await whoIs(h, 'nope')).toMatchObject({ code: 401 });
+    expect(await authenticatedUser(h, forged)).toMatchObject({ code: 401 });
+    expect(await authenticatedUser(h, 'nope')).toMatchObject({ code: 401 });
   });
 });
 
@@ -134,7 +138,7 @@ it('does not accept a token for another audience after a TokenReview has cached 
   const token = (await tokenFor(h, { audiences }))['status'].token as string;
   const { status } = await h.must('POST', `${reviews}/tokenreviews`, { spec: { token, audiences } });
   expect(status.authenticated).toBe(true);
-  expect(await whoIs(h, token)).toMatchObject({ code: 401 });
+  expect(await authenticatedUser(h, token)).toMatchObject({ code: 401 });
 });
 
 it('issues no token if the requested account UID does not match', async () => {

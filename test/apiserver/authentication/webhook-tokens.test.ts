@@ -7,11 +7,11 @@ import type { Json } from '../harness.ts';
 import { testPlatform } from '../test-platform.ts';
 
 it('authenticates tokens through a webhook and caches the responses', async () => {
-  const asked: Json[] = [];
+  const reviews: Json[] = [];
   const user = { username: 'ann', uid: '7', groups: ['dev'], extra: { k: ['v'] } };
   const platform = testPlatform(1, async (_address, { body }: HttpRequest) => {
     const review = JSON.parse(new TextDecoder().decode(body)) as Json;
-    asked.push(review);
+    reviews.push(review);
     const { token } = review['spec'] as Json;
     const status = token === 'good' ? { authenticated: true, user } : { error: 'who is that?' };
     return { status: 201, headers: {}, body: new TextEncoder().encode(JSON.stringify({ status })) };
@@ -24,17 +24,17 @@ it('authenticates tokens through a webhook and caches the responses', async () =
     ttlMillis: 60_000,
   };
   const h = await Harness.start({ platform, more: { tokenWebhook } });
-  const whoIs = async (token: string): Promise<Json> => {
+  const reviewToken = async (token: string): Promise<Json> => {
     const review = { apiVersion: 'authentication.k8s.io/v1', kind: 'TokenReview', spec: { token } };
     return (await h.must('POST', '/apis/authentication.k8s.io/v1/tokenreviews', review))['status'] as Json;
   };
   for (let i = 0; i < 3; i++) {
-    expect((await whoIs('good'))['user']).toEqual({ ...user, groups: ['dev', 'system:authenticated'] });
-    expect(await whoIs('bad')).toEqual({ user: {}, error: 'who is that?' });
+    expect((await reviewToken('good'))['user']).toEqual({ ...user, groups: ['dev', 'system:authenticated'] });
+    expect(await reviewToken('bad')).toEqual({ user: {}, error: 'who is that?' });
     await platform.clock.advance(15_000);
   }
-  expect(asked).toHaveLength(2);
-  expect(asked[0]).toEqual({
+  expect(reviews).toHaveLength(2);
+  expect(reviews[0]).toEqual({
     apiVersion: 'authentication.k8s.io/v1beta1',
     kind: 'TokenReview',
     metadata: {},

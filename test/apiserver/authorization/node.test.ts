@@ -65,8 +65,8 @@ describe('a node', () => {
       ['DELETE', '/api/v1/nodes/n1', 403],
     ];
     for (const [method, path, status] of cases) {
-      const answer = await h.call(method, path, undefined, { identity });
-      expect(answer.status, `${method} ${path}`).toBe(status);
+      const response = await h.call(method, path, undefined, { identity });
+      expect(response.status, `${method} ${path}`).toBe(status);
     }
   });
 
@@ -94,10 +94,10 @@ describe('a node', () => {
     };
     const specs = [await boundOn('n1'), await boundOn('n2'), {}];
     await settle();
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       specs.map((spec) => h.call('POST', `${accounts}/robot/token`, { spec }, { identity })),
     );
-    expect(answers.map(({ status }) => status)).toEqual([201, 403, 403]);
+    expect(responses.map(({ status }) => status)).toEqual([201, 403, 403]);
   });
 
   it('needs both the user name and the group', async () => {
@@ -146,22 +146,24 @@ it('issues tokens to a node only for the audiences of its pod and those granted 
   );
   await settle();
   const boundObjectRef = { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: metadata.uid };
-  const ask = (...audiences: string[]) =>
+  const requestToken = (...audiences: string[]) =>
     h.call('POST', `${accounts}/robot/token`, { spec: { audiences, boundObjectRef } }, { identity });
   for (const audience of ['vault', 'inline', 'claimed', 'registry'])
-    expect((await ask(audience)).status, audience).toBe(201);
-  expect((await ask('unused')).json['message']).toBe(
+    expect((await requestToken(audience)).status, audience).toBe(201);
+  expect((await requestToken('unused')).json['message']).toBe(
     'serviceaccounts "robot" is forbidden: audience "unused" not found in pod spec volume, system:node:n1 is not authorized to request tokens for this audience',
   );
-  expect((await ask()).status).toBe(403);
-  expect((await ask('vault', 'unused')).json['message']).toContain('node may only request 0 or 1 audiences');
+  expect((await requestToken()).status).toBe(403);
+  expect((await requestToken('vault', 'unused')).json['message']).toContain(
+    'node may only request 0 or 1 audiences',
+  );
 });
 
 it('accepts from a node only mirror pods that it controls and that reference no objects', async () => {
   const h = await withPods();
   const { metadata } = await h.must('POST', '/api/v1/nodes', { metadata: { name: 'n1' } });
   const owner = { apiVersion: 'v1', kind: 'Node', name: 'n1', uid: metadata.uid, controller: true };
-  const refusalOf = async (spec: Json, ownerChange: Json = {}): Promise<unknown> => {
+  const errorMessageOf = async (spec: Json, ownerChange: Json = {}): Promise<unknown> => {
     const mirror = pod('m', {
       annotations: { 'kubernetes.io/config.mirror': 'x' },
       ownerReferences: [{ ...owner, ...ownerChange }],
@@ -187,13 +189,13 @@ it('accepts from a node only mirror pods that it controls and that reference no 
   ];
   for (const [spec, what] of references)
     expect
-      .soft(await refusalOf(spec))
+      .soft(await errorMessageOf(spec))
       .toBe(`pods "m" is forbidden: node "n1" can not create pods that reference ${what}`);
-  expect(await refusalOf(volume({ projected: { sources: [{ downwardAPI: {} }] } }))).toBe('');
-  expect(await refusalOf({}, { uid: '9' })).toContain('node n1 UID mismatch');
-  expect(await refusalOf({}, { apiVersion: 'other/v1' })).toContain('an owner reference set to itself');
-  expect(await refusalOf({}, { controller: false })).toContain('a controller owner reference');
-  expect(await refusalOf({}, { blockOwnerDeletion: true })).toContain('must not set blockOwnerDeletion');
+  expect(await errorMessageOf(volume({ projected: { sources: [{ downwardAPI: {} }] } }))).toBe('');
+  expect(await errorMessageOf({}, { uid: '9' })).toContain('node n1 UID mismatch');
+  expect(await errorMessageOf({}, { apiVersion: 'other/v1' })).toContain('an owner reference set to itself');
+  expect(await errorMessageOf({}, { controller: false })).toContain('a controller owner reference');
+  expect(await errorMessageOf({}, { blockOwnerDeletion: true })).toContain('must not set blockOwnerDeletion');
 });
 
 const patching = { identity, headers: { 'content-type': 'application/merge-patch+json' } };

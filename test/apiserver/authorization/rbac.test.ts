@@ -93,8 +93,8 @@ describe('RBAC', () => {
     expect((await create('rolebindings', nowhere)).json['message']).toBe(
       'clusterroles.rbac.authorization.k8s.io "nope" not found',
     );
-    const gathering = { ...role('g', [], 'ClusterRole'), aggregationRule: { clusterRoleSelectors: [{}] } };
-    expect((await h.call('POST', `${rbac}/clusterroles`, gathering, as('adam'))).json['message']).toContain(
+    const aggregated = { ...role('g', [], 'ClusterRole'), aggregationRule: { clusterRoleSelectors: [{}] } };
+    expect((await h.call('POST', `${rbac}/clusterroles`, aggregated, as('adam'))).json['message']).toContain(
       'must have cluster-admin privileges to use the aggregationRule',
     );
   });
@@ -114,7 +114,7 @@ describe('rule coverage', () => {
     fc.record({ verbs: some('get', 'list', '*'), nonResourceURLs: some('/a', '/a/*', '/a/b', '*') }),
   );
   const user = { name: 'u', uid: '', groups: [], extra: {} };
-  const asked = verbs.flatMap((verb) => [
+  const requests = verbs.flatMap((verb) => [
     ...['/a', '/a/b', '/c'].map((path) => ({ type: 'path', user, verb, path }) as const),
     ...['', 'apps'].flatMap((group) =>
       ['', 'log'].flatMap((subresource) =>
@@ -130,7 +130,7 @@ describe('rule coverage', () => {
     fc.assert(
       fc.property(fc.array(rule, { maxLength: 4 }), rule, (owned, wanted) => {
         const missing = missingRules(owned, [wanted]);
-        const lost = asked.filter(
+        const lost = requests.filter(
           (one) => ruleAllows(wanted, one) && !owned.some((each) => ruleAllows(each, one)),
         );
         if (missing.length === 0) expect(lost).toEqual([]);
@@ -182,7 +182,7 @@ describeRecorded('aggregated roles', () => {
 
 it.each(['pods/exec', 'pods/attach', 'pods/portforward', 'nodes/proxy'])(
   'denies %s streams to a read-only user',
-  async (way) => {
+  async (subresource) => {
     const h = await Harness.start();
     const root = '/apis/rbac.authorization.k8s.io/v1';
     const metadata = { name: 'reader' };
@@ -197,12 +197,12 @@ it.each(['pods/exec', 'pods/attach', 'pods/portforward', 'nodes/proxy'])(
     });
     await settle();
     const identity = { user: 'reader', groups: [] };
-    const path = `/api/v1/${way.replace('/', '/web/').replace('pods', 'namespaces/default/pods')}`;
-    const answer = await h.call('GET', path, undefined, {
+    const path = `/api/v1/${subresource.replace('/', '/web/').replace('pods', 'namespaces/default/pods')}`;
+    const response = await h.call('GET', path, undefined, {
       identity,
       headers: { connection: 'Upgrade', upgrade: 'SPDY/3.1' },
     });
-    expect(answer.json['message']).toContain(`cannot create resource "${way}"`);
+    expect(response.json['message']).toContain(`cannot create resource "${subresource}"`);
   },
 );
 
@@ -294,9 +294,9 @@ it('applies the escalate permission for one name only if the path has that name'
 it('caches the rules of a user, except for an oversized namespace name', () => {
   const resolver = new RuleResolver();
   const user = { name: 'u', uid: '', groups: [], extra: {} };
-  const isRemembered = (namespace: string) =>
+  const isCached = (namespace: string) =>
     resolver.grantsOf(user, namespace) === resolver.grantsOf(user, namespace);
-  expect(['default', 'x'.repeat(100_000)].map(isRemembered)).toEqual([true, false]);
+  expect(['default', 'x'.repeat(100_000)].map(isCached)).toEqual([true, false]);
 });
 
 it('lets leader election accounts use leases in kube-system only', async () => {

@@ -8,10 +8,10 @@ import type { Json } from '../harness.ts';
 import { testPlatform } from '../test-platform.ts';
 
 it('calls the webhook, caches its decisions and has no opinion when it is down', async () => {
-  const asked: Json[] = [];
+  const reviews: Json[] = [];
   let status: Json | undefined = { allowed: true };
   const platform = testPlatform(1, async (_address, request: HttpRequest) => {
-    asked.push(JSON.parse(new TextDecoder().decode(request.body)) as Json);
+    reviews.push(JSON.parse(new TextDecoder().decode(request.body)) as Json);
     if (status === undefined) throw new NetworkError('ECONNREFUSED', 'nobody listens');
     const body = new TextEncoder().encode(JSON.stringify({ status }));
     return { status: 200, headers: {}, body };
@@ -28,7 +28,7 @@ it('calls the webhook, caches its decisions and has no opinion when it is down',
   const h = await Harness.start({ platform, more });
   const list = () => h.call('GET', configMaps, undefined, { identity: { user: 'u', groups: ['g'] } });
   for (let i = 0; i < 3; i++) expect((await list()).status).toBe(200);
-  expect(asked.map(({ spec }) => spec as Json)).toEqual([
+  expect(reviews.map(({ spec }) => spec as Json)).toEqual([
     {
       resourceAttributes: { namespace: 'default', verb: 'list', version: 'v1', resource: 'configmaps' },
       user: 'u',
