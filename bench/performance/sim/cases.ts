@@ -63,14 +63,14 @@ export const cases: readonly BenchCase[] = [
     async measure(quick) {
       const scenario = readScenario(storeOnly);
       const calls = new CallCounter();
-      await playSeeds(quick ? 1 : 30, () => scenario);
-      const played = await playSeeds(quick ? 1 : 30, () => scenario, { recorders: [calls] });
+      await runSeeds(quick ? 1 : 30, () => scenario);
+      const totals = await runSeeds(quick ? 1 : 30, () => scenario, { recorders: [calls] });
       // JIT compilation takes a tenth of the first minute, and ten seconds is too short on a shared machine.
-      const later = await playSeeds(quick ? 1 : 150, () => scenario, { after: 30 });
+      const later = await runSeeds(quick ? 1 : 150, () => scenario, { after: 30 });
       return {
-        speed: played.simulatedSeconds / played.cpuSeconds,
-        event: (played.cpuSeconds * 1e6) / played.events,
-        operations: calls.count / played.simulatedSeconds,
+        speed: totals.simulatedSeconds / totals.cpuSeconds,
+        event: (totals.cpuSeconds * 1e6) / totals.events,
+        operations: calls.count / totals.simulatedSeconds,
         sweep: later.simulatedSeconds / later.cpuSeconds,
       };
     },
@@ -85,10 +85,11 @@ export const cases: readonly BenchCase[] = [
     ],
     async measure(quick) {
       const half = quick ? 5 : 100;
-      const drawn = (seed: number): Scenario => readText(scenarioText(drawScenario(seed)), `swarm-${seed}`);
-      const first = await playSeeds(half, drawn, { mayFail: true });
+      const generateScenario = (seed: number): Scenario =>
+        readText(scenarioText(drawScenario(seed)), `swarm-${seed}`);
+      const first = await runSeeds(half, generateScenario, { mayFail: true });
       const before = residentMegabytes();
-      const second = await playSeeds(half, drawn, { mayFail: true, after: half });
+      const second = await runSeeds(half, generateScenario, { mayFail: true, after: half });
       const cpuSeconds = first.cpuSeconds + second.cpuSeconds;
       return {
         seeds: ((2 * half - first.failed - second.failed) * 3600) / cpuSeconds,
@@ -117,9 +118,9 @@ export const cases: readonly BenchCase[] = [
     async measure(quick) {
       const speedOf = async (timing: 'default' | 'fast'): Promise<number> => {
         const scenario = readScenario(fullStack(timing));
-        await playSeeds(quick ? 1 : 10, () => scenario);
-        const played = await playSeeds(quick ? 1 : 10, () => scenario);
-        return played.simulatedSeconds / played.cpuSeconds;
+        await runSeeds(quick ? 1 : 10, () => scenario);
+        const totals = await runSeeds(quick ? 1 : 10, () => scenario);
+        return totals.simulatedSeconds / totals.cpuSeconds;
       };
       return { speed: await speedOf('default'), fast: await speedOf('fast') };
     },
@@ -141,12 +142,12 @@ export const cases: readonly BenchCase[] = [
       const pods = quick ? 500 : 10_000;
       const scenario = readScenario(largeCluster(quick ? 50 : 1000, pods));
       const start = new StartWatcher(pods);
-      const played = await playSeeds(1, () => scenario, { recorders: [start] });
+      const totals = await runSeeds(1, () => scenario, { recorders: [start] });
       assert(start.startedAt !== undefined, 'all pods must have started');
       const { simulatedSeconds, cpuSeconds } = start.startedAt;
       return {
-        speed: (played.simulatedSeconds - simulatedSeconds) / (played.cpuSeconds - cpuSeconds),
-        whole: played.simulatedSeconds / played.cpuSeconds,
+        speed: (totals.simulatedSeconds - simulatedSeconds) / (totals.cpuSeconds - cpuSeconds),
+        whole: totals.simulatedSeconds / totals.cpuSeconds,
         start: (cpuSeconds * 1000) / pods,
         resident: residentMegabytes(),
       };
@@ -154,14 +155,14 @@ export const cases: readonly BenchCase[] = [
   },
 ];
 
-interface Played {
+interface RunTotals {
   readonly simulatedSeconds: number;
   readonly cpuSeconds: number;
   readonly events: number;
   readonly failed: number;
 }
 
-interface PlayOptions {
+interface RunOptions {
   readonly recorders?: readonly Checker[];
   /** The run starts at the seed after this one. */
   readonly after?: number;
@@ -170,11 +171,11 @@ interface PlayOptions {
 }
 
 /** Runs `count` consecutive seeds and sums their figures. Throws if one fails, unless `mayFail` is set. */
-async function playSeeds(
+async function runSeeds(
   count: number,
   scenarioOf: (seed: number) => Scenario,
-  { recorders = [], after = 0, mayFail = false }: PlayOptions = {},
-): Promise<Played> {
+  { recorders = [], after = 0, mayFail = false }: RunOptions = {},
+): Promise<RunTotals> {
   const cpu = new CpuTime();
   let simulatedSeconds = 0;
   let events = 0;
@@ -186,14 +187,14 @@ async function playSeeds(
       failed++;
       continue;
     }
-    assert(report.verdict === 'passed', () => broken(report));
+    assert(report.verdict === 'passed', () => describeFailure(report));
     simulatedSeconds += report.simulatedMillis / 1000;
     events += report.events;
   }
   return { simulatedSeconds, cpuSeconds: cpu.seconds, events, failed };
 }
 
-function broken({ scenario, seed, violations }: SimulationReport): string {
+function describeFailure({ scenario, seed, violations }: SimulationReport): string {
   const [first] = violations;
   return `${scenario}, seed ${seed}: ${first?.checker ?? 'nothing'}: ${first?.message ?? ''}`;
 }
@@ -255,17 +256,17 @@ class StartWatcher implements Checker {
   readonly #pods: number;
   readonly #cpu = new CpuTime();
   #running = 0;
-  startedAt: Pick<Played, 'simulatedSeconds' | 'cpuSeconds'> | undefined;
+  startedAt: Pick<RunTotals, 'simulatedSeconds' | 'cpuSeconds'> | undefined;
 
   constructor(pods: number) {
     this.#pods = pods;
   }
 
-  observe(seen: Parameters<Checker['observe']>[0]): undefined {
-    if (seen.type !== 'process-changed') return;
-    this.#running += seen.change === 'started' ? 1 : -1;
+  observe(observation: Parameters<Checker['observe']>[0]): undefined {
+    if (observation.type !== 'process-changed') return;
+    this.#running += observation.change === 'started' ? 1 : -1;
     if (this.#running < this.#pods) return;
-    this.startedAt ??= { simulatedSeconds: seen.atMillis / 1000, cpuSeconds: this.#cpu.seconds };
+    this.startedAt ??= { simulatedSeconds: observation.atMillis / 1000, cpuSeconds: this.#cpu.seconds };
   }
 
   finish(): undefined {}

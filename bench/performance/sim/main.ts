@@ -31,12 +31,12 @@ const results = join(process.cwd(), 'bench/results');
 
 const program = new Command('bench:sim')
   .description("measure the simulator's speed in simulated seconds per CPU second")
-  .option('--only <case>', `case to run, repeatable: ${names.join(', ')}`, chosenCase, [])
+  .option('--only <case>', `case to run, repeatable: ${names.join(', ')}`, collectCase, [])
   .option('--quick', 'run only part of the workload, as a smoke test')
   .option('--json', 'print JSON instead of the table')
   .addHelpText('after', `\nThe results are also saved in bench/results/sim.json.`);
 
-function chosenCase(name: string, before: readonly string[]): string[] {
+function collectCase(name: string, before: readonly string[]): string[] {
   if (!names.includes(name)) throw new InvalidArgumentError(`choose from ${names.join(', ')}`);
   return [...before, name];
 }

@@ -3,7 +3,7 @@ import type { RawScenario } from '../../../sim/scenario/parse-scenario.ts';
 import type { RawObject } from '../../../sim/scenario/read-objects.ts';
 
 /** Checkers for the cluster layers above the store. */
-const clusterJudges: readonly CheckerName[] = [
+const clusterCheckers: readonly CheckerName[] = [
   'no-double-bind',
   'no-overcommit',
   'at-most-one-running',
@@ -13,7 +13,7 @@ const clusterJudges: readonly CheckerName[] = [
 ];
 
 /** Returns a ReplicationController whose pods run until they are terminated. */
-function work(name: string, replicas: number): RawObject {
+function workload(name: string, replicas: number): RawObject {
   const controller = {
     apiVersion: 'v1',
     kind: 'ReplicationController',
@@ -85,7 +85,7 @@ export const storeOnly: RawScenario = {
 export const fullStack = (timing: 'default' | 'fast'): RawScenario => ({
   name: 'bench-full-stack',
   cluster: { servers: 3, agents: 10, timing },
-  objects: [work('work', 20)],
+  objects: [workload('work', 20)],
   workload: { kv: { clients: 2, keys: 3, pause: '500ms', watchers: 1 } },
   timeline: [
     { when: { 'pods-running': { count: 20, labels: { app: 'work' } } }, crash: 'leader', as: 'first' },
@@ -98,7 +98,7 @@ export const fullStack = (timing: 'default' | 'fast'): RawScenario => ({
     { at: '+2s', scale: { rc: 'work', replicas: 20 } },
   ],
   expect: {
-    always: [...storeJudges, ...clusterJudges],
+    always: [...storeJudges, ...clusterCheckers],
     finally: [{ 'pods-running': { count: 20, labels: { app: 'work' } } }],
     within: '60s',
   },
@@ -114,14 +114,14 @@ export function largeCluster(agents: number, pods: number): RawScenario {
   return {
     name: 'bench-large',
     cluster: { servers: 3, agents, timing: 'default', tick: '100ms' },
-    objects: Array.from({ length: pods / 500 }, (_, i) => work(`work-${i + 1}`, 500)),
+    objects: Array.from({ length: pods / 500 }, (_, i) => workload(`work-${i + 1}`, 500)),
     timeline: [
       { when: running, within: '20m', scale: { rc: 'work-1', replicas: 400 } },
       { at: '+20s', crash: 'agent-1', as: 'lost' },
       { at: '+10s', scale: { rc: 'work-1', replicas: 500 } },
       { at: '+20s', restart: 'lost' },
     ],
-    expect: { always: [...storeJudges, ...clusterJudges], finally: [running], within: '5m' },
+    expect: { always: [...storeJudges, ...clusterCheckers], finally: [running], within: '5m' },
     duration: '60s',
   };
 }
