@@ -110,13 +110,13 @@ describe('custom resources', () => {
 
   it('are pruned, defaulted and validated', async () => {
     const harness = await withWidgets();
-    const made = await harness.call('POST', widgets, widget('a', { size: 1, junk: 1 }, { extra: 1 }));
-    expect(made.json['spec']).toEqual({ size: 1, color: 'red', replicas: 1 });
-    expect(made.headers['warning']).toBe(
+    const created = await harness.call('POST', widgets, widget('a', { size: 1, junk: 1 }, { extra: 1 }));
+    expect(created.json['spec']).toEqual({ size: 1, color: 'red', replicas: 1 });
+    expect(created.headers['warning']).toBe(
       '299 - "unknown field \\"extra\\"", 299 - "unknown field \\"spec.junk\\""',
     );
-    const refused = await harness.call('POST', widgets, widget('b', { size: 11 }));
-    expect(refused.json['message']).toBe(
+    const rejected = await harness.call('POST', widgets, widget('b', { size: 11 }));
+    expect(rejected.json['message']).toBe(
       'Widget.example.com "b" is invalid: spec.size: Invalid value: 11: spec.size in body should be less than or equal to 10',
     );
     const black = await harness.call('POST', widgets, widget('b', { size: 1, color: 'black' }));
@@ -198,7 +198,7 @@ describe('custom resources', () => {
     await harness.must('POST', widgets, held);
     await harness.call('DELETE', `${definitions}/widgets.example.com`);
     await settle();
-    const refusal = {
+    const expectedError = {
       reason: 'Forbidden',
       message:
         'widgets.example.com "b" is forbidden: create not allowed while custom resource definition is terminating',
@@ -209,8 +209,8 @@ describe('custom resources', () => {
     const headers = { 'content-type': 'application/apply-patch+yaml' };
     expect(
       (await harness.call('PATCH', `${widgets}/b?fieldManager=me`, late, { headers })).json,
-    ).toMatchObject(refusal);
-    expect((await harness.call('POST', widgets, late)).json).toMatchObject(refusal);
+    ).toMatchObject(expectedError);
+    expect((await harness.call('POST', widgets, late)).json).toMatchObject(expectedError);
     expect((await harness.get(`${widgets}/a`)).status).toBe(200);
   });
 
@@ -240,9 +240,9 @@ describe('custom resources', () => {
 
 it('a custom resource is not written again if only its key order changes', async () => {
   const harness = await withWidgets();
-  const made = await harness.must('POST', widgets, widget('a', { size: 1, color: 'red', replicas: 1 }));
+  const created = await harness.must('POST', widgets, widget('a', { size: 1, color: 'red', replicas: 1 }));
   const spec = { replicas: 1, color: 'red', size: 1 };
-  expect(await harness.must('PUT', `${widgets}/a`, { ...made, spec })).toEqual(made);
+  expect(await harness.must('PUT', `${widgets}/a`, { ...created, spec })).toEqual(created);
 });
 
 it('the status is owned with the object only if there is no status subresource, whatever the schema', async () => {

@@ -8,7 +8,7 @@ let h: Harness;
 beforeAll(async () => void (h = await Harness.start()));
 
 /** Returns the validation errors of a definition with this schema. `$` stands for the schema's path. */
-async function faultsOf(openAPIV3Schema: Json): Promise<readonly string[]> {
+async function errorsOf(openAPIV3Schema: Json): Promise<readonly string[]> {
   const body = definition([version({}, { schema: { openAPIV3Schema } })]);
   const causes = causesOf(await h.call('POST', `${definitions}?dryRun=All`, body));
   return causes.map((cause) => cause.replaceAll('spec.validation.openAPIV3Schema', '$'));
@@ -18,7 +18,7 @@ it.each([
   { type: 'array', items: object({ a: text }), default: [{ stray: 1 }] },
   object({ a: text }, { default: { kind: 'a' } }),
 ])('rejects unknown fields in the default $default', async (field) => {
-  expect(await faultsOf(object({ field }))).toEqual([
+  expect(await errorsOf(object({ field }))).toEqual([
     expect.stringContaining('must not have unknown fields'),
   ]);
 });
@@ -28,23 +28,23 @@ it.each([
   { ...embedded, default: { apiVersion: 'v1', kind: 'Pod', metadata: { stray: 1 } } },
   { ...embedded, properties: { metadata: { type: 'object', default: { labels: { a: 'a' } } } } },
 ])('accepts the default in %j', async (field) => {
-  expect(await faultsOf(object({ field }))).toEqual([]);
+  expect(await errorsOf(object({ field }))).toEqual([]);
 });
 
 it('allows a nested oneOf to name fields that the schema lacks', async () => {
   const oneOf = [{ properties: { stray: {} } }];
-  expect(await faultsOf(object({ field: object({ a: text }, { oneOf }) }))).toEqual([]);
+  expect(await errorsOf(object({ field: object({ a: text }, { oneOf }) }))).toEqual([]);
 });
 
 it('rejects validation rules in allOf', async () => {
   const allOf = [{ 'x-kubernetes-validations': [{ rule: 'true' }] }];
-  expect(await faultsOf(object({ a: text }, { allOf }))).toEqual([
+  expect(await errorsOf(object({ a: text }, { allOf }))).toEqual([
     '$.allOf[0].x-kubernetes-validations: Forbidden: must be empty to be structural',
   ]);
 });
 
 it('accepts an example for metadata', async () => {
-  expect(await faultsOf(object({ metadata: { type: 'object', example: { name: 'a' } } }))).toEqual([]);
+  expect(await errorsOf(object({ metadata: { type: 'object', example: { name: 'a' } } }))).toEqual([]);
 });
 
 it.each([
@@ -56,8 +56,8 @@ it.each([
     { type: 'array', 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['a'] },
     'items: Required value: must have a schema if x-kubernetes-list-type is map',
   ],
-])('reports for %j: %s', async (field, fault) => {
-  expect(await faultsOf(object({ field }))).toContain(`$.properties[field].${fault}`);
+])('reports for %j: %s', async (field, error) => {
+  expect(await errorsOf(object({ field }))).toContain(`$.properties[field].${error}`);
 });
 
 it('measures the length of a deprecation warning in bytes', async () => {

@@ -3,11 +3,11 @@ import { expect, it } from 'vitest';
 import type { Json } from './harness.ts';
 import { causesOf, integer, object, serving, text, tried, version } from './odd-kind.ts';
 
-async function faultsOf(schema: Json, value: unknown): Promise<readonly string[]> {
+async function errorsOf(schema: Json, value: unknown): Promise<readonly string[]> {
   return causesOf(await tried(await serving(version({ a: schema })), { a: value }));
 }
 
-const ofWhole = (sentence: string): string => `<nil>: Invalid value: "": ${sentence}`;
+const ofWhole = (message: string): string => `<nil>: Invalid value: "": ${message}`;
 
 it.each([
   [{ ...integer, format: 'uint32' }, -1, []],
@@ -31,8 +31,8 @@ it.each([
     4,
     ['spec.a: Invalid value: -2: factor MultipleOf declared for spec.a must be positive: -2'],
   ],
-])('checks the range of a number with schema %j', async (schema, value, faults) => {
-  expect(await faultsOf(schema, value)).toEqual(faults);
+])('checks the range of a number with schema %j', async (schema, value, errors) => {
+  expect(await errorsOf(schema, value)).toEqual(errors);
 });
 
 it.each([
@@ -53,6 +53,6 @@ it.each([
       'spec.a.b: Invalid value: 1: spec.a.b in body should be greater than or equal to 5',
     ],
   ],
-])('returns the same causes as kube-apiserver for %j', async (schema, value, faults) => {
-  expect(await faultsOf(schema, value)).toEqual(faults);
+])('returns the same causes as kube-apiserver for %j', async (schema, value, errors) => {
+  expect(await errorsOf(schema, value)).toEqual(errors);
 });

@@ -8,8 +8,12 @@ const oddsV2 = odds.replace('v1', 'v2');
 
 it('keeps only the fields that the storage version defines', async () => {
   const h = await serving(v1, v2);
-  const made = await h.must('POST', oddsV2, odd({ both: 'a', new: 'b' }, { apiVersion: 'example.com/v2' }));
-  expect(made['spec']).toEqual({ both: 'a' });
+  const created = await h.must(
+    'POST',
+    oddsV2,
+    odd({ both: 'a', new: 'b' }, { apiVersion: 'example.com/v2' }),
+  );
+  expect(created['spec']).toEqual({ both: 'a' });
   expect((await h.must('GET', `${odds}/a`))['spec']).toEqual({ both: 'a', one: '1' });
 });
 

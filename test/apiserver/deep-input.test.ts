@@ -28,7 +28,7 @@ async function send(method: string, path: string, type: string, text: string): P
 }
 
 describe.each([nestingMax - 10, nestingMax + 10, 3000, 50_000])('%i levels', (depth) => {
-  const isFine = depth < nestingMax;
+  const isWithinLimit = depth < nestingMax;
 
   it.each([
     ['JSON', 'POST', revisions, 'json', revision(nested(depth))],
@@ -42,11 +42,13 @@ describe.each([nestingMax - 10, nestingMax + 10, 3000, 50_000])('%i levels', (de
     ],
     ['an apply', 'PATCH', `${revisions}/r`, 'apply-patch+yaml', revision(nested(depth))],
   ])('of %s', async (_, method, path, type, text) => {
-    expect(await send(method, path, type, text)).toBe(isFine ? 201 : 400);
+    expect(await send(method, path, type, text)).toBe(isWithinLimit ? 201 : 400);
   });
 
   it.each(['merge-patch+json', 'strategic-merge-patch+json'])('of a %s', async (type) => {
-    expect(await send('PATCH', '/api/v1/namespaces/default', type, nested(depth))).toBe(isFine ? 200 : 400);
+    expect(await send('PATCH', '/api/v1/namespaces/default', type, nested(depth))).toBe(
+      isWithinLimit ? 200 : 400,
+    );
   });
 
   it('inside of a Secret', async () => {
@@ -56,7 +58,7 @@ describe.each([nestingMax - 10, nestingMax + 10, 3000, 50_000])('%i levels', (de
       stringData: { '.dockercfg': nested(depth) },
     };
     expect(await send('POST', '/api/v1/namespaces/default/secrets', 'json', JSON.stringify(secret))).toBe(
-      isFine ? 201 : 422,
+      isWithinLimit ? 201 : 422,
     );
   });
 
@@ -66,7 +68,7 @@ describe.each([nestingMax - 10, nestingMax + 10, 3000, 50_000])('%i levels', (de
     const definition = `{"metadata":{"name":"wells.a.test"},"spec":{"group":"a.test","scope":"Cluster","names":{"kind":"Well","plural":"wells"},"versions":[${version}]}}`;
     expect(
       await send('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', 'json', definition),
-    ).toBe(isFine ? 201 : 400);
+    ).toBe(isWithinLimit ? 201 : 400);
   });
 });
 

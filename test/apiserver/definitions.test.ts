@@ -88,7 +88,7 @@ describe('a definition that is deleted', () => {
 });
 
 describe('input that could take superlinear time', () => {
-  const patienceMillis = 3_000;
+  const cpuMillisMax = 3_000;
   const noDuration = `${'11s'.repeat(30)}!`;
   const ruled = (rule: string): Json => ({ type: 'string', 'x-kubernetes-validations': [{ rule }] });
 
@@ -96,7 +96,7 @@ describe('input that could take superlinear time', () => {
     // Measure CPU time, because other tests run concurrently.
     const start = process.cpuUsage();
     const { status } = await h.call(...request);
-    expect(process.cpuUsage(start).user / 1000).toBeLessThan(patienceMillis);
+    expect(process.cpuUsage(start).user / 1000).toBeLessThan(cpuMillisMax);
     return status;
   }
 
@@ -128,9 +128,9 @@ describe('input that could take superlinear time', () => {
       spec: { type: 'object', 'x-kubernetes-map-type': 'atomic', properties: { list } },
     });
     const items = Array.from({ length: 20_000 }, (_, k) => (type === 'map' ? { k } : k));
-    const made = await h.must('POST', things, thing({ list: items }));
+    const created = await h.must('POST', things, thing({ list: items }));
     const put = (next: unknown): Promise<number> =>
-      statusOf(h, 'PUT', `${things}/a`, { ...made, spec: { list: next } });
+      statusOf(h, 'PUT', `${things}/a`, { ...created, spec: { list: next } });
     expect(await put(items.with(0, type === 'map' ? { k: -1 } : -1))).toBe(422);
     expect(await put(items.toReversed())).toBe(200);
   });
@@ -194,12 +194,12 @@ describe('a custom object', () => {
     const scale = { specReplicasPath: '.spec.replicas', statusReplicasPath: '.status.replicas' };
     const h = await defining({ spec: anything, status }, { subresources: { status: {}, scale } });
     await h.must('POST', things, thing({}));
-    const refusalOf = async (next: Json): Promise<string> =>
+    const errorMessageOf = async (next: Json): Promise<string> =>
       (await h.patch(`${things}/a/status`, { status: next })).json['message'];
-    expect(await refusalOf({ conditions: [{ type: 'a' }, { type: 'a' }] })).toBe(
+    expect(await errorMessageOf({ conditions: [{ type: 'a' }, { type: 'a' }] })).toBe(
       'Thing.example.com "a" is invalid: status.conditions[1]: Duplicate value: {"type":"a"}',
     );
-    expect(await refusalOf({ replicas: -1 })).toBe(
+    expect(await errorMessageOf({ replicas: -1 })).toBe(
       'Thing.example.com "a" is invalid: .status.replicas: Invalid value: -1: should be a non-negative integer',
     );
   });

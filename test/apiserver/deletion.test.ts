@@ -47,16 +47,16 @@ describe('a DELETE', () => {
     });
     await h.platform.clock.advance(5_000);
     expect(await h.must('DELETE', `${pods}/p`)).toEqual(first);
-    const hurried = await h.must('DELETE', `${pods}/p`, { gracePeriodSeconds: 7 });
-    expect(hurried['metadata'].deletionTimestamp).toBe('2027-01-15T08:00:07Z');
+    const shortened = await h.must('DELETE', `${pods}/p`, { gracePeriodSeconds: 7 });
+    expect(shortened['metadata'].deletionTimestamp).toBe('2027-01-15T08:00:07Z');
     expect(
       (await h.must('DELETE', `${pods}/p?gracePeriodSeconds=60`))['metadata'].deletionGracePeriodSeconds,
     ).toBe(7);
 
     const again = await h.call('POST', pods, pod('p'));
     expect(again.json['message']).toBe('object is being deleted: pods "p" already exists');
-    const stranger = { gracePeriodSeconds: 0, preconditions: { uid: 'another pod of that name' } };
-    expect((await h.call('DELETE', `${pods}/p`, stranger)).status).toBe(409);
+    const wrongUid = { gracePeriodSeconds: 0, preconditions: { uid: 'another pod of that name' } };
+    expect((await h.call('DELETE', `${pods}/p`, wrongUid)).status).toBe(409);
     await h.must('DELETE', `${pods}/p`, {
       gracePeriodSeconds: 0,
       preconditions: { uid: first['metadata'].uid },
@@ -169,8 +169,8 @@ describe('a DELETE', () => {
     await h.must('POST', '/api/v1/namespaces/n/configmaps', configMap('a'));
     const marked = await h.must('DELETE', '/api/v1/namespaces/n');
     expect([marked['status'].phase, marked['spec'].finalizers]).toEqual(['Terminating', ['kubernetes']]);
-    const refused = await h.call('POST', '/api/v1/namespaces/n/configmaps', configMap('b'));
-    expect(refused.json).toMatchObject({
+    const rejected = await h.call('POST', '/api/v1/namespaces/n/configmaps', configMap('b'));
+    expect(rejected.json).toMatchObject({
       code: 403,
       message:
         'configmaps "b" is forbidden: unable to create new content in namespace n because it is being terminated',
@@ -227,17 +227,17 @@ it.each([
 ])('deleting one of %s returns its last state', async (plural, rest) => {
   const h = await Harness.start();
   const path = `/api/v1/namespaces/default/${plural}`;
-  const made = await h.must('POST', path, { metadata: { name: 'a' }, ...rest });
-  const metadata = { ...made['metadata'], resourceVersion: expect.any(String) };
-  expect(await h.must('DELETE', `${path}/a`)).toEqual({ ...made, metadata });
+  const created = await h.must('POST', path, { metadata: { name: 'a' }, ...rest });
+  const metadata = { ...created['metadata'], resourceVersion: expect.any(String) };
+  expect(await h.must('DELETE', `${path}/a`)).toEqual({ ...created, metadata });
 });
 
 it('an update does not recreate a deleted object', async () => {
   const h = await Harness.start();
   const path = '/api/v1/namespaces/default/services/a';
-  const made = await h.must('PUT', path, { metadata: { name: 'a' }, spec: { ports: [{ port: 80 }] } });
+  const created = await h.must('PUT', path, { metadata: { name: 'a' }, spec: { ports: [{ port: 80 }] } });
   await h.must('DELETE', path);
-  expect((await h.call('PUT', path, made)).status).toBe(409);
+  expect((await h.call('PUT', path, created)).status).toBe(409);
 });
 
 it('finalizers added after deletion are reported sorted and without duplicates', async () => {

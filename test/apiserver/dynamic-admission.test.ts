@@ -28,8 +28,12 @@ function contextOf(
   const request = async (_address: unknown, { path, body }: HttpRequest): Promise<HttpResponse> => {
     const review = JSON.parse(new TextDecoder().decode(body)) as Json;
     const response = { uid: review['request'].uid, ...webhooks[path.split('?')[0]!]!(review) };
-    const answer = JSON.stringify({ kind: 'AdmissionReview', apiVersion: 'admission.k8s.io/v1', response });
-    return { status: 200, headers: {}, body: new TextEncoder().encode(answer) };
+    const responseText = JSON.stringify({
+      kind: 'AdmissionReview',
+      apiVersion: 'admission.k8s.io/v1',
+      response,
+    });
+    return { status: 200, headers: {}, body: new TextEncoder().encode(responseText) };
   };
   const list = async ({ resource }: { resource: string }): Promise<readonly Json[]> =>
     objects[resource] ?? [];
@@ -72,7 +76,7 @@ function creation(
     dryRun: false,
     user: superuser,
     fieldManager: 'test',
-    warn: (sentence) => void warnings.push(sentence),
+    warn: (message) => void warnings.push(message),
     annotate: (key, value) => void notes.set(key, value),
     notes,
     round,
@@ -95,7 +99,7 @@ describe('admission policies', () => {
       ],
       configmaps: [{ metadata: { name: 'limits' }, data: { most: '1' } }],
     });
-  const refusalOf = async (
+  const denialOf = async (
     context: AdmissionContext,
     request: AdmissionRequest,
   ): Promise<Json | undefined> => {
@@ -115,13 +119,13 @@ describe('admission policies', () => {
         { expression: "!('bad' in object.data)", message: 'not bad', reason: 'Forbidden' },
       ],
     });
-    expect(await refusalOf(context, creation({ a: '1' }))).toBeUndefined();
-    expect(await refusalOf(context, creation({ a: '1', b: '2' }))).toMatchObject({
+    expect(await denialOf(context, creation({ a: '1' }))).toBeUndefined();
+    expect(await denialOf(context, creation({ a: '1', b: '2' }))).toMatchObject({
       code: 422,
       reason: 'Invalid',
       message: `configmaps "a" is forbidden: ValidatingAdmissionPolicy 'p' with binding 'b' denied request: too many: 2`,
     });
-    expect(await refusalOf(context, creation({ bad: '1' }))).toMatchObject({
+    expect(await denialOf(context, creation({ bad: '1' }))).toMatchObject({
       code: 403,
       reason: 'Forbidden',
     });
@@ -129,20 +133,20 @@ describe('admission policies', () => {
 
   it('apply their failure policy when an expression fails', async () => {
     const validations = [{ expression: 'object.data.none == "x"' }];
-    const status = await refusalOf(cluster({ validations }), creation({ a: '1' }));
+    const status = await denialOf(cluster({ validations }), creation({ a: '1' }));
     expect(status!['message']).toContain(
       `expression 'object.data.none == "x"' resulted in error: no such key: none`,
     );
     const open = cluster({ validations, failurePolicy: 'Ignore' });
-    expect(await refusalOf(open, creation({ a: '1' }))).toBeUndefined();
+    expect(await denialOf(open, creation({ a: '1' }))).toBeUndefined();
   });
 
   it('share one cost budget among their expressions', async () => {
     // This has a CEL cost of 810,000 but runs quickly.
-    const dear = { name: 'c', expression: 'object.data.a.contains(object.data.a)' };
+    const expensive = { name: 'c', expression: 'object.data.a.contains(object.data.a)' };
     const messageOf = async (spec: Json): Promise<unknown> =>
-      (await refusalOf(cluster(spec), creation({ a: 'a'.repeat(9000) })))?.['message'];
-    const times = (length: number): Json[] => Array.from({ length }, () => dear);
+      (await denialOf(cluster(spec), creation({ a: 'a'.repeat(9000) })))?.['message'];
+    const times = (length: number): Json[] => Array.from({ length }, () => expensive);
     expect(await messageOf({ matchConditions: times(3), validations: times(12) })).toBeUndefined();
     expect(await messageOf({ validations: times(13) })).toContain('running out of cost budget');
     expect(await messageOf({ matchConditions: times(4) })).toContain('running out of cost budget');
@@ -151,12 +155,12 @@ describe('admission policies', () => {
   it('apply only to matching requests, and can warn instead of denying', async () => {
     const validations = [{ expression: 'false' }];
     const elsewhere = { matchResources: { namespaceSelector: { matchLabels: { on: 'no' } } } };
-    expect(await refusalOf(cluster({ validations }, elsewhere), creation({}))).toBeUndefined();
+    expect(await denialOf(cluster({ validations }, elsewhere), creation({}))).toBeUndefined();
     const skipped = cluster({ validations, matchConditions: [{ name: 'c', expression: 'false' }] });
-    expect(await refusalOf(skipped, creation({}))).toBeUndefined();
+    expect(await denialOf(skipped, creation({}))).toBeUndefined();
     const request = creation({});
     expect(
-      await refusalOf(cluster({ validations }, { validationActions: ['Warn'] }), request),
+      await denialOf(cluster({ validations }, { validationActions: ['Warn'] }), request),
     ).toBeUndefined();
     expect(request.warnings).toEqual([
       "Validation failed for ValidatingAdmissionPolicy 'p' with binding 'b': failed expression: false",
@@ -169,9 +173,9 @@ describe('admission policies', () => {
       validations: [{ expression: 'size(object.data) <= int(params.data.most)' }],
     };
     const bound = (name: string): AdmissionContext => cluster(spec, { paramRef: { name } });
-    expect(await refusalOf(bound('limits'), creation({ a: '1' }))).toBeUndefined();
-    expect((await refusalOf(bound('limits'), creation({ a: '1', b: '2' })))!['code']).toBe(422);
-    expect((await refusalOf(bound('none'), creation({})))!['message']).toContain('no params found');
+    expect(await denialOf(bound('limits'), creation({ a: '1' }))).toBeUndefined();
+    expect((await denialOf(bound('limits'), creation({ a: '1', b: '2' })))!['code']).toBe(422);
+    expect((await denialOf(bound('none'), creation({})))!['message']).toContain('no params found');
   });
 
   it('mutate objects with apply configurations and JSON patches', async () => {
@@ -247,13 +251,13 @@ describe('webhooks', () => {
   });
 
   it('can deny, warn, and fail open or closed', async () => {
-    const answers: Readonly<Record<string, () => Json>> = {
+    const responses: Readonly<Record<string, () => Json>> = {
       '/no': () => ({ allowed: false, status: { message: 'not today', code: 403 }, warnings: ['careful'] }),
     };
-    const judge = async (more: Json): Promise<[string, string[]]> => {
+    const validate = async (more: Json): Promise<[string, string[]]> => {
       const request = creation({});
       const configurations = [{ metadata: { name: 'v' }, webhooks: [webhook('no', more)] }];
-      const context = contextOf({ namespaces, validatingwebhookconfigurations: configurations }, answers);
+      const context = contextOf({ namespaces, validatingwebhookconfigurations: configurations }, responses);
       try {
         await validatingAdmissionWebhook(context).validate!(request);
         return ['', request.warnings];
@@ -261,14 +265,14 @@ describe('webhooks', () => {
         return [(error as Error).message, request.warnings];
       }
     };
-    expect(await judge({})).toEqual([
+    expect(await validate({})).toEqual([
       'admission webhook "no.example.com" denied the request: not today',
       ['careful'],
     ]);
     const nowhere = { clientConfig: { service: { name: 's', namespace: 'n' } } };
-    expect((await judge(nowhere))[0]).toBe(
+    expect((await validate(nowhere))[0]).toBe(
       'Internal error occurred: failed calling webhook "no.example.com": failed to call webhook: service "s" not found',
     );
-    expect((await judge({ ...nowhere, failurePolicy: 'Ignore' }))[0]).toBe('');
+    expect((await validate({ ...nowhere, failurePolicy: 'Ignore' }))[0]).toBe('');
   });
 });

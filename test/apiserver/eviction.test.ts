@@ -14,7 +14,7 @@ beforeEach(async () => {
   });
 });
 
-async function makeBudget(name: string, disruptionsAllowed: number): Promise<void> {
+async function createBudget(name: string, disruptionsAllowed: number): Promise<void> {
   await h.must('POST', budgets, { metadata: { name }, spec: { minAvailable: 1, selector: {} } });
   await h.patch(`${budgets}/${name}/status`, { status: { observedGeneration: 1, disruptionsAllowed } });
 }
@@ -25,14 +25,14 @@ function evict(deleteOptions: Json = {}): Promise<Answer> {
 }
 
 it('the eviction of a pod with two budgets fails', async () => {
-  await makeBudget('a', 1);
-  await makeBudget('b', 1);
+  await createBudget('a', 1);
+  await createBudget('b', 1);
   const { status, json } = await evict();
   expect([status, json['message']]).toEqual([500, expect.stringContaining('more than one')]);
 });
 
 it('an eviction whose UID precondition fails does not change the budget', async () => {
-  await makeBudget('a', 3);
+  await createBudget('a', 3);
   const allowed = async (): Promise<unknown> =>
     (await h.get(`${budgets}/a`)).json['status'].disruptionsAllowed;
   expect([(await evict({ preconditions: { uid: 'another' } })).status, await allowed()]).toEqual([409, 3]);
@@ -40,7 +40,7 @@ it('an eviction whose UID precondition fails does not change the budget', async 
 });
 
 it('the last allowed eviction updates the budget condition, and the evictor owns no fields', async () => {
-  await makeBudget('a', 1);
+  await createBudget('a', 1);
   await h.must('POST', `${pods}/p/eviction?fieldManager=evictor`, { metadata: { name: 'p' } });
   const [budget, evicted] = [await h.get(`${budgets}/a`), await h.get(`${pods}/p`)];
   expect(budget.json['status'].conditions).toMatchObject([

@@ -17,7 +17,7 @@ const podSpec = (more: object = {}, resources: object = {}): object => ({
   containers: [{ name: 'a', image: 'i', resources }],
   ...more,
 });
-const makePod = (spec: object): Promise<Json> => api.must('POST', `${core}/pods`, { metadata, spec });
+const createPod = (spec: object): Promise<Json> => api.must('POST', `${core}/pods`, { metadata, spec });
 
 it.each([
   [
@@ -79,7 +79,7 @@ it('allows admin access to devices only in a labelled namespace', async () => {
 describe('a new pod', () => {
   it('has its label keys merged into its affinity selectors', async () => {
     const term = { topologyKey: 'zone', labelSelector: {}, mismatchLabelKeys: ['track', 'none'] };
-    const { spec } = await makePod(
+    const { spec } = await createPod(
       podSpec({ affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } }),
     );
     expect(spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].labelSelector).toEqual(
@@ -90,12 +90,12 @@ describe('a new pod', () => {
   });
 
   it('reports that it has a scheduling gate', async () => {
-    const { status } = await makePod(podSpec({ schedulingGates: [{ name: 'a' }] }));
+    const { status } = await createPod(podSpec({ schedulingGates: [{ name: 'a' }] }));
     expect(status.conditions).toMatchObject([{ type: 'PodScheduled', reason: 'SchedulingGated' }]);
   });
 
   it('has its requests rounded up to thousandths, and may set pod-level requests for one resource', async () => {
-    const { spec } = await makePod(
+    const { spec } = await createPod(
       podSpec({ resources: { requests: { cpu: '1' } } }, { requests: { cpu: '0.0015', memory: '1Gi' } }),
     );
     expect(spec.containers[0].resources.requests.cpu).toBe('2m');
@@ -103,7 +103,7 @@ describe('a new pod', () => {
 });
 
 it('marks an evicted pod, unless a precondition fails or it is a dry run', async () => {
-  await makePod(podSpec({ nodeName: 'n1' }));
+  await createPod(podSpec({ nodeName: 'n1' }));
   const evict = async (deleteOptions: object): Promise<readonly [number, boolean]> => {
     const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata, deleteOptions };
     const { status } = await api.call('POST', `${core}/pods/a/eviction`, eviction);

@@ -36,8 +36,8 @@ describe('fair queues', () => {
     await clock.advance(20_000);
     expect(latencies).toHaveLength(20);
     expect(Math.max(...latencies)).toBeLessThanOrEqual(2 * serviceMillis);
-    const answers = await Promise.all(flood);
-    const served = answers.filter((millis) => millis !== undefined).length;
+    const results = await Promise.all(flood);
+    const served = results.filter((millis) => millis !== undefined).length;
     expect(served, 'the flood fills only its own queues').toBe(
       settings.seats + 6 * settings.queueLengthLimit,
     );
@@ -47,14 +47,14 @@ describe('fair queues', () => {
     const clock = new ManualClock();
     const queues = new FairQueues(clock, settings);
     const seated: { readonly user: string; readonly seat: Seat | undefined }[] = [];
-    const ask = async (user: string): Promise<void> => {
+    const send = async (user: string): Promise<void> => {
       const seat = await queues.acquire(user, 15_000);
       seated.push({ user, seat });
     };
-    for (let i = 0; i < 100; i++) void ask('flood');
+    for (let i = 0; i < 100; i++) void send('flood');
     await settle();
     for (const { seat } of seated) seat?.release();
-    void ask('other');
+    void send('other');
     await settle();
     expect(seated.map(({ user }) => user).indexOf('other')).toBe(settings.seats);
   });
@@ -89,18 +89,19 @@ describe('seat allocation', () => {
 
   it('distributes all seats within the needs and the limits of each level', () => {
     fc.assert(
-      fc.property(fc.nat(2_000), claims, (seats, asked) => {
-        const shares = shareSeats(seats, asked);
-        const sumOf = (key: 'kept' | 'needed' | 'most') => asked.reduce((sum, claim) => sum + claim[key], 0);
-        for (const [i, { kept, needed, most }] of asked.entries()) {
+      fc.property(fc.nat(2_000), claims, (seats, requested) => {
+        const shares = shareSeats(seats, requested);
+        const sumOf = (key: 'kept' | 'needed' | 'most') =>
+          requested.reduce((sum, claim) => sum + claim[key], 0);
+        for (const [i, { kept, needed, most }] of requested.entries()) {
           expect(shares[i]).toBeLessThanOrEqual(most);
           expect(shares[i]).toBeGreaterThanOrEqual(seats > sumOf('needed') ? needed : kept);
         }
         const given = shares.reduce((sum, share) => sum + share, 0);
-        const possible = asked.some(({ wanted }) => wanted > 0) ? Math.min(seats, sumOf('most')) : 0;
+        const possible = requested.some(({ wanted }) => wanted > 0) ? Math.min(seats, sumOf('most')) : 0;
         // Each share is rounded. Seats that no level wants are not allocated.
-        if (asked.every(({ wanted }) => wanted > 0) && seats >= sumOf('kept')) {
-          expect(Math.abs(given - possible)).toBeLessThanOrEqual(asked.length / 2 + 0.5);
+        if (requested.every(({ wanted }) => wanted > 0) && seats >= sumOf('kept')) {
+          expect(Math.abs(given - possible)).toBeLessThanOrEqual(requested.length / 2 + 0.5);
         }
       }),
       { examples: [[2, [{ kept: 0, needed: 0, most: 2, wanted: 5e-324 }]]] },
@@ -124,7 +125,7 @@ describe('seat allocation', () => {
     const objects = [level('busy', { borrowingLimitPercent: 50 }), level('idle', { lendablePercent: 80 })];
     levels.configure(objects as unknown as PriorityLevel[]);
     let served = 0;
-    const ask = (name: string, count: number): void => {
+    const send = (name: string, count: number): void => {
       served = 0;
       for (let i = 0; i < count; i++)
         void levels
@@ -137,12 +138,12 @@ describe('seat allocation', () => {
       levels.lend();
       await clock.advance(1);
     };
-    ask('busy', 30);
+    send('busy', 30);
     await clock.advance(1);
     expect(served, 'its nominal seats').toBe(10);
     await pass();
     expect(served, 'plus 50% borrowed').toBe(15);
-    ask('idle', 10);
+    send('idle', 10);
     await clock.advance(1);
     expect(served, 'only the seats that it has not lent').toBeLessThan(10);
     await pass();
@@ -157,9 +158,9 @@ describe('the server', () => {
     const group = '/apis/flowcontrol.apiserver.k8s.io/v1';
     const uidOf = async (path: string) => (await h.must('GET', `${group}/${path}`))['metadata'].uid as string;
     const identity = { user: 'system:serviceaccount:default:a', groups: ['system:serviceaccounts'] };
-    const answer = await h.call('GET', pods, undefined, { identity });
-    expect(answer.status).toBe(403);
-    expect(answer.headers).toMatchObject({
+    const response = await h.call('GET', pods, undefined, { identity });
+    expect(response.status).toBe(403);
+    expect(response.headers).toMatchObject({
       'x-kubernetes-pf-flowschema-uid': await uidOf('flowschemas/service-accounts'),
       'x-kubernetes-pf-prioritylevel-uid': await uidOf('prioritylevelconfigurations/workload-low'),
     });
@@ -171,27 +172,27 @@ describe('the server', () => {
     const level = await h.must('GET', levels);
     await h.must('PUT', levels, { ...level, spec: reject });
     await settle();
-    const refused = await h.call('GET', pods, undefined, { identity: { user: 'u', groups: [] } });
-    expect([refused.status, refused.headers['retry-after']]).toEqual([429, '1']);
+    const rejected = await h.call('GET', pods, undefined, { identity: { user: 'u', groups: [] } });
+    expect([rejected.status, rejected.headers['retry-after']]).toEqual([429, '1']);
     expect((await h.get(pods)).status, 'masters are exempt').toBe(200);
   });
 });
 
 describe('a flood', () => {
-  const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+  const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
   it('gets one response per event loop iteration, and other users are served in between', async () => {
     const h = await Harness.start({ more: { authorizationMode: ['AlwaysAllow'] } });
     const path = '/api/v1/namespaces';
     let now = h.platform.clock.monotonicMillis();
     h.platform.clock.monotonicMillis = () => now;
-    let answered = 0;
+    let completed = 0;
     const flooding = { isOver: false };
-    const askForEver = async (): Promise<void> => {
+    const sendForever = async (): Promise<void> => {
       while (!flooding.isOver) {
         const { status } = await h.call('GET', path, undefined, { identity: { user: 'flood', groups: [] } });
         expect(status).toBe(200);
-        answered++;
+        completed++;
       }
     };
     // Simulate a store whose responses arrive together in one packet.
@@ -204,27 +205,27 @@ describe('a flood', () => {
     const range = h.etcd.range.bind(h.etcd);
     h.etcd.range = (request) => pass().then(() => range(request));
     h.etcd.beforeTxn = pass;
-    const flood = Array.from({ length: 100 }, askForEver);
-    await turn();
-    const inTurns: number[] = [];
+    const flood = Array.from({ length: 100 }, sendForever);
+    await nextIteration();
+    const perIteration: number[] = [];
     const waits: number[] = [];
     for (let i = 0; i < 200; i++) {
-      const before = answered;
+      const before = completed;
       if (i % 20 === 0) deliver();
-      await turn();
+      await nextIteration();
       now++;
-      inTurns.push(answered - before);
+      perIteration.push(completed - before);
       if (i % 10 > 0) continue;
       const identity = { user: 'other', groups: [] };
       const { status } = await h.call('GET', `${path}?resourceVersion=0`, undefined, { identity });
       expect(status).toBe(200);
-      waits.push(answered - before);
+      waits.push(completed - before);
     }
     flooding.isOver = true;
     h.etcd.range = range;
     h.etcd.beforeTxn = undefined;
     deliver();
-    expect(Math.max(...inTurns)).toBe(1);
+    expect(Math.max(...perIteration)).toBe(1);
     expect(Math.max(...waits)).toBeLessThanOrEqual(2);
     await Promise.all(flood);
   });
@@ -232,20 +233,20 @@ describe('a flood', () => {
   it('is not starved by a flood of exempt requests', async () => {
     const h = await Harness.start({ more: { authorizationMode: ['AlwaysAllow'] } });
     const path = '/api/v1/namespaces?resourceVersion=0';
-    let answered = 0;
+    let completed = 0;
     const flood = Array.from({ length: 200 }, async () => {
       await h.call('GET', path, undefined, { identity: { user: 'flood', groups: [] } });
-      answered++;
+      completed++;
     });
-    await turn();
-    const before = answered;
+    await nextIteration();
+    const before = completed;
     for (let turns = 0; turns < 10; turns++) {
       await Promise.all(Array.from({ length: 20 }, () => h.get(path)));
-      await turn();
+      await nextIteration();
     }
     // Each of nine seats starts in one iteration and responds in the next. One unit of work per iteration
     // would complete only five.
-    expect(answered - before).toBeGreaterThanOrEqual(4 * 9);
+    expect(completed - before).toBeGreaterThanOrEqual(4 * 9);
     await Promise.all(flood);
   });
 
@@ -253,14 +254,14 @@ describe('a flood', () => {
     const h = await Harness.start({ more: { authorizationMode: ['AlwaysAllow'] } });
     const packet = deferred<void>();
     h.etcd.beforeTxn = () => packet.promise;
-    const answered: string[] = [];
+    const completed: string[] = [];
     const create = async (user: string): Promise<void> => {
       const body = { metadata: { generateName: user } };
       const { status } = await h.call('POST', '/api/v1/namespaces/default/configmaps', body, {
         identity: { user, groups: [] },
       });
       expect(status).toBe(201);
-      answered.push(user);
+      completed.push(user);
     };
     const flood = Array.from({ length: 100 }, () => create('flood'));
     await settle();
@@ -268,7 +269,7 @@ describe('a flood', () => {
     await settle();
     packet.resolve();
     await Promise.all([other, ...flood]);
-    expect(answered.indexOf('other')).toBeLessThanOrEqual(1);
+    expect(completed.indexOf('other')).toBeLessThanOrEqual(1);
   });
 });
 
