@@ -18,10 +18,10 @@ const readyMillisMax = 30_000;
 /** How much of the end of the process's output is retained, to explain why it stopped. */
 const outputCharsMax = 20_000;
 
-export { findTool };
-
 export interface EtcdOptions {
   readonly flavour: Flavour;
+  /** The path of drydock.js. Defaults to the build of this checkout. */
+  readonly program?: string;
   readonly name?: string;
   /** An existing data directory. Defaults to a temporary one, which `close` removes. */
   readonly dataDirectory?: string;

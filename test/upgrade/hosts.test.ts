@@ -1,0 +1,54 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+
+import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { configMaps, pods } from '../../src/client/resources.ts';
+import { TestCluster } from '../hosts/test-cluster.ts';
+import { requires } from '../requirements.ts';
+import { programs } from './builds.ts';
+
+const namespace = 'default';
+const polling = { timeout: 90_000, interval: 200 };
+
+// cluster.test.ts covers the directories that `drydock init` writes. Those of real hosts come from bootstrapping
+// and joining instead, and configure a pod network.
+it(
+  'a server and an agent that the release set up run the current build, which restores its snapshot',
+  { ...requires('release', 'test-hosts'), timeout: 400_000 },
+  async () => {
+    const hosts = await TestHosts.create(2);
+    onTestFinished(() => hosts.close(), 60_000);
+    const [server, agent] = hosts.all;
+    // The cluster reads this array whenever it starts a command.
+    const installed = [process.execPath, programs.released];
+    const cluster = new TestCluster(server, installed);
+    await cluster.startServer(server);
+    await cluster.startAgent(agent);
+    const client = cluster.client(server);
+    const createConfigMap = (name: string) =>
+      client.resource(configMaps).create({ metadata: { name }, data: { name } }, namespace);
+    const saved = await createConfigMap('saved');
+    expect(await cluster.run(server, 'snapshot', 'save', '/var/lib/snapshot')).toMatchObject({ code: 0 });
+    const unsaved = await createConfigMap('unsaved');
+    await cluster.processOf(agent).stop();
+    await cluster.processOf(server).stop();
+
+    installed[1] = programs.current;
+    await cluster.startServer(server);
+    await cluster.startAgent(agent, false);
+    const readConfigMap = (name: string) => client.resource(configMaps).get(name, namespace);
+    expect(await vi.waitFor(() => readConfigMap('unsaved'), polling)).toEqual(unsaved);
+    const containers = [{ name: 'main', image: 'host', command: ['sleep', '900'] }];
+    const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'web' }, spec: { containers } };
+    const apply = { type: 'apply', fieldManager: 'test', namespace } as const;
+    await vi.waitFor(async () => {
+      const { status } = await client.resource(pods).patch('web', pod, apply);
+      expect(status).toMatchObject({ phase: 'Running', podIP: expect.stringMatching(/^10\.244\./) });
+    }, polling);
+
+    await cluster.processOf(server).stop();
+    expect(await cluster.run(server, 'snapshot', 'restore', '/var/lib/snapshot')).toMatchObject({ code: 0 });
+    await cluster.startServer(server);
+    expect(await vi.waitFor(() => readConfigMap('saved'), polling)).toEqual(saved);
+    await expect(readConfigMap('unsaved')).rejects.toThrow('configmaps "unsaved" not found');
+  },
+);

@@ -1,0 +1,116 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+
+import { EtcdProcess, type EtcdOptions } from '../e2e/etcd-process.ts';
+import { base64, call, gateway } from '../e2e/etcd-tools.ts';
+import { requires } from '../requirements.ts';
+import { programs, Workspace } from './builds.ts';
+
+const allKeys = { key: base64('\0'), range_end: base64('\0') };
+const compactedRevision = 40;
+const keyCount = 30;
+const lease = '7001';
+const user = { name: 'alice', password: 'secret' };
+/** A small snapshot count leaves both a Raft snapshot and later log entries on disk. */
+const flags = ['--snapshot-count=50', '--bcrypt-cost=4'];
+
+/** Writes every kind of state that a member stores. */
+async function populate(member: EtcdProcess): Promise<void> {
+  const post = (path: string, body: unknown) => gateway(member, `/v3/${path}`, body);
+  for (let i = 0; i < 4 * keyCount; i++) {
+    await post('kv/put', { key: base64(`key/${i % keyCount}`), value: base64(`value ${i}`) });
+  }
+  const binary = Buffer.from(Array.from({ length: 200_000 }, (_, i) => i % 251)).toString('base64');
+  await post('kv/put', { key: base64('binary'), value: binary });
+  await post('kv/deleterange', { key: base64('key/0') });
+  await post('kv/compaction', { revision: compactedRevision, physical: true });
+  await post('lease/grant', { ID: lease, TTL: 3600 });
+  await post('kv/put', { key: base64('leased'), value: base64('x'), lease });
+  await post('auth/role/add', { name: 'reader' });
+  await post('auth/role/grant', { name: 'reader', perm: { permType: 'READ', key: base64('key/1') } });
+  await post('auth/user/add', user);
+  await post('auth/user/grant', { user: user.name, role: 'reader' });
+}
+
+/** Returns all that `populate` wrote, including the history, without the headers that identify the member. */
+async function readState(member: EtcdProcess) {
+  const read = async (path: string, body: unknown) => {
+    const { header, ...response } = await gateway(member, `/v3/${path}`, body);
+    return { ...response, revision: header.revision };
+  };
+  const { grantedTTL, keys } = await read('lease/timetolive', { ID: lease, keys: true });
+  const compacted = { method: 'POST', body: { ...allKeys, revision: compactedRevision - 1 } } as const;
+  return {
+    latest: await read('kv/range', allKeys),
+    oldest: await read('kv/range', { ...allKeys, revision: compactedRevision }),
+    compacted: JSON.parse((await call(`${member.clientUrl}/v3/kv/range`, compacted)).text).message,
+    hash: (await read('maintenance/hashkv', {})).hash,
+    lease: { grantedTTL, keys },
+    roles: (await read('auth/user/get', { name: user.name })).roles,
+    permissions: (await read('auth/role/get', { role: 'reader' })).perm,
+  };
+}
+
+async function saveSnapshot(member: EtcdProcess, file: string): Promise<void> {
+  const { text } = await call(`${member.clientUrl}/v3/maintenance/snapshot`, { method: 'POST', body: {} });
+  const chunks = text
+    .trim()
+    .split('\n')
+    .map((line) => Buffer.from(JSON.parse(line).result.blob ?? '', 'base64'));
+  writeFileSync(file, Buffer.concat(chunks));
+}
+
+async function startCurrent(options: Partial<EtcdOptions>): Promise<EtcdProcess> {
+  const member = await EtcdProcess.create({ flavour: 'drydock', flags, ...options });
+  onTestFinished(() => member.close());
+  await member.start();
+  return member;
+}
+
+describe('store data written by the release', { ...requires('release'), timeout: 120_000 }, () => {
+  let workspace: Workspace;
+  let released: EtcdProcess;
+  let written: Awaited<ReturnType<typeof readState>>;
+  let members: unknown;
+
+  beforeAll(async () => {
+    workspace = new Workspace();
+    released = await EtcdProcess.start({ flavour: 'drydock', program: programs.released, flags });
+    await populate(released);
+    written = await readState(released);
+    expect(written).toMatchObject({
+      latest: { count: String(keyCount + 1) },
+      oldest: { count: String(keyCount) },
+      compacted: 'etcdserver: mvcc: required revision has been compacted',
+      hash: expect.any(Number),
+      lease: { grantedTTL: '3600', keys: [base64('leased')] },
+      roles: ['reader'],
+      permissions: [{ key: base64('key/1') }],
+    });
+    ({ members } = await gateway(released, '/v3/cluster/member/list', {}));
+    await saveSnapshot(released, join(workspace.directory, 'snapshot.db'));
+    // After a crash the current build also has to replay the release's write-ahead log.
+    await released.stop('SIGKILL');
+  }, 120_000);
+
+  afterAll(async () => {
+    await released?.close();
+    await workspace.close();
+  });
+
+  it('opens as a data directory, and accepts new writes', async () => {
+    const member = await startCurrent({ dataDirectory: released.dataDirectory, ports: released.ports });
+    expect(await readState(member)).toEqual(written);
+    expect(await gateway(member, '/v3/cluster/member/list', {})).toMatchObject({ members });
+    expect(await gateway(member, '/v3/kv/put', { key: base64('new') })).toMatchObject({
+      header: { revision: String(Number(written.latest.revision) + 1) },
+    });
+  });
+
+  it('is restored from a snapshot file', async () => {
+    await workspace.run('current', 'etcd', 'snapshot', 'restore', 'snapshot.db', '--data-dir', 'restored');
+    const member = await startCurrent({ dataDirectory: join(workspace.directory, 'restored') });
+    expect(await readState(member)).toEqual(written);
+  });
+});

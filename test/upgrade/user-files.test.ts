@@ -1,0 +1,46 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
+import { requires } from '../requirements.ts';
+import { releaseRoot, Workspace, type Build } from './builds.ts';
+
+const scenarios = join(releaseRoot, 'scenarios');
+
+describe('files written for the release', { ...requires('release'), timeout: 120_000 }, () => {
+  let workspace: Workspace;
+  beforeAll(() => void (workspace = new Workspace()));
+  afterAll(() => workspace.close());
+
+  it('every scenario of the release is still valid', () => {
+    const read = (path: string) => readFileSync(join(scenarios, path), 'utf8');
+    const files = readdirSync(scenarios).filter((name) => name.endsWith('.yaml'));
+    expect(files).toContain('leader-crash.yaml');
+    expect(files.map((file) => parseScenario(read(file), file, read)).filter(({ ok }) => !ok)).toEqual([]);
+  });
+
+  // The first simulates only a store. The second simulates a whole cluster and loads a manifest.
+  it.each(['single-node-lost-write', 'leader-crash'])('the scenario %s passes', async (scenario) => {
+    const report = await workspace.run('current', 'sim', join(scenarios, `${scenario}.yaml`), '--json');
+    expect(JSON.parse(report)).toMatchObject({ scenario, verdict: 'passed', violations: [] });
+  });
+
+  it('a policy passes its check and produces the same results', async () => {
+    await workspace.run('released', 'policy', 'new', 'mine');
+    await workspace.run('current', 'policy', 'check', './mine.ts');
+    const flags = [
+      '--trace',
+      'synthetic,nodes=10,jobs=200',
+      '--policies',
+      './mine.ts',
+      '--jobs',
+      '1',
+      '--json',
+    ];
+    const replay = async (build: Build) =>
+      JSON.parse(await workspace.run(build, 'bench', 'replay', ...flags));
+    const [released, current] = await Promise.all([replay('released'), replay('current')]);
+    expect(current).toMatchObject(released);
+  });
+});
