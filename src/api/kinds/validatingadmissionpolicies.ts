@@ -17,7 +17,7 @@ const annotationsMax = 20;
 const annotationMaxBytes = 5 * 1024;
 const reasons = ['Forbidden', 'Invalid', 'RequestEntityTooLarge'];
 
-/** What must be true of requests, in expressions. */
+/** A ValidatingAdmissionPolicy validates requests with CEL expressions. */
 export const validatingPolicies: Resource = define(
   'admissionregistration.k8s.io/v1',
   'validatingadmissionpolicies',

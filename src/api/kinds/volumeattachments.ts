@@ -13,7 +13,7 @@ import { checkVolumeSpec } from './persistentvolumes.ts';
 const metadataMaxBytes = 256 * 1024;
 const messageMaxBytes = 1024;
 
-/** That a volume be attached to a node, and whether it is. */
+/** A VolumeAttachment requests that a volume be attached to a node, and reports whether it is. */
 export const volumeAttachments: Resource = define('storage.k8s.io/v1', 'volumeattachments', {
   subresources: ['status'],
   prepareForStatusUpdate: withMetadataOf,
@@ -74,7 +74,7 @@ function attachmentProblems(object: JsonMap): FieldErrors {
     const { errorCode } = mapOf(status[name]);
     if (Number(errorCode) < 0)
       errors.invalid(`status.${name}.errorCode`, 'must be between 0 and 2147483647, inclusive', errorCode);
-    // The limit that is told is that of the metadata, there as here.
+    // As in kube-apiserver, the error states the metadata limit instead of the message limit.
     if (utf8Length(textOf(mapOf(status[name])['message'])) > messageMaxBytes) {
       errors.tooLong(`status.${name}.message`, metadataMaxBytes);
     }

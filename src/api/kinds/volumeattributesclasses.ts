@@ -6,7 +6,7 @@ import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 import { checkParameters, checkProvisioner, forbidChanges } from './storageclasses.ts';
 
-/** What can be changed of volumes that are there already, such as how fast they are. */
+/** A VolumeAttributesClass holds the mutable attributes of volumes, such as their performance. */
 export const volumeAttributesClasses: Resource = define('storage.k8s.io/v1', 'volumeattributesclasses', {
   cells: (object, nowMillis) => [nameOf(object), textOf(object['driverName']), ageOf(object, nowMillis)],
   nameProblems: dnsSubdomainProblems,

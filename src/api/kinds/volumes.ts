@@ -1,12 +1,12 @@
 import { listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 
-/** What volumes and the claims to them have in common. */
+/** Helpers shared by PersistentVolumes and PersistentVolumeClaims. */
 
-/** How a claim or a volume named its class before there was a field for it. */
+/** The annotation that specified the storage class before `storageClassName` existed. */
 export const classAnnotation = 'volume.beta.kubernetes.io/storage-class';
 
-/** The class by its field or, as it once was, by an annotation. */
+/** Returns the storage class. The legacy annotation takes precedence over the field. */
 export function storageClassOf(object: JsonMap): string {
   const annotation = mapOf(mapOf(object['metadata'])['annotations'])[classAnnotation];
   return typeof annotation === 'string' ? annotation : textOf(mapOf(object['spec'])['storageClassName']);
@@ -27,7 +27,7 @@ const modeNames: readonly (readonly [mode: string, short: string])[] = [
   ['ReadWriteOncePod', 'RWOP'],
 ];
 
-/** `RWO,ROX`, whatever the order in which they are said. */
+/** Formats access modes in a fixed order, for example as `RWO,ROX`. */
 export function accessModesText(modes: unknown): string {
   const given = listOf(modes);
   return modeNames

@@ -22,14 +22,14 @@ const common = {
   countsGenerations: true,
 };
 
-/** Who is asked whether a request may be. */
+/** A ValidatingWebhookConfiguration lists webhooks that can reject requests. */
 export const validatingWebhooks: Resource = define(group, 'validatingwebhookconfigurations', {
   ...common,
   defaults: (object) => withWebhookDefaults(object, {}),
   validate: budgeted('webhooks', (object) => webhookProblems(object).list),
 });
 
-/** Who may change what is written. */
+/** A MutatingWebhookConfiguration lists webhooks that can modify objects during admission. */
 export const mutatingWebhooks: Resource = define(group, 'mutatingwebhookconfigurations', {
   ...common,
   defaults: (object) => withWebhookDefaults(object, { reinvocationPolicy: 'Never' }),

@@ -11,7 +11,7 @@ import {
 import { eachAt } from './each.ts';
 import { checkKeysOnce } from './label-keys.ts';
 
-/** The rules for affinity to nodes and to other pods. */
+/** Validates node affinity, pod affinity and pod anti-affinity. */
 
 const required = 'requiredDuringSchedulingIgnoredDuringExecution';
 const preferred = 'preferredDuringSchedulingIgnoredDuringExecution';
@@ -44,7 +44,7 @@ function checkWeight(weight: unknown, path: string, errors: FieldErrors): void {
     errors.invalid(`${path}.weight`, 'must be in the range 1-100', weight);
 }
 
-/** Also where volumes say which nodes reach them. */
+/** Validates a node selector. Volumes and devices use it too. */
 export function checkNodeSelector(selector: JsonMap, path: string, errors: FieldErrors): void {
   const field = `${path}.nodeSelectorTerms`;
   const terms = listOf(selector['nodeSelectorTerms']);
@@ -52,7 +52,7 @@ export function checkNodeSelector(selector: JsonMap, path: string, errors: Field
   eachAt(terms, field, (term, at) => checkNodeTerm(term, at, true, errors));
 }
 
-/** `strict`: values that no label can have are refused. */
+/** With `strict`, values must be valid label values. */
 function checkNodeTerm(term: JsonMap, path: string, strict: boolean, errors: FieldErrors): void {
   eachAt(term['matchExpressions'], `${path}.matchExpressions`, ({ key, operator, values }, field) => {
     const count = listOf(values).length;

@@ -1,6 +1,6 @@
 import type { Container, ContainerStatus, PodSpec, PodStatus } from '../types/pod.ts';
 
-/** In the order in which they start. */
+/** Returns all containers of a pod in start order. */
 export function allContainers({
   initContainers = [],
   containers,
@@ -18,7 +18,7 @@ export function allContainerStatuses(status: PodStatus | undefined): readonly Co
   return [...initContainerStatuses, ...containerStatuses, ...ephemeralContainerStatuses];
 }
 
-/** An init container that goes on running beside those that come after it. */
+/** Reports whether an init container is a sidecar, which keeps running alongside later containers. */
 export function isSidecar({ restartPolicy }: { readonly restartPolicy?: unknown }): boolean {
   return restartPolicy === 'Always';
 }

@@ -4,7 +4,7 @@ import type { JsonMap } from '../formats/json.ts';
 import type { ApiObject } from '../types/meta.ts';
 import { checkRelativePath } from './paths.ts';
 
-/** The rules for annotations that mean something to a pod, most of them older than the fields that replaced them. */
+/** Validates pod annotations that have a special meaning. Most predate the fields that replaced them. */
 
 export const mirrorAnnotation = 'kubernetes.io/config.mirror';
 export const seccompPodAnnotation = 'seccomp.security.alpha.kubernetes.io/pod';
@@ -12,14 +12,14 @@ export const seccompContainerPrefix = 'container.seccomp.security.alpha.kubernet
 export const appArmorPrefix = 'container.apparmor.security.beta.kubernetes.io/';
 const deletionCostAnnotation = 'controller.kubernetes.io/pod-deletion-cost';
 
-/** Whether it is what a kubelet shows of a pod that it runs from a file. */
+/** Reports whether a pod is a mirror pod, which a kubelet creates for a static pod. */
 export function isMirror(pod: JsonMap | ApiObject): boolean {
   return mapOf(mapOf(pod.metadata)['annotations'])[mirrorAnnotation] !== undefined;
 }
 
 const int32Max = 2 ** 31 - 1;
 
-/** `field` is the path of the annotations. */
+/** Validates the annotations of a pod or template. `field` is their path. */
 export function checkPodAnnotations(
   annotations: unknown,
   spec: JsonMap,
@@ -71,7 +71,7 @@ function checkAppArmor(
     errors.invalid(field, `invalid AppArmor profile name: ${JSON.stringify(profile)}`, profile);
 }
 
-/** Some may be set only when the pod is made. */
+/** Rejects changes to the annotations that can be set only on create. */
 export function checkAnnotationUpdate(now: unknown, old: unknown, field: string, errors: FieldErrors): void {
   if (now === old) return;
   const [after, before] = [mapOf(now), mapOf(old)];

@@ -12,7 +12,7 @@ import { checkResources } from './resources.ts';
 import { checkSecurityContext } from './security.ts';
 import type { PodSurroundings } from './pod-context.ts';
 
-/** The rules for containers, init containers and ephemeral containers. */
+/** Validates containers, init containers and ephemeral containers. */
 
 const restartRulesMax = 20;
 const exitCodesMax = 255;
@@ -66,7 +66,7 @@ export function checkInitContainers(
   });
 }
 
-/** What an ephemeral container cannot have: it is for looking, not for work. */
+/** Fields that an ephemeral container may not have, because it is meant only for debugging. */
 const notEphemeral = [
   'ports',
   'resizePolicy',
@@ -108,7 +108,7 @@ export function checkEphemeralContainers(
   });
 }
 
-/** Only pods, not templates, are strict about it. */
+/** Rejects white space around an image name. This applies to pods, but not to templates. */
 export function checkImageSpace(container: JsonMap, path: string, errors: FieldErrors): void {
   const image = textOf(container['image']);
   if (image.trim().length !== image.length)
@@ -124,7 +124,7 @@ function checkUnique(container: JsonMap, path: string, names: Set<string>, error
 const messagePolicies = ['File', 'FallbackToLogsOnError'];
 const pullPolicies = ['Always', 'IfNotPresent', 'Never'];
 
-/** What holds for every container. */
+/** Validation common to all kinds of containers. */
 function checkContainer(
   container: JsonMap,
   path: string,
@@ -168,7 +168,7 @@ function checkResizePolicy(
   });
 }
 
-/** A container may restart by other rules than its pod. */
+/** Validates the restart policy and rules with which a container overrides those of its pod. */
 function checkRestartPolicy(container: JsonMap, path: string, errors: FieldErrors): void {
   const { restartPolicy, restartPolicyRules } = container;
   const rules = listOf(restartPolicyRules);

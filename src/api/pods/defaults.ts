@@ -3,13 +3,13 @@ import type { JsonMap } from '../formats/json.ts';
 import { formatQuantity } from '../formats/quantity.ts';
 import { containerTotals } from './totals.ts';
 
-/** What Kubernetes documents as defaults for pods and pod templates (pkg/apis/core/v1 `SetDefaults_*`). */
+/** The defaults of pods and pod templates (pkg/apis/core/v1 `SetDefaults_*`). */
 
 const terminationGracePeriodSecondsDefault = 30;
 const imageNameLengthMax = 255;
 const fileModeDefault = 0o644;
 
-/** A pod's spec: a template's, and what only pods themselves get. */
+/** Defaults a pod spec: the defaults of a template, plus those that apply only to pods. */
 export function defaultPodSpec(given: JsonMap): JsonMap {
   const spec = defaultTemplateSpec(given);
   const complete = (container: JsonMap): JsonMap =>
@@ -18,7 +18,7 @@ export function defaultPodSpec(given: JsonMap): JsonMap {
       : requestWhatIsLimited(container);
   const result = withValues(spec, {
     enableServiceLinks: spec['enableServiceLinks'] ?? true,
-    // A negative period is taken as the shortest one (it once meant something else); templates keep theirs.
+    // A negative period, which once had another meaning, becomes 1 second. Templates keep their value.
     ...(Number(spec['terminationGracePeriodSeconds']) < 0 && { terminationGracePeriodSeconds: 1 }),
     containers: eachOf(spec['containers'], complete),
     initContainers: eachOf(spec['initContainers'], complete),
@@ -28,7 +28,9 @@ export function defaultPodSpec(given: JsonMap): JsonMap {
     : result;
 }
 
-/** `map` with these values; the very same when it has them already. undefined says nothing. */
+/**
+ * Returns `map` with the given values, ignoring undefined ones. Returns the same object if nothing changes.
+ */
 function withValues(map: JsonMap, values: JsonMap): JsonMap {
   let result: Record<string, unknown> | undefined;
   for (const name in values) {
@@ -38,7 +40,7 @@ function withValues(map: JsonMap, values: JsonMap): JsonMap {
   return result ?? map;
 }
 
-/** The list with what `complete` makes of each of its objects; the very same when nothing lacked anything. */
+/** Applies `complete` to each object in a list. Returns the same list if nothing changes. */
 function eachOf(list: unknown, complete: (item: JsonMap) => JsonMap): unknown {
   if (list === undefined) return undefined;
   const items = listOf(list);
@@ -46,7 +48,7 @@ function eachOf(list: unknown, complete: (item: JsonMap) => JsonMap): unknown {
   return items === list && result.every((item, index) => item === items[index]) ? list : result;
 }
 
-/** On the host's network a port is the host's. */
+/** Defaults `hostPort` to `containerPort`, for pods on the host network. */
 function withHostPorts(container: JsonMap): JsonMap {
   const ports = eachOf(container['ports'], (port) =>
     withValues(port, { hostPort: port['hostPort'] || port['containerPort'] }),
@@ -55,8 +57,8 @@ function withHostPorts(container: JsonMap): JsonMap {
 }
 
 /**
- * A pod that is limited as a whole requests what its containers do or, where they say nothing, what it may have. Of huge pages it may have
- * what they may.
+ * Defaults pod-level resources. If the pod has limits, its requests default to the sum of the container
+ * requests, or else to its limits. Huge page limits default to the sum of the container limits.
  */
 function defaultBudget(resources: JsonMap, spec: JsonMap): JsonMap {
   const limits: Record<string, unknown> = { ...mapOf(resources['limits']) };
@@ -73,9 +75,9 @@ function defaultBudget(resources: JsonMap, spec: JsonMap): JsonMap {
   return { ...resources, limits, requests };
 }
 
-/** The spec of a pod template. */
+/** Defaults the spec of a pod template. */
 export function defaultTemplateSpec(spec: JsonMap): JsonMap {
-  // The deprecated name of the field and the field follow each other.
+  // Keeps `serviceAccountName` and its deprecated alias `serviceAccount` in sync.
   const account = filled(spec['serviceAccountName'], textOf(spec['serviceAccount'])) || undefined;
   return withValues(spec, {
     restartPolicy: filled(spec['restartPolicy'], 'Always'),
@@ -122,11 +124,14 @@ function defaultLifecycle(lifecycle: unknown): unknown {
   });
 }
 
-/** `registry:5000/team/app:1`: an optional host, a path in lower case, an optional tag. */
+/**
+ * Matches an image such as `registry:5000/team/app:1`: an optional host, a lowercase path and an optional
+ * tag.
+ */
 const imageReference =
   /^(?:[\w.-]+(?::\d+)?\/)?[a-z0-9]+(?:[._-]+[a-z0-9]+)*(?:\/[a-z0-9]+(?:[._-]+[a-z0-9]+)*)*(?::([\w][\w.-]*))?$/;
 
-/** Images without a tag, or tagged latest, may have changed: they are pulled every time. */
+/** Returns the default pull policy. An untagged or `latest` image can change, so it is always pulled. */
 function pullPolicyOf(image: string): string {
   const match = image.length > imageNameLengthMax ? null : imageReference.exec(image);
   return match !== null && (match[1] ?? 'latest') === 'latest' ? 'Always' : 'IfNotPresent';
@@ -164,7 +169,7 @@ function defaultHandler(handler: JsonMap): JsonMap {
   });
 }
 
-/** Limits without requests request what they limit. */
+/** Defaults each missing request to its limit. */
 function requestWhatIsLimited(container: JsonMap): JsonMap {
   const resources = mapOf(container['resources']);
   const limits = mapOf(resources['limits']);
@@ -201,14 +206,14 @@ function defaultClaimTemplate(template: JsonMap): JsonMap {
   });
 }
 
-/** A volume made of files that come from the cluster. */
+/** Defaults a volume source whose files come from API objects. */
 function defaultSource(source: unknown): unknown {
   if (!isMap(source)) return source;
   const files = defaultFiles(source);
   return withValues(files, { defaultMode: files['defaultMode'] ?? fileModeDefault });
 }
 
-/** Sources that project fields of the pod name the version those fields are read in. */
+/** Defaults the API version of field references, and the expiration of projected tokens. */
 function defaultFiles(source: JsonMap): JsonMap {
   return withValues(source, {
     items: eachOf(source['items'], (file) =>

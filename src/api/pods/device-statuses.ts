@@ -6,7 +6,7 @@ import { eachAt } from './each.ts';
 
 const healths = ['Healthy', 'Unhealthy', 'Unknown'];
 
-/** What a pod's status says of its devices: how they are, and which claim stands for its extended resources. */
+/** Validates the device fields of a pod status: device health, and the claim for extended resources. */
 export function checkDeviceStatuses(status: JsonMap, spec: JsonMap, errors: FieldErrors): void {
   for (const list of ['containerStatuses', 'initContainerStatuses']) {
     eachAt(status[list], `status.${list}`, ({ allocatedResourcesStatus: allocated }, container) =>
@@ -51,7 +51,7 @@ function checkExtendedClaim(
         'must match the extended resource name of an entry in spec.initContainers.resources.requests or spec.containers.resources.requests';
       errors.invalid(`${at}.resourceName`, detail, resourceName);
     }
-    // The real server names it without its mapping.
+    // kube-apiserver omits the mapping index from this path.
     errors.problems(`${path}.requestName`, requestName, dnsLabelProblems(textOf(requestName)));
   });
   const name = textOf(resourceClaimName);

@@ -5,7 +5,7 @@ import { legacyIpProblems } from '../formats/ip.ts';
 import { dnsSubdomainProblems, searchDomainProblems } from '../validation/names.ts';
 import { eachAt } from './each.ts';
 
-/** The rules for how a pod resolves names. The bounds are those of resolvers in libc. */
+/** Validates the DNS configuration of a pod. The limits are those of the libc resolver. */
 
 const nameserversMax = 3;
 const searchesMax = 32;

@@ -1,7 +1,7 @@
 import { mapOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 
-/** Calls `check` with each object of a list, if it is one, and the object's path. */
+/** Calls `check` with each object in a list and its path. Does nothing if `list` is not a list. */
 export function eachAt(
   list: unknown,
   path: string,

@@ -7,7 +7,7 @@ import { checkFieldRef, checkResourceRef, environmentFields } from './field-refs
 import { checkPathInside } from './paths.ts';
 import type { PodSurroundings } from './pod-context.ts';
 
-/** The rules for environment variables and where they come from. */
+/** Validates environment variables and their sources. */
 
 const variableName = /^[ -<>-~]+$/;
 
@@ -16,7 +16,7 @@ function variableNameProblems(name: string): string[] {
   return ["a valid environment variable name must consist only of printable ASCII characters other than '='"];
 }
 
-/** `env` and `envFrom` of the container at `path`. */
+/** Validates `env` and `envFrom` of the container at `path`. */
 export function checkEnvironment(container: JsonMap, path: string, errors: FieldErrors): void {
   eachAt(container['env'], `${path}.env`, (variable, field) => {
     const name = textOf(variable['name']);
@@ -95,7 +95,7 @@ function checkFileKey(reference: JsonMap, path: string, errors: FieldErrors): vo
   else errors.problems(`${path}.key`, key, variableNameProblems(key!));
 }
 
-/** Files of variables are read from volumes that live as long as the pod. */
+/** Checks that each `fileKeyRef` refers to an emptyDir volume of the pod. */
 export function checkEnvironmentFiles(
   spec: JsonMap,
   path: string,

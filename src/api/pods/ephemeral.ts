@@ -4,7 +4,10 @@ import type { KindPart } from '../kinds/define.ts';
 import { withMetadataOf } from '../meta/object-meta.ts';
 import { isMirror } from './annotations.ts';
 
-/** `pods/ephemeralcontainers`: what is started in a running pod to look at it. Such containers come, and stay as they are. */
+/**
+ * The `pods/ephemeralcontainers` subresource, which adds debugging containers to a running pod. They cannot
+ * be changed or removed.
+ */
 export const ephemeralContainers: KindPart = {
   take(pod, old) {
     const { ephemeralContainers: _, ...spec } = mapOf(old['spec']);

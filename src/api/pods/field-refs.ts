@@ -3,9 +3,9 @@ import { textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { qualifiedNameProblems } from '../validation/names.ts';
 
-/** The rules for what a container may learn of its pod (the downward API). */
+/** Validates downward API references, which expose pod fields to containers. */
 
-/** Fields of the pod that a variable may show; sorted. */
+/** The pod fields that an environment variable can expose, sorted. */
 export const environmentFields = [
   'metadata.name',
   'metadata.namespace',
@@ -18,7 +18,7 @@ export const environmentFields = [
   'status.podIPs',
 ];
 
-/** Fields of the pod that a file may show; sorted. */
+/** The pod fields that a volume file can expose, sorted. */
 export const volumeFields = [
   'metadata.annotations',
   'metadata.labels',
@@ -27,7 +27,7 @@ export const volumeFields = [
   'metadata.uid',
 ];
 
-/** Every field that has a name there, whether or not it may be shown. */
+/** All field paths that Kubernetes recognizes, whether or not they can be exposed. */
 const knownFields: ReadonlySet<string> = new Set([
   ...environmentFields,
   ...volumeFields,
@@ -49,7 +49,7 @@ export function checkFieldRef(
   const refuse = (why: string): void =>
     errors.invalid(`${path}.fieldPath`, `error converting fieldPath: ${why}`, field);
   if (version !== 'v1') return refuse(`unsupported pod version: ${version}`);
-  // `metadata.labels['app']`
+  // A subscript such as `metadata.labels['app']`.
   const [, map, key = ''] = /^(.+)\['(.*)'\]$/.exec(field) ?? [];
   if (map !== undefined) {
     if (map !== 'metadata.annotations' && map !== 'metadata.labels')
@@ -74,7 +74,7 @@ const hugePages = /^(?:limits|requests)\.hugepages-/;
 const cpuDivisors = /^1m?$/;
 const byteDivisors = /^1(?:[kMGTPE]|[KMGTPE]i)?$/;
 
-/** `inVolume`: a file does not know its container. */
+/** With `inVolume`, `containerName` is required, because a volume belongs to no single container. */
 export function checkResourceRef(
   reference: JsonMap,
   path: string,

@@ -5,7 +5,7 @@ import { eachAt } from './each.ts';
 import { checkPort } from './ports.ts';
 import type { PodSurroundings } from './pod-context.ts';
 
-/** The rules for probes and for what runs at a container's beginning and end. */
+/** Validates probes and lifecycle hooks. */
 
 const counts = [
   'initialDelaySeconds',
@@ -15,7 +15,7 @@ const counts = [
   'failureThreshold',
 ];
 
-/** The probes of the container at `path`. */
+/** Validates the probes of the container at `path`. */
 export function checkProbes(container: JsonMap, path: string, errors: FieldErrors): void {
   for (const kind of ['livenessProbe', 'readinessProbe', 'startupProbe']) {
     const probe = container[kind];
@@ -53,7 +53,7 @@ export function checkLifecycle(
 
 const headerName = /^[-A-Za-z0-9]+$/;
 
-/** What may be done, in the order in which it is looked for: only the first is looked at. */
+/** The handler types in lookup order. Only the first one that is set is validated. */
 const handlers: Readonly<
   Record<string, (action: JsonMap, path: string, graceSeconds: number, errors: FieldErrors) => void>
 > = {

@@ -2,21 +2,21 @@ import type { PodSpec } from '../types/pod.ts';
 
 export interface HostPort {
   readonly protocol: string;
-  /** '' is every address. */
+  /** '' means all addresses. */
   readonly hostIP: string;
   readonly port: number;
 }
 
-/** The ports of its node that a pod holds while it runs. */
+/** Returns the node ports that a pod occupies through `hostPort` while it runs. */
 export function hostPortsOf({ containers, initContainers = [] }: PodSpec): readonly HostPort[] {
-  // Init containers hold no port once they have ended; those that go on are sidecars, and hold theirs.
+  // Init containers release their ports when they exit, so only sidecars count.
   return [...containers, ...initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always')]
     .flatMap(({ ports = [] }) => ports)
     .filter(({ hostPort = 0 }) => hostPort > 0)
     .map(({ protocol = 'TCP', hostIP = '', hostPort = 0 }) => ({ protocol, hostIP, port: hostPort }));
 }
 
-/** Whether a node can give only one of the two. */
+/** Reports whether two host ports conflict on a node. */
 export function isSamePort(a: HostPort, b: HostPort): boolean {
   return (
     a.port === b.port &&

@@ -5,11 +5,14 @@ import type { Labels } from '../meta/selector.ts';
 import type { LabelSelector, SelectorRequirement } from '../types/meta.ts';
 import type { PodAffinityTerm } from '../types/pod.ts';
 
-/** `matchLabelKeys` and `mismatchLabelKeys`: a term selects pods that have the same value as its own pod, or another (KEP-3243, KEP-3633). */
+/**
+ * `matchLabelKeys` and `mismatchLabelKeys` select pods whose label values equal, or differ from, those of the
+ * term's own pod (KEP-3243, KEP-3633).
+ */
 
 type Term = Pick<PodAffinityTerm, 'labelSelector' | 'matchLabelKeys' | 'mismatchLabelKeys'>;
 
-/** The selector of a term, with a requirement for each of its keys that is among `labels`. */
+/** Returns the selector of a term with a requirement added for each of its keys that `labels` has. */
 export function selectorWithKeys(term: Term, labels: Labels): LabelSelector | undefined {
   const { labelSelector, matchLabelKeys = [], mismatchLabelKeys = [] } = term;
   const requirements = (keys: readonly string[], operator: 'In' | 'NotIn'): SelectorRequirement[] =>
@@ -21,7 +24,7 @@ export function selectorWithKeys(term: Term, labels: Labels): LabelSelector | un
   return { ...labelSelector, matchExpressions: [...(labelSelector.matchExpressions ?? []), ...added] };
 }
 
-/** Where a pod has terms; lists on the way are gone through. */
+/** The paths of the terms in a pod. A list along a path stands for each of its items. */
 const termPaths = [
   ['spec', 'topologySpreadConstraints'],
   ...['podAffinity', 'podAntiAffinity'].flatMap((side) => [
@@ -30,7 +33,10 @@ const termPaths = [
   ]),
 ];
 
-/** A new pod with those selectors in all its terms: kube-scheduler counts on that, and does not read the keys of affinities. */
+/**
+ * Merges the label keys of every term into its selector. kube-scheduler relies on this, and does not read the
+ * keys of affinity terms.
+ */
 export function withKeysInSelectors(pod: JsonMap): JsonMap {
   const { affinity, topologySpreadConstraints } = mapOf(pod['spec']);
   if (affinity === undefined && topologySpreadConstraints === undefined) return pod;
@@ -48,7 +54,10 @@ export function withKeysInSelectors(pod: JsonMap): JsonMap {
   return mapOf(termPaths.reduce(merged, pod));
 }
 
-/** The keys were made part of the selector before: twice there means that the client named them too. */
+/**
+ * The keys have already been merged into the selector, so a duplicate means that the client also put the key
+ * there.
+ */
 export function checkKeysOnce(
   keys: readonly unknown[],
   selector: unknown,

@@ -4,9 +4,9 @@ import type { JsonMap } from '../formats/json.ts';
 import { eachAt } from './each.ts';
 import { checkRelativePath, leadsBack } from './paths.ts';
 
-/** The rules for volumes inside of a container: mounted, or as block devices. */
+/** Validates the volume mounts and block devices of containers. */
 
-/** `volumeMounts` and `volumeDevices` of the container at `path`. */
+/** Validates `volumeMounts` and `volumeDevices` of the container at `path`. */
 export function checkMounts(
   container: JsonMap,
   path: string,
@@ -47,7 +47,7 @@ function isPrivileged(container: JsonMap): boolean {
   return mapOf(container['securityContext'])['privileged'] === true;
 }
 
-/** The real server names the list, not the item, in most of these. */
+/** kube-apiserver reports most of these errors at the path of the list, not of the item. */
 function checkMount(
   mount: JsonMap,
   field: string,

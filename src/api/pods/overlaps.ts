@@ -1,16 +1,19 @@
 import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 
-/** Warns of files in one volume that are in each other's way: the last one wins, or none. */
+/** Warns about overlapping file paths in a volume, of which only the last or none would be written. */
 
 interface File {
   readonly path: string;
-  /** Where it comes from, if its volume has several sources. */
+  /** The source of the file, if its volume has several. */
   readonly source: string;
 }
 
-/** Pairs grow with the square of a list, and an answer has room for few warnings: beyond so many, nobody looks for more. */
+/**
+ * Stops looking for warnings at this count. The number of pairs is quadratic, and a response can hold few
+ * warnings.
+ */
 export const warningsMax = 200;
-/** Files of one volume that are compared with each other. */
+/** The maximum number of files per volume that are compared. */
 const filesMax = 500;
 
 export function overlapWarnings(volumes: unknown): string[] {
@@ -59,7 +62,7 @@ function filesOf(items: unknown, source: string): File[] {
   return listOf(items).map((item) => ({ path: textOf(mapOf(item)['path']), source }));
 }
 
-/** `"a/b" with "a"` of each pair where one path is the other, or leads to it. */
+/** Yields `"a/b" with "a"` for each pair of paths that are equal or where one contains the other. */
 function* overlaps(files: readonly File[]): Generator<string> {
   const seen: File[] = [];
   for (const { path, source } of files) {

@@ -1,8 +1,8 @@
 import type { FieldErrors } from '../validation/field-errors.ts';
 
-/** The rules for paths of files. */
+/** Validates file paths. */
 
-/** No step leads back. */
+/** Checks that a path has no `..` segment. */
 export function checkNoBackSteps(path: string, field: string, errors: FieldErrors): void {
   if (leadsBack(path)) errors.invalid(field, "must not contain '..'", path);
 }
@@ -11,13 +11,13 @@ export function leadsBack(path: string): boolean {
   return path.includes('..') && path.split('/').includes('..');
 }
 
-/** Relative, and never out of where it begins. */
+/** Checks that a path is relative and cannot escape its base directory. */
 export function checkRelativePath(path: string, field: string, errors: FieldErrors): void {
   if (path.startsWith('/')) errors.invalid(field, 'must be a relative path', path);
   checkNoBackSteps(path, field, errors);
 }
 
-/** The same, and with no name that volumes keep for themselves (`..data`). */
+/** Like `checkRelativePath`, but also rejects the names that volumes reserve, such as `..data`. */
 export function checkPathInside(path: string, field: string, errors: FieldErrors): void {
   checkRelativePath(path, field, errors);
   if (path.startsWith('..') && !path.startsWith('../'))

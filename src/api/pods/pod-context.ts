@@ -1,16 +1,16 @@
 import type { JsonMap } from '../formats/json.ts';
 
-/** Whose spec it is: a pod's own, with its name, or a template's. */
+/** Whether a spec belongs to a pod or a template, and the name of the pod. */
 export interface SpecOwner {
   readonly isPod: boolean;
   readonly podName: string;
 }
 
-/** What the rules of containers need to know of their pod. */
+/** The parts of a pod that container validation depends on. */
 export interface PodSurroundings {
-  /** The valid ones by name. */
+  /** The valid volumes, by name. */
   readonly volumes: ReadonlyMap<string, JsonMap>;
-  /** Names of resource claims. */
+  /** The names of the pod's resource claims. */
   readonly claims: ReadonlySet<string>;
   readonly graceSeconds: number;
   readonly restartPolicy: string;

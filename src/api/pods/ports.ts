@@ -5,7 +5,7 @@ import { portNameProblems } from '../validation/names.ts';
 import { eachAt } from './each.ts';
 import type { SpecOwner } from './pod-context.ts';
 
-/** The rules for ports, of containers and of the host. */
+/** Validates container ports and host ports. */
 
 const portMax = 65_535;
 
@@ -27,14 +27,14 @@ export function checkPorts(ports: unknown, path: string, errors: FieldErrors): v
   });
 }
 
-/** A port by its number or, where ports have names, by its name. */
+/** Validates a port number or port name. */
 export function checkPort(port: unknown, field: string, errors: FieldErrors): void {
   if (typeof port === 'string') errors.problems(field, port, portNameProblems(port));
   else if (!(Number(port) >= 1 && Number(port) <= portMax))
     errors.invalid(field, `must be between 1 and ${portMax}, inclusive`, port ?? 0);
 }
 
-/** Containers that run at the same time cannot share a port of the host. */
+/** Checks that containers that run at the same time do not share a host port. */
 export function checkHostPortConflicts(
   containers: readonly unknown[],
   path: string,
@@ -53,7 +53,10 @@ export function checkHostPortConflicts(
   });
 }
 
-/** On the host's network a port is the host's port. Templates may leave it out: their pods get it. */
+/**
+ * On the host network, `hostPort` must equal `containerPort`. Templates may omit it, because it is defaulted
+ * in their pods.
+ */
 export function checkHostNetworkPorts(
   spec: JsonMap,
   path: string,

@@ -8,12 +8,12 @@ import { eachAt } from './each.ts';
 import { checkPathInside } from './paths.ts';
 import { checkDownwardFile, checkKeyToPath } from './volume-files.ts';
 
-/** The rules for projected volumes: files of several sources in one folder. */
+/** Validates projected volumes, which combine files from several sources in one directory. */
 
 const tokenSecondsMin = 600;
 const tokenSecondsMax = 2 ** 32;
 
-/** `path` is that of the projected volume. */
+/** Validates the sources of the projected volume at `path`. */
 export function checkProjections(sources: unknown, path: string, errors: FieldErrors): void {
   const taken = new Set<string>();
   const take = (file: string, shown: string): void => {

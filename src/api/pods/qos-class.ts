@@ -4,8 +4,9 @@ import { parseQuantity } from '../formats/quantity.ts';
 import { hasBudget } from './totals.ts';
 
 /**
- * Guaranteed: every container limits cpu and memory and requests as much. BestEffort: none asks for any of them. A pod with a budget of its
- * own is judged by that alone (`ComputePodQOS`).
+ * Returns the QoS class (`ComputePodQOS`). A pod is Guaranteed if every container has CPU and memory limits
+ * equal to its requests, and BestEffort if none has any. If the pod has pod-level resources, only those
+ * count.
  */
 export function qosClassOf(spec: JsonMap): 'Guaranteed' | 'Burstable' | 'BestEffort' {
   const askers = hasBudget(spec)

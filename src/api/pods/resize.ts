@@ -10,8 +10,9 @@ import { qosClassOf } from './qos-class.ts';
 const containerLists = ['containers', 'initContainers'] as const;
 
 /**
- * `pods/resize`: how much cpu and memory a pod and its containers get while they run (`ValidatePodResize`). All else that is sent is
- * passed over, but for other containers than the pod has: those are refused.
+ * The `pods/resize` subresource, which changes the CPU and memory of a running pod and its containers
+ * (`ValidatePodResize`). Other fields in the request are ignored, but a different set of containers is
+ * rejected.
  */
 export const resize: KindPart = {
   take(pod, old) {
@@ -69,7 +70,7 @@ function resized(given: unknown, old: unknown): unknown {
   });
 }
 
-/** Whether they are the same containers. */
+/** Checks that the container names are unchanged, and reports whether they are. */
 function checkNames(containers: unknown, old: unknown, list: string, errors: FieldErrors): boolean {
   const [names, before] = [namesOf(containers), namesOf(old)];
   if (names.length !== before.length) {
@@ -82,7 +83,7 @@ function checkNames(containers: unknown, old: unknown, list: string, errors: Fie
   return renamed.length === 0;
 }
 
-/** `owner` is a container or the pod's spec. `detail` is said when more has changed than may. */
+/** `owner` is a container or the pod spec. `detail` is the error for a change to an immutable resource. */
 function checkChange(owner: JsonMap, old: JsonMap, path: string, detail: string, errors: FieldErrors): void {
   for (const part of ['requests', 'limits']) {
     if (Object.keys(partOf(old, part)).some((name) => !Object.hasOwn(partOf(owner, part), name)))

@@ -7,15 +7,15 @@ import { checkResourceName, isExtendedResource, isStandardResource } from '../va
 import { eachAt } from './each.ts';
 import { containerTotals } from './totals.ts';
 
-/** The rules for what containers, and pods as a whole, request and are limited to. */
+/** Validates the resource requests and limits of containers and pods. */
 
-/** What every container may ask for; also its huge pages and what devices extend. */
+/** The standard container resources. Huge pages and extended resources are also allowed. */
 const containerResources: ReadonlySet<string> = new Set(['cpu', 'memory', 'ephemeral-storage']);
 
 const hugePagesPrefix = 'hugepages-';
 const unitNanos = 1_000_000_000n;
 
-/** `requests`, `limits` and `claims` of a container; `claims` are those of its pod. */
+/** Validates the `requests`, `limits` and `claims` of a container. `claims` names the claims of its pod. */
 export function checkResources(
   resources: JsonMap,
   path: string,
@@ -69,7 +69,7 @@ function checkAmount(
     errors.invalid(field, `${amount} is not positive integer multiple of ${name}`, amount);
 }
 
-/** Resources that cannot be shared are requested as they are limited. */
+/** Checks a request against its limit. They must be equal for resources that cannot be overcommitted. */
 function checkAgainstLimit(
   name: string,
   request: string,
@@ -126,7 +126,7 @@ function checkClaims(list: unknown, path: string, claims: ReadonlySet<string>, e
   });
 }
 
-/** The pod's own budget covers what its containers ask for. */
+/** Validates pod-level resources, which must cover the requests and limits of the containers. */
 export function checkPodResources(
   spec: JsonMap,
   path: string,

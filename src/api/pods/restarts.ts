@@ -1,6 +1,9 @@
 import type { Container } from '../types/pod.ts';
 
-/** Whether a container that ended so is started again: its rules decide, else its own policy, else its pod's (KEP-5307). */
+/**
+ * Reports whether a container is restarted after this exit code. Its rules take precedence, then its own
+ * policy, then the pod's (KEP-5307).
+ */
 export function restartsAfter(
   exitCode: number,
   { restartPolicy, restartPolicyRules = [] }: Pick<Container, 'restartPolicy' | 'restartPolicyRules'>,
