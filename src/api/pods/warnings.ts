@@ -5,7 +5,7 @@ import { fractionWarnings } from '../validation/resource-names.ts';
 import { claimWarnings } from '../storage/claim-spec.ts';
 import { appArmorPrefix, seccompContainerPrefix, seccompPodAnnotation } from './annotations.ts';
 import { eachAt } from './each.ts';
-import { overlapWarnings, warningsMax } from './overlaps.ts';
+import { overlapWarnings, warningsMax } from './overlapping-paths.ts';
 
 /**
  * What is valid but hardly meant (pkg/api/pod `GetWarningsForPod`). `path` is that of a template, or '' for a pod:
