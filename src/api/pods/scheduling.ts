@@ -5,7 +5,7 @@ import { labelValueProblems, qualifiedNameProblems } from '../validation/names.t
 import { eachAt } from './each.ts';
 import { checkKeysOnce } from './label-keys.ts';
 
-/** The rules for tolerations, topology spread, and gates. */
+/** Validates tolerations, topology spread constraints, and readiness and scheduling gates. */
 
 const effects = ['NoSchedule', 'PreferNoSchedule', 'NoExecute'];
 

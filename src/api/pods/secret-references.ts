@@ -3,9 +3,11 @@ import type { JsonMap } from '../formats/json.ts';
 
 export interface SecretReference {
   readonly secretName: string;
-  /** As refusals name the place: `container c with envVar E referencing secret.secretName`. */
+  /**
+   * The location as error messages describe it: `container c with envVar E referencing secret.secretName`.
+   */
   readonly where: string;
-  /** It is for the registry that images come from, not for the pod. */
+  /** True for an image pull secret, which the pod itself cannot read. */
   readonly isForPulling: boolean;
 }
 
@@ -15,7 +17,9 @@ const containerLists = [
   ['ephemeralContainers', 'ephemeral container'],
 ] as const;
 
-/** Where a pod's spec names secrets: in volumes, in the environment of containers, and to pull images. */
+/**
+ * Returns the Secrets that a pod spec references in volumes, container environments and `imagePullSecrets`.
+ */
 export function secretReferences(spec: JsonMap): readonly SecretReference[] {
   const found: SecretReference[] = [];
   const note = (name: unknown, where: string, isForPulling = false): void => {

@@ -6,17 +6,19 @@ import { eachAt } from './each.ts';
 import { checkRelativePath } from './paths.ts';
 import { checkWindowsOptions } from './windows.ts';
 
-/** The rules for what a pod and its containers may do to their machine. */
+/** Validates the security contexts of pods and containers. */
 
 const idMax = 2 ** 31 - 1;
 
-/** Of a user or a group. */
+/** Validates a user or group ID. */
 export function checkId(field: string, id: unknown, errors: FieldErrors): void {
   if (typeof id === 'number' && (id < 0 || id > idMax))
     errors.invalid(field, `must be between 0 and ${idMax}, inclusive`, id);
 }
 
-/** `path` is that of the security context; the pod's use of the host's namespaces stands beside it. */
+/**
+ * Validates the security context at `path`, and its consistency with the host namespace settings of the spec.
+ */
 export function checkPodSecurityContext(spec: JsonMap, path: string, errors: FieldErrors): void {
   const context = spec['securityContext'];
   if (!isMap(context)) return;
@@ -75,7 +77,10 @@ function checkSysctls(spec: JsonMap, sysctls: unknown, path: string, errors: Fie
   });
 }
 
-/** `hostUsers`: the pod has no user namespace of its own. */
+/**
+ * Validates the security context of a container. `hostUsers` is true if the pod has no user namespace of its
+ * own.
+ */
 export function checkSecurityContext(
   context: JsonMap,
   path: string,
@@ -146,12 +151,12 @@ function checkAppArmor(profile: unknown, path: string, errors: FieldErrors): voi
   }
 }
 
-/** A pod with users of its own shares no other namespace with the host. */
+/** A pod in its own user namespace may not share any other namespace with the host. */
 export function checkHostUsers(spec: JsonMap, path: string, errors: FieldErrors): void {
   if (spec['hostUsers'] !== false) return;
   const why = 'when `hostUsers` is false';
   if (spec['hostNetwork'] === true) errors.forbidden(`${path}.hostNetwork`, why);
-  // As the real server spells them.
+  // kube-apiserver capitalizes these two field names.
   if (spec['hostPID'] === true) errors.forbidden(`${path}.HostPID`, why);
   if (spec['hostIPC'] === true) errors.forbidden(`${path}.HostIPC`, why);
 }

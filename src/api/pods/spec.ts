@@ -21,19 +21,21 @@ import { checkResourceClaims, checkVolumes } from './volumes.ts';
 import { checkHostProcess, checkOperatingSystem } from './windows.ts';
 
 /**
- * pods/: what a pod may be, shared by pods and everything that makes them from templates: defaults, rules, warnings,
- * what may change, and the row of a table.
+ * This directory has the pod logic shared by Pods and all kinds with pod templates: defaults, validation,
+ * warnings and update rules.
  *
- * Boundary: functions over canonical JSON, like all of `api`. The kinds themselves are in kinds/.
+ * Like all of src/api, it consists of functions over canonical JSON. The kinds themselves are defined in
+ * kinds/.
  *
- * Invariants
- *   P1  Rules are checked in the order of the real server, for refusals list them in that order.
- *   P2  Checking a valid pod makes no text but paths of list items, and runs no pattern twice over one name.
+ * Invariants:
+ * - Checks run in the same order as in kube-apiserver, because errors are listed in that order.
+ * - Validating a valid pod builds no strings except the paths of list items, and matches no pattern twice
+ *   against one name.
  */
 
 const int32Max = 2 ** 31 - 1;
 
-/** The rules for `spec` at `path` (core's `ValidatePodSpec`). */
+/** Validates the pod spec at `path` (core's `ValidatePodSpec`). */
 export function checkPodSpec(spec: JsonMap, path: string, owner: SpecOwner, errors: FieldErrors): void {
   const around: PodSurroundings = {
     volumes: checkVolumes(spec['volumes'], `${path}.volumes`, owner, errors),

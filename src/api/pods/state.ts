@@ -10,7 +10,7 @@ export function isPodReady(pod: Pod): boolean {
   return readyCondition(pod)?.status === 'True';
 }
 
-/** Ended for good: its containers will not run again. */
+/** Reports whether a pod has succeeded or failed, so that its containers will not run again. */
 export function isPodTerminal(pod: Pod): boolean {
   return pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed';
 }
@@ -19,12 +19,12 @@ export function isPodTerminating(pod: Pod): boolean {
   return pod.metadata.deletionTimestamp !== undefined;
 }
 
-/** Counts towards the replicas of its controller. */
+/** Reports whether a pod counts toward the replicas of its controller. */
 export function isPodActive(pod: Pod): boolean {
   return !isPodTerminal(pod) && !isPodTerminating(pod);
 }
 
-/** How long until the pod has been ready for `minReadySeconds`; undefined if it is not ready. */
+/** Returns the time until the pod has been ready for `minReadySeconds`, or undefined if it is not ready. */
 export function millisUntilAvailable(
   pod: Pod,
   minReadySeconds: number,

@@ -9,7 +9,7 @@ import { eachAt } from './each.ts';
 import { restartsAfter } from './restarts.ts';
 import { checkId } from './security.ts';
 
-/** The rules for what kubelets report of a pod (core's `ValidatePodStatusUpdate`). */
+/** Validates pod status updates (core's `ValidatePodStatusUpdate`). */
 
 const systemConditions: ReadonlySet<unknown> = new Set(['PodScheduled', 'Ready', 'Initialized']);
 
@@ -26,7 +26,7 @@ export function checkStatusUpdate(pod: JsonMap, old: JsonMap, errors: FieldError
   checkClaimStatuses(status['resourceClaimStatuses'], spec, errors);
   checkDeviceStatuses(status, spec, errors);
   for (const list of ['containerStatuses', 'initContainerStatuses', 'ephemeralContainerStatuses']) {
-    // With users of its own a pod has other numbers.
+    // The ID range does not apply to a pod in its own user namespace.
     if (spec['hostUsers'] !== false)
       eachAt(status[list], `status.${list}`, ({ user }, path) => checkUser(user, path, errors));
   }
@@ -45,7 +45,7 @@ export function checkStatusUpdate(pod: JsonMap, old: JsonMap, errors: FieldError
     errors.invalid('status.hostIPs[0].ip', 'must be equal to `hostIP`', first);
   checkIps(hosts, 'status.hostIPs', errors);
 
-  /** What ended, and is not restarted, stays ended. */
+  /** A terminated container that is not restarted must stay terminated. */
   function checkTransitions(list: string, restartPolicy: string, containers: unknown): void {
     if (restartPolicy === 'Always') return;
     for (const [index, one] of listOf(before[list]).map(mapOf).entries()) {
@@ -75,7 +75,7 @@ function checkUser(user: unknown, path: string, errors: FieldErrors): void {
     checkId(`${path}.user.linux.supplementalGroups[${index}]`, id, errors);
 }
 
-/** Which claim was made for which of the pod's. */
+/** Validates the mapping from the pod's claims to the generated ResourceClaims. */
 function checkClaimStatuses(statuses: unknown, spec: JsonMap, errors: FieldErrors): void {
   eachAt(statuses, 'status.resourceClaimStatuses', ({ name, resourceClaimName: made }, path) => {
     if (!listOf(spec['resourceClaims']).some((claim) => mapOf(claim)['name'] === name))
@@ -84,7 +84,7 @@ function checkClaimStatuses(statuses: unknown, spec: JsonMap, errors: FieldError
   });
 }
 
-/** One address for each family, at most. */
+/** Validates a list of addresses, which may have at most one per IP family. */
 function checkIps(list: unknown, path: string, errors: FieldErrors): void {
   const ips = listOf(list).map((item) => textOf(mapOf(item)['ip']));
   for (const [index, ip] of ips.entries()) {
@@ -97,7 +97,7 @@ function checkIps(list: unknown, path: string, errors: FieldErrors): void {
     if (isRepeatedAt(ips, index)) errors.duplicate(`${path}[${index}]`, shown(ip));
 }
 
-/** Addresses are printed as the server's own type. */
+/** Errors print addresses in the internal form of kube-apiserver. */
 function shown(ip: string): JsonMap {
   return { IP: ip };
 }

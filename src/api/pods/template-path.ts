@@ -1,6 +1,6 @@
 import type { Resource } from '../meta/resource.ts';
 
-/** Where kinds that make pods have the template. */
+/** The path of the pod template in each kind that has one. */
 const places: Readonly<Record<string, readonly string[]>> = {
   podtemplates: ['template'],
   replicationcontrollers: ['spec', 'template'],
@@ -12,7 +12,7 @@ const places: Readonly<Record<string, readonly string[]>> = {
   'cronjobs.batch': ['spec', 'jobTemplate', 'spec', 'template'],
 };
 
-/** The names of the fields that lead to the pod template in objects of a kind; undefined when there is none. */
+/** Returns the field path of the pod template in objects of a resource, or undefined if they have none. */
 export function templatePlace({
   group,
   resource,

@@ -10,7 +10,7 @@ import { defaultTemplateSpec } from './defaults.ts';
 import { checkPodSpec } from './spec.ts';
 import { podWarnings } from './warnings.ts';
 
-/** Templates that controllers make pods from, and the selectors by which they know them again. */
+/** Defaults and validates the pod templates of workloads, and the selectors that match their pods. */
 
 const noOwner = { isPod: false, podName: '' };
 
@@ -19,11 +19,11 @@ export function defaultTemplate(template: unknown): unknown {
   return { ...template, spec: defaultTemplateSpec(mapOf(template['spec'])) };
 }
 
-/** `template` at `path` (core's `ValidatePodTemplateSpec`). */
+/** Validates the pod template at `path` (core's `ValidatePodTemplateSpec`). */
 export function checkTemplate(template: JsonMap, path: string, errors: FieldErrors): void {
   const metadata = mapOf(template['metadata']);
   const spec = mapOf(template['spec']);
-  // The real server reports these beside the metadata, not in it.
+  // kube-apiserver omits `metadata` from these paths.
   checkLabels(metadata['labels'], `${path}.labels`, errors);
   if (metadata['annotations'] !== undefined) {
     errors.addAll(validateAnnotations(metadata['annotations'], `${path}.annotations`));
@@ -34,7 +34,7 @@ export function checkTemplate(template: JsonMap, path: string, errors: FieldErro
     errors.forbidden(`${path}.spec.ephemeralContainers`, 'ephemeral containers not allowed in pod template');
 }
 
-/** Pods that are replaced when they end must not be ones that may end. */
+/** Checks that the pods of a long-running workload always restart and have no deadline. */
 export function checkRunsForever(spec: JsonMap, path: string, kind: string, errors: FieldErrors): void {
   if (spec['restartPolicy'] !== 'Always')
     errors.notSupported(`${path}.restartPolicy`, spec['restartPolicy'] ?? '', ['Always']);
@@ -43,8 +43,8 @@ export function checkRunsForever(spec: JsonMap, path: string, kind: string, erro
 }
 
 /**
- * `selector` of a controller, which must select something and, of its own template, all pods. `broken` completes the
- * refusal of a selector that cannot be asked. Returns whether it could be.
+ * Validates the selector of a workload, which must be present and not empty. `messages` holds the errors for
+ * an empty and an invalid selector. Returns false if the selector is invalid.
  */
 export function checkOwnSelector(
   selector: unknown,
@@ -63,7 +63,7 @@ export function checkOwnSelector(
   return false;
 }
 
-/** Pods that their controller does not select would be made for ever. */
+/** Checks that the selector matches the template. Otherwise the controller would create pods endlessly. */
 export function checkSelected(selector: unknown, template: JsonMap, path: string, errors: FieldErrors): void {
   if (isMap(selector) && isEmptySelector(selector)) return;
   const { labels = null } = mapOf(template['metadata']);
@@ -72,8 +72,8 @@ export function checkSelected(selector: unknown, template: JsonMap, path: string
 }
 
 /**
- * Warnings for a controller at its template, when it is made or its spec changes. `namesUse` says what its own name is
- * used for, where a name with dots would surprise.
+ * Returns the template warnings of a workload on create, or when its spec changes. `namesUse` describes what
+ * its name is used in, if that requires a DNS label.
  */
 export function templateWarnings(object: JsonMap, old: JsonMap | undefined, namesUse?: string): string[] {
   const metadata = mapOf(object['metadata']);
@@ -83,7 +83,7 @@ export function templateWarnings(object: JsonMap, old: JsonMap | undefined, name
   return [...warnings, ...podWarnings(mapOf(mapOf(object['spec'])['template']), 'spec.template')];
 }
 
-/** A name that becomes a hostname had better be one. */
+/** Warns if a name that becomes part of a hostname is not a DNS label. */
 export function nameWarnings(name: unknown, namesUse: string | undefined): string[] {
   const problems = namesUse === undefined ? [] : dnsLabelProblems(textOf(name));
   if (problems.length === 0) return [];
@@ -92,7 +92,7 @@ export function nameWarnings(name: unknown, namesUse: string | undefined): strin
   ];
 }
 
-/** Whose pods they are, a controller is told once. */
+/** Checks that the selector of a workload is unchanged. */
 export function validateSameSelector(object: JsonMap, old: JsonMap): readonly FieldError[] {
   const errors = new FieldErrors();
   errors.immutable('spec.selector', mapOf(object['spec'])['selector'], mapOf(old['spec'])['selector']);

@@ -4,22 +4,26 @@ import { addQuantities, compareQuantities, mustParseQuantity } from '../formats/
 import type { Quantity } from '../formats/quantity.ts';
 import { isSidecar } from './all-containers.ts';
 
-/** Amounts by the name of the resource. */
+/** Quantities by resource name. */
 export type Totals = ReadonlyMap<string, Quantity>;
 
-/** What a pod may say for all of its containers together; the rest is theirs alone. */
+/** The resources that can be set at pod level. */
 const ofWholePod = /^(cpu|memory|hugepages-.+)$/;
 
 export interface TotalsOptions {
-  /** Count what the pod's runtime costs as well. */
+  /** Whether to add the pod overhead. Defaults to true. */
   readonly withOverhead?: boolean;
-  /** What a container counts for that says nothing of a resource (kube: NonMissingContainerRequests). */
+  /**
+   * The amounts to assume for a container that does not specify a resource (NonMissingContainerRequests in
+   * Kubernetes).
+   */
   readonly unsaid?: Totals;
 }
 
 /**
- * What a pod asks for, or is held to: its containers together, or more while it starts (`PodRequests`, `PodLimits`). Init
- * containers run one after another, those that are restarted beside all that follow.
+ * Returns the effective requests or limits of a pod (`PodRequests`, `PodLimits`): the sum over its
+ * containers, or the peak during initialization if that is higher. Init containers run one at a time, and
+ * sidecars run alongside all later containers.
  */
 export function podTotals(
   spec: JsonMap,
@@ -48,14 +52,14 @@ export function podTotals(
   for (const [name, amount] of amountsOf(spec, part)) if (ofWholePod.test(name)) totals.set(name, amount);
   if (withOverhead) {
     for (const [name, amount] of quantitiesOf(spec['overhead'])) {
-      // A limit that is not there is not made by what the runtime costs.
+      // Overhead is added only to limits that exist.
       if (part === 'requests' || totals.has(name)) add(totals, new Map([[name, amount]]));
     }
   }
   return totals;
 }
 
-/** The same, whatever the pod says for itself. */
+/** Like `podTotals`, but ignores pod-level resources and overhead. */
 export function containerTotals(
   { containers, initContainers }: JsonMap,
   part: 'requests' | 'limits',
@@ -63,12 +67,12 @@ export function containerTotals(
   return podTotals({ containers, initContainers }, part);
 }
 
-/** Whether the pod says anything for all of its containers together. */
+/** Reports whether the pod specifies pod-level requests or limits. */
 export function hasBudget({ resources }: JsonMap): boolean {
   return ['requests', 'limits'].some((part) => mapOf(resources)[part] !== undefined);
 }
 
-/** `requests` or `limits` of a container, or of a pod as a whole. */
+/** Returns the `requests` or `limits` of a container or a pod spec. */
 export function amountsOf(holder: unknown, part: 'requests' | 'limits'): Totals {
   return quantitiesOf(mapOf(mapOf(holder)['resources'])[part]);
 }

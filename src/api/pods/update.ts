@@ -3,7 +3,7 @@ import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { internalForm } from '../schema/internal-form.ts';
 
-/** What may change in the spec of a pod once it is made (core's `ValidatePodUpdate`). */
+/** Validates updates to a pod spec (core's `ValidatePodUpdate`). */
 
 const int32Max = 2 ** 31 - 1;
 
@@ -37,7 +37,7 @@ export function checkSpecUpdate(spec: JsonMap, old: JsonMap, errors: FieldErrors
         image: mapOf(listOf(old[list])[index])['image'],
       }));
   }
-  // A pod that waits at a gate may still be steered.
+  // A pod with scheduling gates can still change its node selector and node affinity.
   if (gates.size > 0) {
     checkNodeSelector(spec, old, errors);
     keep('nodeSelector');
@@ -56,7 +56,7 @@ export function checkSpecUpdate(spec: JsonMap, old: JsonMap, errors: FieldErrors
   }
 }
 
-/** It may come, and come sooner. Returns false where the real server says no more. */
+/** The deadline can be set or shortened. Returns false if kube-apiserver would stop validating here. */
 function checkDeadline(now: unknown, before: unknown, errors: FieldErrors): boolean {
   const field = 'spec.activeDeadlineSeconds';
   if (typeof now !== 'number') {
@@ -73,7 +73,7 @@ function checkDeadline(now: unknown, before: unknown, errors: FieldErrors): bool
   return false;
 }
 
-/** Tolerations may be added, and last longer or shorter. */
+/** Tolerations can be added. Existing ones can change only their `tolerationSeconds`. */
 function checkTolerations(now: readonly JsonMap[], old: readonly JsonMap[], errors: FieldErrors): void {
   const timeless = (toleration: JsonMap): JsonMap => ({ ...toleration, tolerationSeconds: 0 });
   const kept = new Set(now.map((one) => JSON.stringify(timeless(one))));
@@ -95,7 +95,7 @@ function checkNodeSelector(spec: JsonMap, old: JsonMap, errors: FieldErrors): vo
 
 const requiredTerms = 'requiredDuringSchedulingIgnoredDuringExecution';
 
-/** Each term may ask for more, none may go. */
+/** Requirements can be added to a term, but terms cannot be added or removed. */
 function checkNodeAffinity(now: unknown, old: unknown, errors: FieldErrors): void {
   const termsOf = (affinity: unknown): readonly JsonMap[] =>
     listOf(mapOf(mapOf(affinity)[requiredTerms])['nodeSelectorTerms']).map(mapOf);

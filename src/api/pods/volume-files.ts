@@ -5,15 +5,15 @@ import { eachAt } from './each.ts';
 import { checkFieldRef, checkResourceRef, volumeFields } from './field-refs.ts';
 import { checkPathInside } from './paths.ts';
 
-/** The rules for the files that a volume is made of. */
+/** Validates the files of Secret, ConfigMap and downward API volumes. */
 
-/** Permissions of a file: `0o644`. */
+/** Validates file permissions such as `0o644`. */
 export function checkMode(mode: unknown, field: string, errors: FieldErrors): void {
   if (typeof mode === 'number' && (mode < 0 || mode > 0o777))
     errors.invalid(field, 'must be a number between 0 and 0777 (octal), both inclusive', mode);
 }
 
-/** Keys of a map that become files, and the permissions of all. */
+/** Validates the `items` and `defaultMode` of a volume source. */
 export function checkFiles(source: JsonMap, path: string, errors: FieldErrors): void {
   checkMode(source['defaultMode'], `${path}.defaultMode`, errors);
   eachAt(source['items'], `${path}.items`, (item, field) => checkKeyToPath(item, field, errors));
@@ -25,7 +25,7 @@ export function checkKeyToPath(item: JsonMap, path: string, errors: FieldErrors)
   checkMode(item['mode'], `${path}.mode`, errors);
 }
 
-/** The real server names the source, not the item. */
+/** kube-apiserver reports these errors at the path of the source, not of the item. */
 export function checkDownwardFile(file: JsonMap, path: string, errors: FieldErrors): void {
   const { fieldRef, resourceFieldRef } = file;
   if (file['path'] === '') errors.required(`${path}.path`);

@@ -7,18 +7,18 @@ import { checkNoBackSteps, checkRelativePath } from './paths.ts';
 import { checkProjections } from './projections.ts';
 import { checkDownwardFile, checkFiles, checkMode } from './volume-files.ts';
 
-/** The rules for where volumes come from: one entry per source. */
+/** The validation of one volume source type. */
 
 interface VolumeSource {
   readonly name: string;
-  /** Where its own problems are reported, if not at its name; spelled as the real server does. */
+  /** The path segment for its errors, where kube-apiserver uses something other than `name`. */
   readonly path?: string;
-  /** Where it is reported when it is one too many. */
+  /** The path segment for the error that a volume has more than one source, if it differs from `name`. */
   readonly twicePath?: string;
   check(source: JsonMap, path: string, errors: FieldErrors): void;
 }
 
-/** Fields that must not be empty. */
+/** Returns a check that the given fields are not empty. */
 function needs(...fields: readonly string[]): VolumeSource['check'] {
   return (source, path, errors) => {
     for (const field of fields) if (isNothing(source[field])) errors.required(`${path}.${field}`);
@@ -31,7 +31,10 @@ function isNothing(value: unknown): boolean {
   );
 }
 
-/** In the order in which the real server looks for them: a volume with two has its first checked, its second refused. */
+/**
+ * The sources in the order in which kube-apiserver checks them. If a volume has several, the first is
+ * validated and the others are rejected.
+ */
 export const volumeSources: readonly VolumeSource[] = [
   {
     name: 'emptyDir',
@@ -128,7 +131,7 @@ export const volumeSources: readonly VolumeSource[] = [
   },
 ];
 
-/** Where volumes that outlive pods may come from, in the real server's order. */
+/** The sources of PersistentVolumes, in the order in which kube-apiserver checks them. */
 export const persistentSources: readonly VolumeSource[] = [
   ...(
     'hostPath gcePersistentDisk awsElasticBlockStore glusterfs flocker nfs rbd quobyte cephfs iscsi cinder fc ' +
@@ -313,7 +316,7 @@ function checkCsi(source: JsonMap, path: string, errors: FieldErrors): void {
   else errors.problems(`${path}.name`, name, dnsSubdomainProblems(name));
 }
 
-/** `ebs.csi.aws.com`: also of CSIDrivers themselves. */
+/** Validates a driver name such as `ebs.csi.aws.com`. Kinds other than pods use it too. */
 export function checkDriverName(driver: string, field: string, errors: FieldErrors): void {
   if (driver === '') errors.required(field);
   if (driver.length > driverMaxLength) errors.tooLong(field, driverMaxLength);

@@ -7,12 +7,12 @@ import { eachAt } from './each.ts';
 import type { SpecOwner } from './pod-context.ts';
 import { volumeSources } from './volume-sources.ts';
 
-/** The rules for a pod's volumes and for the devices that it claims. */
+/** Validates the volumes and resource claims of a pod. */
 
 const noVolumes: ReadonlyMap<string, JsonMap> = new Map();
 const portalMaxLength = 64;
 
-/** Returns the valid ones by name: containers may use no others. */
+/** Validates the volumes and returns the valid ones by name. Containers may mount only those. */
 export function checkVolumes(
   volumes: unknown,
   path: string,
@@ -77,7 +77,7 @@ function checkSource(
 
 const noClaims: ReadonlySet<string> = new Set();
 
-/** Returns the names of all claims. */
+/** Validates the resource claims and returns their names. */
 export function checkResourceClaims(claims: unknown, path: string, errors: FieldErrors): ReadonlySet<string> {
   if (claims === undefined) return noClaims;
   const names = new Set<string>();

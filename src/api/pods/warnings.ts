@@ -8,8 +8,8 @@ import { eachAt } from './each.ts';
 import { overlapWarnings, warningsMax } from './overlapping-paths.ts';
 
 /**
- * What is valid but hardly meant (pkg/api/pod `GetWarningsForPod`). `path` is that of a template, or '' for a pod:
- * then fields are named from the top.
+ * Returns warnings for settings that are valid but probably unintended (pkg/api/pod `GetWarningsForPod`).
+ * `path` is the path of a template, or '' for a pod.
  */
 export function podWarnings(pod: JsonMap, path: string): string[] {
   const warnings: string[] = [];
@@ -67,7 +67,7 @@ const deadAnnotations = [
   ],
 ] as const;
 
-/** Labels of nodes that have other names now. */
+/** Deprecated node labels, with the warning for each. */
 export const oldNodeLabels = dictionary<string>({
   'beta.kubernetes.io/arch': 'deprecated since v1.14; use "kubernetes.io/arch" instead',
   'beta.kubernetes.io/os': 'deprecated since v1.14; use "kubernetes.io/os" instead',
@@ -120,7 +120,7 @@ function warnOfSelectors(affinity: JsonMap, path: string, warnings: string[]): v
   }
 }
 
-/** Volumes that nothing makes any more. */
+/** Deprecated volume sources, with the warning for each. */
 export const deadVolumes: Readonly<Record<string, string>> = {
   photonPersistentDisk: 'deprecated in v1.11, non-functional in v1.16+',
   gitRepo: 'deprecated in v1.11, and disabled by default in v1.33+',
@@ -157,7 +157,7 @@ function warnOfTwins(list: unknown, path: string, key: string, warnings: string[
   });
 }
 
-/** A later definition that does not build on the earlier one hides it. */
+/** Warns if a variable hides an earlier definition without referring to it. */
 function warnOfHiddenVariables(variables: unknown, path: string, warnings: string[]): void {
   if (listOf(variables).length < 2) return;
   const names = new Set<string>();
@@ -218,7 +218,7 @@ function warnOfPorts(spec: JsonMap, path: string, warnings: string[]): void {
   warnings.push(...sameNames);
 }
 
-/** As Go prints a struct. */
+/** Formats a port as Go prints the struct. */
 function goPort(port: JsonMap): string {
   const { name, hostPort = 0, containerPort, protocol, hostIP } = port;
   return `{Name:${textOf(name)} HostPort:${String(hostPort)} ContainerPort:${String(containerPort)} Protocol:${textOf(protocol)} HostIP:${textOf(hostIP)}}`;

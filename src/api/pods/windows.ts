@@ -4,7 +4,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { dnsSubdomainProblems } from '../validation/names.ts';
 import { eachAt } from './each.ts';
 
-/** The rules for pods on Windows, and for pods that say which system they are for. */
+/** Validates Windows options and `spec.os`. */
 
 const credentialMaxKiB = 64;
 const domainMaxLength = 256;
@@ -32,7 +32,7 @@ export function checkWindowsOptions(options: unknown, path: string, errors: Fiel
     errors.invalid(`${path}.runAsUserName`, `runAsUserName${problem}`, user);
 }
 
-/** What is wrong with `DOMAIN\user` or `user`. */
+/** Validates `DOMAIN\user` or `user`. */
 function userNameProblems(name: string): string[] {
   if (name === '') return [' cannot be an empty string'];
   if (control.test(name)) return [' cannot contain control characters'];
@@ -56,7 +56,7 @@ function userNameProblems(name: string): string[] {
 
 const containerLists = ['initContainers', 'containers', 'ephemeralContainers'];
 
-/** Containers that are processes of the host are all or none. */
+/** Checks that either all containers or none are HostProcess containers. */
 export function checkHostProcess(spec: JsonMap, path: string, errors: FieldErrors): void {
   const pods = hostProcessOf(spec);
   let count = 0;
@@ -92,7 +92,10 @@ function hostProcessOf(owner: JsonMap): boolean | undefined {
   return typeof value === 'boolean' ? value : undefined;
 }
 
-/** What Windows does not have: of a pod's spec, of its security context, of a container's. */
+/**
+ * The fields that Windows does not support in the pod spec, the pod security context and a container security
+ * context.
+ */
 const notOnWindows = {
   spec: ['hostUsers', 'hostPID', 'hostIPC', 'shareProcessNamespace'],
   pod: [
