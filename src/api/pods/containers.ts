@@ -10,7 +10,7 @@ import { checkMounts } from './mounts.ts';
 import { checkHostPortConflicts, checkPorts } from './ports.ts';
 import { checkResources } from './resources.ts';
 import { checkSecurityContext } from './security.ts';
-import type { PodSurroundings } from './pod-context.ts';
+import type { PodContext } from './pod-context.ts';
 
 /** Validates containers, init containers and ephemeral containers. */
 
@@ -20,17 +20,17 @@ const exitCodesMax = 255;
 export function checkContainers(
   spec: JsonMap,
   path: string,
-  around: PodSurroundings,
+  podContext: PodContext,
   errors: FieldErrors,
 ): void {
   const containers = listOf(spec['containers']);
   if (containers.length === 0) return errors.required(`${path}.containers`);
   const names = new Set<string>();
   eachAt(containers, `${path}.containers`, (container, field) => {
-    checkContainer(container, field, around, errors);
+    checkContainer(container, field, podContext, errors);
     checkUnique(container, field, names, errors);
     if (isMap(container['lifecycle']))
-      checkLifecycle(container['lifecycle'], `${field}.lifecycle`, around, errors);
+      checkLifecycle(container['lifecycle'], `${field}.lifecycle`, podContext, errors);
     checkProbes(container, field, errors);
     checkRestartPolicy(container, field, errors);
   });
@@ -40,19 +40,19 @@ export function checkContainers(
 export function checkInitContainers(
   spec: JsonMap,
   path: string,
-  around: PodSurroundings,
+  podContext: PodContext,
   errors: FieldErrors,
 ): void {
   if (spec['initContainers'] === undefined) return;
   const names = new Set(listOf(spec['containers']).map((one) => textOf(mapOf(one)['name'])));
   eachAt(spec['initContainers'], `${path}.initContainers`, (container, field) => {
-    checkContainer(container, field, around, errors);
+    checkContainer(container, field, podContext, errors);
     checkRestartPolicy(container, field, errors);
     checkUnique(container, field, names, errors);
     checkHostPortConflicts([container], `${path}.initContainers`, errors);
     if (isSidecar(container)) {
       if (isMap(container['lifecycle']))
-        checkLifecycle(container['lifecycle'], `${field}.lifecycle`, around, errors);
+        checkLifecycle(container['lifecycle'], `${field}.lifecycle`, podContext, errors);
       checkProbes(container, field, errors);
       return;
     }
@@ -81,7 +81,7 @@ const notEphemeral = [
 export function checkEphemeralContainers(
   spec: JsonMap,
   path: string,
-  around: PodSurroundings,
+  podContext: PodContext,
   errors: FieldErrors,
 ): void {
   if (spec['ephemeralContainers'] === undefined) return;
@@ -93,7 +93,7 @@ export function checkEphemeralContainers(
   const names = new Set(others);
   const why = 'cannot be set for an Ephemeral Container';
   eachAt(spec['ephemeralContainers'], `${path}.ephemeralContainers`, (container, field) => {
-    checkContainer(container, field, around, errors);
+    checkContainer(container, field, podContext, errors);
     checkImageSpace(container, field, errors);
     checkUnique(container, field, names, errors);
     const target = textOf(container['targetContainerName']);
@@ -125,12 +125,7 @@ const messagePolicies = ['File', 'FallbackToLogsOnError'];
 const pullPolicies = ['Always', 'IfNotPresent', 'Never'];
 
 /** Validation common to all kinds of containers. */
-function checkContainer(
-  container: JsonMap,
-  path: string,
-  around: PodSurroundings,
-  errors: FieldErrors,
-): void {
+function checkContainer(container: JsonMap, path: string, podContext: PodContext, errors: FieldErrors): void {
   const name = textOf(container['name']);
   if (name === '') errors.required(`${path}.name`);
   else errors.problems(`${path}.name`, name, dnsLabelProblems(name));
@@ -138,18 +133,23 @@ function checkContainer(
   errors.oneOf(`${path}.terminationMessagePolicy`, container['terminationMessagePolicy'], messagePolicies);
   checkPorts(container['ports'], `${path}.ports`, errors);
   checkEnvironment(container, path, errors);
-  checkMounts(container, path, around.volumes, errors);
+  checkMounts(container, path, podContext.volumes, errors);
   errors.oneOf(`${path}.imagePullPolicy`, container['imagePullPolicy'], pullPolicies);
-  checkResources(mapOf(container['resources']), `${path}.resources`, around.claims, errors);
-  checkResizePolicy(container['resizePolicy'], `${path}.resizePolicy`, around, errors);
+  checkResources(mapOf(container['resources']), `${path}.resources`, podContext.claims, errors);
+  checkResizePolicy(container['resizePolicy'], `${path}.resizePolicy`, podContext, errors);
   if (isMap(container['securityContext']))
-    checkSecurityContext(container['securityContext'], `${path}.securityContext`, around.hostUsers, errors);
+    checkSecurityContext(
+      container['securityContext'],
+      `${path}.securityContext`,
+      podContext.hostUsers,
+      errors,
+    );
 }
 
 function checkResizePolicy(
   policies: unknown,
   path: string,
-  around: PodSurroundings,
+  podContext: PodContext,
   errors: FieldErrors,
 ): void {
   if (policies === undefined) return;
@@ -159,7 +159,7 @@ function checkResizePolicy(
     seen.add(resourceName);
     errors.oneOf(path, resourceName, ['cpu', 'memory']);
     errors.oneOf(path, restartPolicy, ['NotRequired', 'RestartContainer']);
-    if (around.restartPolicy === 'Never' && restartPolicy !== 'NotRequired')
+    if (podContext.restartPolicy === 'Never' && restartPolicy !== 'NotRequired')
       errors.invalid(
         path,
         "must be 'NotRequired' when pod `restartPolicy` is 'Never'",

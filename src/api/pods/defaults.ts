@@ -14,8 +14,8 @@ export function defaultPodSpec(given: JsonMap): JsonMap {
   const spec = defaultTemplateSpec(given);
   const complete = (container: JsonMap): JsonMap =>
     spec['hostNetwork'] === true
-      ? withHostPorts(requestWhatIsLimited(container))
-      : requestWhatIsLimited(container);
+      ? withHostPorts(defaultRequestsToLimits(container))
+      : defaultRequestsToLimits(container);
   const result = withValues(spec, {
     enableServiceLinks: spec['enableServiceLinks'] ?? true,
     // A negative period, which once had another meaning, becomes 1 second. Templates keep their value.
@@ -24,7 +24,7 @@ export function defaultPodSpec(given: JsonMap): JsonMap {
     initContainers: eachOf(spec['initContainers'], complete),
   });
   return isMap(result['resources'])
-    ? withValues(result, { resources: defaultBudget(result['resources'], result) })
+    ? withValues(result, { resources: defaultPodResources(result['resources'], result) })
     : result;
 }
 
@@ -60,7 +60,7 @@ function withHostPorts(container: JsonMap): JsonMap {
  * Defaults pod-level resources. If the pod has limits, its requests default to the sum of the container
  * requests, or else to its limits. Huge page limits default to the sum of the container limits.
  */
-function defaultBudget(resources: JsonMap, spec: JsonMap): JsonMap {
+function defaultPodResources(resources: JsonMap, spec: JsonMap): JsonMap {
   const limits: Record<string, unknown> = { ...mapOf(resources['limits']) };
   const requests: Record<string, unknown> = { ...mapOf(resources['requests']) };
   if (Object.keys({ ...limits, ...requests }).length === 0) return resources;
@@ -95,8 +95,8 @@ export function defaultTemplateSpec(spec: JsonMap): JsonMap {
   });
 }
 
-function filled(value: unknown, otherwise: string): string {
-  return typeof value === 'string' && value !== '' ? value : otherwise;
+function filled(value: unknown, fallback: string): string {
+  return typeof value === 'string' && value !== '' ? value : fallback;
 }
 
 function defaultContainer(container: JsonMap): JsonMap {
@@ -170,7 +170,7 @@ function defaultHandler(handler: JsonMap): JsonMap {
 }
 
 /** Defaults each missing request to its limit. */
-function requestWhatIsLimited(container: JsonMap): JsonMap {
+function defaultRequestsToLimits(container: JsonMap): JsonMap {
   const resources = mapOf(container['resources']);
   const limits = mapOf(resources['limits']);
   const requests = mapOf(resources['requests']);

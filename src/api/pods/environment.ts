@@ -5,7 +5,7 @@ import { configKeyProblems, dnsLabelProblems, dnsSubdomainProblems } from '../va
 import { eachAt } from './each.ts';
 import { checkFieldRef, checkResourceRef, environmentFields } from './field-refs.ts';
 import { checkPathInside } from './paths.ts';
-import type { PodSurroundings } from './pod-context.ts';
+import type { PodContext } from './pod-context.ts';
 
 /** Validates environment variables and their sources. */
 
@@ -99,7 +99,7 @@ function checkFileKey(reference: JsonMap, path: string, errors: FieldErrors): vo
 export function checkEnvironmentFiles(
   spec: JsonMap,
   path: string,
-  around: PodSurroundings,
+  podContext: PodContext,
   errors: FieldErrors,
 ): void {
   for (const list of ['containers', 'initContainers', 'ephemeralContainers']) {
@@ -108,7 +108,7 @@ export function checkEnvironmentFiles(
         const reference = isMap(valueFrom) ? valueFrom['fileKeyRef'] : undefined;
         if (!isMap(reference)) return;
         const name = textOf(reference['volumeName']);
-        const volume = around.volumes.get(name);
+        const volume = podContext.volumes.get(name);
         const where = `${field}.valueFrom.fileKeyRef.volumeName`;
         if (volume === undefined) errors.notFound(where, name);
         else if (volume['emptyDir'] === undefined)

@@ -46,19 +46,19 @@ export function checkFieldRef(
   const field = textOf(reference['fieldPath']);
   if (version === '') return errors.required(`${path}.apiVersion`);
   if (field === '') return errors.required(`${path}.fieldPath`);
-  const refuse = (why: string): void =>
+  const reject = (why: string): void =>
     errors.invalid(`${path}.fieldPath`, `error converting fieldPath: ${why}`, field);
-  if (version !== 'v1') return refuse(`unsupported pod version: ${version}`);
+  if (version !== 'v1') return reject(`unsupported pod version: ${version}`);
   // A subscript such as `metadata.labels['app']`.
   const [, map, key = ''] = /^(.+)\['(.*)'\]$/.exec(field) ?? [];
   if (map !== undefined) {
     if (map !== 'metadata.annotations' && map !== 'metadata.labels')
-      return refuse(`field label does not support subscript: ${field}`);
+      return reject(`field label does not support subscript: ${field}`);
     const name = map === 'metadata.labels' ? key : key.toLowerCase();
     return errors.problems(path, name, qualifiedNameProblems(name));
   }
   const inside = field === 'spec.host' ? 'spec.nodeName' : field;
-  if (!knownFields.has(inside)) return refuse(`field label not supported: ${field}`);
+  if (!knownFields.has(inside)) return reject(`field label not supported: ${field}`);
   if (!allowed.includes(inside)) errors.notSupported(`${path}.fieldPath`, inside, allowed);
 }
 

@@ -3,7 +3,7 @@ import { isMap, listOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { eachAt } from './each.ts';
 import { checkPort } from './ports.ts';
-import type { PodSurroundings } from './pod-context.ts';
+import type { PodContext } from './pod-context.ts';
 
 /** Validates probes and lifecycle hooks. */
 
@@ -42,12 +42,12 @@ export function checkProbes(container: JsonMap, path: string, errors: FieldError
 export function checkLifecycle(
   lifecycle: JsonMap,
   path: string,
-  around: PodSurroundings,
+  podContext: PodContext,
   errors: FieldErrors,
 ): void {
   for (const hook of ['postStart', 'preStop']) {
     const handler = lifecycle[hook];
-    if (isMap(handler)) checkHandler(handler, `${path}.${hook}`, around.graceSeconds, errors);
+    if (isMap(handler)) checkHandler(handler, `${path}.${hook}`, podContext.graceSeconds, errors);
   }
 }
 

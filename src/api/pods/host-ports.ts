@@ -17,7 +17,7 @@ export function hostPortsOf({ containers, initContainers = [] }: PodSpec): reado
 }
 
 /** Reports whether two host ports conflict on a node. */
-export function isSamePort(a: HostPort, b: HostPort): boolean {
+export function hostPortsConflict(a: HostPort, b: HostPort): boolean {
   return (
     a.port === b.port &&
     a.protocol === b.protocol &&

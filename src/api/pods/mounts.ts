@@ -2,7 +2,7 @@ import type { FieldErrors } from '../validation/field-errors.ts';
 import { listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { eachAt } from './each.ts';
-import { checkRelativePath, leadsBack } from './paths.ts';
+import { checkRelativePath, hasBackStep } from './paths.ts';
 
 /** Validates the volume mounts and block devices of containers. */
 
@@ -18,23 +18,23 @@ export function checkMounts(
   if (mounts.length === 0 && devices.length === 0) return;
   const deviceNames = valuesOf(devices, 'name');
   const devicePaths = valuesOf(devices, 'devicePath');
-  const places = new Set<string>();
+  const targetPaths = new Set<string>();
   eachAt(mounts, `${path}.volumeMounts`, (mount, field) => {
     const name = textOf(mount['name']);
-    const place = textOf(mount['mountPath']);
+    const targetPath = textOf(mount['mountPath']);
     if (name === '') errors.required(`${field}.name`);
     if (!volumes.has(name)) errors.notFound(`${field}.name`, name);
-    if (place === '') errors.required(`${field}.mountPath`);
-    if (places.has(place)) errors.invalid(`${field}.mountPath`, 'must be unique', place);
-    places.add(place);
+    if (targetPath === '') errors.required(`${field}.mountPath`);
+    if (targetPaths.has(targetPath)) errors.invalid(`${field}.mountPath`, 'must be unique', targetPath);
+    targetPaths.add(targetPath);
     if (deviceNames.has(name))
       errors.invalid(`${field}.name`, 'must not already exist in volumeDevices', name);
-    if (devicePaths.has(place))
-      errors.invalid(`${field}.mountPath`, 'must not already exist as a path in volumeDevices', place);
+    if (devicePaths.has(targetPath))
+      errors.invalid(`${field}.mountPath`, 'must not already exist as a path in volumeDevices', targetPath);
     checkMount(mount, field, `${path}.volumeMounts`, isPrivileged(container), errors);
   });
   if (devices.length > 0)
-    checkDevices(devices, `${path}.volumeDevices`, valuesOf(mounts, 'name'), places, volumes, errors);
+    checkDevices(devices, `${path}.volumeDevices`, valuesOf(mounts, 'name'), targetPaths, volumes, errors);
 }
 
 function valuesOf(list: readonly unknown[], name: string): ReadonlySet<string> {
@@ -86,10 +86,10 @@ function checkDevices(
   errors: FieldErrors,
 ): void {
   const names = new Set<string>();
-  const places = new Set<string>();
+  const targetPaths = new Set<string>();
   eachAt(devices, path, (device, field) => {
     const name = textOf(device['name']);
-    const place = textOf(device['devicePath']);
+    const targetPath = textOf(device['devicePath']);
     const volume = volumes.get(name);
     if (name === '') errors.required(`${field}.name`);
     if (names.has(name)) errors.invalid(`${field}.name`, 'must be unique', name);
@@ -99,13 +99,14 @@ function checkDevices(
       const detail = 'can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode';
       errors.invalid(`${field}.name`, detail, name);
     }
-    if (place === '') errors.required(`${field}.devicePath`);
-    if (places.has(place)) errors.invalid(`${field}.devicePath`, 'must be unique', place);
-    if (leadsBack(place)) errors.invalid(`${field}.devicePath`, "can not contain backsteps ('..')", place);
-    else places.add(place);
+    if (targetPath === '') errors.required(`${field}.devicePath`);
+    if (targetPaths.has(targetPath)) errors.invalid(`${field}.devicePath`, 'must be unique', targetPath);
+    if (hasBackStep(targetPath))
+      errors.invalid(`${field}.devicePath`, "can not contain backsteps ('..')", targetPath);
+    else targetPaths.add(targetPath);
     if (mountNames.has(name)) errors.invalid(`${field}.name`, 'must not already exist in volumeMounts', name);
-    if (mountPaths.has(place))
-      errors.invalid(`${field}.devicePath`, 'must not already exist as a path in volumeMounts', place);
+    if (mountPaths.has(targetPath))
+      errors.invalid(`${field}.devicePath`, 'must not already exist as a path in volumeMounts', targetPath);
     if (name !== '') names.add(name);
   });
 }

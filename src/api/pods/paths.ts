@@ -4,10 +4,10 @@ import type { FieldErrors } from '../validation/field-errors.ts';
 
 /** Checks that a path has no `..` segment. */
 export function checkNoBackSteps(path: string, field: string, errors: FieldErrors): void {
-  if (leadsBack(path)) errors.invalid(field, "must not contain '..'", path);
+  if (hasBackStep(path)) errors.invalid(field, "must not contain '..'", path);
 }
 
-export function leadsBack(path: string): boolean {
+export function hasBackStep(path: string): boolean {
   return path.includes('..') && path.split('/').includes('..');
 }
 

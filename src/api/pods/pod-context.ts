@@ -7,7 +7,7 @@ export interface SpecOwner {
 }
 
 /** The parts of a pod that container validation depends on. */
-export interface PodSurroundings {
+export interface PodContext {
   /** The valid volumes, by name. */
   readonly volumes: ReadonlyMap<string, JsonMap>;
   /** The names of the pod's resource claims. */

@@ -45,10 +45,10 @@ export function checkHostPortConflicts(
     if (container['ports'] === undefined) return;
     eachAt(container['ports'], `${field}.ports`, ({ hostPort, hostIP, protocol }, at) => {
       if (hostPort === undefined) return;
-      const place = `${textOf(protocol)}/${textOf(hostIP)}/${String(hostPort)}`;
+      const key = `${textOf(protocol)}/${textOf(hostIP)}/${String(hostPort)}`;
       taken ??= new Set();
-      if (taken.has(place)) errors.duplicate(`${at}.hostPort`, place);
-      taken.add(place);
+      if (taken.has(key)) errors.duplicate(`${at}.hostPort`, key);
+      taken.add(key);
     });
   });
 }

@@ -9,13 +9,13 @@ import { hasBudget } from './totals.ts';
  * count.
  */
 export function qosClassOf(spec: JsonMap): 'Guaranteed' | 'Burstable' | 'BestEffort' {
-  const askers = hasBudget(spec)
+  const holders = hasBudget(spec)
     ? [spec]
     : [...listOf(spec['containers']), ...listOf(spec['initContainers'])];
   let requested = false;
   let guaranteed = true;
-  for (const asker of askers) {
-    const { requests, limits } = mapOf(mapOf(asker)['resources']);
+  for (const holder of holders) {
+    const { requests, limits } = mapOf(mapOf(holder)['resources']);
     for (const name of ['cpu', 'memory']) {
       const limit = mapOf(limits)[name];
       const [least, most] = [positiveNanos(mapOf(requests)[name] ?? limit), positiveNanos(limit)];

@@ -49,8 +49,8 @@ export const resize: KindPart = {
     if (areSame.includes(false)) return errors.list;
     for (const list of containerLists) {
       for (const [index, container] of listOf(spec[list]).map(mapOf).entries()) {
-        const whose = list === 'initContainers' && isSidecar(container) ? 'for sidecar containers ' : '';
-        const detail = `only cpu and memory resources ${whose}are mutable`;
+        const qualifier = list === 'initContainers' && isSidecar(container) ? 'for sidecar containers ' : '';
+        const detail = `only cpu and memory resources ${qualifier}are mutable`;
         checkChange(container, mapOf(listOf(before[list])[index]), `spec.${list}[${index}]`, detail, errors);
       }
     }
@@ -64,8 +64,8 @@ function namesOf(containers: unknown): readonly unknown[] {
 
 function resized(given: unknown, old: unknown): unknown {
   if (given === undefined || !equalJson(namesOf(given), namesOf(old))) return given;
-  return listOf(given).map((asked, index) => {
-    const { resources, resizePolicy } = mapOf(asked);
+  return listOf(given).map((requested, index) => {
+    const { resources, resizePolicy } = mapOf(requested);
     return { ...mapOf(listOf(old)[index]), resources, resizePolicy };
   });
 }

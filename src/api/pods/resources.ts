@@ -35,20 +35,20 @@ function checkAmounts(
   const limits = mapOf(resources['limits']);
   const requests = mapOf(resources['requests']);
   let pages = false;
-  let processorOrMemory = false;
+  let hasCpuOrMemory = false;
   for (const name in limits) {
     checkAmount(name, textOf(limits[name]), `${path}.limits[${name}]`, checkName, errors);
     pages ||= name.startsWith(hugePagesPrefix);
-    processorOrMemory ||= name === 'cpu' || name === 'memory';
+    hasCpuOrMemory ||= name === 'cpu' || name === 'memory';
   }
   for (const name in requests) {
     const request = textOf(requests[name]);
     checkAmount(name, request, `${path}.requests[${name}]`, checkName, errors);
     checkAgainstLimit(name, request, limits[name], path, errors);
     pages ||= name.startsWith(hugePagesPrefix);
-    processorOrMemory ||= name === 'cpu' || name === 'memory';
+    hasCpuOrMemory ||= name === 'cpu' || name === 'memory';
   }
-  if (pages && !processorOrMemory) errors.forbidden(path, 'HugePages require cpu or memory');
+  if (pages && !hasCpuOrMemory) errors.forbidden(path, 'HugePages require cpu or memory');
 }
 
 function checkAmount(

@@ -9,9 +9,9 @@ export function restartsAfter(
   { restartPolicy, restartPolicyRules = [] }: Pick<Container, 'restartPolicy' | 'restartPolicyRules'>,
   podPolicy: string,
 ): boolean {
-  const isRuled = restartPolicyRules.some(
+  const matchesRule = restartPolicyRules.some(
     ({ exitCodes: { operator, values = [] } }) => values.includes(exitCode) === (operator === 'In'),
   );
   const policy = restartPolicy ?? podPolicy;
-  return isRuled || policy === 'Always' || (policy === 'OnFailure' && exitCode !== 0);
+  return matchesRule || policy === 'Always' || (policy === 'OnFailure' && exitCode !== 0);
 }

@@ -16,7 +16,7 @@ import {
   checkTolerations,
 } from './scheduling.ts';
 import { checkHostUsers, checkPodSecurityContext } from './security.ts';
-import type { PodSurroundings, SpecOwner } from './pod-context.ts';
+import type { PodContext, SpecOwner } from './pod-context.ts';
 import { checkResourceClaims, checkVolumes } from './volumes.ts';
 import { checkHostProcess, checkOperatingSystem } from './windows.ts';
 
@@ -37,7 +37,7 @@ const int32Max = 2 ** 31 - 1;
 
 /** Validates the pod spec at `path` (core's `ValidatePodSpec`). */
 export function checkPodSpec(spec: JsonMap, path: string, owner: SpecOwner, errors: FieldErrors): void {
-  const around: PodSurroundings = {
+  const around: PodContext = {
     volumes: checkVolumes(spec['volumes'], `${path}.volumes`, owner, errors),
     claims: checkResourceClaims(spec['resourceClaims'], `${path}.resourceClaims`, errors),
     graceSeconds: Number(spec['terminationGracePeriodSeconds']),

@@ -1,6 +1,6 @@
 import { mapOf } from '../../api/formats/json.ts';
 import { matchesRequiredNodeAffinity, matchesNodeSelector } from '../../api/nodes/node-selector.ts';
-import { hostPortsOf, isSamePort } from '../../api/pods/host-ports.ts';
+import { hostPortsOf, hostPortsConflict } from '../../api/pods/host-ports.ts';
 import { podTotals } from '../../api/pods/totals.ts';
 import { mustParseQuantity, quantityMilliValue, quantityValue } from '../../api/formats/quantity.ts';
 import type { Quantity } from '../../api/formats/quantity.ts';
@@ -27,7 +27,11 @@ export function checkPodFit(spec: PodSpec, node: Node, others: readonly PodSpec[
     !matchesRequiredNodeAffinity(spec.affinity?.nodeAffinity, identity)
   )
     return failed('NodeAffinity', "node(s) didn't match Pod's node affinity/selector");
-  if (hostPortsOf(spec).some((port) => others.flatMap(hostPortsOf).some((taken) => isSamePort(port, taken))))
+  if (
+    hostPortsOf(spec).some((port) =>
+      others.flatMap(hostPortsOf).some((taken) => hostPortsConflict(port, taken)),
+    )
+  )
     return failed('NodePorts', "node(s) didn't have free ports for the requested pod ports");
   const { taints = [] } = node.spec;
   if (taints.some((taint) => taint.effect === 'NoExecute' && !isTolerated(taint, spec.tolerations ?? [])))

@@ -1,4 +1,4 @@
-import { isSamePort } from '../../api/pods/host-ports.ts';
+import { hostPortsConflict } from '../../api/pods/host-ports.ts';
 import { unschedulable, type Plugin } from '../framework.ts';
 
 const taken = unschedulable("node(s) didn't have free ports for the requested pod ports");
@@ -10,7 +10,7 @@ export const nodePorts: Plugin = {
     if (hostPorts.length === 0) return undefined;
     for (const { shape } of node.pods.values()) {
       for (const used of shape.hostPorts) {
-        if (hostPorts.some((wanted) => isSamePort(wanted, used))) return taken;
+        if (hostPorts.some((wanted) => hostPortsConflict(wanted, used))) return taken;
       }
     }
     return undefined;
