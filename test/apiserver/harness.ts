@@ -28,7 +28,7 @@ export interface CallOptions {
   readonly raw?: Uint8Array;
 }
 
-/** An API server over a store in memory, and a client that knows nothing but HTTP. */
+/** An API server on an in-memory store, with helpers to send it HTTP requests. */
 export class Harness {
   readonly etcd: StoreClient;
   readonly platform: TestPlatform;
@@ -106,7 +106,7 @@ export class Harness {
     return this.call('GET', path, undefined, { headers });
   }
 
-  /** Expects success. */
+  /** Sends a request and returns the response's JSON. Throws unless it succeeds. */
   async must(method: string, path: string, body?: unknown, options: CallOptions = {}): Promise<Json> {
     const answer = await this.call(method, path, body, options);
     if (answer.status >= 300) throw new Error(`${method} ${path}: ${answer.status} ${answer.text}`);
@@ -130,7 +130,7 @@ export interface SeenEvent {
   readonly object: Json;
 }
 
-/** Collects a watch's events as they come. */
+/** Collects the events of a watch. */
 export class WatchClient {
   readonly events: SeenEvent[] = [];
   ended = false;
@@ -158,7 +158,7 @@ export class WatchClient {
     await this.#iterator.return?.();
   }
 
-  /** `TYPE name` of each event. */
+  /** Returns `TYPE name` for each event. */
   summary(): string[] {
     return this.events.map(({ type, object }) =>
       `${type} ${String(object['metadata']?.name ?? object['code'] ?? '')}`.trim(),

@@ -14,7 +14,7 @@ const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const counters = '/apis/example.com/v1/counters';
 const int64Max = 2n ** 63n - 1n;
 const int64Min = -(2n ** 63n);
-/** The smallest integer that a number cannot hold. */
+/** The smallest positive integer that a JavaScript number cannot represent. */
 const odd = 2n ** 53n + 1n;
 
 const integer = { type: 'integer' };

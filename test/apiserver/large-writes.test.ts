@@ -3,7 +3,10 @@ import { beforeEach, expect, it } from 'vitest';
 import { Harness, configMap, configMaps } from './harness.ts';
 import type { Answer } from './harness.ts';
 
-/** One thread serves everybody. What is linear takes a fraction of this, what is quadratic a multiple. */
+/**
+ * One thread serves all clients. A linear algorithm takes a fraction of this limit, and a quadratic one a
+ * multiple.
+ */
 const cpuMillisMax = 3_000;
 
 let h: Harness;

@@ -225,7 +225,7 @@ describe('continue tokens', () => {
         },
       ),
     );
-    // Recorded from the real server.
+    // Recorded from kube-apiserver.
     const real =
       'eyJ2IjoibWV0YS5rOHMuaW8vdjEiLCJydiI6NjY5LCJzdGFydCI6Ii9rdWJlLXN5c3RlbS9rdWJlLWFwaXNlcnZlci1sZWdhY3ktc2VydmljZS1hY2NvdW50LXRva2VuLXRyYWNraW5nXHUwMDAwIn0';
     const decoded = decodeContinueToken(real);

@@ -4,7 +4,10 @@ import { podWarnings } from '../../src/api/pods/warnings.ts';
 import { configMap, configMaps, Harness } from './harness.ts';
 import { settle } from './test-platform.ts';
 
-/** What random input does not hit upon: the words and the bounds of JavaScript itself. Each ended the server once. */
+/**
+ * Cases that fuzzing does not find: the reserved names and the limits of JavaScript itself. Each once crashed
+ * the server.
+ */
 
 let api: Harness;
 beforeEach(async () => void (api = await Harness.start()));
@@ -17,7 +20,7 @@ function wellsOf(openAPIV3Schema: object): object {
   return { metadata: { name: 'wells.a.test' }, spec };
 }
 
-/** Defines a kind that takes anything, and tells where its objects are. */
+/** Defines a kind that accepts any fields, and returns the path of its collection. */
 async function defineWells(): Promise<string> {
   await api.must(
     'POST',
@@ -49,7 +52,7 @@ it.each([
   expect((await api.must('POST', '/api/v1/nodes', node))['spec'].taints[0].timeAdded).toBe(kept);
 });
 
-/** More than a function takes arguments. */
+/** More than the maximum number of arguments of a function call. */
 const many = 130_000;
 const times = <T>(length: number, item: (index: number) => T): T[] =>
   Array.from({ length }, (_, index) => item(index));

@@ -14,7 +14,7 @@ export function object(properties: Json, more: Json = {}): Json {
   return { type: 'object', properties, ...more };
 }
 
-/** Version v1, whose spec and status both have these properties. */
+/** Returns version v1, whose spec and status both have these properties. */
 export function version(properties: Json, more: Json = {}): Json {
   const openAPIV3Schema = object({ spec: object(properties), status: object(properties) });
   return { name: 'v1', served: true, storage: true, schema: { openAPIV3Schema }, ...more };
@@ -32,7 +32,7 @@ export function odd(spec: Json, more: Json = {}): Json {
   return { apiVersion: 'example.com/v1', kind: 'Odd', metadata: { name: 'a' }, spec, ...more };
 }
 
-/** A server that serves the kind Odd in these versions. */
+/** Starts a server that serves the kind Odd in these versions. */
 export async function serving(...versions: Json[]): Promise<Harness> {
   const h = await Harness.start();
   await h.must('POST', definitions, definition(versions));
@@ -40,14 +40,17 @@ export async function serving(...versions: Json[]): Promise<Harness> {
   return h;
 }
 
-/** `field: message` for each cause of a refusal, or all that it says; nothing for what went well. */
+/**
+ * Returns `field: message` for each cause of an error, or its status and message if it has no causes. Returns
+ * nothing on success.
+ */
 export function causesOf({ status, json }: Answer): readonly string[] {
   if (status < 300) return [];
   const causes: Json[] | undefined = json['details']?.causes;
   return causes?.map(({ field, message }) => `${field}: ${message}`) ?? [`${status} ${json['message']}`];
 }
 
-/** The answer to a dry run that creates an Odd. */
+/** Creates an Odd as a dry run. */
 export function tried(h: Harness, spec: Json, query = ''): Promise<Answer> {
   return h.call('POST', `${odds}?dryRun=All${query}`, odd(spec));
 }

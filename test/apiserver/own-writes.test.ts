@@ -17,7 +17,7 @@ const boats = {
   },
 };
 
-/** For a while admission refuses all but the test's own writes, as a webhook does that is down. */
+/** Runs `work` while admission rejects all writes except the test's own, as an unavailable webhook would. */
 async function whileRefused(harness: Harness, work: () => Promise<unknown>): Promise<void> {
   const resourceRules = [{ apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*/*'] }];
   const metadata = { name: 'closed' };

@@ -29,7 +29,7 @@ const endpointsOf = async (h: Harness): Promise<readonly string[] | undefined> =
 
 it.each([
   ['leased' as const, ['10.0.0.1', '10.0.0.2', '10.0.0.3']],
-  // Who comes takes the place of the one behind it, the first being behind the last.
+  // A new server replaces the next address in sort order, wrapping around.
   [2, ['10.0.0.2', '10.0.0.3']],
   ['none' as const, undefined],
 ])('has endpoints as it is told to: %s', async (serviceEndpoints, expected) => {

@@ -43,7 +43,7 @@ beforeAll(async () => {
   await settle();
 });
 
-/** What becomes of it, or why it is refused. */
+/** Returns the resulting spec, or the error message. */
 async function outcomeOf(spec: Json): Promise<unknown> {
   const { json } = await h.call('POST', `${odds}?dryRun=All`, {
     apiVersion: 'example.com/v1',

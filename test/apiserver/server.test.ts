@@ -104,7 +104,7 @@ describe('the server', () => {
   });
 
   it('tells what it serves, and nothing that it does not', async () => {
-    // Alone: whom it asks for componentstatuses is not there.
+    // No other components run, so the probes for componentstatuses fail.
     const platform = testPlatform(1, async () => {
       throw new NetworkError('ECONNREFUSED', 'nobody listens');
     });
