@@ -33,7 +33,7 @@ function odd(name: string, content: Json): Json {
   return { apiVersion: 'example.com/v1', kind: 'Odd', metadata: { name }, ...content };
 }
 
-describe('a long key above many mistakes is not told for each', () => {
+describe('a long key above many errors is not repeated for each of them', () => {
   const long = 'a'.repeat(20_000);
   const below = (value: number): Json => ({
     [long]: Object.fromEntries(Array.from({ length: 500 }, (_, index) => [`k${index}`, value])),
@@ -77,7 +77,7 @@ describe('a long key above many mistakes is not told for each', () => {
   });
 });
 
-it('answers in compact JSON where indents would multiply the answer', async () => {
+it('responds with compact JSON if indentation would multiply the size', async () => {
   let deep: unknown = Array.from({ length: 100_000 }, () => 1);
   for (let level = 0; level < 200; level++) deep = [deep];
   await h.must('POST', odds, odd('deep', { open: { deep } }));
@@ -88,7 +88,7 @@ it('answers in compact JSON where indents would multiply the answer', async () =
   }
 });
 
-it('does not show a long value in each of very many columns', () => {
+it('limits the number and the length of Table cells', () => {
   const { cellsOf } = columnsOf(Array.from({ length: 1000 }, () => ({ type: 'string', jsonPath: '.a' })));
   const [, ...cells] = cellsOf({ a: 'a'.repeat(20_000) }, 0);
   expect(cells.map((cell) => String(cell).length)).toEqual(Array.from({ length: 100 }, () => 16_384));

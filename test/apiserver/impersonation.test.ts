@@ -14,7 +14,7 @@ async function whoIs(h: Harness, headers: Readonly<Record<string, string>>, opti
 const userOf = (answer: { json: Json }): Json => answer.json['status']?.userInfo as Json;
 
 describe('impersonation', () => {
-  it('serves another user, with the groups that follow from his name', async () => {
+  it('acts as another user, with the groups that the name implies', async () => {
     const h = await Harness.start();
     expect(userOf(await whoIs(h, { 'impersonate-user': 'eve' }))).toEqual({
       username: 'eve',
@@ -39,7 +39,7 @@ describe('impersonation', () => {
     expect(userOf(node)['groups']).toEqual(['system:nodes', 'system:authenticated']);
   });
 
-  it('takes rights: the old verb, or those on who is wanted and on what is asked', async () => {
+  it('requires the legacy verb, or permissions on both the identity and the request', async () => {
     const h = await Harness.start();
     const rbac = '/apis/rbac.authorization.k8s.io/v1';
     const grant = async (name: string, rules: Json[]) => {
@@ -77,7 +77,7 @@ describe('impersonation', () => {
     expect(pods.json['message']).toContain('cannot impersonate-on:user-info:list resource "pods"');
   });
 
-  it('is not of a group without a user', async () => {
+  it('rejects a group without a user', async () => {
     const h = await Harness.start();
     expect((await whoIs(h, { 'impersonate-group': 'g' })).json).toMatchObject({
       code: 400,

@@ -25,7 +25,7 @@ async function expectSoon(status: number, ask: () => Promise<Answer>): Promise<v
   expect(process.cpuUsage(before).user / 1000).toBeLessThan(cpuMillisMax);
 }
 
-it('many owners do not hold the server', async () => {
+it('many owner references do not block the server', async () => {
   const ownerReferences = many(6_000, (uid) => ({ apiVersion: 'v1', kind: 'Node', name: 'n', uid }));
   await expectSoon(201, () => h.call('POST', configMaps, configMap('b', {}, { ownerReferences })));
 });
@@ -33,7 +33,7 @@ it('many owners do not hold the server', async () => {
 it.each([
   { op: 'add', path: '/x/y', value: 1 },
   { op: 'move', path: '/x', from: '/x' },
-])('a JSON patch that does $op often in a large map does not hold the server', async (operation) => {
+])('a JSON patch with many $op operations on a large map does not block the server', async (operation) => {
   const value = Object.fromEntries(many(6_000, (name) => [name, {}]));
   const patch = [
     { op: 'add', path: '/x', value },
@@ -43,13 +43,13 @@ it.each([
   await expectSoon(200, () => h.patch(`${configMaps}/a`, patch, 'json-patch'));
 });
 
-it('a long list in a strategic merge patch does not hold the server', async () => {
+it('a long list in a strategic merge patch does not block the server', async () => {
   const finalizers = many(15_000, (name) => `a/${name}`);
   const metadata = { finalizers, '$setElementOrder/finalizers': finalizers };
   await expectSoon(200, () => h.patch(`${configMaps}/a`, { metadata }, 'strategic-merge-patch'));
 });
 
-it('a wide merge patch that is refused does not hold the server', async () => {
+it('a wide merge patch that is rejected does not block the server', async () => {
   const data = Object.fromEntries(many(20_000, (name) => [name, {}]));
   await expectSoon(422, () => h.patch(`${configMaps}/a`, { data }));
 });

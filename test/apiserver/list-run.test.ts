@@ -18,7 +18,7 @@ function configMap(): EncodedObject {
 
 const head = { kind: 'ConfigMapList', apiVersion: 'v1', metadata: {} };
 
-it('lists after every change what is there, in order, however earlier lists were put together', () => {
+it('encodes the current objects in order after any changes, whatever runs are cached', () => {
   const place = fc.integer({ min: 0, max: 400 });
   const change = fc.record({ at: place, removed: fc.integer({ min: 0, max: 70 }), added: fc.nat(70) });
   fc.assert(
@@ -44,7 +44,7 @@ it('lists after every change what is there, in order, however earlier lists were
   );
 });
 
-it.each([json, protobuf])('does nothing for objects that did not change: $contentType', (serializer) => {
+it.each([json, protobuf])('does not encode unchanged objects again: $contentType', (serializer) => {
   const objects = Array.from({ length: 300 }, configMap);
   const before = serializer.encodeList(head, objects);
   objects[100] = configMap();

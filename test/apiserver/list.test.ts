@@ -40,7 +40,7 @@ describe('a list', () => {
     expect(names((await h.must('GET', configMaps)) as never)).toHaveLength(5);
   });
 
-  it('goes on page by page at one revision, whatever is written meanwhile', async () => {
+  it('paginates at one revision despite concurrent writes', async () => {
     const first = await h.must('GET', `${configMaps}?limit=2`);
     expect(first['metadata'].remainingItemCount).toBe(3);
     const token = first['metadata'].continue as string;
@@ -56,7 +56,7 @@ describe('a list', () => {
     expect(third['metadata'].continue).toBeUndefined();
   });
 
-  it('fills its pages through selectors, and does not count what it cannot', async () => {
+  it('fills its pages under a selector, and omits the remaining count', async () => {
     const first = await h.must('GET', `${configMaps}?limit=2&labelSelector=odd%3Dtrue`);
     expect(names(first as never)).toEqual(['a', 'c']);
     expect(first['metadata'].remainingItemCount).toBeUndefined();
@@ -67,7 +67,7 @@ describe('a list', () => {
     expect(names(rest as never)).toEqual(['e']);
   });
 
-  it('whose revision was compacted says 410, with a token to go on without consistency', async () => {
+  it('whose revision was compacted returns 410 with a token for an inconsistent continuation', async () => {
     const first = await h.must('GET', `${configMaps}?limit=2`);
     await h.must('POST', configMaps, configMap('cc'));
     await h.etcd.compact(h.etcd.store.revision);
@@ -79,7 +79,7 @@ describe('a list', () => {
     expect([old.status, old.json['reason']]).toEqual([410, 'Expired']);
   });
 
-  it('reads the revision that is asked for', async () => {
+  it('reads the requested revision', async () => {
     const { metadata } = await h.must('GET', configMaps);
     await h.must('DELETE', `${configMaps}/a`);
     const exact = await h.must(
@@ -91,7 +91,7 @@ describe('a list', () => {
     expect(names(notOlder as never)).not.toContain('a');
   });
 
-  it('without resourceVersion holds the last acknowledged write, also while the cache is cut off', async () => {
+  it('without a resourceVersion includes the last acknowledged write, even if the cache is disconnected', async () => {
     h.etcd.breakWatches();
     await h.must('POST', configMaps, configMap('new'));
     const pending = h.must('GET', configMaps);
@@ -99,7 +99,7 @@ describe('a list', () => {
     expect(names((await pending) as never)).toContain('new');
   });
 
-  it('is a Table or metadata alone when asked', async () => {
+  it('is a Table or metadata only on request', async () => {
     const table = await h.get(configMaps, {
       accept: 'application/json;as=Table;v=v1;g=meta.k8s.io,application/json',
     });
@@ -135,7 +135,7 @@ describe('a list', () => {
     ['limit=99999999999999999999', 400],
     ['resourceVersion=18446744073709551615', 504],
     ['resourceVersion=x&sendInitialEvents=true', 422],
-  ])('with %s is answered with %d', async (query, status) => {
+  ])('with %s returns %d', async (query, status) => {
     expect((await h.get(`${configMaps}?${query}`)).status).toBe(status);
   });
 
@@ -144,7 +144,7 @@ describe('a list', () => {
     expect(metadata.continue).toBeUndefined();
   });
 
-  it('is deleted by its selectors alone', async () => {
+  it('is deleted according to its selector', async () => {
     const deleted = await h.must('DELETE', `${configMaps}?labelSelector=odd%3Dtrue`);
     expect(names(deleted as never)).toEqual(['a', 'c', 'e']);
     expect(names((await h.must('GET', configMaps)) as never)).toEqual(['b', 'd']);
@@ -155,7 +155,7 @@ describe('later pages', () => {
   const name = fc.constantFrom(...'abcdefg');
   const writes = fc.array(fc.tuple(name, fc.boolean()), { maxLength: 12 });
 
-  it('come from the cache, and are what the list was when it began', async () => {
+  it('come from the cache and show the state at the start of the list', async () => {
     await fc.assert(
       fc.asyncProperty(
         writes,
@@ -191,7 +191,7 @@ describe('later pages', () => {
     );
   });
 
-  it('come from the store at a server that has started since', async () => {
+  it('come from the store on a server that started later', async () => {
     const h = await Harness.start();
     for (const one of 'abc') await h.must('POST', configMaps, configMap(one));
     const { metadata } = await h.must('GET', `${configMaps}?limit=1`);
@@ -203,7 +203,7 @@ describe('later pages', () => {
     ]);
   });
 
-  it('go on behind a name that is not ASCII', async () => {
+  it('continue after a name that is not ASCII', async () => {
     const h = await Harness.start();
     const roles = '/apis/rbac.authorization.k8s.io/v1/namespaces/default/roles';
     for (const one of ['é', '読む']) await h.must('POST', roles, { metadata: { name: one } });
@@ -214,7 +214,7 @@ describe('later pages', () => {
 });
 
 describe('continue tokens', () => {
-  it('come back as they were, and garbage is refused', () => {
+  it('round-trip, and invalid ones are rejected', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 2 ** 50 }),
@@ -254,7 +254,7 @@ describe('refusals', requires('reference-data'), () => {
     ['err-rv-too-large.json', `${pods}?resourceVersion=99999999`],
   ];
   for (const [file, path] of cases) {
-    it(`are word for word those of the real server: ${file}`, async () => {
+    it(`are identical to those of kube-apiserver: ${file}`, async () => {
       const h = await Harness.start();
       await h.must('POST', pods, pod('p'));
       const { json, status } = await h.get(path);

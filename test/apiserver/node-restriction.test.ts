@@ -22,7 +22,7 @@ async function judge(request: Partial<AdmissionRequest>): Promise<string> {
     ...request,
   };
   const plugin = nodeRestriction({ objects: { find: async () => undefined } } as unknown as AdmissionContext);
-  if (!plugin.handles(whole as AdmissionRequest)) return 'not its affair';
+  if (!plugin.handles(whole as AdmissionRequest)) return 'not handled';
   try {
     if (request.object !== undefined) await plugin.mutate!(whole as ObjectRequest);
     await plugin.validate!(whole as AdmissionRequest);
@@ -33,7 +33,7 @@ async function judge(request: Partial<AdmissionRequest>): Promise<string> {
 }
 
 describe('NodeRestriction', () => {
-  it('keeps kubelets to their own node, and from steering pods to it', async () => {
+  it('limits a kubelet to its own node, and rejects restricted labels and taints', async () => {
     const old = node({});
     expect(await judge({ object: node({ 'kubernetes.io/os': 'linux', own: 'x' }), old })).toBe('');
     expect(await judge({ object: node({}), old, name: 'b' })).toBe(
@@ -47,19 +47,19 @@ describe('NodeRestriction', () => {
     );
   });
 
-  it('lets no kubelet name a source for its configuration', async () => {
+  it('does not let a kubelet set its configSource', async () => {
     const object = { ...node({}), spec: { configSource: { configMap: { name: 'c' } } } } as ApiObject;
     expect(await judge({ operation: 'CREATE', object })).toContain('create pods with a non-nil configSource');
     expect(await judge({ object, old: node({}) })).toContain('update configSource to a new non-nil');
     expect(await judge({ object, old: object })).toBe('');
   });
 
-  it('tells a kubelet that the pod which it evicts is gone', async () => {
+  it('returns NotFound if a kubelet evicts a missing pod', async () => {
     const eviction = { operation: 'CREATE', resource: pods, subresource: 'eviction', name: 'gone' } as const;
     expect(await judge(eviction)).toBe('pod "gone" not found');
   });
 
-  it('is about nobody else', async () => {
-    expect(await judge({ user: userOf('admin', ['system:masters']) })).toBe('not its affair');
+  it('does not apply to other users', async () => {
+    expect(await judge({ user: userOf('admin', ['system:masters']) })).toBe('not handled');
   });
 });

@@ -33,21 +33,27 @@ async function defineWells(): Promise<string> {
 
 const well = { apiVersion: 'a.test/v1', kind: 'Well', metadata: { name: 'a' } };
 
-it.each(['apiVersion', 'kind'])('refuses a custom resource whose %s cannot be shown', async (field) => {
-  const wells = await defineWells();
-  await api.must('POST', wells, well);
-  expect((await api.patch(`${wells}/a`, { [field]: { toString: 1 } })).status).toBe(400);
-});
+it.each(['apiVersion', 'kind'])(
+  'rejects a custom resource whose %s cannot be converted to a string',
+  async (field) => {
+    const wells = await defineWells();
+    await api.must('POST', wells, well);
+    expect((await api.patch(`${wells}/a`, { [field]: { toString: 1 } })).status).toBe(400);
+  },
+);
 
-it.each(['apiVersion', 'kind'])('refuses a patch to a %s that cannot be shown', async (field) => {
-  await api.must('POST', configMaps, configMap('a'));
-  expect((await api.patch(`${configMaps}/a`, { [field]: { toString: 1 } })).status).toBe(422);
-});
+it.each(['apiVersion', 'kind'])(
+  'rejects a patch to a %s that cannot be converted to a string',
+  async (field) => {
+    await api.must('POST', configMaps, configMap('a'));
+    expect((await api.patch(`${configMaps}/a`, { [field]: { toString: 1 } })).status).toBe(422);
+  },
+);
 
 it.each([
   ['9999-12-31T23:59:59-23:59', '9999-12-31T23:59:59Z'],
   ['0000-01-01T00:00:00+23:59', '0000-01-01T00:00:00Z'],
-])('keeps %s within the years that have four digits', async (timeAdded, kept) => {
+])('clamps %s to years with four digits', async (timeAdded, kept) => {
   const node = { metadata: { name: 'a' }, spec: { taints: [{ key: 'a', effect: 'NoExecute', timeAdded }] } };
   expect((await api.must('POST', '/api/v1/nodes', node))['spec'].taints[0].timeAdded).toBe(kept);
 });
@@ -58,7 +64,7 @@ const times = <T>(length: number, item: (index: number) => T): T[] =>
   Array.from({ length }, (_, index) => item(index));
 const manyKeys = (prefix: string): object => Object.fromEntries(times(many, (index) => [prefix + index, '']));
 
-it('refuses very many containers before it looks at each', async () => {
+it('rejects very many containers before validating each one', async () => {
   const pods = '/api/v1/namespaces/default/pods';
   const spec = { containers: times(many, () => ({})) };
   expect((await api.respond('POST', pods, { metadata: { name: 'a' }, spec })).status).toBe(413);
@@ -69,7 +75,7 @@ it('refuses very many containers before it looks at each', async () => {
   expect((await api.patch(`${pods}/a`, { spec })).status).toBe(413);
 });
 
-it('refuses very many wrong labels', async () => {
+it('rejects very many invalid labels', async () => {
   expect((await api.respond('POST', configMaps, configMap('a', {}, { labels: manyKeys('-') }))).status).toBe(
     422,
   );
@@ -84,20 +90,20 @@ it.each([
   ['files', { volumes: [{ name: 'a', secret: { items: times(600, () => ({ key: 'a', path: 'a' })) } }] }],
   ['ports', { containers: [{ name: 'a', ports: times(600, () => ({ containerPort: 80 })) }] }],
   ['empty sources', { volumes: [{ name: 'a', projected: { sources: times(many, () => ({})) } }] }],
-])('does not warn of each of very many %s that are alike', (_, spec) => {
+])('limits the warnings for very many duplicate %s', (_, spec) => {
   const { length } = podWarnings({ spec }, '');
   expect(length).toBeGreaterThan(0);
   expect(length).toBeLessThan(2000);
 });
 
-it('tells a term that is there many times once for each', async () => {
+it('reports each duplicate of a topology term once', async () => {
   const term = { matchLabelExpressions: [{ key: 'a', values: ['a'] }] };
   const object = { metadata: { name: 'a' }, provisioner: 'a', allowedTopologies: times(4, () => term) };
   const { json } = await api.call('POST', '/apis/storage.k8s.io/v1/storageclasses', object);
   expect(json['details'].causes).toHaveLength(3);
 });
 
-it('tells no more of what is wrong than a text can hold', async () => {
+it('limits the size of a validation error', async () => {
   const properties = {
     ['a'.repeat(500_000)]: {
       type: 'object',

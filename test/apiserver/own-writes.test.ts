@@ -36,14 +36,14 @@ async function whileRefused(harness: Harness, work: () => Promise<unknown>): Pro
   await harness.platform.clock.advance(12_000);
 }
 
-describe('a server whose own writes are refused lives, and makes up for them', () => {
+describe('a server whose own writes are rejected keeps running and retries them', () => {
   it('establishes a definition', async () => {
     const harness = await Harness.start({ announces: true });
     await whileRefused(harness, () => harness.must('POST', definitions, boats));
     expect((await harness.get(`${definitions}/boats.example.com`)).text).toContain('InitialNamesAccepted');
   });
 
-  it('removes one with its objects', async () => {
+  it('removes a definition with its objects', async () => {
     const harness = await Harness.start();
     await harness.must('POST', definitions, boats);
     await harness.platform.clock.advance(1000);
@@ -56,7 +56,7 @@ describe('a server whose own writes are refused lives, and makes up for them', (
     expect((await harness.get(`${definitions}/boats.example.com`)).status).toBe(404);
   });
 
-  it('tells of an API service', async () => {
+  it('writes the status of an APIService', async () => {
     const harness = await Harness.start();
     const service = { namespace: 'default', name: 'none' };
     const spec = { group: 'a.io', version: 'v1', groupPriorityMinimum: 1, versionPriority: 1, service };
@@ -66,7 +66,7 @@ describe('a server whose own writes are refused lives, and makes up for them', (
     expect((await harness.get(`${apiServices}/v1.a.io`)).text).toContain('ServiceNotFound');
   });
 
-  it('makes what it misses at its start', async () => {
+  it('creates missing bootstrap objects', async () => {
     const harness = await Harness.start();
     const role = '/apis/rbac.authorization.k8s.io/v1/clusterroles/view';
     await whileRefused(harness, async () => {

@@ -4,7 +4,7 @@ import { Harness } from './harness.ts';
 import { StoreClient } from './store-client.ts';
 import { settle, testPlatform } from './test-platform.ts';
 
-it('is the service `kubernetes`, whose first address it has, and a lease', async () => {
+it('creates the `kubernetes` service on the first cluster IP, and an identity lease', async () => {
   const etcd = new StoreClient();
   const [h] = await Promise.all(
     [1, 2].map((seed) => Harness.start({ etcd, platform: testPlatform(seed), announces: true })),
@@ -32,7 +32,7 @@ it.each([
   // A new server replaces the next address in sort order, wrapping around.
   [2, ['10.0.0.2', '10.0.0.3']],
   ['none' as const, undefined],
-])('has endpoints as it is told to: %s', async (serviceEndpoints, expected) => {
+])('reconciles endpoints in the configured mode: %s', async (serviceEndpoints, expected) => {
   const etcd = new StoreClient();
   let last: Harness | undefined;
   for (const i of [1, 2, 3]) {

@@ -6,7 +6,7 @@ import type { HttpRequest, HttpResponse } from '../../src/platform/http.ts';
 import { Harness, pod, pods } from './harness.ts';
 import { testPlatform } from './test-platform.ts';
 
-it('hands requests on to pods, and their answers back', async () => {
+it('forwards requests to pods and returns their responses', async () => {
   const seen: unknown[] = [];
   const platform = testPlatform(1, async (address, request) => {
     seen.push([address, request.method, request.path, new TextDecoder().decode(request.body)]);
@@ -20,7 +20,7 @@ it('hands requests on to pods, and their answers back', async () => {
   expect(seen).toEqual([[{ host: '10.1.0.9', port: 8080 }, 'POST', '/pot/one?size=2', '{"a":1}']]);
 });
 
-it('finds the path behind a name that begins like its own, and hands on nothing of who asks', async () => {
+it('handles a pod name that starts with "proxy", and forwards no credentials', async () => {
   const seen: HttpRequest[] = [];
   const platform = testPlatform(1, async (_, request) => {
     seen.push(request);
@@ -46,7 +46,7 @@ it('finds the path behind a name that begins like its own, and hands on nothing 
   });
 });
 
-it('hands on HEAD and OPTIONS, which nothing else answers', async () => {
+it('forwards HEAD and OPTIONS, which other routes reject', async () => {
   const seen: string[] = [];
   const platform = testPlatform(1, async (_address, { method }) => {
     seen.push(method);
@@ -62,7 +62,7 @@ it('hands on HEAD and OPTIONS, which nothing else answers', async () => {
   expect(seen).toEqual(['HEAD', 'OPTIONS']);
 });
 
-describe('links lead through the proxy again', () => {
+describe('links are rewritten to go through the proxy', () => {
   const prefix = `${pods}/web:8080/proxy`;
   const html = { 'content-type': 'text/html; charset=utf-8' };
 
@@ -121,7 +121,7 @@ describe('links lead through the proxy again', () => {
       expect((await h.get(`${prefix}/${index}`)).text === page).toBe(true);
   });
 
-  it('and a page that stalls is let go of when the client leaves', async () => {
+  it('and a stalled page is cancelled when the client disconnects', async () => {
     let hasLeft = false;
     const stalled: AsyncIterator<Uint8Array> = {
       next: () => new Promise(() => {}),

@@ -6,8 +6,8 @@ import { EtcdError } from '../../src/etcd/errors.ts';
 import { StoreClient } from './store-client.ts';
 import { ManualClock } from './test-platform.ts';
 
-describe('a reader of revisions', () => {
-  it('asks once for all who ask at the same time', async () => {
+describe('RevisionReader', () => {
+  it('batches concurrent reads into one request', async () => {
     const etcd = new StoreClient();
     for (const key of ['/a', '/b', '/c']) await etcd.put({ key, value: encodeUtf8(key) });
     const reader = new RevisionReader(etcd, new ManualClock());
@@ -17,7 +17,7 @@ describe('a reader of revisions', () => {
     expect(etcd.txnCount).toBe(1);
   });
 
-  it('never answers with what was asked before', async () => {
+  it('never returns the result of an earlier request', async () => {
     const etcd = new StoreClient();
     const reader = new RevisionReader(etcd, new ManualClock());
     const before = reader.read('/a');
@@ -26,7 +26,7 @@ describe('a reader of revisions', () => {
     await before;
   });
 
-  it('tells everybody when the store fails, and goes on', async () => {
+  it('rejects all waiting reads if the store fails, and then recovers', async () => {
     const etcd = new StoreClient();
     etcd.beforeTxn = () => {
       throw new EtcdError('unavailable', 'no leader');

@@ -61,20 +61,20 @@ it('gives a null item or map value its default', async () => {
   });
 });
 
-it('holds null to an enum, and to no combination', async () => {
+it('checks null against an enum, but not against anyOf or not', async () => {
   expect(await outcomeOf({ listed: null })).toContain(
     'spec.listed: Unsupported value: null: supported values: "a", "null"',
   );
   expect(await outcomeOf({ combined: null })).toEqual({ combined: null });
 });
 
-it('refuses what additionalProperties forbids', async () => {
+it('rejects what additionalProperties forbids', async () => {
   expect(await outcomeOf({ closed: { a: 1 } })).toContain(
     'spec.closed: Invalid value: "a": spec.closed.a in body is a forbidden property',
   );
 });
 
-it('reads durations as the real server does, in rules too', async () => {
+it('parses durations as kube-apiserver does, also in rules', async () => {
   for (const time of ['0', '1.5d', '-1d', 'P1D', '1 hr', '1y 2d', '1 Weeks', '5 millis'])
     expect(await outcomeOf({ time })).toEqual({ time });
   for (const time of ['1', 'x1dx', '3 fortnights', '1mo', '99999999999999999999d'])
@@ -84,7 +84,7 @@ it('reads durations as the real server does, in rules too', async () => {
 });
 
 it.each(['open', 'untyped'])(
-  'prunes and defaults the properties of what is %s, and keeps the rest',
+  'prunes and defaults the known properties of an %s object, and keeps the rest',
   async (name) => {
     expect(await outcomeOf({ [name]: { filled: { stray: 1 }, other: 1 } })).toEqual({
       [name]: { filled: { a: 'd' }, other: 1 },
@@ -92,6 +92,6 @@ it.each(['open', 'untyped'])(
   },
 );
 
-it('lets what has properties but no type be something else than an object', async () => {
+it('accepts a non-object for a schema that has properties but no type', async () => {
   expect(await outcomeOf({ untyped: 5 })).toEqual({ untyped: 5 });
 });

@@ -5,7 +5,7 @@ import { configMap, configMaps, Harness, pod, pods } from './harness.ts';
 import { StoreClient } from './store-client.ts';
 import { settle } from './test-platform.ts';
 
-it('lets nobody run or describe privileged containers where they are not allowed', async () => {
+it('rejects privileged containers in pods and templates if they are not allowed', async () => {
   const h = await Harness.start({ more: { allowPrivileged: false } });
   const spec = { containers: [{ name: 'c', image: 'i', securityContext: { privileged: true } }] };
   const refused = await h.call('POST', pods, { metadata: { name: 'p' }, spec });
@@ -19,14 +19,14 @@ it('lets nobody run or describe privileged containers where they are not allowed
   await h.must('POST', pods, pod('plain'));
 });
 
-it('leaves out versions of groups that are switched off', async () => {
+it('does not serve disabled group versions', async () => {
   const h = await Harness.start({ more: { switchedOff: new Set(['batch/v1']) } });
   expect((await h.get('/apis/batch/v1')).status).toBe(404);
   expect((await h.get('/apis/batch/v1/jobs')).text).toBe('404 page not found\n');
   expect((await h.get('/readyz')).text).toBe('ok');
 });
 
-it('keeps its keys wherever the store has room for them', async () => {
+it('stores its keys under a configured prefix', async () => {
   const store = new StoreClient();
   const h = await Harness.start({ more: { etcd: withRemappedPrefix(store, '/registry', '/lab/east') } });
   const watch = await h.watch(`${configMaps}?watch=true`);

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Harness } from './harness.ts';
 
 describe('/metrics', () => {
-  it('tells of what is served, and of nothing that a client made up', async () => {
+  it('labels only served resources, never names that a client made up', async () => {
     const h = await Harness.start();
     const body = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' } };
     await h.respond('POST', '/api/v1/namespaces/default/configmaps', body);
@@ -21,7 +21,7 @@ describe('/metrics', () => {
     expect(text).toMatch(/apiserver_request_total\{code="404",.*resource="",.*\} 2/);
   });
 
-  it('counts a method that only HTTP/2 lets through, and needs no credentials', async () => {
+  it('counts an unauthenticated request with an unknown method, which HTTP/2 allows', async () => {
     const h = await Harness.start();
     expect((await h.call('constructor', '/', undefined, { identity: null })).status).toBe(403);
     expect((await h.get('/metrics')).text).toMatch(/apiserver_request_total\{code="403",.*verb="other"/);

@@ -37,8 +37,8 @@ describe('request lines', () => {
   }
 });
 
-describe('who may what', () => {
-  it('is nothing but health and version without a certificate', async () => {
+describe('anonymous access', () => {
+  it('is limited to health and version', async () => {
     const h = await Harness.start();
     const anonymous = { identity: null };
     for (const path of ['/healthz', '/livez', '/readyz', '/version']) {
@@ -57,7 +57,7 @@ describe('who may what', () => {
 });
 
 describe('the server', () => {
-  it('makes the system namespaces, whoever of several comes first', async () => {
+  it('creates the system namespaces once when several servers start', async () => {
     const etcd = new StoreClient();
     const servers = await Promise.all(
       [1, 2, 3].map((seed) => Harness.start({ etcd, platform: testPlatform(seed) })),
@@ -76,7 +76,7 @@ describe('the server', () => {
     for (const h of servers) expect((await h.get('/readyz')).text).toBe('ok');
   });
 
-  it('is neither alive nor ready while the store has no leader', async () => {
+  it('is neither live nor ready while the store has no leader', async () => {
     const h = await Harness.start();
     h.etcd.leader = noMember;
     expect((await h.get('/readyz')).status).toBe(500);
@@ -103,7 +103,7 @@ describe('the server', () => {
     expect((await h.get('/readyz')).status).toBe(200);
   });
 
-  it('tells what it serves, and nothing that it does not', async () => {
+  it('lists exactly what it serves', async () => {
     // No other components run, so the probes for componentstatuses fail.
     const platform = testPlatform(1, async () => {
       throw new NetworkError('ECONNREFUSED', 'nobody listens');
@@ -129,7 +129,7 @@ describe('the server', () => {
     expect((await h.call('POST', `${configMaps}/x`, configMap('x'))).json['reason']).toBe('MethodNotAllowed');
   });
 
-  it('publishes OpenAPI under URLs that can be kept for ever', async () => {
+  it('publishes OpenAPI under immutable URLs', async () => {
     const h = await Harness.start();
     const index = JSON.parse((await h.get('/openapi/v3')).text) as {
       paths: Record<string, { serverRelativeURL: string }>;
@@ -141,7 +141,7 @@ describe('the server', () => {
     }
   });
 
-  it('answers people in lines and programs compactly', async () => {
+  it('indents JSON for interactive clients only', async () => {
     const h = await Harness.start();
     expect((await h.get('/api/v1/namespaces/default')).text).toMatch(
       /^\{"kind":"Namespace","apiVersion":"v1".*\}\n$/,
@@ -165,7 +165,7 @@ describe('the server', () => {
     );
   });
 
-  it('warns of unknown fields, or refuses them when strict', async () => {
+  it('warns about unknown fields, or rejects them in strict mode', async () => {
     const h = await Harness.start();
     const body = { ...configMap('a'), bogus: 1 };
     const strict = await h.call('POST', `${configMaps}?fieldValidation=Strict`, body);
@@ -180,7 +180,7 @@ describe('the server', () => {
     ).toBeUndefined();
   });
 
-  it('refuses bodies that are too large, too deep, or in no known form', async () => {
+  it('rejects bodies that are too large, too deep or of an unknown media type', async () => {
     const h = await Harness.start();
     expect(
       (await h.call('POST', configMaps, undefined, { raw: new Uint8Array(4 * 1024 * 1024) })).status,
@@ -191,7 +191,7 @@ describe('the server', () => {
     expect((await h.call('POST', configMaps, configMap('a'), form)).status).toBe(415);
   });
 
-  it('gives up on a store that does not answer', async () => {
+  it('times out if the store does not respond', async () => {
     const h = await Harness.start();
     h.etcd.beforeTxn = () => new Promise(() => {});
     const pending = h.call('POST', configMaps, configMap('a'));
@@ -200,7 +200,7 @@ describe('the server', () => {
     expect([status, json['reason']]).toEqual([504, 'Timeout']);
   });
 
-  it('keeps events for an hour and all else for ever', async () => {
+  it('expires events after an hour, and no other objects', async () => {
     const h = await Harness.start();
     await h.must('POST', '/api/v1/namespaces/default/events', {
       apiVersion: 'v1',
