@@ -120,7 +120,9 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
   const requests = podTotals(spec as unknown as JsonMap, 'requests');
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
   const scoredWith = (unsaid: Totals, resources?: PodSpec['resources']): CpuAndMemory => {
-    const { milliCpu, memoryBytes } = amountsOf(podTotals({ ...spec, resources }, 'requests', { unsaid }));
+    const { milliCpu, memoryBytes } = amountsOf(
+      podTotals({ ...spec, resources }, 'requests', { missingDefaults: unsaid }),
+    );
     return { milliCpu, memoryBytes };
   };
   const scoredRequests = scoredWith(scoredWhenUnsaid);

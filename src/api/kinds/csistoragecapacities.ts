@@ -3,7 +3,7 @@ import { mapOf, textOf } from '../formats/json.ts';
 import { checkLabelSelector } from '../meta/label-selector.ts';
 import { dnsSubdomainProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
-import { oldNodeLabels } from '../pods/warnings.ts';
+import { deprecatedNodeLabels } from '../pods/warnings.ts';
 import type { Resource } from '../meta/resource.ts';
 import { define } from './define.ts';
 
@@ -31,7 +31,7 @@ export const csiStorageCapacities: Resource = define('storage.k8s.io/v1', 'csist
   warnings(object) {
     const warnings: string[] = [];
     const warn = (field: string, key: string): void => {
-      const better = oldNodeLabels[key];
+      const better = deprecatedNodeLabels[key];
       if (better !== undefined) warnings.push(`${field}: ${key} is ${better}`);
     };
     const { matchExpressions, matchLabels } = mapOf(object['nodeTopology']);

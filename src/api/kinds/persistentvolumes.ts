@@ -5,7 +5,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { dnsSubdomainProblems } from '../validation/names.ts';
 import { checkNodeSelector } from '../pods/affinity.ts';
 import { persistentSources } from '../pods/volume-sources.ts';
-import { deadVolumes } from '../pods/warnings.ts';
+import { deprecatedVolumeSources } from '../pods/warnings.ts';
 import type { Resource } from '../meta/resource.ts';
 import { amountsOf } from '../validation/resource-names.ts';
 import { internalForm } from '../schema/internal-form.ts';
@@ -206,8 +206,8 @@ function volumeWarnings(volume: JsonMap): readonly string[] {
   }
   for (const { name } of persistentSources) {
     const shown = name === 'storageos' ? 'storageOS' : name;
-    if (isMap(spec[name]) && deadVolumes[name] !== undefined) {
-      warnings.push(`spec.${shown}: ${deadVolumes[name]}`);
+    if (isMap(spec[name]) && deprecatedVolumeSources[name] !== undefined) {
+      warnings.push(`spec.${shown}: ${deprecatedVolumeSources[name]}`);
     }
   }
   return warnings;

@@ -4,7 +4,7 @@ import { checkLabels } from '../meta/label-selector.ts';
 import { dnsLabelProblems, dnsSubdomainProblems } from '../validation/names.ts';
 import { checkResources } from '../pods/resources.ts';
 import { checkTolerations } from '../pods/scheduling.ts';
-import { oldNodeLabels } from '../pods/warnings.ts';
+import { deprecatedNodeLabels } from '../pods/warnings.ts';
 import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
@@ -37,6 +37,6 @@ export const runtimeClasses: Resource = define('node.k8s.io/v1', 'runtimeclasses
   },
   warnings: (object) =>
     Object.keys(mapOf(mapOf(object['scheduling'])['nodeSelector']))
-      .filter((key) => oldNodeLabels[key] !== undefined)
-      .map((key) => `scheduling.nodeSelector: ${oldNodeLabels[key]}`),
+      .filter((key) => deprecatedNodeLabels[key] !== undefined)
+      .map((key) => `scheduling.nodeSelector: ${deprecatedNodeLabels[key]}`),
 });

@@ -5,7 +5,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { dnsSubdomainProblems, qualifiedNameProblems } from '../validation/names.ts';
 import { utf8Length } from '../meta/object-meta.ts';
 import { eachAt } from '../pods/each.ts';
-import { oldNodeLabels } from '../pods/warnings.ts';
+import { deprecatedNodeLabels } from '../pods/warnings.ts';
 import { isRepeatedAt } from '../validation/duplicates.ts';
 import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
@@ -52,7 +52,7 @@ export const storageClasses: Resource = define('storage.k8s.io/v1', 'storageclas
     const warnings: string[] = [];
     eachAt(object['allowedTopologies'], 'allowedTopologies', (term, path) =>
       eachAt(term['matchLabelExpressions'], `${path}.matchLabelExpressions`, ({ key }, field) => {
-        const better = oldNodeLabels[textOf(key)];
+        const better = deprecatedNodeLabels[textOf(key)];
         if (better !== undefined) warnings.push(`${field}.key: ${textOf(key)} is ${better}`);
       }),
     );

@@ -1,7 +1,7 @@
 import { listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { parseQuantity } from '../formats/quantity.ts';
-import { hasBudget } from './totals.ts';
+import { hasPodLevelResources } from './totals.ts';
 
 /**
  * Returns the QoS class (`ComputePodQOS`). A pod is Guaranteed if every container has CPU and memory limits
@@ -9,7 +9,7 @@ import { hasBudget } from './totals.ts';
  * count.
  */
 export function qosClassOf(spec: JsonMap): 'Guaranteed' | 'Burstable' | 'BestEffort' {
-  const holders = hasBudget(spec)
+  const holders = hasPodLevelResources(spec)
     ? [spec]
     : [...listOf(spec['containers']), ...listOf(spec['initContainers'])];
   let requested = false;

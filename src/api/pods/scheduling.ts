@@ -56,7 +56,7 @@ export function checkSpreadConstraints(constraints: unknown, path: string, error
   const pairs = listOf(constraints)
     .map(mapOf)
     .map((one) => `{${textOf(one['topologyKey'])}, ${textOf(one['whenUnsatisfiable'])}}`);
-  const lastPlaces = new Map(pairs.map((pair, index) => [pair, index]));
+  const lastIndexes = new Map(pairs.map((pair, index) => [pair, index]));
   eachAt(constraints, path, (constraint, field, index) => {
     const { maxSkew, topologyKey, whenUnsatisfiable, minDomains, labelSelector } = constraint;
     if (Number(maxSkew) <= 0) errors.invalid(`${field}.maxSkew`, 'must be greater than zero', maxSkew);
@@ -66,7 +66,7 @@ export function checkSpreadConstraints(constraints: unknown, path: string, error
         'DoNotSchedule',
         'ScheduleAnyway',
       ]);
-    if (lastPlaces.get(pairs[index]!)! > index)
+    if (lastIndexes.get(pairs[index]!)! > index)
       errors.duplicate(`${field}.{topologyKey, whenUnsatisfiable}`, pairs[index]);
     if (typeof minDomains === 'number') {
       if (minDomains <= 0) errors.invalid(`${field}.minDomains`, 'must be greater than zero', minDomains);

@@ -22,26 +22,32 @@ const containerLists = [
  */
 export function secretReferences(spec: JsonMap): readonly SecretReference[] {
   const found: SecretReference[] = [];
-  const note = (name: unknown, where: string, isForPulling = false): void => {
+  const addReference = (name: unknown, where: string, isForPulling = false): void => {
     if (typeof name === 'string') found.push({ secretName: name, where, isForPulling });
   };
   for (const volume of listOf(spec['volumes']).map(mapOf)) {
-    note(mapOf(volume['secret'])['secretName'], 'volume with secret.secretName');
+    addReference(mapOf(volume['secret'])['secretName'], 'volume with secret.secretName');
     for (const source of listOf(mapOf(volume['projected'])['sources']))
-      note(mapOf(mapOf(source)['secret'])['name'], 'volume with secret.secretName');
+      addReference(mapOf(mapOf(source)['secret'])['name'], 'volume with secret.secretName');
   }
   for (const [list, what] of containerLists) {
     for (const container of listOf(spec[list]).map(mapOf)) {
-      const who = `${what} ${textOf(container['name'])}`;
+      const subject = `${what} ${textOf(container['name'])}`;
       for (const variable of listOf(container['env']).map(mapOf)) {
         const { name } = mapOf(mapOf(variable['valueFrom'])['secretKeyRef']);
-        note(name, `${who} with envVar ${textOf(variable['name'])} referencing secret.secretName`);
+        addReference(
+          name,
+          `${subject} with envVar ${textOf(variable['name'])} referencing secret.secretName`,
+        );
       }
       for (const source of listOf(container['envFrom']))
-        note(mapOf(mapOf(source)['secretRef'])['name'], `${who} with envFrom referencing secret.secretName`);
+        addReference(
+          mapOf(mapOf(source)['secretRef'])['name'],
+          `${subject} with envFrom referencing secret.secretName`,
+        );
     }
   }
   for (const [index, secret] of listOf(spec['imagePullSecrets']).entries())
-    note(mapOf(secret)['name'], `imagePullSecrets[${index}].name`, true);
+    addReference(mapOf(secret)['name'], `imagePullSecrets[${index}].name`, true);
   return found;
 }

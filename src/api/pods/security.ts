@@ -97,15 +97,15 @@ export function checkSecurityContext(
   }
   checkSeccomp(context['seccompProfile'], `${path}.seccompProfile`, errors);
   if (context['allowPrivilegeEscalation'] === false) {
-    const refuse = (what: string): void =>
+    const reject = (what: string): void =>
       errors.invalid(
         path,
         `cannot set \`allowPrivilegeEscalation\` to false and ${what}`,
         internalForm(context, 'v1.SecurityContext'),
       );
-    if (context['privileged'] === true) refuse('`privileged` to true');
+    if (context['privileged'] === true) reject('`privileged` to true');
     if (listOf(mapOf(context['capabilities'])['add']).includes('CAP_SYS_ADMIN'))
-      refuse('`capabilities.Add` CAP_SYS_ADMIN');
+      reject('`capabilities.Add` CAP_SYS_ADMIN');
   }
   checkWindowsOptions(context['windowsOptions'], `${path}.windowsOptions`, errors);
   checkAppArmor(context['appArmorProfile'], `${path}.appArmorProfile`, errors);

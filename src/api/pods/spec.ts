@@ -37,18 +37,18 @@ const int32Max = 2 ** 31 - 1;
 
 /** Validates the pod spec at `path` (core's `ValidatePodSpec`). */
 export function checkPodSpec(spec: JsonMap, path: string, owner: SpecOwner, errors: FieldErrors): void {
-  const around: PodContext = {
+  const podContext: PodContext = {
     volumes: checkVolumes(spec['volumes'], `${path}.volumes`, owner, errors),
     claims: checkResourceClaims(spec['resourceClaims'], `${path}.resourceClaims`, errors),
     graceSeconds: Number(spec['terminationGracePeriodSeconds']),
     restartPolicy: textOf(spec['restartPolicy']),
     hostUsers: spec['hostUsers'] !== false,
   };
-  checkContainers(spec, path, around, errors);
-  checkInitContainers(spec, path, around, errors);
-  checkEphemeralContainers(spec, path, around, errors);
-  checkEnvironmentFiles(spec, path, around, errors);
-  checkPodResources(spec, `${path}.resources`, around.claims, errors);
+  checkContainers(spec, path, podContext, errors);
+  checkInitContainers(spec, path, podContext, errors);
+  checkEphemeralContainers(spec, path, podContext, errors);
+  checkEnvironmentFiles(spec, path, podContext, errors);
+  checkPodResources(spec, `${path}.resources`, podContext.claims, errors);
   checkHostNetworkPorts(spec, path, owner, errors);
   errors.oneOf(`${path}.restartPolicy`, spec['restartPolicy'], restartPolicies);
   errors.oneOf(`${path}.dnsPolicy`, spec['dnsPolicy'], dnsPolicies);

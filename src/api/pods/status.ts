@@ -49,10 +49,10 @@ export function checkStatusUpdate(pod: JsonMap, old: JsonMap, errors: FieldError
   function checkTransitions(list: string, restartPolicy: string, containers: unknown): void {
     if (restartPolicy === 'Always') return;
     for (const [index, one] of listOf(before[list]).map(mapOf).entries()) {
-      const ended = mapOf(one['state'])['terminated'];
-      if (!isMap(ended)) continue;
+      const terminated = mapOf(one['state'])['terminated'];
+      if (!isMap(terminated)) continue;
       const container = mapOf(listOf(containers).find((each) => mapOf(each)['name'] === one['name']));
-      if (restartsAfter(Number(ended['exitCode'] ?? 0), container, restartPolicy)) continue;
+      if (restartsAfter(Number(terminated['exitCode'] ?? 0), container, restartPolicy)) continue;
       const next = listOf(status[list])
         .map(mapOf)
         .find((other) => other['name'] === one['name']);
@@ -77,10 +77,11 @@ function checkUser(user: unknown, path: string, errors: FieldErrors): void {
 
 /** Validates the mapping from the pod's claims to the generated ResourceClaims. */
 function checkClaimStatuses(statuses: unknown, spec: JsonMap, errors: FieldErrors): void {
-  eachAt(statuses, 'status.resourceClaimStatuses', ({ name, resourceClaimName: made }, path) => {
+  eachAt(statuses, 'status.resourceClaimStatuses', ({ name, resourceClaimName: generated }, path) => {
     if (!listOf(spec['resourceClaims']).some((claim) => mapOf(claim)['name'] === name))
       errors.invalid(`${path}.name`, 'must match the name of an entry in `spec.resourceClaims`', name);
-    if (typeof made === 'string') errors.problems(`${path}.name`, made, dnsSubdomainProblems(made));
+    if (typeof generated === 'string')
+      errors.problems(`${path}.name`, generated, dnsSubdomainProblems(generated));
   });
 }
 

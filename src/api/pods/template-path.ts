@@ -1,7 +1,7 @@
 import type { Resource } from '../meta/resource.ts';
 
 /** The path of the pod template in each kind that has one. */
-const places: Readonly<Record<string, readonly string[]>> = {
+const templatePaths: Readonly<Record<string, readonly string[]>> = {
   podtemplates: ['template'],
   replicationcontrollers: ['spec', 'template'],
   'replicasets.apps': ['spec', 'template'],
@@ -13,9 +13,9 @@ const places: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Returns the field path of the pod template in objects of a resource, or undefined if they have none. */
-export function templatePlace({
+export function templatePath({
   group,
   resource,
 }: Pick<Resource, 'group' | 'resource'>): readonly string[] | undefined {
-  return places[group === '' ? resource : `${resource}.${group}`];
+  return templatePaths[group === '' ? resource : `${resource}.${group}`];
 }

@@ -49,7 +49,7 @@ export function checkRunsForever(spec: JsonMap, path: string, kind: string, erro
 export function checkOwnSelector(
   selector: unknown,
   path: string,
-  words: { readonly empty: string; readonly broken: string },
+  messages: { readonly empty: string; readonly broken: string },
   errors: FieldErrors,
 ): boolean {
   if (!isMap(selector)) {
@@ -57,9 +57,9 @@ export function checkOwnSelector(
     return true;
   }
   checkLabelSelector(selector, `${path}.selector`, errors);
-  if (isEmptySelector(selector)) errors.invalid(`${path}.selector`, words.empty, selector);
+  if (isEmptySelector(selector)) errors.invalid(`${path}.selector`, messages.empty, selector);
   if (selects(selector, {}) !== 'broken') return true;
-  errors.invalid(`${path}.selector`, words.broken, selector);
+  errors.invalid(`${path}.selector`, messages.broken, selector);
   return false;
 }
 

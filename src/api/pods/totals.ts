@@ -8,7 +8,7 @@ import { isSidecar } from './all-containers.ts';
 export type Totals = ReadonlyMap<string, Quantity>;
 
 /** The resources that can be set at pod level. */
-const ofWholePod = /^(cpu|memory|hugepages-.+)$/;
+const podLevelResource = /^(cpu|memory|hugepages-.+)$/;
 
 export interface TotalsOptions {
   /** Whether to add the pod overhead. Defaults to true. */
@@ -17,7 +17,7 @@ export interface TotalsOptions {
    * The amounts to assume for a container that does not specify a resource (NonMissingContainerRequests in
    * Kubernetes).
    */
-  readonly unsaid?: Totals;
+  readonly missingDefaults?: Totals;
 }
 
 /**
@@ -28,28 +28,29 @@ export interface TotalsOptions {
 export function podTotals(
   spec: JsonMap,
   part: 'requests' | 'limits',
-  { withOverhead = true, unsaid = new Map() }: TotalsOptions = {},
+  { withOverhead = true, missingDefaults: unsaid = new Map() }: TotalsOptions = {},
 ): Totals {
-  const asked = (container: unknown): Totals =>
+  const amountsFor = (container: unknown): Totals =>
     unsaid.size === 0 ? amountsOf(container, part) : new Map([...unsaid, ...amountsOf(container, part)]);
   const totals = new Map<string, Quantity>();
-  for (const container of listOf(spec['containers'])) add(totals, asked(container));
-  const beside = new Map<string, Quantity>();
+  for (const container of listOf(spec['containers'])) add(totals, amountsFor(container));
+  const sidecars = new Map<string, Quantity>();
   const starting = new Map<string, Quantity>();
   for (const container of listOf(spec['initContainers'])) {
-    const own = asked(container);
+    const own = amountsFor(container);
     if (isSidecar(mapOf(container))) {
       add(totals, own);
-      add(beside, own);
-      raise(starting, beside);
+      add(sidecars, own);
+      raise(starting, sidecars);
     } else {
-      const together = new Map(beside);
+      const together = new Map(sidecars);
       add(together, own);
       raise(starting, together);
     }
   }
   raise(totals, starting);
-  for (const [name, amount] of amountsOf(spec, part)) if (ofWholePod.test(name)) totals.set(name, amount);
+  for (const [name, amount] of amountsOf(spec, part))
+    if (podLevelResource.test(name)) totals.set(name, amount);
   if (withOverhead) {
     for (const [name, amount] of quantitiesOf(spec['overhead'])) {
       // Overhead is added only to limits that exist.
@@ -68,7 +69,7 @@ export function containerTotals(
 }
 
 /** Reports whether the pod specifies pod-level requests or limits. */
-export function hasBudget({ resources }: JsonMap): boolean {
+export function hasPodLevelResources({ resources }: JsonMap): boolean {
   return ['requests', 'limits'].some((part) => mapOf(resources)[part] !== undefined);
 }
 

@@ -19,13 +19,13 @@ interface VolumeSource {
 }
 
 /** Returns a check that the given fields are not empty. */
-function needs(...fields: readonly string[]): VolumeSource['check'] {
+function requireFields(...fields: readonly string[]): VolumeSource['check'] {
   return (source, path, errors) => {
-    for (const field of fields) if (isNothing(source[field])) errors.required(`${path}.${field}`);
+    for (const field of fields) if (isEmpty(source[field])) errors.required(`${path}.${field}`);
   };
 }
 
-function isNothing(value: unknown): boolean {
+function isEmpty(value: unknown): boolean {
   return (
     value === undefined || value === null || value === '' || (Array.isArray(value) && value.length === 0)
   );
@@ -47,7 +47,7 @@ export const volumeSources: readonly VolumeSource[] = [
   {
     name: 'gitRepo',
     check(source, path, errors) {
-      needs('repository')(source, path, errors);
+      requireFields('repository')(source, path, errors);
       checkRelativePath(textOf(source['directory']), `${path}.directory`, errors);
     },
   },
@@ -56,31 +56,31 @@ export const volumeSources: readonly VolumeSource[] = [
   {
     name: 'secret',
     check(source, path, errors) {
-      needs('secretName')(source, path, errors);
+      requireFields('secretName')(source, path, errors);
       checkFiles(source, path, errors);
     },
   },
   {
     name: 'nfs',
     check(source, path, errors) {
-      needs('server', 'path')(source, path, errors);
-      const place = textOf(source['path']);
-      if (!place.startsWith('/')) errors.invalid(`${path}.path`, 'must be an absolute path', place);
+      requireFields('server', 'path')(source, path, errors);
+      const sourcePath = textOf(source['path']);
+      if (!sourcePath.startsWith('/')) errors.invalid(`${path}.path`, 'must be an absolute path', sourcePath);
     },
   },
   { name: 'iscsi', check: checkIscsi },
-  { name: 'glusterfs', check: needs('endpoints', 'path') },
+  { name: 'glusterfs', check: requireFields('endpoints', 'path') },
   { name: 'flocker', check: checkFlocker },
-  { name: 'persistentVolumeClaim', check: needs('claimName') },
-  { name: 'rbd', check: needs('monitors', 'image') },
+  { name: 'persistentVolumeClaim', check: requireFields('claimName') },
+  { name: 'rbd', check: requireFields('monitors', 'image') },
   {
     name: 'cinder',
     check(source, path, errors) {
-      needs('volumeID')(source, path, errors);
+      requireFields('volumeID')(source, path, errors);
       checkSecretRef(source, path, errors);
     },
   },
-  { name: 'cephfs', twicePath: 'cephFS', check: needs('monitors') },
+  { name: 'cephfs', twicePath: 'cephFS', check: requireFields('monitors') },
   { name: 'quobyte', check: checkQuobyte },
   {
     name: 'downwardAPI',
@@ -95,14 +95,14 @@ export const volumeSources: readonly VolumeSource[] = [
   {
     name: 'configMap',
     check(source, path, errors) {
-      needs('name')(source, path, errors);
+      requireFields('name')(source, path, errors);
       checkFiles(source, path, errors);
     },
   },
-  { name: 'azureFile', check: needs('secretName', 'shareName') },
-  { name: 'vsphereVolume', check: needs('volumePath') },
-  { name: 'photonPersistentDisk', check: needs('pdID') },
-  { name: 'portworxVolume', check: needs('volumeID') },
+  { name: 'azureFile', check: requireFields('secretName', 'shareName') },
+  { name: 'vsphereVolume', check: requireFields('volumePath') },
+  { name: 'photonPersistentDisk', check: requireFields('pdID') },
+  { name: 'portworxVolume', check: requireFields('volumeID') },
   { name: 'azureDisk', check: checkAzureDisk },
   { name: 'storageos', check: checkStorageOs },
   {
@@ -112,7 +112,7 @@ export const volumeSources: readonly VolumeSource[] = [
       checkProjections(source['sources'], path, errors);
     },
   },
-  { name: 'scaleIO', check: needs('gateway', 'system', 'volumeName') },
+  { name: 'scaleIO', check: requireFields('gateway', 'system', 'volumeName') },
   { name: 'csi', check: checkCsi },
   {
     name: 'ephemeral',
@@ -125,7 +125,7 @@ export const volumeSources: readonly VolumeSource[] = [
   {
     name: 'image',
     check(source, path, errors) {
-      needs('reference')(source, path, errors);
+      requireFields('reference')(source, path, errors);
       errors.oneOf(`${path}.pullPolicy`, source['pullPolicy'], ['Always', 'IfNotPresent', 'Never']);
     },
   },
@@ -142,7 +142,7 @@ export const persistentSources: readonly VolumeSource[] = [
   {
     name: 'local',
     check(source, path, errors) {
-      needs('path')(source, path, errors);
+      requireFields('path')(source, path, errors);
       checkNoBackSteps(textOf(source['path']), `${path}.path`, errors);
     },
   },
@@ -151,7 +151,7 @@ export const persistentSources: readonly VolumeSource[] = [
     name: 'csi',
     check(source, path, errors) {
       checkDriverName(textOf(source['driver']), `${path}.driver`, errors);
-      needs('volumeHandle')(source, path, errors);
+      requireFields('volumeHandle')(source, path, errors);
       for (const secret of [
         'controllerPublishSecretRef',
         'controllerExpandSecretRef',
@@ -160,7 +160,7 @@ export const persistentSources: readonly VolumeSource[] = [
       ]) {
         const reference = source[secret];
         if (!isMap(reference)) continue;
-        needs('name', 'namespace')(reference, `${path}.${secret}`, errors);
+        requireFields('name', 'namespace')(reference, `${path}.${secret}`, errors);
         const { name, namespace } = reference;
         if (typeof name === 'string')
           errors.problems(`${path}.${secret}.name`, name, dnsSubdomainProblems(name));
@@ -183,9 +183,9 @@ const hostPathTypes = [
 ];
 
 function checkHostPath(source: JsonMap, path: string, errors: FieldErrors): void {
-  const place = textOf(source['path']);
-  if (place === '') return errors.required(`${path}.path`);
-  checkNoBackSteps(place, `${path}.path`, errors);
+  const sourcePath = textOf(source['path']);
+  if (sourcePath === '') return errors.required(`${path}.path`);
+  checkNoBackSteps(sourcePath, `${path}.path`, errors);
   const { type } = source;
   if (type !== undefined && !hostPathTypes.includes(textOf(type)))
     errors.notSupported(`${path}.type`, type, hostPathTypes);
@@ -193,7 +193,7 @@ function checkHostPath(source: JsonMap, path: string, errors: FieldErrors): void
 
 function checkDisk(id: string): VolumeSource['check'] {
   return (source, path, errors) => {
-    needs(id)(source, path, errors);
+    requireFields(id)(source, path, errors);
     const partition = Number(source['partition'] ?? 0);
     if (partition < 0 || partition > 255)
       errors.invalid(`${path}.partition`, 'must be between 1 and 255, inclusive', partition);
@@ -214,7 +214,7 @@ function checkIscsi(source: JsonMap, path: string, errors: FieldErrors): void {
       errors.invalid(field, 'must be valid format starting with iqn, eui, or naa', name);
     else if (!shape.test(name)) errors.invalid(field, 'must be valid format', name);
   };
-  needs('targetPortal', 'iqn')(source, path, errors);
+  requireFields('targetPortal', 'iqn')(source, path, errors);
   const name = textOf(source['iqn']);
   if (name !== '') checkName(name, `${path}.iqn`);
   if (Number(lun) < 0 || Number(lun) > 255)
@@ -251,7 +251,7 @@ function checkQuobyte(source: JsonMap, path: string, errors: FieldErrors): void 
     for (const pair of registry.split(','))
       if (!/^(?:\[[^\]]*\]|[^:[\]]*):[^:]*$/.test(pair)) errors.invalid(`${path}.registry`, detail, registry);
   }
-  needs('volume')(source, path, errors);
+  requireFields('volume')(source, path, errors);
 }
 
 function checkFibreChannel(source: JsonMap, path: string, errors: FieldErrors): void {
@@ -273,7 +273,7 @@ function checkFibreChannel(source: JsonMap, path: string, errors: FieldErrors): 
 }
 
 function checkFlex(source: JsonMap, path: string, errors: FieldErrors): void {
-  needs('driver')(source, path, errors);
+  requireFields('driver')(source, path, errors);
   for (const key of Object.keys(mapOf(source['options']))) {
     const domain = `.${key.split('/', 1)[0]!.toLowerCase()}`;
     if (domain.endsWith('.kubernetes.io') || domain.endsWith('.k8s.io'))
@@ -282,7 +282,7 @@ function checkFlex(source: JsonMap, path: string, errors: FieldErrors): void {
 }
 
 function checkAzureDisk(source: JsonMap, path: string, errors: FieldErrors): void {
-  needs('diskName', 'diskURI')(source, path, errors);
+  requireFields('diskName', 'diskURI')(source, path, errors);
   const { cachingMode, kind } = source;
   const address = textOf(source['diskURI']);
   errors.optionalOneOf(`${path}.cachingMode`, cachingMode, ['None', 'ReadOnly', 'ReadWrite']);
@@ -297,7 +297,7 @@ function checkAzureDisk(source: JsonMap, path: string, errors: FieldErrors): voi
 }
 
 function checkStorageOs(source: JsonMap, path: string, errors: FieldErrors): void {
-  needs('volumeName')(source, path, errors);
+  requireFields('volumeName')(source, path, errors);
   for (const field of ['volumeName', 'volumeNamespace']) {
     const name = textOf(source[field]);
     if (name !== '') errors.problems(`${path}.${field}`, name, dnsLabelProblems(name));

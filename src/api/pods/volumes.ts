@@ -88,12 +88,12 @@ export function checkResourceClaims(claims: unknown, path: string, errors: Field
     else if (names.has(name)) errors.duplicate(`${field}.name`, name);
     else errors.problems(`${field}.name`, name, dnsLabelProblems(name));
     if (name !== '') names.add(name);
-    const refuse = (detail: string): void =>
+    const reject = (detail: string): void =>
       errors.invalid(field, detail, internalForm(claim, 'v1.PodResourceClaim'));
     if (resourceClaimName !== undefined && resourceClaimTemplateName !== undefined)
-      refuse('at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified');
+      reject('at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified');
     if (resourceClaimName === undefined && resourceClaimTemplateName === undefined)
-      refuse('must specify one of: `resourceClaimName`, `resourceClaimTemplateName`');
+      reject('must specify one of: `resourceClaimName`, `resourceClaimTemplateName`');
     for (const kind of ['resourceClaimName', 'resourceClaimTemplateName']) {
       const reference = claim[kind];
       if (typeof reference === 'string')

@@ -17,12 +17,12 @@ export function podWarnings(pod: JsonMap, path: string): string[] {
   const spec = mapOf(pod['spec']);
   const annotations = mapOf(mapOf(pod['metadata'])['annotations']);
   warnOfNodeLabels(spec, `${at}spec`, warnings);
-  for (const [key, message] of deadAnnotations)
+  for (const [key, message] of deprecatedAnnotations)
     if (annotations[key] !== undefined) warnings.push(`${at}metadata.annotations[${key}]: ${message}`);
   warnOfVolumes(spec, `${at}spec.volumes`, warnings);
   warnings.push(...overlapWarnings(spec['volumes']));
-  warnOfTwins(spec['hostAliases'], `${at}spec.hostAliases`, 'ip', warnings);
-  warnOfTwins(spec['imagePullSecrets'], `${at}spec.imagePullSecrets`, 'name', warnings);
+  warnOfDuplicates(spec['hostAliases'], `${at}spec.hostAliases`, 'ip', warnings);
+  warnOfDuplicates(spec['imagePullSecrets'], `${at}spec.imagePullSecrets`, 'name', warnings);
   eachAt(spec['imagePullSecrets'], `${at}spec.imagePullSecrets`, ({ name }, field) => {
     if (textOf(name) === '') warnings.push(`${field}.name: invalid empty name ""`);
   });
@@ -55,7 +55,7 @@ export function podWarnings(pod: JsonMap, path: string): string[] {
   return warnings;
 }
 
-const deadAnnotations = [
+const deprecatedAnnotations = [
   [
     'scheduler.alpha.kubernetes.io/critical-pod',
     'non-functional in v1.16+; use the "priorityClassName" field instead',
@@ -68,7 +68,7 @@ const deadAnnotations = [
 ] as const;
 
 /** Deprecated node labels, with the warning for each. */
-export const oldNodeLabels = dictionary<string>({
+export const deprecatedNodeLabels = dictionary<string>({
   'beta.kubernetes.io/arch': 'deprecated since v1.14; use "kubernetes.io/arch" instead',
   'beta.kubernetes.io/os': 'deprecated since v1.14; use "kubernetes.io/os" instead',
   'failure-domain.beta.kubernetes.io/region':
@@ -81,12 +81,12 @@ export const oldNodeLabels = dictionary<string>({
 
 function warnOfNodeLabels(spec: JsonMap, path: string, warnings: string[]): void {
   for (const key in mapOf(spec['nodeSelector']))
-    if (oldNodeLabels[key] !== undefined)
-      warnings.push(`${path}.nodeSelector[${key}]: ${oldNodeLabels[key]}`);
+    if (deprecatedNodeLabels[key] !== undefined)
+      warnings.push(`${path}.nodeSelector[${key}]: ${deprecatedNodeLabels[key]}`);
   const affinity = mapOf(mapOf(spec['affinity'])['nodeAffinity']);
   const ofTerm = (term: JsonMap, field: string): void =>
     eachAt(term['matchExpressions'], `${field}.matchExpressions`, ({ key }, at) => {
-      const message = oldNodeLabels[textOf(key)];
+      const message = deprecatedNodeLabels[textOf(key)];
       if (message !== undefined) warnings.push(`${at}.key: ${textOf(key)} is ${message}`);
     });
   const required = 'requiredDuringSchedulingIgnoredDuringExecution';
@@ -98,7 +98,8 @@ function warnOfNodeLabels(spec: JsonMap, path: string, warnings: string[]): void
   );
   eachAt(spec['topologySpreadConstraints'], `${path}.topologySpreadConstraints`, (constraint, at) => {
     const key = textOf(constraint['topologyKey']);
-    if (oldNodeLabels[key] !== undefined) warnings.push(`${at}.topologyKey: ${key} is ${oldNodeLabels[key]}`);
+    if (deprecatedNodeLabels[key] !== undefined)
+      warnings.push(`${at}.topologyKey: ${key} is ${deprecatedNodeLabels[key]}`);
     if (!isMap(constraint['labelSelector'])) warnings.push(`${at}.labelSelector: ${matchesNothing}`);
   });
 }
@@ -121,7 +122,7 @@ function warnOfSelectors(affinity: JsonMap, path: string, warnings: string[]): v
 }
 
 /** Deprecated volume sources, with the warning for each. */
-export const deadVolumes: Readonly<Record<string, string>> = {
+export const deprecatedVolumeSources: Readonly<Record<string, string>> = {
   photonPersistentDisk: 'deprecated in v1.11, non-functional in v1.16+',
   gitRepo: 'deprecated in v1.11, and disabled by default in v1.33+',
   scaleIO: 'deprecated in v1.16, non-functional in v1.22+',
@@ -136,7 +137,7 @@ export const deadVolumes: Readonly<Record<string, string>> = {
 function warnOfVolumes(spec: JsonMap, path: string, warnings: string[]): void {
   eachAt(spec['volumes'], path, (volume, field) => {
     for (const source in volume) {
-      const message = deadVolumes[source];
+      const message = deprecatedVolumeSources[source];
       const shown = source === 'storageos' ? 'storageOS' : source;
       if (message !== undefined) warnings.push(`${field}.${shown}: ${message}`);
     }
@@ -146,7 +147,7 @@ function warnOfVolumes(spec: JsonMap, path: string, warnings: string[]): void {
   });
 }
 
-function warnOfTwins(list: unknown, path: string, key: string, warnings: string[]): void {
+function warnOfDuplicates(list: unknown, path: string, key: string, warnings: string[]): void {
   const items = listOf(list);
   if (items.length < 2) return;
   const seen = new Set<string>();
@@ -189,10 +190,10 @@ function warnOfPorts(spec: JsonMap, path: string, warnings: string[]): void {
       if (warnings.length + sameNames.length >= warningsMax) return;
       const hostIP = textOf(port['hostIP']);
       const hostPort = Number(port['hostPort'] ?? 0);
-      const place = `${String(port['containerPort'])}/${textOf(port['protocol'])}`;
+      const portKey = `${String(port['containerPort'])}/${textOf(port['protocol'])}`;
       if (hostIP !== '' && hostPort === 0)
         warnings.push(`${field}: hostIP set without hostPort: ${goPort(port)}`);
-      const others = seen.get(place) ?? [];
+      const others = seen.get(portKey) ?? [];
       for (const other of others) {
         const how =
           hostIP === other.hostIP && hostPort === other.hostPort
@@ -204,7 +205,7 @@ function warnOfPorts(spec: JsonMap, path: string, warnings: string[]): void {
                 : undefined;
         if (how !== undefined) warnings.push(`${field}: ${how} port definition with ${other.field}`);
       }
-      if (others.length < warningsMax) seen.set(place, [...others, { field, hostIP, hostPort }]);
+      if (others.length < warningsMax) seen.set(portKey, [...others, { field, hostIP, hostPort }]);
       const name = textOf(port['name']);
       const first = names.get(name);
       if (name === '') return;

@@ -2,7 +2,7 @@ import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { storageClassOf } from '../kinds/volumes.ts';
 import type { Totals } from '../pods/totals.ts';
-import { amountsOf, hasBudget, podTotals } from '../pods/totals.ts';
+import { amountsOf, hasPodLevelResources, podTotals } from '../pods/totals.ts';
 import { mustParseQuantity } from '../formats/quantity.ts';
 import type { Quantity } from '../formats/quantity.ts';
 
@@ -103,7 +103,7 @@ const podEvaluator: Evaluator = {
   problemOf(pod, limited) {
     const needed = [...limited].filter((name) => neededByContainers.has(name)).toSorted();
     const spec = mapOf(pod['spec']);
-    if (hasBudget(spec)) return undefined;
+    if (hasPodLevelResources(spec)) return undefined;
     const containers = [...listOf(spec['containers']), ...listOf(spec['initContainers'])].map(
       (container) => ({
         name: textOf(mapOf(container)['name']),

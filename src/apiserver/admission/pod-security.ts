@@ -13,7 +13,7 @@ import {
 } from '../../api/pod-security/policy.ts';
 import type { Standard } from '../../api/pod-security/policy.ts';
 import type { CheckedPod } from '../../api/pod-security/violations.ts';
-import { templatePlace } from '../../api/pods/template-path.ts';
+import { templatePath } from '../../api/pods/template-path.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { AdmissionRequest } from './attributes.ts';
@@ -53,7 +53,7 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
       (operation === 'CREATE' || operation === 'UPDATE') &&
       (resource.group === '' && resource.resource === 'pods'
         ? !ignoredSubresources.has(subresource)
-        : subresource === '' && (templatePlace(resource) !== undefined || isNamespaces(resource))),
+        : subresource === '' && (templatePath(resource) !== undefined || isNamespaces(resource))),
     async validate(request) {
       const object = request.object as unknown as JsonMap;
       if (isAbout(request, '', 'namespaces')) return checkNamespace(request, object);
@@ -61,7 +61,7 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
       if (exemptions.usernames.includes(request.user.name)) return;
       const namespace = await objects.find(namespaces, undefined, request.namespace ?? '');
       const { enforce, audit, warn } = policyOf(labelsOf(namespace), defaults);
-      const place = templatePlace(request.resource);
+      const place = templatePath(request.resource);
       const isPod = place === undefined;
       const isWatched = warn.level !== 'privileged' || audit.level !== 'privileged';
       if (!isWatched && (!isPod || enforce.level === 'privileged')) return;

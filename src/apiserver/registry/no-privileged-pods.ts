@@ -1,7 +1,7 @@
 import type { FieldError } from '../../api/validation/field-error.ts';
 import { listOf, mapOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
-import { templatePlace } from '../../api/pods/template-path.ts';
+import { templatePath } from '../../api/pods/template-path.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { withAdjustedValidation } from './adjusted-validation.ts';
 
@@ -11,7 +11,7 @@ const containerFields = ['initContainers', 'containers', 'ephemeralContainers'];
 export function withoutPrivilegedPods(resources: readonly Resource[]): readonly Resource[] {
   return resources.map((resource) => {
     const isPods = resource.group === '' && resource.resource === 'pods';
-    const place = isPods ? [] : templatePlace(resource);
+    const place = isPods ? [] : templatePath(resource);
     if (place === undefined) return resource;
     const path = [...place, 'spec'];
     return withAdjustedValidation(resource, (errors, object) => {
