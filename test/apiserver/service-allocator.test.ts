@@ -17,7 +17,7 @@ describe('cluster IPs', () => {
   it('are unique although three servers hand them out at once', async () => {
     const etcd = new StoreClient();
     const servers = await Promise.all(
-      // The same seed: all three would choose the same addresses.
+      // With the same seed, all three servers pick the same addresses.
       [1, 1, 1].map(() => Harness.start({ etcd, platform: testPlatform(7), serviceCidrs: ['10.9.0.0/27'] })),
     );
     const answers = await Promise.all(

@@ -17,13 +17,13 @@ import { memberId } from '../../src/raft/types.ts';
 import type { MemberId } from '../../src/raft/types.ts';
 import type { Result } from '../../src/base/result.ts';
 
-/** An EtcdClient over a store in memory: no Raft, no disk. Faults can be planted. */
+/** An EtcdClient on an in-memory store, without Raft or disk. Tests can inject faults. */
 export class StoreClient implements EtcdClient {
   readonly store = new Store();
   leader: MemberId = memberId('1');
-  /** Called before each transaction; may write behind its back, or throw instead of it. */
+  /** Called before each transaction. It may make a concurrent write, or throw to fail the transaction. */
   beforeTxn: ((request: TxnRequest) => void | Promise<void>) | undefined;
-  /** Called after a transaction that was applied; may throw so that its outcome is unknown to the caller. */
+  /** Called after a transaction was applied. It may throw, so that the caller does not learn the outcome. */
   afterTxn: (() => void) | undefined;
   txnCount = 0;
   readonly #watches = new Set<StoreWatch>();
@@ -129,7 +129,7 @@ class StoreWatch implements Watch {
       events: (changes, newest) => this.#later(() => events.events(changes, newest)),
       compacted: (compactRevision) => this.end({ compactRevision, reason: 'compacted' }),
     });
-    // A watch from the past is caught up at once.
+    // A watch from an earlier revision catches up at once.
     queueMicrotask(() => {
       while (store.syncWatchers()) continue;
     });
@@ -184,7 +184,7 @@ function unwrap<T>(result: Result<T, MvccError>): T {
   return result.value;
 }
 
-/** What a lost connection to the store looks like. */
+/** Returns the error of a lost connection to the store. */
 export function unavailable(): EtcdError {
   return new EtcdError('unavailable', 'etcdserver: request timed out');
 }

@@ -22,7 +22,10 @@ const pod = {
   },
 };
 
-/** A cluster may go from one form to the other, and back, with servers of both before one store. */
+/**
+ * A cluster can switch between encodings in both directions while servers with either setting share the
+ * store.
+ */
 describe('stored values', () => {
   it('are read in both forms, whichever a server writes', async () => {
     const asProtobuf = await Harness.start({ storageMediaType: 'application/vnd.kubernetes.protobuf' });
@@ -39,7 +42,8 @@ describe('stored values', () => {
     await settle();
     expect(await asProtobuf.must('GET', `${pods}/web`)).toEqual(patched);
     expect((await asProtobuf.must('GET', pods))['items']).toEqual([withoutKind(patched)]);
-    // An update that changes nothing takes the value into the writer's form (so stores are migrated), and only once.
+    // A no-op update rewrites the value in the writer's encoding, which is how stores are migrated. It does
+    // so only once.
     const touch = async (): Promise<number> => {
       await asProtobuf.patch(`${pods}/web`, { metadata: { labels: { tier: 'front' } } });
       return (await asProtobuf.etcd.range({ key })).kvs[0]!.modRevision;

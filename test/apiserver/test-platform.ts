@@ -7,7 +7,7 @@ import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { Random } from '../../src/platform/random.ts';
 
-/** A clock that moves when told to. */
+/** A clock that advances only when the test calls `advance`. */
 export class ManualClock implements Clock {
   #now = 1_800_000_000_000;
   #order = 0;
@@ -22,7 +22,7 @@ export class ManualClock implements Clock {
   }
 
   setTimer(delayMillis: number, fire: () => void): Timer {
-    // What waits for no time to pass does not wait for anybody to say that it has.
+    // A timer with no delay fires without `advance`.
     if (delayMillis === 0) {
       const immediate = setImmediate(fire);
       return { cancel: () => clearImmediate(immediate) };
@@ -47,7 +47,7 @@ export class ManualClock implements Clock {
     });
   }
 
-  /** Passes time, letting what was woken run before the next timer fires. */
+  /** Advances time, letting woken tasks run before the next timer fires. */
   async advance(millis: number): Promise<void> {
     const end = this.#now + millis;
     await settle();
@@ -66,7 +66,7 @@ export class ManualClock implements Clock {
   }
 }
 
-/** Lets everything run that waits for nothing but its turn. */
+/** Runs all tasks that are ready, without advancing time. */
 export async function settle(): Promise<void> {
   for (let i = 0; i < 8; i++) await new Promise((resolve) => setImmediate(resolve));
 }
@@ -93,7 +93,9 @@ export interface TestPlatform extends Platform {
   readonly clock: ManualClock;
 }
 
-/** `kubelet` answers what the API server asks of kubelets. */
+/**
+ * Returns a platform for tests. `kubelet` handles all outgoing HTTP requests, including those to webhooks.
+ */
 export function testPlatform(
   seed = 1,
   kubelet?: (address: Address, request: HttpRequest) => Promise<HttpResponse>,

@@ -248,7 +248,7 @@ describe('WatchList', () => {
   });
 });
 
-/** Applies a watch to a copy as an informer does. */
+/** Applies a watch's events to a copy of the state, as an informer does. */
 function replay(watch: WatchClient, from: ReadonlyMap<string, string>): Map<string, string> {
   const state = new Map(from);
   for (const { type, object } of watch.events) {
@@ -344,7 +344,7 @@ describe('any watch', () => {
   });
 });
 
-/** Passes time while something waits for the cache to find its way back to the store. */
+/** Advances time until `pending` resolves, so that the cache can reconnect to the store. */
 async function patiently<T>(h: Harness, pending: Promise<T>): Promise<T> {
   const waiting = Symbol('waiting');
   for (;;) {

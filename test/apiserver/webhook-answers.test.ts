@@ -6,7 +6,10 @@ import { settle, testPlatform } from './test-platform.ts';
 
 const group = '/apis/admissionregistration.k8s.io/v1';
 
-/** A server with the ConfigMap `old`, whose webhooks of both kinds are about ConfigMaps and namespaces. */
+/**
+ * Starts a server with the ConfigMap `old`, and with a mutating and a validating webhook for ConfigMaps and
+ * namespaces.
+ */
 async function start(response: Json): Promise<{ h: Harness; mutating: Json[]; validating: Json[] }> {
   const asked = { mutating: [] as Json[], validating: [] as Json[] };
   const platform = testPlatform(1, async (_, { path, body }) => {

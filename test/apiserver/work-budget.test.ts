@@ -20,7 +20,7 @@ function objectOf(schemas: readonly Json[], more: Json = {}): Json {
   return { type: 'object', properties: Object.fromEntries(schemas.map((one, i) => [`p${i}`, one])), ...more };
 }
 
-/** With one version for each schema. */
+/** Creates a definition with one version for each schema. */
 async function define(...specs: readonly Json[]): Promise<Answer> {
   const versions = specs.map((spec, index) => ({
     name: `v${index + 1}`,
@@ -45,7 +45,7 @@ function create(spec: unknown): Promise<Answer> {
   });
 }
 
-/** It counts as large, and is compiled at once. */
+/** Returns a pattern that is charged as large but compiles quickly. */
 const largePattern = (index: number): string => `(?:(?:${'a'.repeat(45)}){1000}){0}${index}`;
 const matching = (index: number): string => `'a'.matches('${largePattern(index)}')`;
 

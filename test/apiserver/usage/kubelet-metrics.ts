@@ -6,7 +6,10 @@ interface Container {
   readonly memoryBytes: number;
 }
 
-/** What a kubelet answers at /metrics/resource: its node uses half a processor and a gibibyte, its containers what they say. */
+/**
+ * Generates a kubelet's /metrics/resource. The node uses half a core and 1 GiB, and the containers use what
+ * they specify.
+ */
 export class KubeletMetrics {
   readonly containers: Container[] = [];
   readonly #startedAtMillis: number;

@@ -13,13 +13,16 @@ const group = '/apis/metrics.k8s.io/v1beta1';
 
 interface Lab {
   readonly h: Harness;
-  /** By host. */
+  /** Keyed by host. */
   readonly kubelets: Map<string, KubeletMetrics>;
-  /** The hosts that were asked, in that order. */
+  /** The hosts that were scraped, in order. */
   readonly asked: string[];
 }
 
-/** Nodes `a` and `b` at 10.0.0.1 and 10.0.0.2; pod `web`, of two containers, runs on `a`. */
+/**
+ * Starts a cluster with nodes `a` and `b` at 10.0.0.1 and 10.0.0.2. The pod `web` has two containers and runs
+ * on `a`.
+ */
 async function start(): Promise<Lab> {
   const asked: string[] = [];
   const kubelets = new Map<string, KubeletMetrics>();
@@ -61,7 +64,7 @@ async function start(): Promise<Lab> {
   return { h, kubelets, asked };
 }
 
-/** The answer, after the time that it takes to look twice. */
+/** Sends a request and advances the clock by the time that two scrapes take. */
 async function read({ h }: Lab, path: string, headers: Record<string, string> = {}): Promise<Json> {
   const answer = h.get(`${group}/${path}`, headers);
   await h.platform.clock.advance(1_000);
@@ -86,7 +89,7 @@ it('tells what nodes and pods use, after two looks at their kubelets', async () 
       { name: 'side', usage: { cpu: '50m', memory: '16Mi' } },
     ],
   });
-  // What was heard a moment ago is not asked for again.
+  // A recent scrape is reused.
   expect(lab.asked).toHaveLength(4);
   await lab.h.platform.clock.advance(15_000);
   expect((await read(lab, 'nodes/a'))['window']).toBe('16s');
@@ -132,7 +135,7 @@ it('is discovered while there are kubelets, and gives way to a metrics-server', 
   ]);
   const document = await h.must('GET', `/openapi/v3${group}`);
   expect(document['components'].schemas['io.k8s.metrics.v1beta1.NodeMetrics'].properties.usage).toBeDefined();
-  // Whoever installs a metrics-server makes the APIService: there must be none yet.
+  // Installing a metrics-server creates this APIService, so it must not exist yet.
   const apiServices = '/apis/apiregistration.k8s.io/v1/apiservices';
   await h.must('POST', apiServices, {
     metadata: { name: 'v1beta1.metrics.k8s.io' },

@@ -11,7 +11,7 @@ const path = '/api/v1/componentstatuses';
 const warning = '299 - "v1 ComponentStatus is deprecated in v1.19+"';
 const refused = 'connect ECONNREFUSED';
 
-/** The scheduler answers with `status`; nobody is where the controller manager should be. */
+/** The scheduler responds with `status`, and the controller manager is not running. */
 function start(status = 200, etcd = new StoreClient()): Promise<Harness> {
   const platform = testPlatform(1, async ({ port }) => {
     if (port !== 10_259) throw new NetworkError('ECONNREFUSED', refused);
