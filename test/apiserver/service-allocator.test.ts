@@ -14,7 +14,7 @@ const service = (name: string, spec: Json = {}): Json => ({
 });
 
 describe('cluster IPs', () => {
-  it('are unique although three servers hand them out at once', async () => {
+  it('are unique when three servers allocate concurrently', async () => {
     const etcd = new StoreClient();
     const servers = await Promise.all(
       // With the same seed, all three servers pick the same addresses.
@@ -36,7 +36,7 @@ describe('cluster IPs', () => {
     expect((await servers[2]!.must('POST', services, service('one-more')))['spec'].clusterIP).toBe(ips[4]);
   });
 
-  it('are those asked for, if they are free and in range', async () => {
+  it('can be requested if they are free and in range', async () => {
     const h = await Harness.start();
     const asked = await h.must('POST', services, service('a', { clusterIP: '10.96.0.10' }));
     expect(asked['spec']).toMatchObject({ clusterIP: '10.96.0.10', clusterIPs: ['10.96.0.10'] });
@@ -51,7 +51,7 @@ describe('cluster IPs', () => {
     );
   });
 
-  it('stay with their service, and go with it', async () => {
+  it('are kept on update and freed on deletion', async () => {
     const h = await Harness.start();
     const { spec } = await h.must('POST', services, service('a'));
     const updated = await h.must('PUT', `${services}/a`, service('a', { ports: [{ port: 81 }] }));
@@ -66,11 +66,11 @@ describe('cluster IPs', () => {
   });
 });
 
-describe('services with addresses of two families', () => {
+describe('dual-stack services', () => {
   const serviceCidrs = ['10.96.0.0/16', 'fd00:10:96::/112'];
   const ipsOf = ({ spec }: Json): unknown => [spec.ipFamilyPolicy, spec.ipFamilies, spec.clusterIPs.length];
 
-  it('have as many as they ask for, the first family first', async () => {
+  it('get the requested IP families, with the primary family first', async () => {
     const h = await Harness.start({ serviceCidrs });
     const make = (name: string, spec: Json) => h.must('POST', services, service(name, spec));
     expect(ipsOf(await make('a', {}))).toEqual(['SingleStack', ['IPv4'], 1]);
@@ -88,7 +88,7 @@ describe('services with addresses of two families', () => {
     );
   });
 
-  it('get another later, and give it back', async () => {
+  it('can add and release a second cluster IP', async () => {
     const h = await Harness.start({ serviceCidrs });
     const { spec } = await h.must('POST', services, service('a'));
     const patched = async (ipFamilyPolicy: string) =>
@@ -101,13 +101,13 @@ describe('services with addresses of two families', () => {
     expect(claimed.count).toBe(1);
   });
 
-  it('keep both when they are replaced by one that says nothing of families', async () => {
+  it('keep both IPs when they are replaced by an object without IP families', async () => {
     const h = await Harness.start({ serviceCidrs });
     const { spec } = await h.must('POST', services, service('a', { ipFamilyPolicy: 'PreferDualStack' }));
     expect((await h.must('PUT', `${services}/a`, service('a')))['spec']).toEqual(spec);
   });
 
-  it('neither change the second nor lose it while they want two', async () => {
+  it('cannot change or drop the second IP while they are dual-stack', async () => {
     const h = await Harness.start({ serviceCidrs });
     const clusterIPs = ['10.96.0.5', 'fd00:10:96::5'];
     await h.must(
@@ -125,7 +125,7 @@ describe('services with addresses of two families', () => {
     expect(await refusalOf({ ipFamilies: ['IPv4'] })).toMatch(/to release the secondary IP family$/);
   });
 
-  it('are not single-stack, not even without address and selector', async () => {
+  it('cannot be SingleStack with two families, even if headless and without a selector', async () => {
     const h = await Harness.start({ serviceCidrs });
     const spec = { clusterIP: 'None', ipFamilyPolicy: 'SingleStack', ipFamilies: ['IPv4', 'IPv6'] };
     expect((await h.call('POST', services, service('a', spec))).text).toContain(
@@ -133,7 +133,7 @@ describe('services with addresses of two families', () => {
     );
   });
 
-  it('come from ranges that are added while the server runs', async () => {
+  it('get addresses from ServiceCIDRs that are added at run time', async () => {
     const h = await Harness.start({ serviceCidrs: ['10.9.0.0/30'] });
     await h.must('POST', services, service('a'));
     await h.must('POST', services, service('b'));
@@ -152,7 +152,7 @@ describe('node ports', () => {
   const nodePortOf = ({ json }: { json: Json }): number => json['spec'].ports[0].nodePort as number;
   const withPort = (nodePort?: number): Json => ({ type: 'NodePort', ports: [{ port: 80, nodePort }] });
 
-  it('are in their range, and given once', async () => {
+  it('are in range and unique', async () => {
     const h = await Harness.start();
     const asked = await h.call('POST', services, service('a', withPort(30_001)));
     expect([asked.status, nodePortOf(asked)]).toEqual([201, 30_001]);
@@ -168,7 +168,7 @@ describe('node ports', () => {
     expect((await h.call('POST', services, service('b', withPort(30_001)))).status).toBe(201);
   });
 
-  it('stay while the type needs them, and go with it', async () => {
+  it('are kept while the service type needs them, and then freed', async () => {
     const h = await Harness.start();
     const made = await h.call('POST', services, service('a', withPort()));
     const nodePort = nodePortOf(made);
@@ -185,7 +185,7 @@ describe('node ports', () => {
     expect(spec.ports[0].nodePort).toBe(spec.ports[1].nodePort);
   });
 
-  it('serve health checks of balancers that keep to local pods', async () => {
+  it('include a health check port for load balancers with a Local traffic policy', async () => {
     const h = await Harness.start();
     const balancer = { type: 'LoadBalancer', externalTrafficPolicy: 'Local' };
     const { spec } = await h.must('POST', services, service('lb', balancer));
@@ -194,7 +194,7 @@ describe('node ports', () => {
   });
 });
 
-it('the port for health checks is in the range, and serves nothing else', async () => {
+it('the health check node port must be in range and cannot be shared', async () => {
   const h = await Harness.start();
   const local = (healthCheckNodePort: number): Json => ({
     type: 'LoadBalancer',
@@ -216,7 +216,7 @@ it('the port for health checks is in the range, and serves nothing else', async 
   expect(await change(at(30_002))).toContain('already allocated');
 });
 
-it('a balancer that wants no node ports can give them back', async () => {
+it('a load balancer that stops allocating node ports can release them', async () => {
   const h = await Harness.start();
   const ports = [{ port: 80, nodePort: 30_001 }];
   await h.must('POST', services, service('a', { type: 'LoadBalancer', ports }));
@@ -224,7 +224,7 @@ it('a balancer that wants no node ports can give them back', async () => {
   expect((await h.call('POST', services, service('b', { type: 'NodePort', ports }))).status).toBe(201);
 });
 
-it('the address of a balancer has its mode by default only for who says that it is a balancer', async () => {
+it('ipMode is defaulted only if the submitted object has the type LoadBalancer', async () => {
   const h = await Harness.start();
   const made = await h.must('POST', services, service('a', { type: 'LoadBalancer' }));
   const status = { loadBalancer: { ingress: [{ ip: '192.0.2.1' }] } };

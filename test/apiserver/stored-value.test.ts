@@ -27,7 +27,7 @@ const pod = {
  * store.
  */
 describe('stored values', () => {
-  it('are read in both forms, whichever a server writes', async () => {
+  it('are read in both encodings, whichever one a server writes', async () => {
     const asProtobuf = await Harness.start({ storageMediaType: 'application/vnd.kubernetes.protobuf' });
     const asJson = await Harness.start({ etcd: asProtobuf.etcd });
     const made = await asProtobuf.must('POST', pods, pod);

@@ -27,7 +27,7 @@ const controller: Json = {
 };
 
 describe('pods/binding', () => {
-  it('gives a pod to one node, once, however many schedulers race', async () => {
+  it('assigns a pod to exactly one node when schedulers race', async () => {
     const h = await Harness.start();
     await h.must('POST', pods, pod('p'));
     const nodes = ['n1', 'n2', 'n3', 'n4'];
@@ -44,7 +44,7 @@ describe('pods/binding', () => {
     expect(bound['status'].conditions).toMatchObject([{ type: 'PodScheduled', status: 'True' }]);
   });
 
-  it('refuses pods that end, that are missing, or that are another one', async () => {
+  it('rejects a pod that is terminating, missing or has another UID', async () => {
     const h = await Harness.start();
     expect((await h.call('POST', `${pods}/p/binding`, binding('n1'))).status).toBe(404);
     await h.must('POST', pods, pod('p', { finalizers: ['example.com/x'] }));
@@ -59,7 +59,7 @@ describe('pods/binding', () => {
 });
 
 describe('status', () => {
-  it('and spec are written apart', async () => {
+  it('and spec are written separately', async () => {
     const h = await Harness.start();
     const created = await h.must('POST', pods, {
       ...pod('p'),
@@ -77,7 +77,7 @@ describe('status', () => {
     expect((await h.get(`${pods}/p/status`)).json['status'].podIP).toBe('10.0.0.1');
   });
 
-  it('can be patched where discovery says that there is one', async () => {
+  it('can be patched for the resources that list it in discovery', async () => {
     const h = await Harness.start();
     const core = await h.must('GET', '/api/v1');
     const objects: Record<string, Json> = {
@@ -103,14 +103,14 @@ describe('status', () => {
     }
   });
 
-  it('that comes without labels leaves those of the template to a kind that has them by default', async () => {
+  it('without labels keeps the labels that default from the template', async () => {
     const h = await Harness.start();
     const { metadata } = await h.must('POST', controllers, controller);
     const written = await h.must('PUT', `${controllers}/web/status`, { metadata: { name: 'web' } });
     expect(written['metadata'].labels).toEqual(metadata.labels);
   });
 
-  it('does not count as a change of what is wanted', async () => {
+  it('does not increment the generation', async () => {
     const h = await Harness.start();
     await h.must('POST', controllers, controller);
     const status = await h.patch(`${controllers}/web/status`, { status: { replicas: 2 } });
@@ -132,11 +132,11 @@ describe('scale', () => {
     [{ labels: { 'a b': 'c' } }, 422],
     [{ finalizers: ['plain'] }, 422],
     [{ uid: 'other' }, 409],
-  ])('with %j in its metadata is refused', async (metadata, status) => {
+  ])('with %j in its metadata is rejected', async (metadata, status) => {
     expect((await h.patch(`${controllers}/web/scale`, { metadata })).status).toBe(status);
   });
 
-  it('shows and sets the replicas', async () => {
+  it('reads and sets the replicas', async () => {
     const scale = await h.must('GET', `${controllers}/web/scale`);
     expect(scale).toMatchObject({
       kind: 'Scale',
@@ -160,7 +160,7 @@ describe('scale', () => {
 });
 
 describe('pods/log', () => {
-  it('is what the kubelet of the node sends, as it sends it', async () => {
+  it('streams the response of the kubelet', async () => {
     const asked: [Address, HttpRequest][] = [];
     const h = await Harness.start({
       more: { kubelets: { addressTypes: ['ExternalIP', 'InternalIP'] } },
@@ -210,7 +210,7 @@ it.each([
   'servicecidrs/status',
   'validatingadmissionpolicies/status',
   'volumeattachments/status',
-])('%s has no say in the metadata', async (what) => {
+])('%s cannot change the metadata', async (what) => {
   const [plural, subresource] = what.split('/');
   const { collection, name, object } = specimens.find(({ resource }) => resource.resource === plural)!;
   const h = await Harness.start();
@@ -227,7 +227,7 @@ it.each([
   expect(JSON.stringify({ ...json['metadata'], managedFields: [] })).not.toContain('stray');
 });
 
-it('a pod that waits at a gate is not bound', async () => {
+it('a pod with a scheduling gate cannot be bound', async () => {
   const h = await Harness.start();
   await h.must('POST', pods, pod('p', { spec: { schedulingGates: [{ name: 'quota' }] } }));
   expect((await h.call('POST', `${pods}/p/binding`, binding('n1'))).json).toMatchObject({
@@ -236,7 +236,7 @@ it('a pod that waits at a gate is not bound', async () => {
   });
 });
 
-it('namespaces/finalize checks what it is given, and takes the metadata too', async () => {
+it('namespaces/finalize validates its input and also updates the metadata', async () => {
   const h = await Harness.start();
   const path = '/api/v1/namespaces/a';
   await h.must('POST', '/api/v1/namespaces', { metadata: { name: 'a', finalizers: ['example.com/held'] } });
@@ -248,7 +248,7 @@ it('namespaces/finalize checks what it is given, and takes the metadata too', as
   ]);
 });
 
-it('forwards no more ports in base64 than digits can name channels for', async () => {
+it('limits port-forward in base64 to the ports that single-digit channels allow', async () => {
   const h = await Harness.start();
   await h.must('POST', pods, pod('p'));
   const headers = {

@@ -37,7 +37,7 @@ it.each<[string, string, string, (text: string) => string]>([
 it.each([
   ['yaml', 'POST', ''],
   ['apply-patch+yaml', 'PATCH', '/b'],
-])('half a surrogate pair in %s is refused', async (type, method, name) => {
+])('half a surrogate pair in %s is rejected', async (type, method, name) => {
   for (const half of [String.raw`\ud800`, String.raw`\U0000dc00`]) {
     const { json } = await send(method, name, type, `\n${whole(half)}`);
     expect(json['message']).toContain('yaml: line 2: found invalid Unicode character escape code');

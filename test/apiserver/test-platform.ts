@@ -101,7 +101,7 @@ export function testPlatform(
   kubelet?: (address: Address, request: HttpRequest) => Promise<HttpResponse>,
 ): TestPlatform {
   const refuse = (): never => {
-    throw new Error('not in this test');
+    throw new Error('not available in this test');
   };
   return {
     hostname: 'test',

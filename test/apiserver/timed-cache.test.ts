@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { TimedCache } from '../../src/apiserver/timed-cache.ts';
 import { testPlatform } from './test-platform.ts';
 
-it('keeps nothing under a key that a client made long', () => {
+it('does not cache under an oversized key', () => {
   const cache = new TimedCache<number>(testPlatform().clock);
   const keys = ['short', 'x'.repeat(100_000)];
   for (const key of keys) cache.set(key, 1, 1_000);

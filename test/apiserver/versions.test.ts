@@ -5,7 +5,7 @@ import { Harness } from './harness.ts';
 const at = (version: string): string =>
   `/apis/autoscaling/${version}/namespaces/default/horizontalpodautoscalers`;
 
-it('a kind of two versions is one object, whichever way it is read or written', async () => {
+it('a kind with two versions is one object, whichever version reads or writes it', async () => {
   const h = await Harness.start();
   const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'd' };
   await h.must('POST', at('v2'), {

@@ -13,7 +13,7 @@ describe('a watch', () => {
     h = await Harness.start();
   });
 
-  it('from nothing tells what is there, then what happens', async () => {
+  it('without a resourceVersion sends the current objects, then changes', async () => {
     await h.must('POST', configMaps, configMap('a'));
     const watch = await h.watch(`${configMaps}?watch=true`);
     await settle();
@@ -37,7 +37,7 @@ describe('a watch', () => {
     expect(watch.summary()).toEqual(['ADDED b', 'ADDED c']);
   });
 
-  it('from a later resourceVersion than this server knows waits for it', async () => {
+  it('from a future resourceVersion waits for it', async () => {
     const future = h.etcd.store.revision + 2;
     const watch = await h.watch(`${configMaps}?watch=1&resourceVersion=${future}`);
     for (const name of ['a', 'b', 'c']) await h.must('POST', configMaps, configMap(name));
@@ -69,7 +69,7 @@ describe('a watch', () => {
     expect(all.summary()).toEqual(['ADDED a', 'ADDED b']);
   });
 
-  it('of a namespace shows nothing of another whose name begins alike', async () => {
+  it('of a namespace shows nothing of another whose name has the same prefix', async () => {
     const { metadata } = await h.must('POST', '/api/v1/namespaces', { metadata: { name: 'default-2' } });
     const live = await h.watch(`${configMaps}?watch=1`);
     await h.must('POST', '/api/v1/namespaces/default-2/configmaps', configMap('theirs'));
@@ -96,7 +96,7 @@ describe('a watch', () => {
     ]);
   });
 
-  it('goes on over a broken store watch, without gap or repetition', async () => {
+  it('continues after a broken store watch, without gaps or duplicates', async () => {
     const watch = await h.watch(`${configMaps}?watch=1`);
     await h.must('POST', configMaps, configMap('a'));
     await settle();
@@ -108,7 +108,7 @@ describe('a watch', () => {
     expect(watch.summary()).toEqual(['ADDED a', 'ADDED b', 'ADDED c']);
   });
 
-  it('ends with 410 when the store forgot what happened meanwhile', async () => {
+  it('ends with 410 if the store compacted the missed changes', async () => {
     const watch = await h.watch(`${configMaps}?watch=1`);
     h.etcd.breakWatches();
     await settle();
@@ -150,7 +150,7 @@ describe('a watch', () => {
     expect(resumed.events).toHaveLength(watcherQueueMax + 1);
   });
 
-  it('ends at its timeout, with a bookmark shortly before if wanted', async () => {
+  it('ends at its timeout, after a bookmark if bookmarks are allowed', async () => {
     const watch = await h.watch(
       `${configMaps}?watch=1&resourceVersion=${h.etcd.store.revision}&allowWatchBookmarks=true&timeoutSeconds=100`,
     );
@@ -174,7 +174,7 @@ describe('a watch', () => {
     expect(watch.ended).toBe(true);
   });
 
-  it('lets go of what it holds when the client leaves, even unread', async () => {
+  it('releases its resources when the client disconnects, even if it was never read', async () => {
     const response = await h.respond('GET', `${configMaps}?watch=1`);
     await (response.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]().return?.();
     await h.must('POST', configMaps, configMap('a'));
@@ -184,7 +184,7 @@ describe('a watch', () => {
     expect(watch.ended).toBe(true);
   });
 
-  it('shows tables when asked, the columns once', async () => {
+  it('sends Tables on request, with the column definitions once', async () => {
     await h.must('POST', configMaps, configMap('a'));
     const watch = await h.watch(`${configMaps}?watch=1`, {
       accept: 'application/json;as=Table;v=v1;g=meta.k8s.io',
@@ -220,7 +220,7 @@ describe('WatchList', () => {
     expect(watch.summary().slice(2)).toEqual(['ADDED b']);
   });
 
-  it('is what a watch from nothing is taken for', async () => {
+  it('is the default for a watch without a resourceVersion', async () => {
     const h = await Harness.start();
     await h.must('POST', configMaps, configMap('a'));
     const watch = await h.watch(`${configMaps}?watch=true&allowWatchBookmarks=true`);
@@ -228,7 +228,7 @@ describe('WatchList', () => {
     expect(watch.summary()).toEqual(['ADDED a', 'BOOKMARK']);
   });
 
-  it('refuses what makes no sense', async () => {
+  it('rejects invalid combinations of options', async () => {
     const h = await Harness.start();
     const refused = [
       'watch=1&sendInitialEvents=true',
@@ -239,7 +239,7 @@ describe('WatchList', () => {
     for (const text of refused) expect((await h.get(`${configMaps}?${text}`)).status, text).toBe(422);
   });
 
-  it('waits for the asked revision, and says so when it does not come', async () => {
+  it('waits for the requested revision, and times out if it is not reached', async () => {
     const h = await Harness.start();
     const pending = h.call('GET', `${configMaps}?${query}&resourceVersion=99999999`);
     await h.platform.clock.advance(4_000);
@@ -254,7 +254,7 @@ function replay(watch: WatchClient, from: ReadonlyMap<string, string>): Map<stri
   for (const { type, object } of watch.events) {
     const { name, resourceVersion } = object['metadata'] as { name: string; resourceVersion: string };
     if (type === 'DELETED') {
-      expect(state.delete(name), `${name} was there`).toBe(true);
+      expect(state.delete(name), `${name} existed`).toBe(true);
     } else if (type === 'ADDED' || type === 'MODIFIED') {
       expect(state.has(name), `${type} ${name}`).toBe(type === 'MODIFIED');
       state.set(name, resourceVersion);
@@ -291,7 +291,7 @@ const step = fc.oneof(
 );
 
 describe('any watch', () => {
-  it('applied to where it started equals the list', async () => {
+  it('applied to its initial state equals the list', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 25 }), async (steps) => {
         const h = await Harness.start();

@@ -59,7 +59,7 @@ describe('the patch of a webhook', () => {
     expect((await h.patch(`${configMaps}/old`, { data: { a: 'b' } })).status).toBe(status);
   });
 
-  it('cannot take from an object what the server gave it', async () => {
+  it('cannot remove the metadata that the server sets', async () => {
     const given = { namespace: 'default', uid: expect.any(String), creationTimestamp: expect.any(String) };
     const { h } = await start(setting('/metadata', { name: 'old' }));
     expect((await h.patch(`${configMaps}/old`, { data: { a: 'b' } })).json['metadata']).toMatchObject(given);
@@ -68,7 +68,7 @@ describe('the patch of a webhook', () => {
   });
 });
 
-describe('the answer of a webhook', () => {
+describe('the response of a webhook', () => {
   it('cannot put an integer beyond 2^53 into a built-in field', async () => {
     const patch = btoa('[{"op": "add", "path": "/metadata/generation", "value": 9007199254740993}]');
     const { h } = await start({ patchType: 'JSONPatch', patch });
@@ -82,15 +82,15 @@ describe('the answer of a webhook', () => {
     { allowed: false, status: { details: { retryAfterSeconds: '1\n' } } },
     { patchType: 'JSONPatch', patch: '!!' },
     { patchType: 'JSONPatch', patch: Buffer.from('{}').toString('base64') },
-  ])('is none when it is %j', async (response) => {
+  ])('is invalid if it is %j', async (response) => {
     const { h } = await start(response);
     const { status, json } = await h.call('POST', configMaps, configMap('a'));
     expect([status, json['message']]).toEqual([500, expect.stringContaining('failed calling webhook')]);
   });
 });
 
-describe('a webhook is shown', () => {
-  it('a namespace as if it were in itself', async () => {
+describe('a webhook receives', () => {
+  it('a Namespace with its own name as the namespace', async () => {
     const { h, validating } = await start({});
     await h.must('POST', '/api/v1/namespaces', { metadata: { name: 'n' } });
     expect(validating).toMatchObject([{ name: 'n', namespace: 'n' }]);
@@ -108,7 +108,7 @@ describe('a webhook is shown', () => {
     });
   });
 
-  it('the options as the client said them', async () => {
+  it('the options as the client sent them', async () => {
     const { h, validating } = await start({});
     await h.must('POST', configMaps, configMap('a'));
     await h.patch(`${configMaps}/a?fieldManager=m&fieldValidation=Strict`, { data: { a: 'b' } });
@@ -121,7 +121,7 @@ describe('a webhook is shown', () => {
     ]);
   });
 
-  it('nothing that the server gives a new object while it may change it', async () => {
+  it('no server-generated metadata of a new object during mutation', async () => {
     const { h, mutating, validating } = await start(setting('/metadata', { generateName: 'a-' }));
     const { metadata } = await h.must('POST', configMaps, { metadata: { generateName: 'a-' } });
     expect(Object.keys(mutating[0]!['object'].metadata)).toEqual([
@@ -133,19 +133,19 @@ describe('a webhook is shown', () => {
     expect(validating[0]!['object'].metadata).toMatchObject({ name, uid, creationTimestamp });
   });
 
-  it('the name that another gave the object', async () => {
+  it('the name that an earlier webhook set', async () => {
     const { h, validating } = await start(setting('/metadata/name', 'b'));
     await h.must('POST', configMaps, configMap('a'));
     expect(validating).toMatchObject([{ name: 'a', object: { metadata: { name: 'b' } } }]);
   });
 });
 
-describe('a webhook is asked once', () => {
+describe('a webhook is called once', () => {
   it.each([
-    ['a change that it refuses', false, 'PUT', 400],
-    ['a deletion that it refuses', false, 'DELETE', 400],
-    ['a change that is none', true, 'PUT', 200],
-  ])('about %s', async (_, allowed, method, status) => {
+    ['an update that it denies', false, 'PUT', 400],
+    ['a deletion that it denies', false, 'DELETE', 400],
+    ['a no-op update', true, 'PUT', 200],
+  ])('for %s', async (_, allowed, method, status) => {
     const { h, mutating } = await start({ allowed });
     const body = method === 'PUT' ? configMap('old') : undefined;
     expect((await h.call(method, `${configMaps}/old`, body)).status).toBe(status);

@@ -49,17 +49,17 @@ function create(spec: unknown): Promise<Answer> {
 const largePattern = (index: number): string => `(?:(?:${'a'.repeat(45)}){1000}){0}${index}`;
 const matching = (index: number): string => `'a'.matches('${largePattern(index)}')`;
 
-it('refuses large patterns of all versions together, also when they are compiled already', async () => {
+it('rejects large patterns across all versions, even if they are already compiled', async () => {
   const specs = many(3, (index) => ({ ...text, pattern: largePattern(index) }));
   expect((await define(...specs)).text).toContain(`spec: ${tooMuch}`);
   expect((await define(...specs)).text).toContain(`spec: ${tooMuch}`);
 });
 
-it('counts a pattern once, however often it stands there', async () => {
+it('charges a repeated pattern once', async () => {
   expect((await define(objectOf(many(500, () => ({ ...text, pattern: largePattern(0) }))))).status).toBe(201);
 });
 
-it('takes hundreds of ordinary patterns and rules', async () => {
+it('accepts hundreds of ordinary patterns and rules', async () => {
   const rule = "!has(self.p0) || self.p0 == 'Exact' || self.p0.startsWith('/') && !self.p0.contains('//')";
   const field = (index: number): Json =>
     objectOf([{ ...text, maxLength: 253, pattern: `^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?/${index}$` }], {
@@ -68,7 +68,7 @@ it('takes hundreds of ordinary patterns and rules', async () => {
   expect((await define(objectOf(many(300, field)))).status).toBe(201);
 });
 
-it('refuses a megabyte of rules', async () => {
+it('rejects a megabyte of rules', async () => {
   const rules = many(12, () => ({ rule: `self${' '.repeat(90_000)}` }));
   expect((await define({ type: 'boolean', 'x-kubernetes-validations': rules })).text).toContain(tooMuch);
 });
@@ -86,7 +86,7 @@ it.each([
   ['resource.k8s.io/v1/deviceclasses', { spec: { selectors } }],
   ['resource.k8s.io/v1/namespaces/default/resourceclaims', { spec: claim }],
   ['resource.k8s.io/v1/namespaces/default/resourceclaimtemplates', { spec: { spec: claim } }],
-])('refuses many large patterns in %s', async (path, body) => {
+])('rejects many large patterns in %s', async (path, body) => {
   const answer = await h.call('POST', `/apis/${path}`, { metadata: { name: 'a' }, ...body });
   expect(answer.text).toContain(tooMuch);
 });
@@ -96,19 +96,19 @@ it('does not repeat a long enum for each item of a list', async () => {
   expect((await create(many(1000, () => 'b'))).text).toContain(tooMuch);
 });
 
-it('ends a match by what it does, not by what it might', async () => {
+it('limits a pattern match by its actual work, not its worst case', async () => {
   await define({ ...text, pattern: '[a-z]{1,1000}!' });
   expect((await create('a'.repeat(50_000))).text).toContain(tooMuch);
   expect((await create(`${'1'.repeat(500_000)}a!`)).status).toBe(201);
 });
 
-it('refuses an object that its defaults would make huge', async () => {
+it('rejects an object that its defaults would make huge', async () => {
   await define({ type: 'array', items: objectOf([{ ...text, default: 'a'.repeat(10_000) }]) });
   expect((await create(many(400, () => ({})))).status).toBe(413);
   expect((await create(many(400, () => ({ p0: 'given' })))).status).toBe(201);
 });
 
-it('refuses an object whose defaults have defaults without end', async () => {
+it('rejects an object whose nested defaults grow exponentially', async () => {
   let schema: Json = text;
   for (let level = 0; level < 6; level++)
     schema = { type: 'array', items: objectOf([schema]), default: many(100, () => ({})) };
@@ -116,11 +116,11 @@ it('refuses an object whose defaults have defaults without end', async () => {
   expect((await create(undefined)).status).toBe(413);
 });
 
-it('refuses a definition with very many versions', async () => {
+it('rejects a definition with very many versions', async () => {
   expect((await define(...many(101, () => text))).text).toContain('spec.versions: Too many: 101');
 });
 
-it('refuses a strategic merge patch that merges into one large item again and again', async () => {
+it('rejects a strategic merge patch that repeatedly merges into one large item', async () => {
   const env = many(10, (index) => ({ name: 'a'.repeat(50_000) + index }));
   await h.must('POST', pods, pod('a', { spec: { containers: [{ name: 'c', image: 'i', env }] } }));
   const containers = many(100, () => ({ name: 'c', env: [] }));
@@ -128,7 +128,7 @@ it('refuses a strategic merge patch that merges into one large item again and ag
   expect(answer.json).toMatchObject({ code: 400, message: 'the patch takes too much work to merge' });
 });
 
-it('does not look for a thousand defaults in each of very many items', async () => {
+it('rejects very many items that each need a thousand default lookups', async () => {
   await define({ type: 'array', items: objectOf(many(1000, () => objectOf([{ ...text, default: 'a' }]))) });
   expect((await create(many(7000, () => ({})))).status).toBe(413);
 });

@@ -4,7 +4,7 @@ import { readYaml } from '../../src/api/schema/yaml-reader.ts';
 import { yaml } from '../../src/apiserver/serialization/yaml.ts';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 
-it('writes twice what is there twice', () => {
+it('writes a shared value twice, without an alias', () => {
   const amounts = { cpu: '4' };
   const node = { status: { capacity: amounts, allocatable: amounts } };
   expect(decodeUtf8(yaml.encode(node))).toBe(
@@ -22,12 +22,12 @@ it.each([
     'alias count',
   ],
   ['a key that is a map', '{{a: 1}: 1}', 'invalid map key'],
-])('refuses to read %s', (_, text, words) => {
+])('rejects %s', (_, text, words) => {
   const read = readYaml(text);
   expect(read.ok ? 'read' : read.error).toContain(words);
 });
 
-it('reads tagged values as what JSON has', () => {
+it('reads tagged values as their JSON equivalents', () => {
   const read = readYaml('[!!omap [a: 1], !!set {a}, !!binary aGk=, !!timestamp 2001-01-01, {<<: {a: 1}}]');
   expect(read.ok && read.value.value).toEqual([[{ a: 1 }], { a: null }, 'hi', '2001-01-01', { a: 1 }]);
 });

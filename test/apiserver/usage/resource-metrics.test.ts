@@ -71,7 +71,7 @@ async function read({ h }: Lab, path: string, headers: Record<string, string> = 
   return (await answer).json;
 }
 
-it('tells what nodes and pods use, after two looks at their kubelets', async () => {
+it('reports the usage of nodes and pods after two scrapes', async () => {
   const lab = await start();
   const { items, ...list } = await read(lab, 'nodes');
   expect(list).toMatchObject({ kind: 'NodeMetricsList', apiVersion: 'metrics.k8s.io/v1beta1' });
@@ -95,7 +95,7 @@ it('tells what nodes and pods use, after two looks at their kubelets', async () 
   expect((await read(lab, 'nodes/a'))['window']).toBe('16s');
 });
 
-it('asks only those kubelets that have selected pods', async () => {
+it('scrapes only the kubelets of the selected pods', async () => {
   const lab = await start();
   expect((await read(lab, 'pods?labelSelector=app%3Dother'))['items']).toEqual([]);
   expect(lab.asked).toEqual([]);
@@ -103,7 +103,7 @@ it('asks only those kubelets that have selected pods', async () => {
   expect(new Set(lab.asked)).toEqual(new Set(['10.0.0.1']));
 });
 
-it('leaves out what does not answer, and does not ask it again at once', async () => {
+it('omits a node whose scrape fails, and does not retry it at once', async () => {
   const lab = await start();
   lab.kubelets.delete('10.0.0.2');
   expect((await read(lab, 'nodes'))['items']).toMatchObject([{ metadata: { name: 'a' } }]);
@@ -114,7 +114,7 @@ it('leaves out what does not answer, and does not ask it again at once', async (
   expect(lab.asked.filter((host) => host === '10.0.0.2')).toHaveLength(1);
 });
 
-it('shows a table', async () => {
+it('responds with a Table', async () => {
   const accept = 'application/json;as=Table;v=v1;g=meta.k8s.io';
   const { columnDefinitions, rows } = await read(await start(), 'pods', { accept });
   expect((columnDefinitions as Json[]).map(({ name }) => name as string)).toEqual([
@@ -126,7 +126,7 @@ it('shows a table', async () => {
   expect(rows[0].cells).toEqual(['web', '300m', '80Mi', '1s']);
 });
 
-it('is discovered while there are kubelets, and gives way to a metrics-server', async () => {
+it('is in discovery while there are kubelets, and yields to a metrics-server', async () => {
   const { h } = await start();
   const { resources } = await h.must('GET', group);
   expect(resources).toMatchObject([
@@ -157,7 +157,7 @@ it('is discovered while there are kubelets, and gives way to a metrics-server', 
   });
 });
 
-it.each(['NaN', '+Inf', '1e308'])('has no point of a kubelet that says %s', (amount) => {
+it.each(['NaN', '+Inf', '1e308'])('ignores a sample with the value %s', (amount) => {
   const text = `node_cpu_usage_seconds_total 1\nnode_memory_working_set_bytes ${amount}\n`;
   expect(readKubeletMetrics(text, 0).node).toBeUndefined();
 });

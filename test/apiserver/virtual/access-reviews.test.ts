@@ -19,7 +19,7 @@ it.each([
   ],
   [{ labelSelector: { rawSelector: '((' } }, 201, 'labelSelector ignored due to parse error'],
   [{ labelSelector: { requirements: [known, unknown] } }, 201, 'labelSelector partially ignored'],
-])('an access review of %j is answered with %d: %s', async (resourceAttributes, status, words) => {
+])('an access review of %j returns %d: %s', async (resourceAttributes, status, words) => {
   const h = await Harness.start();
   const path = '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';
   const answer = await h.call('POST', path, { spec: { resourceAttributes } });

@@ -23,7 +23,7 @@ function start(status = 200, etcd = new StoreClient()): Promise<Harness> {
 const healthy = (status: string, more: Json) => [{ type: 'Healthy', status, ...more }];
 const away = { message: `Get "https://127.0.0.1:10257/healthz": ${refused}` };
 
-it('asks the parts of the control plane how they are', async () => {
+it('probes the control plane components', async () => {
   const h = await start();
   const { json, headers } = await h.get(path);
   expect(headers['warning']).toBe(warning);
@@ -41,7 +41,7 @@ it('asks the parts of the control plane how they are', async () => {
   expect(selected.json['items']).toEqual([json['items'][2]]);
 });
 
-it('shows one of them, also as a table', async () => {
+it('returns one component, also as a Table', async () => {
   const h = await start(500);
   expect((await h.get(`${path}/scheduler`)).json).toEqual({
     kind: 'ComponentStatus',
@@ -54,7 +54,7 @@ it('shows one of them, also as a table', async () => {
   expect(table['rows'][0].cells).toEqual(['etcd-0', 'Healthy', 'ok', '']);
 });
 
-it('says what is wrong with the store', async () => {
+it('reports an unhealthy store', async () => {
   const etcd = new StoreClient();
   const h = await start(200, etcd);
   etcd.leader = noMember;
@@ -62,7 +62,7 @@ it('says what is wrong with the store', async () => {
   expect(json['conditions']).toEqual(healthy('False', { error: 'etcd has no leader' }));
 });
 
-it('refuses what cannot be done with them', async () => {
+it('rejects unknown components and unsupported verbs', async () => {
   const h = await start();
   const unknown = await h.get(`${path}/constructor`);
   expect(unknown).toMatchObject({ status: 500, json: { message: 'Component not found: constructor' } });
