@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 
 import { EtcdError, requestTooLargeError } from '../../src/etcd/errors.ts';
 import { Harness } from './harness.ts';
-import type { Answer, Json } from './harness.ts';
+import type { TestResponse, Json } from './harness.ts';
 import { settle } from './test-platform.ts';
 
 const configMaps = '/api/v1/namespaces/default/configmaps';
@@ -13,7 +13,7 @@ beforeEach(async () => {
   h = await Harness.start();
 });
 
-function apply(path: string, body: Json, query = 'fieldManager=me'): Promise<Answer> {
+function apply(path: string, body: Json, query = 'fieldManager=me'): Promise<TestResponse> {
   const headers = { 'content-type': 'application/apply-patch+yaml' };
   return h.call('PATCH', `${path}?${query}`, body, { headers });
 }
@@ -32,7 +32,7 @@ const template = (containers: readonly Json[]): Json => ({
 });
 
 /** Returns `MANAGER OPERATION[/SUBRESOURCE]: FIELDS` for each managedFields entry. */
-function ownersOf({ json }: Answer): string[] {
+function ownersOf({ json }: TestResponse): string[] {
   return ((json['metadata'].managedFields ?? []) as Json[]).map(
     ({ manager, operation, subresource, fieldsV1 }) =>
       `${manager} ${operation}${subresource ? `/${subresource}` : ''}: ${JSON.stringify(fieldsV1)}`,
@@ -88,7 +88,7 @@ describe('server-side apply', () => {
       deployment({ template: { spec: { containers: [{ name: 'b', image: 's:1' }] } } }),
       'fieldManager=mesh',
     );
-    const names = (response: Answer): string[] =>
+    const names = (response: TestResponse): string[] =>
       response.json['spec'].template.spec.containers.map(({ name }: Json) => name);
     expect(names(sidecar)).toEqual(['a', 'b']);
     expect(names(await apply(`${deployments}/web`, deployment({}), 'fieldManager=mesh'))).toEqual(['a']);
@@ -263,7 +263,7 @@ describe('managed fields', () => {
 
   it('keep ten update managers and merge the oldest', async () => {
     await h.must('POST', `${configMaps}?fieldManager=m0`, configMap('m', { k0: '1' }));
-    let last: Answer | undefined;
+    let last: TestResponse | undefined;
     for (let i = 1; i <= 12; i++) {
       await h.platform.clock.advance(1_000);
       last = await h.patch(`${configMaps}/m?fieldManager=m${i}`, { data: { [`k${i}`]: '1' } });
@@ -416,7 +416,7 @@ it('items with duplicate keys survive an apply of other items, and are owned tog
       selector: { matchLabels: { app: 'web' } },
       template: template([{ name: 'c', image: 'i', env }]),
     });
-  const envOf = ({ json }: Answer): unknown => json['spec'].template.spec.containers[0].env;
+  const envOf = ({ json }: TestResponse): unknown => json['spec'].template.spec.containers[0].env;
   const [first, other, second, added] = ['x', 'y', 'x', 'z'].map((name, i) => ({ name, value: `${i}` }));
   await h.must('POST', deployments, withEnv(first!, other!, second!));
   expect(envOf(await apply(`${deployments}/web`, withEnv(added!)))).toEqual([first, other, second, added]);
@@ -466,7 +466,7 @@ it('a manager that applied replicas to a scale keeps them while it applies anyth
     deployments,
     deployment({ selector, template: template([{ name: 'c', image: 'i' }]) }),
   );
-  const scale = (spec: Json): Promise<Answer> =>
+  const scale = (spec: Json): Promise<TestResponse> =>
     apply(`${deployments}/web/scale`, { ...deployment(spec), apiVersion: 'autoscaling/v1', kind: 'Scale' });
   await scale({ replicas: 1 });
   await scale({});

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 
-import type { Answer, Harness, Json } from './harness.ts';
+import type { TestResponse, Harness, Json } from './harness.ts';
 import { anything, causesOf, embedded, object, odd, odds, serving, text, version } from './odd-kind.ts';
 
-function apply(h: Harness, manager: string, spec: Json): Promise<Answer> {
+function apply(h: Harness, manager: string, spec: Json): Promise<TestResponse> {
   const headers = { 'content-type': 'application/apply-patch+yaml' };
   return h.call('PATCH', `${odds}/a?fieldManager=${manager}`, odd(spec), { headers });
 }

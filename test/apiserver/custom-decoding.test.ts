@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 
 import type { Harness } from './harness.ts';
-import { causesOf, embedded, object, odd, odds, serving, text, tried, version } from './odd-kind.ts';
+import { causesOf, embedded, object, odd, odds, serving, text, dryRunCreate, version } from './odd-kind.ts';
 
 it('keeps an empty list as a default', async () => {
   const h = await serving(version({ names: { type: 'array', items: text, default: [] } }));
@@ -12,7 +12,7 @@ it('reports the fields of a value with the wrong type as unknown', async () => {
   const item = object({ a: text });
   const h = await serving(version({ text, item, list: { type: 'array', items: item } }));
   const spec = { text: { a: 'a' }, item: [{ a: 'a' }], list: { a: 'a' } };
-  expect(causesOf(await tried(h, spec, '&fieldValidation=Strict'))).toEqual([
+  expect(causesOf(await dryRunCreate(h, spec, '&fieldValidation=Strict'))).toEqual([
     '400 Odd in version "v1" cannot be handled as a Odd: strict decoding error: unknown field "spec.item[0].a", unknown field "spec.list.a", unknown field "spec.text.a"',
   ]);
 });
@@ -20,7 +20,8 @@ it('reports the fields of a value with the wrong type as unknown', async () => {
 describe('the metadata of an embedded resource', () => {
   let h: Harness;
   beforeAll(async () => void (h = await serving(version({ embedded }))));
-  const having = (metadata: unknown) => tried(h, { embedded: { apiVersion: 'v1', kind: 'Pod', metadata } });
+  const having = (metadata: unknown) =>
+    dryRunCreate(h, { embedded: { apiVersion: 'v1', kind: 'Pod', metadata } });
 
   it('is normalized like other metadata', async () => {
     const { json } = await having({ name: '', creationTimestamp: null, labels: {}, finalizers: ['plain'] });

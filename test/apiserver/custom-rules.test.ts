@@ -12,7 +12,7 @@ import {
   odd,
   odds,
   serving,
-  tried,
+  dryRunCreate,
   version,
 } from './odd-kind.ts';
 import { settle } from './test-platform.ts';
@@ -24,7 +24,7 @@ const ruled = (schema: Json, rule: string, more: Json = {}): Json => ({
 
 it('shows the value that fails a rule, unless it is an object', async () => {
   const h = await serving(version({ count: ruled(integer, 'self < 5'), item: ruled(object({}), 'false') }));
-  expect(causesOf(await tried(h, { count: 7, item: {} }))).toEqual([
+  expect(causesOf(await dryRunCreate(h, { count: 7, item: {} }))).toEqual([
     'spec.count: Invalid value: 7: failed rule: self < 5',
     'spec.item: Invalid value: failed rule: false',
   ]);

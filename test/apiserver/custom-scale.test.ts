@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { anything, causesOf, odd, odds, serving, tried, version } from './odd-kind.ts';
+import { anything, causesOf, odd, odds, serving, dryRunCreate, version } from './odd-kind.ts';
 
 const scale = {
   specReplicasPath: '.spec.count',
@@ -10,10 +10,12 @@ const scale = {
 const scaled = version({ count: anything, selector: anything }, { subresources: { scale } });
 
 it('rejects values that a Scale cannot represent', async () => {
-  expect(causesOf(await tried(await serving(scaled), { count: '50%', selector: { a: 'b' } }))).toEqual([
-    '.spec.count: Invalid value: 0: .spec.count accessor error: 50% is of the type string, expected int64',
-    '.spec.selector: Invalid value: "": .spec.selector accessor error: map[a:b] is of the type map[string]interface {}, expected string',
-  ]);
+  expect(causesOf(await dryRunCreate(await serving(scaled), { count: '50%', selector: { a: 'b' } }))).toEqual(
+    [
+      '.spec.count: Invalid value: 0: .spec.count accessor error: 50% is of the type string, expected int64',
+      '.spec.selector: Invalid value: "": .spec.selector accessor error: map[a:b] is of the type map[string]interface {}, expected string',
+    ],
+  );
 });
 
 it('names its own field when it is scaled below zero', async () => {

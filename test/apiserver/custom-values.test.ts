@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 
 import type { Json } from './harness.ts';
-import { causesOf, integer, object, serving, text, tried, version } from './odd-kind.ts';
+import { causesOf, integer, object, serving, text, dryRunCreate, version } from './odd-kind.ts';
 
 async function errorsOf(schema: Json, value: unknown): Promise<readonly string[]> {
-  return causesOf(await tried(await serving(version({ a: schema })), { a: value }));
+  return causesOf(await dryRunCreate(await serving(version({ a: schema })), { a: value }));
 }
 
 const ofWhole = (message: string): string => `<nil>: Invalid value: "": ${message}`;

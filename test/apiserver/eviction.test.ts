@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 
 import { Harness, pod, pods } from './harness.ts';
-import type { Answer, Json } from './harness.ts';
+import type { TestResponse, Json } from './harness.ts';
 
 const budgets = '/apis/policy/v1/namespaces/default/poddisruptionbudgets';
 
@@ -19,7 +19,7 @@ async function createBudget(name: string, disruptionsAllowed: number): Promise<v
   await h.patch(`${budgets}/${name}/status`, { status: { observedGeneration: 1, disruptionsAllowed } });
 }
 
-function evict(deleteOptions: Json = {}): Promise<Answer> {
+function evict(deleteOptions: Json = {}): Promise<TestResponse> {
   const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: 'p' }, deleteOptions };
   return h.call('POST', `${pods}/p/eviction`, eviction);
 }

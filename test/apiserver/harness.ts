@@ -13,7 +13,7 @@ import { settle, testPlatform } from './test-platform.ts';
 
 export type Json = Record<string, any>; // oxlint-disable-line typescript/no-explicit-any
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly text: string;
@@ -90,7 +90,7 @@ export class Harness {
     return this.server.handle(request);
   }
 
-  async call(method: string, path: string, body?: unknown, options: CallOptions = {}): Promise<Answer> {
+  async call(method: string, path: string, body?: unknown, options: CallOptions = {}): Promise<TestResponse> {
     const response = await this.respond(method, path, body, options);
     const text = await readText(response.body);
     const isJson = response.headers['content-type']?.startsWith('application/json') === true && text !== '';
@@ -102,18 +102,18 @@ export class Harness {
     };
   }
 
-  async get(path: string, headers: Readonly<Record<string, string>> = {}): Promise<Answer> {
+  async get(path: string, headers: Readonly<Record<string, string>> = {}): Promise<TestResponse> {
     return this.call('GET', path, undefined, { headers });
   }
 
   /** Sends a request and returns the response's JSON. Throws unless it succeeds. */
   async must(method: string, path: string, body?: unknown, options: CallOptions = {}): Promise<Json> {
-    const answer = await this.call(method, path, body, options);
-    if (answer.status >= 300) throw new Error(`${method} ${path}: ${answer.status} ${answer.text}`);
-    return answer.json;
+    const response = await this.call(method, path, body, options);
+    if (response.status >= 300) throw new Error(`${method} ${path}: ${response.status} ${response.text}`);
+    return response.json;
   }
 
-  patch(path: string, body: unknown, type = 'merge-patch'): Promise<Answer> {
+  patch(path: string, body: unknown, type = 'merge-patch'): Promise<TestResponse> {
     return this.call('PATCH', path, body, { headers: { 'content-type': `application/${type}+json` } });
   }
 

@@ -7,35 +7,35 @@ import { settle } from './test-platform.ts';
 const reviews = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
 const review = { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' };
 
-async function whoIs(h: Harness, headers: Readonly<Record<string, string>>, options: CallOptions = {}) {
+async function selfReview(h: Harness, headers: Readonly<Record<string, string>>, options: CallOptions = {}) {
   return h.call('POST', reviews, review, { headers, ...options });
 }
 
-const userOf = (answer: { json: Json }): Json => answer.json['status']?.userInfo as Json;
+const userOf = (response: { json: Json }): Json => response.json['status']?.userInfo as Json;
 
 describe('impersonation', () => {
   it('acts as another user, with the groups that the name implies', async () => {
     const h = await Harness.start();
-    expect(userOf(await whoIs(h, { 'impersonate-user': 'eve' }))).toEqual({
+    expect(userOf(await selfReview(h, { 'impersonate-user': 'eve' }))).toEqual({
       username: 'eve',
       groups: ['system:authenticated'],
     });
     const extra = { 'impersonate-extra-acme.io%2fscopes': 'a', 'impersonate-uid': 'u-7' };
-    expect(userOf(await whoIs(h, { 'impersonate-user': 'eve', 'impersonate-group': 'g', ...extra }))).toEqual(
-      {
-        username: 'eve',
-        uid: 'u-7',
-        groups: ['g', 'system:authenticated'],
-        extra: { 'acme.io/scopes': ['a'] },
-      },
-    );
-    const bot = await whoIs(h, { 'impersonate-user': 'system:serviceaccount:ns:bot' });
+    expect(
+      userOf(await selfReview(h, { 'impersonate-user': 'eve', 'impersonate-group': 'g', ...extra })),
+    ).toEqual({
+      username: 'eve',
+      uid: 'u-7',
+      groups: ['g', 'system:authenticated'],
+      extra: { 'acme.io/scopes': ['a'] },
+    });
+    const bot = await selfReview(h, { 'impersonate-user': 'system:serviceaccount:ns:bot' });
     expect(userOf(bot)['groups']).toEqual([
       'system:serviceaccounts',
       'system:serviceaccounts:ns',
       'system:authenticated',
     ]);
-    const node = await whoIs(h, { 'impersonate-user': 'system:node:n' });
+    const node = await selfReview(h, { 'impersonate-user': 'system:node:n' });
     expect(userOf(node)['groups']).toEqual(['system:nodes', 'system:authenticated']);
   });
 
@@ -64,7 +64,7 @@ describe('impersonation', () => {
     ]);
     await settle();
     const as = (user: string, wanted: string) =>
-      whoIs(h, { 'impersonate-user': wanted }, { identity: { user, groups: [] } });
+      selfReview(h, { 'impersonate-user': wanted }, { identity: { user, groups: [] } });
     expect((await as('old', 'eve')).status).toBe(201);
     expect((await as('old', 'bob')).json['message']).toBe(
       'users "bob" is forbidden: User "old" cannot impersonate resource "users" in API group "" at the cluster scope',
@@ -79,7 +79,7 @@ describe('impersonation', () => {
 
   it('rejects a group without a user', async () => {
     const h = await Harness.start();
-    expect((await whoIs(h, { 'impersonate-group': 'g' })).json).toMatchObject({
+    expect((await selfReview(h, { 'impersonate-group': 'g' })).json).toMatchObject({
       code: 400,
       message:
         'requested &user.DefaultInfo{Name:"", UID:"", Groups:[]string{"g"}, Extra:map[string][]string(nil)} without impersonating a user name',

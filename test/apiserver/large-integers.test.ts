@@ -238,13 +238,13 @@ describe('built-in kinds', () => {
   const revision = { kind: 'ControllerRevision', apiVersion: 'apps/v1', metadata: {}, revision: 1 };
 
   it('reject an int64 field beyond 2^53 instead of rounding it', async () => {
-    const refusal = expect.stringContaining('beyond 2^53');
+    const expectedError = expect.stringContaining('beyond 2^53');
     const created = await send(harness, 'POST', pods, pod('p', { spec: { activeDeadlineSeconds: odd } }));
-    expect([created.status, created.value.message]).toEqual([400, refusal]);
+    expect([created.status, created.value.message]).toEqual([400, expectedError]);
     await harness.must('POST', pods, pod('p'));
     const patch = { spec: { activeDeadlineSeconds: odd } };
     const patched = await send(harness, 'PATCH', `${pods}/p`, patch, 'strategic-merge-patch+json');
-    expect([patched.status, patched.value.message]).toEqual([422, refusal]);
+    expect([patched.status, patched.value.message]).toEqual([422, expectedError]);
   });
 
   it('reject such a field in protobuf, unless it is stored already', () => {

@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { columnsOf } from '../../src/api/custom/columns.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { Harness } from './harness.ts';
-import type { Answer, Json } from './harness.ts';
+import type { TestResponse, Json } from './harness.ts';
 import { settle } from './test-platform.ts';
 
 const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
@@ -39,12 +39,12 @@ describe('a long key above many errors is not repeated for each of them', () => 
     [long]: Object.fromEntries(Array.from({ length: 500 }, (_, index) => [`k${index}`, value])),
   });
   const strictly = '?fieldValidation=Strict';
-  const apply = (object: Json, manager: string): Promise<Answer> =>
+  const apply = (object: Json, manager: string): Promise<TestResponse> =>
     h.call('PATCH', `${odds}/a?fieldManager=${manager}`, object, {
       headers: { 'content-type': 'application/apply-patch+yaml' },
     });
 
-  it.each<[string, () => Promise<Answer>]>([
+  it.each<[string, () => Promise<TestResponse>]>([
     [
       'duplicate field',
       () => {
@@ -70,9 +70,9 @@ describe('a long key above many errors is not repeated for each of them', () => 
         return apply(odd('a', { open: below(2) }), 'second');
       },
     ],
-  ])('%s', async (words, ask) => {
-    const message = String((await ask()).json['message']);
-    expect(message.slice(0, 300)).toContain(words);
+  ])('%s', async (expected, send) => {
+    const message = String((await send()).json['message']);
+    expect(message.slice(0, 300)).toContain(expected);
     expect(message.length).toBeLessThan(1_100_000);
   });
 });

@@ -12,7 +12,7 @@ const kubelet = userOf('system:node:a', ['system:nodes']);
 const node = (labels: Readonly<Record<string, string>>, taints: readonly object[] = []): ApiObject =>
   ({ metadata: { name: 'a', labels }, spec: { taints } }) as unknown as ApiObject;
 
-async function judge(request: Partial<AdmissionRequest>): Promise<string> {
+async function admit(request: Partial<AdmissionRequest>): Promise<string> {
   const whole = {
     operation: 'UPDATE',
     resource: nodes,
@@ -35,31 +35,31 @@ async function judge(request: Partial<AdmissionRequest>): Promise<string> {
 describe('NodeRestriction', () => {
   it('limits a kubelet to its own node, and rejects restricted labels and taints', async () => {
     const old = node({});
-    expect(await judge({ object: node({ 'kubernetes.io/os': 'linux', own: 'x' }), old })).toBe('');
-    expect(await judge({ object: node({}), old, name: 'b' })).toBe(
+    expect(await admit({ object: node({ 'kubernetes.io/os': 'linux', own: 'x' }), old })).toBe('');
+    expect(await admit({ object: node({}), old, name: 'b' })).toBe(
       'nodes "b" is forbidden: node "a" is not allowed to modify node "b"',
     );
-    expect(await judge({ object: node({ 'node-restriction.kubernetes.io/x': 'y' }), old })).toContain(
+    expect(await admit({ object: node({ 'node-restriction.kubernetes.io/x': 'y' }), old })).toContain(
       'is not allowed to modify labels: node-restriction.kubernetes.io/x',
     );
-    expect(await judge({ object: node({}, [{ key: 'k', effect: 'NoSchedule' }]), old })).toContain(
+    expect(await admit({ object: node({}, [{ key: 'k', effect: 'NoSchedule' }]), old })).toContain(
       'is not allowed to modify taints',
     );
   });
 
   it('does not let a kubelet set its configSource', async () => {
     const object = { ...node({}), spec: { configSource: { configMap: { name: 'c' } } } } as ApiObject;
-    expect(await judge({ operation: 'CREATE', object })).toContain('create pods with a non-nil configSource');
-    expect(await judge({ object, old: node({}) })).toContain('update configSource to a new non-nil');
-    expect(await judge({ object, old: object })).toBe('');
+    expect(await admit({ operation: 'CREATE', object })).toContain('create pods with a non-nil configSource');
+    expect(await admit({ object, old: node({}) })).toContain('update configSource to a new non-nil');
+    expect(await admit({ object, old: object })).toBe('');
   });
 
   it('returns NotFound if a kubelet evicts a missing pod', async () => {
     const eviction = { operation: 'CREATE', resource: pods, subresource: 'eviction', name: 'gone' } as const;
-    expect(await judge(eviction)).toBe('pod "gone" not found');
+    expect(await admit(eviction)).toBe('pod "gone" not found');
   });
 
   it('does not apply to other users', async () => {
-    expect(await judge({ user: userOf('admin', ['system:masters']) })).toBe('not handled');
+    expect(await admit({ user: userOf('admin', ['system:masters']) })).toBe('not handled');
   });
 });

@@ -1,5 +1,5 @@
 import { Harness } from './harness.ts';
-import type { Answer, Json } from './harness.ts';
+import type { TestResponse, Json } from './harness.ts';
 import { settle } from './test-platform.ts';
 
 export const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
@@ -44,13 +44,13 @@ export async function serving(...versions: Json[]): Promise<Harness> {
  * Returns `field: message` for each cause of an error, or its status and message if it has no causes. Returns
  * nothing on success.
  */
-export function causesOf({ status, json }: Answer): readonly string[] {
+export function causesOf({ status, json }: TestResponse): readonly string[] {
   if (status < 300) return [];
   const causes: Json[] | undefined = json['details']?.causes;
   return causes?.map(({ field, message }) => `${field}: ${message}`) ?? [`${status} ${json['message']}`];
 }
 
 /** Creates an Odd as a dry run. */
-export function tried(h: Harness, spec: Json, query = ''): Promise<Answer> {
+export function dryRunCreate(h: Harness, spec: Json, query = ''): Promise<TestResponse> {
   return h.call('POST', `${odds}?dryRun=All${query}`, odd(spec));
 }

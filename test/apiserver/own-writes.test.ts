@@ -18,7 +18,7 @@ const boats = {
 };
 
 /** Runs `work` while admission rejects all writes except the test's own, as an unavailable webhook would. */
-async function whileRefused(harness: Harness, work: () => Promise<unknown>): Promise<void> {
+async function whileRejected(harness: Harness, work: () => Promise<unknown>): Promise<void> {
   const resourceRules = [{ apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*/*'] }];
   const metadata = { name: 'closed' };
   const validations = [{ expression: "request.userInfo.username == 'admin'" }];
@@ -39,7 +39,7 @@ async function whileRefused(harness: Harness, work: () => Promise<unknown>): Pro
 describe('a server whose own writes are rejected keeps running and retries them', () => {
   it('establishes a definition', async () => {
     const harness = await Harness.start({ announces: true });
-    await whileRefused(harness, () => harness.must('POST', definitions, boats));
+    await whileRejected(harness, () => harness.must('POST', definitions, boats));
     expect((await harness.get(`${definitions}/boats.example.com`)).text).toContain('InitialNamesAccepted');
   });
 
@@ -52,7 +52,7 @@ describe('a server whose own writes are rejected keeps running and retries them'
       kind: 'Boat',
       metadata: { name: 'a' },
     });
-    await whileRefused(harness, () => harness.must('DELETE', `${definitions}/boats.example.com`));
+    await whileRejected(harness, () => harness.must('DELETE', `${definitions}/boats.example.com`));
     expect((await harness.get(`${definitions}/boats.example.com`)).status).toBe(404);
   });
 
@@ -60,7 +60,7 @@ describe('a server whose own writes are rejected keeps running and retries them'
     const harness = await Harness.start();
     const service = { namespace: 'default', name: 'none' };
     const spec = { group: 'a.io', version: 'v1', groupPriorityMinimum: 1, versionPriority: 1, service };
-    await whileRefused(harness, () =>
+    await whileRejected(harness, () =>
       harness.must('POST', apiServices, { metadata: { name: 'v1.a.io' }, spec }),
     );
     expect((await harness.get(`${apiServices}/v1.a.io`)).text).toContain('ServiceNotFound');
@@ -69,7 +69,7 @@ describe('a server whose own writes are rejected keeps running and retries them'
   it('creates missing bootstrap objects', async () => {
     const harness = await Harness.start();
     const role = '/apis/rbac.authorization.k8s.io/v1/clusterroles/view';
-    await whileRefused(harness, async () => {
+    await whileRejected(harness, async () => {
       await harness.must('DELETE', role);
       await Harness.start({ etcd: harness.etcd, platform: harness.platform, announces: true });
     });

@@ -15,8 +15,8 @@ it('forwards requests to pods and returns their responses', async () => {
   const h = await Harness.start({ platform });
   await h.must('POST', pods, pod('web'));
   await h.patch(`${pods}/web/status`, { status: { podIP: '10.1.0.9' } });
-  const answer = await h.call('POST', `${pods}/web:8080/proxy/pot/one?size=2`, { a: 1 });
-  expect([answer.status, answer.text]).toEqual([418, 'tea']);
+  const backend = await h.call('POST', `${pods}/web:8080/proxy/pot/one?size=2`, { a: 1 });
+  expect([backend.status, backend.text]).toEqual([418, 'tea']);
   expect(seen).toEqual([[{ host: '10.1.0.9', port: 8080 }, 'POST', '/pot/one?size=2', '{"a":1}']]);
 });
 
@@ -66,9 +66,11 @@ describe('links are rewritten to go through the proxy', () => {
   const prefix = `${pods}/web:8080/proxy`;
   const html = { 'content-type': 'text/html; charset=utf-8' };
 
-  async function before(answer: (request: HttpRequest) => Partial<HttpResponse>): Promise<Harness> {
+  async function startWithBackend(
+    backend: (request: HttpRequest) => Partial<HttpResponse>,
+  ): Promise<Harness> {
     const empty = { status: 200, headers: {}, body: new Uint8Array(0) };
-    const platform = testPlatform(1, async (_, request) => ({ ...empty, ...answer(request) }));
+    const platform = testPlatform(1, async (_, request) => ({ ...empty, ...backend(request) }));
     const h = await Harness.start({ platform });
     await h.must('POST', pods, pod('web'));
     await h.patch(`${pods}/web/status`, { status: { podIP: '10.1.0.9' } });
@@ -81,7 +83,10 @@ describe('links are rewritten to go through the proxy', () => {
   }
 
   it('in Location', async () => {
-    const h = await before(({ headers }) => ({ status: 302, headers: { location: headers['to']! } }));
+    const h = await startWithBackend(({ headers }) => ({
+      status: 302,
+      headers: { location: headers['to']! },
+    }));
     for (const [to, location = to] of [
       ['/login/?next=a#b', `${prefix}/login/?next=a#b`],
       ['http://10.1.0.9:8080/a', `${prefix}/a`],
@@ -101,7 +106,7 @@ describe('links are rewritten to go through the proxy', () => {
     const page = (to: string): string =>
       `<A title='> href="/no"' HREF = '${to}/é'>é</A><img src=${to}/i><!-- <a href="/no"> -->` +
       `<script src="${to}/s">'<a href="/no">'</script><p href="/no"><form action="${to}/"><a href="b">`;
-    const h = await before(({ path, headers }) => {
+    const h = await startWithBackend(({ path, headers }) => {
       expect(headers).not.toHaveProperty('accept-encoding');
       return { headers: path === '/' ? html : {}, body: inPieces(page(''), 7) };
     });
@@ -113,7 +118,7 @@ describe('links are rewritten to go through the proxy', () => {
 
   it('but not in a page that is too long, or would become so', async () => {
     const pages = [`<a href="/">${'a'.repeat(1_300_000)}`, '<a href=/>'.repeat(30_000)];
-    const h = await before(({ path }) => ({
+    const h = await startWithBackend(({ path }) => ({
       headers: html,
       body: inPieces(pages[Number(path[1])]!, 65_536),
     }));

@@ -32,8 +32,8 @@ describe('RevisionReader', () => {
       throw new EtcdError('unavailable', 'no leader');
     };
     const reader = new RevisionReader(etcd, new ManualClock());
-    const answers = await Promise.allSettled(['/a', '/b', '/c'].map((key) => reader.read(key)));
-    expect(answers.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
+    const results = await Promise.allSettled(['/a', '/b', '/c'].map((key) => reader.read(key)));
+    expect(results.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
     expect((await reader.read('/a')).modRevision).toBe(0);
   });
 });

@@ -8,8 +8,8 @@ import { settle } from './test-platform.ts';
 it('rejects privileged containers in pods and templates if they are not allowed', async () => {
   const h = await Harness.start({ more: { allowPrivileged: false } });
   const spec = { containers: [{ name: 'c', image: 'i', securityContext: { privileged: true } }] };
-  const refused = await h.call('POST', pods, { metadata: { name: 'p' }, spec });
-  expect(refused.json['message']).toBe(
+  const rejected = await h.call('POST', pods, { metadata: { name: 'p' }, spec });
+  expect(rejected.json['message']).toBe(
     'Pod "p" is invalid: spec.containers[0].securityContext.privileged: Forbidden: disallowed by cluster policy',
   );
   const template = { metadata: { labels: { a: 'b' } }, spec: { ...spec, restartPolicy: 'Never' } };

@@ -85,10 +85,10 @@ describe('the server', () => {
     expect((await h.get('/livez?exclude=etcd')).text).toBe('ok');
     expect((await h.get('/readyz/ping')).text).toBe('ok');
     expect((await h.get('/readyz?verbose&exclude=etcd')).text).toContain('readyz check passed');
-    const said = (await h.get('/metrics/slis')).text;
-    expect(said).toContain('kubernetes_healthcheck{name="etcd",type="readyz"} 0');
-    expect(said).toContain('kubernetes_healthcheck{name="ping",type="readyz"} 1');
-    expect(said).toContain('kubernetes_healthchecks_total{name="etcd",status="error",type="readyz"} 2');
+    const slis = (await h.get('/metrics/slis')).text;
+    expect(slis).toContain('kubernetes_healthcheck{name="etcd",type="readyz"} 0');
+    expect(slis).toContain('kubernetes_healthcheck{name="ping",type="readyz"} 1');
+    expect(slis).toContain('kubernetes_healthchecks_total{name="etcd",status="error",type="readyz"} 2');
   });
 
   it('does not become ready before the store can be written', async () => {

@@ -2,7 +2,7 @@ import { beforeAll, expect, it } from 'vitest';
 
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { Harness, configMap, configMaps } from './harness.ts';
-import type { Answer } from './harness.ts';
+import type { TestResponse } from './harness.ts';
 
 let h: Harness;
 beforeAll(async () => {
@@ -10,7 +10,7 @@ beforeAll(async () => {
   await h.must('POST', configMaps, configMap('a', { key: '' }));
 });
 
-function send(method: string, name: string, type: string, text: string): Promise<Answer> {
+function send(method: string, name: string, type: string, text: string): Promise<TestResponse> {
   const options = { headers: { 'content-type': `application/${type}` }, raw: encodeUtf8(text) };
   return h.call(method, `${configMaps}${name}?dryRun=All&fieldManager=m`, undefined, options);
 }

@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 
 import { Harness, pod, pods } from './harness.ts';
-import type { Answer, Json } from './harness.ts';
+import type { TestResponse, Json } from './harness.ts';
 import { settle } from './test-platform.ts';
 
 const tooMuch = 'Too long: takes too much work to check';
@@ -21,7 +21,7 @@ function objectOf(schemas: readonly Json[], more: Json = {}): Json {
 }
 
 /** Creates a definition with one version for each schema. */
-async function define(...specs: readonly Json[]): Promise<Answer> {
+async function define(...specs: readonly Json[]): Promise<TestResponse> {
   const versions = specs.map((spec, index) => ({
     name: `v${index + 1}`,
     served: true,
@@ -36,7 +36,7 @@ async function define(...specs: readonly Json[]): Promise<Answer> {
   return answer;
 }
 
-function create(spec: unknown): Promise<Answer> {
+function create(spec: unknown): Promise<TestResponse> {
   return h.call('POST', '/apis/example.com/v1/odds', {
     apiVersion: 'example.com/v1',
     kind: 'Odd',
