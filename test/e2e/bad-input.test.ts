@@ -160,25 +160,25 @@ describe.concurrent('usage errors', () => {
     ['up --severs 3', /unknown option '--severs' \(Did you mean --servers\?\)/],
     ['up extra', /too many arguments for 'up'/],
     ['up --servers 2', /--servers 2 .* choose 1, 3 or 5/],
-    ['up --servers 0x3', /--servers 0x3 is not a whole number from 1 to 5/],
-    ['up --agents 17', /--agents 17 is not a whole number from 1 to 16/],
-    ['up --base-port 80', /--base-port 80 is not a whole number from 1024 to 65000/],
-    ['up --loopback-block 224', /--loopback-block 224 is not a whole number from 1 to 223/],
-    ['up --timeout soon', /--timeout soon is not a whole number from 1 to 3600/],
-    ['up --manifest nope.yaml', /--manifest nope\.yaml does not exist: name a YAML file/],
+    ['up --servers 0x3', /invalid --servers "0x3": expected an integer from 1 to 5/],
+    ['up --agents 17', /invalid --agents "17": expected an integer from 1 to 16/],
+    ['up --base-port 80', /invalid --base-port "80": expected an integer from 1024 to 65000/],
+    ['up --loopback-block 224', /invalid --loopback-block "224": expected an integer from 1 to 223/],
+    ['up --timeout soon', /invalid --timeout "soon": expected an integer from 1 to 3600/],
+    ['up --manifest nope.yaml', /--manifest nope\.yaml does not exist: specify a YAML file/],
     [`up --manifest ${tmpdir()}`, /cannot read .*: it is a folder/],
-    ['init --servers four', /--servers four is not a whole number/],
+    ['init --servers four', /invalid --servers "four": expected an integer/],
     ['server --data-dir new --join https://127.0.0.1:1', /--join needs a --token: /],
     ['agent --data-dir new', /is not an agent's yet .*`drydock token create` on a server prints/],
     ['status --json=yes', /'--json|unknown option/],
     ['sim', /name one scenario file/],
     ['sim nope.yaml', /nope\.yaml does not exist: name a scenario file/],
     [`sim ${tmpdir()}`, /cannot read .*: it is a folder/],
-    [`sim ${scenarios}/leader-crash.yaml --seed x`, /--seed x is not a whole number/],
+    [`sim ${scenarios}/leader-crash.yaml --seed x`, /invalid --seed "x": expected an integer/],
     [`sim ${scenarios}/leader-crash.yaml --seeds 5..1`, /--seeds 5\.\.1 is not a range .*write 1\.\.100/],
     [`sim ${scenarios}/leader-crash.yaml --seeds 1..99999999999`, /is not a range of at most \d+ seeds/],
     ['bench replya', /unknown command 'replya' \(Did you mean replay\?\)/],
-    ['bench replay --jobs x', /--jobs x is not a whole number/],
+    ['bench replay --jobs x', /invalid --jobs "x": expected an integer/],
     ['bench replay --policies magic', /no scheduling policy "magic": choose from/],
     ['completion tcsh', /'tcsh' is invalid.*bash, zsh, fish/],
   ];
@@ -255,7 +255,7 @@ describe.concurrent('manifests', () => {
       rc.replace('v1', 'v2'),
       /there is no ReplicationController in v2; write apiVersion: v1/,
     ],
-    ['no documents', '# nothing\n', /holds no objects/],
+    ['no documents', '# nothing\n', /contains no objects/],
   ];
 
   it.each(shareOf(cases, 3))('%s', async (what, text, message) => {
@@ -338,25 +338,25 @@ describe('a data directory', () => {
       'with a truncated server.json',
       (copy) => truncateSync(join(copy, 'server-1/server.json'), 100),
       serverOf,
-      /server\.json is damaged .*of `drydock up`, run that or/,
+      /server\.json is corrupt .*of `drydock up`, run that or/,
     ],
     [
       'with a server.json that lacks a key',
       (copy) => writeFileSync(join(copy, 'server-1/server.json'), '{"name": "server-1"}'),
       serverOf,
-      /server\.json is damaged \(it must have required property 'clusterToken'\)/,
+      /server\.json is corrupt \(the top-level value must have required property 'clusterToken'\)/,
     ],
     [
       'with a truncated agent.json',
       (copy) => truncateSync(join(copy, 'agent-1/agent.json'), 50),
       (copy) => ['agent', '--data-dir', join(copy, 'agent-1')],
-      /agent\.json is damaged/,
+      /agent\.json is corrupt/,
     ],
     [
       'with a truncated cluster.json',
       (copy) => truncateSync(join(copy, 'cluster.json'), 20),
       upOn,
-      /cluster\.json is damaged .*restore it from a backup, or choose another --data-dir/,
+      /cluster\.json is corrupt .*restore it from a backup, or choose another --data-dir/,
     ],
     [
       'without cluster.json',
@@ -368,7 +368,7 @@ describe('a data directory', () => {
       'of a cluster with other ports',
       () => {},
       (copy) => ['up', '--data-dir', copy, '--base-port', '17660'],
-      /holds a cluster of another shape: start it with --servers 1 --base-port 17640/,
+      /contains a cluster with different settings: start it with --servers 1 --base-port 17640/,
     ],
     [
       'without a certificate',
@@ -392,9 +392,9 @@ describe('a data directory', () => {
       'with a truncated CA key',
       (copy) => truncateSync(join(copy, 'pki/ca.key'), 40),
       upOn,
-      /holds a damaged authority .*restore/,
+      /the CA in .* is corrupt .*restore/,
     ],
-    ['without its CA key', (copy) => rmSync(join(copy, 'pki/ca.key')), upOn, /pki lacks ca\.key/],
+    ['without its CA key', (copy) => rmSync(join(copy, 'pki/ca.key')), upOn, /pki is missing ca\.key/],
     [
       'with a backend and no log',
       (copy) => rmSync(join(copy, 'server-1/etcd/wal'), { recursive: true }),
@@ -405,7 +405,7 @@ describe('a data directory', () => {
       'with a log and no backend',
       (copy) => rmSync(join(copy, 'server-1/etcd/db-0'), { recursive: true }),
       serverOf,
-      /db-0 is missing: restore it as it was, or replace this member/,
+      /db-0 is missing: restore the original, or replace this member/,
     ],
     [
       'with a truncated backend',
@@ -446,7 +446,7 @@ describe('a data directory', () => {
         writeFileSync(copy, '');
       },
       upOn,
-      /is a file, not a folder: choose another --data-dir/,
+      /is not a directory: choose another --data-dir/,
     ],
     [
       'whose store is a file',
@@ -469,25 +469,29 @@ describe('a data directory', () => {
     const copy = copyOfCluster();
     truncateSync(segmentOf(copy), 10);
     const message = await expectFailure(1, upOn(copy), join(copy, 'server-1'));
-    expect(message).toMatch(/server-1 could not go on: the log is damaged: .*replace this member/);
+    expect(message).toMatch(/server-1 failed: the log is damaged: .*replace this member/);
   });
 
   it('that is not writable', requires('non-root'), async () => {
     const parent = join(directory, 'sealed');
     mkdirSync(parent, { mode: 0o500 });
-    expect(await expectFailure(1, upOn(join(parent, 'data')))).toMatch(/cannot make the folder .*--data-dir/);
+    expect(await expectFailure(1, upOn(join(parent, 'data')))).toMatch(/create directory .*--data-dir/);
     chmodSync(parent, 0o700);
   });
 
   it('of a stopped cluster has no status, and a dead process is not shown', async () => {
     const copy = copyOfCluster();
     const status = ['status', '--data-dir', copy];
-    const message = new RegExp(`no server of ${copy} runs: start the cluster with \`drydock up --data-dir`);
+    const message = new RegExp(
+      `no server of ${copy} is running: start the cluster with \`drydock up --data-dir`,
+    );
     for (const flags of [[], ['--json'], ['--leader-pid']]) {
       expect(await expectFailure(1, [...status, ...flags], copy)).toMatch(message);
     }
     writeFileSync(join(copy, 'server-1/pid'), `${process.pid}\n`);
-    const silent = new RegExp(`answers, though server-1 \\(process ${process.pid}\\) runs: look into`);
+    const silent = new RegExp(
+      `responds, although server-1 \\(PID ${process.pid}\\) is running: see the logs in`,
+    );
     expect(await expectFailure(1, status, copy)).toMatch(silent);
   });
 

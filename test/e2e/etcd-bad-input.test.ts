@@ -180,7 +180,7 @@ describe('requests that crash a real etcd', { timeout: 120_000 }, () => {
       expect(side.process.running, side.process.output).toBe(true);
       expect(
         summarize(await side.unary({ call: 'KV.Put', request: { key: 'k', value: 'v' } })),
-      ).toMatchObject({});
+      ).toHaveProperty('header');
     } finally {
       await side.close();
     }

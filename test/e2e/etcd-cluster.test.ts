@@ -278,7 +278,7 @@ describe('a member of a drydock etcd cluster', () => {
       ],
       { millisMax: 4000 },
     );
-    expect(stranger.output).toMatch(/it refused: it is of cluster \w+, this is \w+/);
+    expect(stranger.output).toMatch(/rejected by peer: it is of cluster \w+, this is \w+/);
     expect(stranger.output).not.toContain('ready to serve');
     const unknown = await runDrydock(
       [
@@ -291,8 +291,6 @@ describe('a member of a drydock etcd cluster', () => {
       { millisMax: 90_000 },
     );
     expect(unknown.code).toBe(1);
-    expect(unknown.output).toMatch(
-      /drydock: unknown cannot join: .* announce it first with `etcdctl member add`/,
-    );
+    expect(unknown.output).toMatch(/drydock: unknown cannot join: .* add it first with `etcdctl member add`/);
   }, 120_000);
 });

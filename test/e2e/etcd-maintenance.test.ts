@@ -135,22 +135,22 @@ describe('a snapshot that etcdctl saves', requires('etcdctl'), () => {
     ] as const) {
       const path = join(files, name);
       writeFileSync(path, bytes);
-      expectFailure(await restore(path, join(files, 'new')), /^drydock: .* is damaged or cut: /);
+      expectFailure(await restore(path, join(files, 'new')), /^drydock: .* is corrupt or truncated /);
     }
     expectFailure(
       await restore(join(files, 'nowhere'), join(files, 'new')),
-      /^drydock: cannot read .*nowhere/,
+      /^drydock: failed to read .*nowhere/,
     );
     expect(existsSync(join(files, 'new'))).toBe(false);
     // With the hash check skipped, a file that no member wrote is still rejected.
     const foreign = join(files, 'foreign');
     writeFileSync(foreign, Buffer.alloc(512));
     const skipped = await restore(foreign, join(files, 'foreign-data'), '--skip-hash-check');
-    expectFailure(skipped, /it is no snapshot that a drydock member gave/);
+    expectFailure(skipped, /not a drydock snapshot/);
     // The target contains a member's data, or other files.
     expectFailure(
       await restore(backup, member.dataDirectory),
-      /is not empty: name a --data-dir that is not there yet/,
+      /is not empty: specify a new or empty --data-dir/,
     );
     expectFailure(await restore(backup, files), /is not empty/);
     expect(await etcdctlOk(member, 'get', 'k', '--print-value-only')).toBe('v\n');
@@ -165,7 +165,7 @@ describe('drydock etcd check', () => {
     }
     const check = (...args: readonly string[]): Promise<CommandResult> =>
       runDrydock(['etcd', 'check', member.dataDirectory, ...args]);
-    expectFailure(await check(), /^drydock: a member runs on .*: stop it first/);
+    expectFailure(await check(), /^drydock: data directory .* is in use by a running member: stop it first/);
     await member.stop('SIGKILL');
 
     const sound = await check();
@@ -186,13 +186,13 @@ describe('drydock etcd check', () => {
     const report2 = await check();
     expect(report2.code, report2.output).toBe(1);
     expect(report2.output).toContain(`${segment} at byte`);
-    expect(report2.output).toMatch(/^drydock: .* is damaged/m);
+    expect(report2.output).toMatch(/^drydock: data directory .* is corrupt/m);
     await expect(member.start()).rejects.toThrow(/drydock: .* at byte .*replace this member/);
     writeFileSync(segment, bytes);
     await member.start();
     expectFailure(
       await runDrydock(['etcd', 'check', join(member.dataDirectory, 'nothing')]),
-      /there is no data directory/,
+      /data directory .* does not exist/,
     );
   }, 60_000);
 });

@@ -97,7 +97,8 @@ describe('browser access', () => {
       status: 200,
       headers: { 'access-control-allow-origin': 'http://a.example:80' },
     });
-    expect(other).toMatchObject({ status: 200, headers: {} });
+    expect(other).toMatchObject({ status: 200 });
+    expect(other!.headers).toEqual({});
     expect(bad!.status).toBe(421);
     expect(bad!.text).toContain('--host-whitelist "bad.example"');
     expect(options).toMatchObject({ status: 200, text: '' });
@@ -158,8 +159,8 @@ log-outputs: [stderr, ${log}]
     const text = readFileSync(log, 'utf8');
     for (const line of [
       /warn {2}--max-wals has no effect: /,
-      /warn {2}--unsafe-no-fsync: a power loss loses acknowledged writes/,
-      /warn {2}--config-file .* says everything/,
+      /warn {2}--unsafe-no-fsync is set, a power failure will lose acknowledged writes/,
+      /warn {2}--config-file .* is set, ignoring other flags/,
       /info {2}ready to serve client requests/,
     ]) {
       expect(text).toMatch(line);
@@ -263,9 +264,11 @@ describe('TLS', () => {
       scheme: 'https',
       flags: [...flagsOf('server'), `--client-crl-file=${files.ca}.none`],
     });
-    await expect(damaged.start()).rejects.toThrow(/--client-crl-file: cannot read/);
+    await expect(damaged.start()).rejects.toThrow(/failed to read --client-crl-file /);
     writeFileSync(`${files.ca}.none`, 'none');
-    await expect(damaged.start()).rejects.toThrow(/drydock: --client-crl-file: its file is no good for TLS/);
+    await expect(damaged.start()).rejects.toThrow(
+      /drydock: invalid --client-crl-file: the file is not usable for TLS/,
+    );
   });
 
   it('rejects a peer whose common name is not allowed', async () => {
@@ -316,6 +319,6 @@ describe('a cluster that has lost its quorum', () => {
     await gateway(again, '/v3/kv/put', put);
     await expect(members[0]!.start()).rejects.toThrow(/removed from the cluster/);
     const none = await createMember({ flags: ['--force-new-cluster'] });
-    await expect(none.start()).rejects.toThrow(/holds no data that could be gone on with alone/);
+    await expect(none.start()).rejects.toThrow(/cannot force a new cluster: .* contains no data/);
   }, 90_000);
 });

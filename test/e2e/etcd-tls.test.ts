@@ -194,7 +194,7 @@ describe('members over mutual TLS', () => {
     const starting = wrong.start().catch((error: unknown) => String(error));
     await new Promise((resolve) => setTimeout(resolve, 3000));
     expect(wrong.output).not.toContain('ready to serve client requests');
-    expect(wrong.output).toMatch(/no link to a member/);
+    expect(wrong.output).toMatch(/no connection to peer, retrying/);
     await wrong.stop();
     expect(await starting).toContain('exited with 0');
 
@@ -224,7 +224,7 @@ describe('members over mutual TLS', () => {
     ]);
     expect([authority.code, authority.output]).toEqual([
       2,
-      'drydock: https between members needs --peer-trusted-ca-file\n',
+      'drydock: https peer URLs require --peer-trusted-ca-file\n',
     ]);
     const missing = await runDrydock([
       'etcd',
@@ -232,7 +232,7 @@ describe('members over mutual TLS', () => {
       ...peerFlags(server),
       '--peer-cert-file=/nowhere/a.crt',
     ]);
-    expect(missing.output).toMatch(/^drydock: --peer-cert-file: cannot read \/nowhere\/a.crt: /);
+    expect(missing.output).toMatch(/^drydock: failed to read --peer-cert-file \/nowhere\/a.crt: /);
     expect(missing.code).toBe(1);
   });
 });

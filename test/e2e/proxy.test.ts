@@ -100,5 +100,5 @@ it('refuses a mode that there is not, and names one that does the same', async (
   const flags = ['--master=http://127.0.0.1:1', '--proxy-mode=ipvs'];
   const { code, stderr } = await runCommand(process.execPath, [drydock, 'proxy', ...flags], directory);
   expect(code).toBe(2);
-  expect(stderr).toContain('--proxy-mode ipvs: there are nftables');
+  expect(stderr).toContain('invalid --proxy-mode "ipvs": expected nftables');
 });

@@ -103,7 +103,7 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
       expect(played.stderr).toContain('the run begins');
       const text = await run([file, '--real', '--log']);
       expect(text.stdout).toMatch(/passed {2}short on real processes, seed 1\n/);
-      expect(text.stdout).toContain('not judged log-matching (');
+      expect(text.stdout).toContain('unchecked  log-matching (');
       expect(text.stderr).toMatch(/server-1 \{"time".*ready to serve/);
       writeFileSync(file, short.replace('modes: [sim, real]\n', ''));
       const refused = await run([file, '--real']);

@@ -75,9 +75,9 @@ describe('drydock sim', () => {
     const { stdout, code } = await run([file('failing.yaml'), '--seeds', '4..5']);
     expect(code).toBe(1);
     expect(stdout).toContain('0 of 2 seeds passed');
-    expect(stdout).toMatch(/broken {5}pods-running at 2\.\d{3} s: 0 pods run of 1 wanted/);
+    expect(stdout).toMatch(/violated {3}pods-running at 2\.\d{3} s: 0 pods run of 1 wanted/);
     for (const seed of [4, 5]) {
-      expect(stdout).toMatch(new RegExp(`again: npx drydock sim \\S*failing\\.yaml --seed ${seed};`));
+      expect(stdout).toMatch(new RegExp(`reproduce: drydock sim \\S*failing\\.yaml --seed ${seed};`));
     }
   });
 
@@ -88,7 +88,7 @@ describe('drydock sim', () => {
         /typo\.yaml:3: unknown key agnets in cluster; allowed are store, servers, spares, agents/,
       ],
       [[file('gone.yaml')], /gone\.yaml does not exist: name a scenario file/],
-      [[file('short.yaml'), '--seed', 'x'], /--seed x is not a whole number/],
+      [[file('short.yaml'), '--seed', 'x'], /invalid --seed "x": expected an integer/],
       [[file('short.yaml'), '--seeds', '5..1'], /--seeds 5\.\.1 is not/],
     ] as const) {
       const { stderr, stdout, code } = await run(args);
