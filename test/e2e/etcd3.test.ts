@@ -28,9 +28,12 @@ import { describeFlavours } from './etcd-flavours.ts';
 import { EtcdProcess } from './etcd-process.ts';
 import { eventually } from './etcd-tools.ts';
 
-/** The npm client `etcd3` with all that it offers. The same expectations hold for a real etcd, which is asked too if it is here. */
+/**
+ * Exercises every feature of the npm client `etcd3` against drydock, and against a real etcd to validate the
+ * tests.
+ */
 
-/** Elections in a fifth of the time, so that a lease may live a second. */
+/** An election timeout of one fifth of the default, which allows a lease TTL of one second. */
 const quick = ['--heartbeat-interval', '20', '--election-timeout', '200', '--bcrypt-cost=4'];
 
 describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour) => {
@@ -235,7 +238,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       await until(seen, 'k=before');
       await member.stop('SIGKILL');
       await member.start();
-      // By another connection, which may write before the watch is there again.
+      // Write over another connection, possibly before the watch has reconnected.
       const other = connect();
       await eventually('a write', () => other.put('k').value('meanwhile').exec());
       await until(seen, 'k=meanwhile');
@@ -269,14 +272,14 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       const [first, second] = [connect().election('post', 5), connect().election('post', 5)];
       const leader = first.campaign('a');
       await leader.wait();
-      // It tells of changes from the one on that it finds.
+      // The observer reports changes after the leader that it finds initially.
       const observer = await client.election('post').observe();
       const seen: (string | undefined)[] = [];
       observer.on('change', (value) => seen.push(value));
       await eventually('the leader to be seen', async () => expect(observer.leader()).toBe('a'));
       const heir = second.campaign('b');
       await heir.getCampaignKey();
-      // The client misses a resignation that comes before it watches for one, and nobody sees when it does.
+      // The client misses a resignation that precedes its watch, and does not signal when that watch starts.
       await sleep(1500);
       expect(await client.election('post').leader()).toBe('a');
       await leader.proclaim('a2');
@@ -360,7 +363,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
         await asAlice.put('open/k').value('x');
         const permissions = await asRoot.role('reader').permissions();
         expect(permissions.map(({ permission }) => permission).toSorted()).toEqual(['Read', 'Readwrite']);
-        // A lease, a watch and a lock of hers.
+        // Use a lease, a watch and a lock as alice.
         await asRoot
           .role('reader')
           .grant({ permission: 'Readwrite', range: asRoot.range({ prefix: 'open/' }) });
@@ -425,7 +428,8 @@ describeFlavours('the npm client etcd3 over TLS with %s', { timeout: 120_000 }, 
       privateKey: Buffer.from(certificate.key),
       certChain: Buffer.from(certificate.cert),
     };
-    // Its gRPC names the host to TLS, and newer Node refuses an address there.
+    // The client's gRPC library sends the host as the TLS server name, and newer Node versions reject an IP
+    // address there.
     const hosts = member.clientUrl.replace('127.0.0.1', 'localhost');
     const client = new Etcd3({ hosts, credentials });
     try {

@@ -3,7 +3,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { requires } from '../requirements.ts';
 import { CtlPair } from './etcdctl-pair.ts';
 
-/** Users, roles and permissions as one types them, held to a real etcd; certificates and JWT are in etcd-auth.test.ts. */
+/**
+ * Compares etcdctl's user, role and auth commands with a real etcd. etcd-auth.test.ts tests certificates and
+ * JWT.
+ */
 
 describe(
   'etcdctl prints of drydock’s users what it prints of etcd’s',
@@ -156,7 +159,7 @@ describe(
         '--user=root:secret endpoint hashkv',
         '--user=root:secret defrag',
         '--user=root:secret alarm list',
-        // What asks for nobody's keys, anybody who is somebody may ask.
+        // Any authenticated user may make requests that access no keys.
         '--user=alice:pass endpoint status -w json',
         '--user=alice:pass member list -w json',
         '--user=alice:pass alarm list',
@@ -164,7 +167,7 @@ describe(
     });
 
     it('what etcd 3.5 leaves open to everybody or keeps to itself, and its later releases and drydock do not', async () => {
-      // What root may do.
+      // The permissions of the root role are shown.
       const root = await pair.drydock.run({ run: '--user=root:secret role get root' });
       expect(root.stdout.toString()).toContain('KV Write:\n\t[, <open ended>');
       const refusals = {

@@ -9,7 +9,10 @@ import { EtcdProcess, freePorts } from './etcd-process.ts';
 import { eventually, runDrydock } from './etcd-tools.ts';
 import { CtlPair, type CtlSide } from './etcdctl-pair.ts';
 
-/** Three members of each as one types at them, and what goes from a real etcd to drydock and back: mirrors, snapshots. */
+/**
+ * Compares etcdctl's cluster commands on three members with a real etcd, and tests mirrors and snapshots
+ * between the two.
+ */
 
 const folder = mkdtempSync(join(tmpdir(), 'drydock-etcdctl-'));
 
@@ -68,7 +71,7 @@ describe(
         'move-leader 1234 --endpoints=$endpointleader',
         'move-leader xyz',
         'move-leader',
-        // Before it is asked, etcdctl looks for the leader among the endpoints.
+        // etcdctl looks for the leader among the endpoints before it sends the request.
         `move-leader $idnext ${all}`,
       );
       for (const side of pair.sides) {
@@ -93,7 +96,7 @@ describe(
         side.names.set('newclient', `127.0.0.1:${must(ports[i]).client}`);
       }
       const id = /Member\s+(\w+) added/;
-      // Both want to have been connected to all for five seconds.
+      // Both implementations require 5 s of connectivity to all members before a reconfiguration.
       for (const side of pair.sides) {
         await eventually(`${side.flavour} to find itself healthy`, async () => {
           const { stderr } = await side.run({ run: 'member add learner --peer-urls=http://$peer1' });
@@ -139,7 +142,7 @@ describe(
       }
       await Promise.all(joining.map((member) => member.start()));
       await pair.same('get k --endpoints=$newclient --consistency=s');
-      // 3.5 says `Unavailable`, of which its clients try again and again; later releases and drydock do not.
+      // etcd 3.5 returns `Unavailable`, which its clients keep retrying. Later releases and drydock do not.
       for (const run of [
         'get k',
         'put k x',
@@ -192,7 +195,9 @@ describe(
   },
 );
 
-/** Names the leader and the member after it: `$idleader`, `$idnext`, and their endpoints. */
+/**
+ * Binds `$idleader`, `$endpointleader`, `$idnext` and `$endpointnext` to the leader and the member after it.
+ */
 async function nameLeader(side: CtlSide): Promise<void> {
   const endpoints = side.members.map(({ endpoint }) => endpoint).join(',');
   const { stdout } = await side.run({ run: `endpoint status -w json --endpoints=${endpoints}` });
@@ -279,7 +284,8 @@ describe(
         'snapshot status',
       );
       for (const side of pair.sides) expect(existsSync(must(side.names.get('file')))).toBe(true);
-      // The file of a real one is bbolt's; drydock's own says so in its first bytes, and each restores only its own.
+      // An etcd snapshot is a bbolt file, and a drydock snapshot has its own header. Neither side restores
+      // the other's.
       const file = must(pair.drydock.names.get('file'));
       const theirs = must(pair.etcd.names.get('file'));
       const { code, stderr } = await pair.drydock.run({ run: 'snapshot status $file' });
@@ -304,7 +310,7 @@ describe(
     });
 
     it('check datascale', async () => {
-      // `check perf` takes a minute by itself: it is for people.
+      // `check perf` is not tested because it takes a minute.
       const ended = await Promise.all(
         pair.sides.map((side) => side.run({ run: 'check datascale --load=s --auto-compact --auto-defrag' })),
       );

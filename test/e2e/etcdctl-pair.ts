@@ -9,21 +9,30 @@ import { startCluster, type EtcdProcess, type Flavour } from './etcd-process.ts'
 import { call, eventually } from './etcd-tools.ts';
 
 /**
- * The same `etcdctl` command against a real etcd and against drydock: stdout, stderr and exit code must be the same. What each
- * side chooses for itself (ids, ports, times, sizes, Raft's terms and indexes) gets the same name on both; everything else
- * counts, to the space.
+ * Runs the same etcdctl command against a real etcd and drydock, and requires identical stdout, stderr and
+ * exit code. Values that each side chooses (IDs, ports, times, sizes, Raft terms and indexes) are replaced by
+ * common placeholders. Everything else must match exactly, including whitespace.
  */
 
 export interface Command {
-  /** As in a shell: words, '…' and "…" with spaces; `$name` is what `bind` or the side calls so, $NAME is left to a shell. */
+  /**
+   * The arguments, quoted as in a shell. A lowercase `$name` is replaced by the side's bound value. `$NAME`
+   * is left for a shell.
+   */
   readonly run: string;
-  /** What it reads; its end is the end of this. */
+  /** The standard input, which is closed afterwards. */
   readonly input?: string;
-  /** Names for what its first group finds in the output: ids in hex or decimal. */
+  /**
+   * Binds each name to the first group of its pattern in the output, which is an ID in hexadecimal or
+   * decimal.
+   */
   readonly bind?: Readonly<Record<string, RegExp>>;
-  /** The output is this message in protobuf. */
+  /** The protobuf message type of the output. */
   readonly message?: string;
-  /** Lines, and what commas and brackets part, come in any order: of several endpoints, of members in the order of their ids. */
+  /**
+   * Ignores the order of lines and of items separated by commas and brackets, for output that covers several
+   * endpoints or is sorted by member ID.
+   */
   readonly unordered?: boolean;
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -43,11 +52,11 @@ interface Ended {
 const commandMillisMax = 20_000;
 const untilMillisMax = 10_000;
 
-/** Fields of JSON, of the `fields` format and of messages that say how a server works inside. */
+/** Matches implementation-specific numbers in JSON, in the `fields` format and in messages. */
 const ownNumbers =
   /("?(?:raft_?term|raft_?index|raft_?applied_?index|dbsize|dbsizeinuse|db_?size_?quota)"? ?: ?)\d+/gi;
 
-/** One server, or several that are one cluster, and the names of what only they know. */
+/** One cluster of one implementation, with the names bound to its specific values. */
 export class CtlSide {
   readonly flavour: Flavour;
   readonly members: readonly EtcdProcess[];
@@ -59,17 +68,17 @@ export class CtlSide {
     for (const [i, member] of members.entries()) this.#nameMember(`${i}`, member);
   }
 
-  /** One more that a command may name: `$endpointX`, `$clientX`, `$peerX`. */
+  /** Binds `$endpointX` and `$peerX` to a member's addresses. */
   #nameMember(suffix: string, member: EtcdProcess): void {
     this.names.set(`endpoint${suffix}`, member.endpoint);
     this.names.set(`peer${suffix}`, member.peerUrl.replace(/^https?:\/\//, ''));
   }
 
-  /** Learns the ids of cluster and members, so that they can be named: `$cluster`, `$id0`, …, in decimal too. */
+  /** Binds `$cluster`, `$id0`, … to the cluster and member IDs. `$NAME.decimal` is the decimal form. */
   async learnIds(): Promise<void> {
     const { code, stdout, stderr } = await this.run({ run: 'member list -w json' });
     assert(code === 0, `etcdctl member list of ${this.flavour}: ${stderr}`);
-    // The ids are beyond 2^53: read as text.
+    // The IDs exceed 2^53, so they are parsed as strings.
     const text = stdout.toString().replace(/:(\d{16,})/g, ':"$1"');
     const { header, members } = JSON.parse(text) as {
       header: { cluster_id: string };
@@ -82,22 +91,26 @@ export class CtlSide {
     }
   }
 
-  /** Names an id in decimal or hex, both ways of writing it. */
+  /**
+   * Binds `name` to the hexadecimal form of an ID and `name.decimal` to the decimal form. `written` may be
+   * either.
+   */
   nameId(name: string, written: string): void {
     const id = /^\d{16,}$/.test(written) && BigInt(written) < 2n ** 64n ? BigInt(written) : undefined;
-    // Sixteen hex digits may all be decimal ones; etcdctl writes ids in hex but for JSON, alarms and `fields`.
+    // A hexadecimal ID may consist of decimal digits only. etcdctl prints hexadecimal except in JSON, alarms
+    // and `fields`.
     this.names.set(name, id === undefined ? written : id.toString(16));
     this.names.set(`${name}.decimal`, id === undefined ? String(BigInt(`0x${written}`)) : written);
   }
 
-  /** `etcdctl` with its input, to its end. */
+  /** Runs etcdctl to completion. */
   async run(command: Command): Promise<Ended> {
     const child = this.spawn(command);
     const stdout: Buffer[] = [];
     let stderr = '';
     child.stdout!.on('data', (chunk: Buffer) => stdout.push(chunk));
     child.stderr!.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
-    // A command that ends without reading breaks the pipe.
+    // A command that exits without reading its input breaks the pipe.
     child.stdin!.on('error', () => {});
     child.stdin!.end(command.input === undefined ? '' : this.resolve(command.input));
     const timer = setTimeout(() => child.kill('SIGKILL'), commandMillisMax);
@@ -120,7 +133,7 @@ export class CtlSide {
     });
   }
 
-  /** Resolves when so many watchers are there: a watch says nothing when it begins. */
+  /** Waits until the server has `count` watchers. etcdctl prints nothing when a watch starts. */
   async watchersAre(count: number): Promise<void> {
     await eventually(`${count} watchers of ${this.flavour}`, async () => {
       const { text } = await call(`${this.members[0]!.clientUrl}/metrics`);
@@ -129,32 +142,33 @@ export class CtlSide {
     });
   }
 
-  /** Puts values for `$names`. */
+  /** Replaces each `$name` with its bound value. */
   resolve(text: string): string {
     return text.replace(/\$([a-z]\w*(?:\.decimal)?)/g, (_, name: string) =>
       must(this.names.get(name), `nothing is called $${name}`),
     );
   }
 
-  /** Puts names for values, and masks what may differ. */
+  /** Replaces bound values with their names, and masks values that may differ between the sides. */
   mask(text: string): string {
     let masked = text;
-    // The latest name of a value counts.
+    // If a value has several names, the latest one wins.
     const longestFirst = [...this.names].toReversed().toSorted(([, a], [, b]) => b.length - a.length);
     for (const [name, value] of longestFirst) masked = masked.replaceAll(value, `<${name}>`);
     return (
       masked
-        // Short ids are filled up with spaces or zeros.
+        // Short IDs are padded with spaces or zeros.
         .replace(/Member +</g, 'Member <')
         .replace(/\b0+</g, '<')
-        // What remains of a long lease, to ten seconds: two servers are never asked at the same moment.
+        // Round the remaining TTL of a long lease up to 10 s, because the two servers are queried at
+        // different times.
         .replace(/("ttl"\s*:\s*|remaining\()(\d{3,})/gi, (_, before: string, seconds: string) => {
           return `${before}${Math.ceil(Number(seconds) / 10) * 10}`;
         })
         .replace(ownNumbers, '$1#')
         .replace(/"ts":"[^"]*"/g, '"ts":"#"')
         .replace(/0xc[0-9a-f]{9}/g, '0x#')
-        // etcd's own version, and the one of etcd that drydock is like.
+        // The version of etcd, and the etcd version that drydock reports.
         .replace(/("version"\s*:\s*"|, )3\.[56]\.\d+/gi, '$1#')
         .replace(/\b\d+(\.\d+)?(ns|µs|ms)\b|\b(\d+m)?\d+\.\d+s\b/g, '#s')
         .replace(/"size":"[^"]*"/g, '"size":"#"')
@@ -194,11 +208,11 @@ export class CtlSide {
   }
 }
 
-/** A real etcd and drydock, asked by the same commands. */
+/** A real etcd and drydock that receive the same commands. */
 export class CtlPair {
   readonly etcd: CtlSide;
   readonly drydock: CtlSide;
-  /** What has been compared: a suite that compares nothing must not look like one that finds nothing. */
+  /** The number of comparisons. Suites assert it, so that comparing nothing cannot pass. */
   comparisons = 0;
   readonly #running = new Set<RunningPair>();
 
@@ -233,7 +247,10 @@ export class CtlPair {
     return [this.etcd, this.drydock];
   }
 
-  /** Runs commands one after the other on both, and compares; fails softly, so that all that differs is seen at once. */
+  /**
+   * Runs each command on both sides and compares the results. Assertions are soft, so that one run shows all
+   * differences.
+   */
   async same(...commands: readonly (string | Command)[]): Promise<void> {
     for (const one of commands) {
       const command = typeof one === 'string' ? { run: one } : one;
@@ -242,7 +259,10 @@ export class CtlPair {
     }
   }
 
-  /** The same of commands that have to go well, on the real one already: a setup that fails would compare refusals only. */
+  /**
+   * Like `same`, but each command must also succeed. Use it for setup, whose failure would leave only errors
+   * to compare.
+   */
   async well(...commands: readonly (string | Command)[]): Promise<void> {
     for (const one of commands) {
       const command = typeof one === 'string' ? { run: one } : one;
@@ -252,7 +272,7 @@ export class CtlPair {
     }
   }
 
-  /** How a command ended on both, for a test to look at. */
+  /** Runs a command on both sides and returns the masked results. */
   async outcomes(command: Command): Promise<[Outcome, Outcome]> {
     const [etcd, drydock] = await Promise.all(
       this.sides.map(async (side) => side.outcome(command, await side.run(command))),
@@ -269,7 +289,7 @@ export class CtlPair {
     await Promise.all(this.sides.map((side) => side.watchersAre(count)));
   }
 
-  /** Starts a command that goes on, on both. */
+  /** Starts a long-running command on both sides. */
   start(command: string | Command): RunningPair {
     const pair = new RunningPair(this, typeof command === 'string' ? { run: command } : command);
     this.#running.add(pair);
@@ -282,7 +302,7 @@ export class CtlPair {
   }
 }
 
-/** A command that goes on until it is stopped, on both sides. */
+/** A long-running command on both sides. */
 export class RunningPair {
   readonly #pair: CtlPair;
   readonly #command: Command;
@@ -294,7 +314,7 @@ export class RunningPair {
     this.#children = pair.sides.map((side) => new Running(side, command));
   }
 
-  /** Resolves when both have printed something that matches, since they started. */
+  /** Waits until the output of both commands matches. */
   async until(pattern: RegExp): Promise<this> {
     const waited = await Promise.allSettled(this.#children.map((child) => child.until(pattern)));
     const failed = waited.flatMap((one) => (one.status === 'rejected' ? [String(one.reason)] : []));
@@ -302,20 +322,20 @@ export class RunningPair {
     return this;
   }
 
-  /** The first group of what matches gets a name on each side. */
+  /** Waits for a match, and binds `name` to its first group on each side. */
   async bind(name: string, pattern: RegExp): Promise<this> {
     await this.until(pattern);
     for (const child of this.#children) child.bind(name, pattern);
     return this;
   }
 
-  /** Lines to read, as if typed. */
+  /** Writes to the standard input of both commands. */
   type(text: string): this {
     for (const child of this.#children) child.type(text);
     return this;
   }
 
-  /** Ends both, if they have not ended by themselves, and compares all that they printed. */
+  /** Sends `signal`, if given, waits for both commands to exit, and compares their output. */
   async stop(signal?: 'SIGINT' | 'SIGTERM'): Promise<void> {
     const [etcd, drydock] = await Promise.all(this.#children.map((child) => child.end(signal)));
     this.#pair.compare(this.#command.run, etcd!, drydock!);
@@ -377,7 +397,7 @@ class Running {
   }
 }
 
-/** Words of a command line, with quotes; a backslash is nothing special. */
+/** Splits a command line into arguments. Quotes group words, and a backslash has no special meaning. */
 export function splitWords(line: string): string[] {
   return [...line.matchAll(/(?:[^\s'"]|'[^']*'|"[^"]*")+/g)].map(([word]) =>
     word.replace(/'([^']*)'|"([^"]*)"/g, (_, single?: string, double?: string) => single ?? double ?? ''),

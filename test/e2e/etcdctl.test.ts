@@ -5,8 +5,8 @@ import { eventually } from './etcd-tools.ts';
 import { CtlPair } from './etcdctl-pair.ts';
 
 /**
- * What one types at `etcdctl` about keys, transactions, watches, leases, locks and elections, held to a real etcd. Members,
- * users and snapshots are in the files beside this one.
+ * Compares etcdctl's commands for keys, transactions, watches, leases, locks and elections with a real etcd.
+ * etcdctl-cluster.test.ts and etcdctl-auth.test.ts cover members, snapshots and users.
  */
 
 describe(
@@ -181,9 +181,9 @@ describe(
       const past = pair.start('watch w/ --prefix --rev=2 --prev-kv');
       const says = 'echo $ETCD_WATCH_REVISION $ETCD_WATCH_EVENT_TYPE $ETCD_WATCH_KEY $ETCD_WATCH_VALUE';
       const executed = pair.start(`watch w/ --prefix -- sh -c '${says}'`);
-      // What several watches print comes in no order.
+      // The output of several watches is interleaved in any order.
       const typed = pair.start({ run: 'watch -i', unordered: true });
-      // One of them has no key, one is no command.
+      // One line lacks a key, and one is not a command.
       typed.type('watch w/a\nwatch\nnonsense\nwatch w/ --prefix --prev-kv\nwatch w/b w/end\n');
       const byEnvironment = pair.start({
         run: 'watch',
@@ -222,7 +222,7 @@ describe(
         'get "" --prefix --rev=20 --keys-only',
         'endpoint hashkv',
       );
-      // Below what is compacted there is nothing to watch.
+      // A watch that starts below the compacted revision fails.
       const late = pair.start('watch c --rev=3');
       await late.stop();
       await pair.start('watch c --rev=3 -w json').stop();
@@ -338,7 +338,8 @@ describe(
       await leader.stop('SIGINT');
       await heir.bind('heir', /post\/(\w+)/);
       await observer.until(/second/);
-      // Whoever is interrupted while it asks complains; while it watches it does not.
+      // A command that is interrupted during a request prints an error, so wait until the observer is
+      // watching.
       await pair.watchersAre(1);
       await observer.stop('SIGINT');
       await heir.stop('SIGINT');
@@ -347,7 +348,7 @@ describe(
   },
 );
 
-/** Waits until a count is two on both sides. */
+/** Waits until a `--count-only` command reports 2 on both sides. */
 async function eventuallyTwo(pair: CtlPair, run: string): Promise<void> {
   for (const side of pair.sides) {
     await eventually(`two on ${side.flavour}`, async () => {

@@ -8,7 +8,7 @@ import type { ApiClient } from '../../src/client/api-client.ts';
 import * as resources from '../../src/client/resources.ts';
 import { drydock, eventually, LiveCluster, type Summary } from './live-cluster.ts';
 
-/** The main job, with real processes: what the README says can be done to it, done to it. */
+/** Runs `drydock up` with real processes, and kills its leader and an agent. */
 describe('drydock up', () => {
   const cluster = new LiveCluster();
   let summary: Summary;
@@ -62,7 +62,7 @@ describe('drydock up', () => {
           gaps.push(performance.now() - lastAck);
           lastAck = performance.now();
         } catch {
-          // The outcome is unknown: the next write has another name.
+          // The outcome is unknown, so the next write uses another name.
         }
       }
     })();

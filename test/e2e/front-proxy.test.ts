@@ -34,7 +34,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-/** The status of a list that only `system:masters` may have. */
+/** Returns the status code of a list request that only `system:masters` is authorized to make. */
 function listAs(headers: Record<string, string | string[]>, client: Partial<TlsMaterial>): Promise<number> {
   const { cert, key } = client;
   return new Promise((resolve, reject) => {
@@ -57,6 +57,6 @@ it('lets a proxy with a certificate of its authority speak for users, and nobody
   expect(await listAs({ 'X-Remote-User': 'kim' }, proxy)).toBe(403);
   expect(await listAs({}, proxy)).toBe(401);
   expect(await listAs(headers, {})).toBe(403);
-  // A certificate of nobody's is no way to be nobody.
+  // An untrusted certificate is rejected, and not treated as anonymous.
   expect(await listAs({}, stranger)).toBe(401);
 });

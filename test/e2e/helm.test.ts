@@ -9,7 +9,10 @@ import { ApiServerProcess } from './apiserver-process.ts';
 
 const helm = findTool('helm');
 
-/** A chart's life, with the real helm: it applies on the server and keeps its releases as protobuf. */
+/**
+ * Runs a chart's lifecycle with the real helm, which uses server-side apply and stores its releases with
+ * protobuf requests.
+ */
 describe('helm', requires('helm'), () => {
   let server: ApiServerProcess;
 

@@ -8,7 +8,7 @@ import { findCachedTool, referenceData } from '../tools.ts';
 import { ApiServerProcess } from './apiserver-process.ts';
 import { differencesOf, readRecordedCommands, requestsIn } from './recorded-commands.ts';
 
-/** 88 commands of kubectl 1.35 against a real kube-apiserver, kept beside the repository. */
+/** A recording of 88 kubectl 1.35 commands against a real kube-apiserver. */
 const summary = resolve(referenceData, 'kubernetes/recorded/SUMMARY-kubectl-1.35.md');
 const kubectl = findCachedTool('kubectl');
 const present = areMet('reference-data');
@@ -62,7 +62,7 @@ spec:
   'bad.yaml': 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: bad}\nbogus: 1\n',
 };
 
-/** What stood in the cluster when the recording began. */
+/** The pod that existed when the recording began. */
 const pod = {
   apiVersion: 'v1',
   kind: 'Pod',
@@ -84,7 +84,7 @@ const running = {
   ],
 };
 
-/** Commands whose requests depend on more than the server: the recording had controllers and a kubelet beside it. */
+/** Commands that cannot be compared, because their recorded requests depend on controllers or a kubelet. */
 const without = (what: string, ...names: readonly string[]) =>
   names.map((name) => [name, `without ${what}`] as const);
 const needsCluster: ReadonlyMap<string, string> = new Map([
@@ -108,7 +108,7 @@ describe('kubectl', requires('kubectl', 'reference-data'), () => {
   const run = (args: readonly string[], input?: string) =>
     spawnSync(kubectl!, args, {
       cwd: server.directory,
-      // The editor of `kubectl edit`.
+      // EDITOR is for `kubectl edit`.
       env: {
         ...process.env,
         HOME: server.directory,
@@ -139,7 +139,7 @@ describe('kubectl', requires('kubectl', 'reference-data'), () => {
 
   afterAll(() => server?.close());
 
-  // One after the other, as recorded: each begins where the last one ended.
+  // The commands run in recorded order, because each depends on the state that the previous ones left.
   for (const { name, args, requests } of present ? readRecordedCommands(summary) : []) {
     const why = needsCluster.get(name.slice(3));
     it(`asks the same and hears the same: ${name}${why === undefined ? '' : ` (${why})`}`, () => {

@@ -17,7 +17,7 @@ import { runCommand } from './live-cluster.ts';
 
 const binary = findTool('kubectl');
 
-/** An API server in this process, and a kubelet that knows nothing but /metrics/resource. */
+/** Uses an in-process API server, and a fake kubelet that serves only /metrics/resource. */
 describe('kubectl top', requires('kubectl'), () => {
   const directory = mkdtempSync(`${tmpdir()}/drydock-top-`);
   const metrics = new KubeletMetrics(Date.now() - 60_000);
