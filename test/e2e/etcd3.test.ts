@@ -63,7 +63,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
   afterAll(() => member?.close());
 
   describe('keys', () => {
-    it('puts, gets and deletes, one and many', async () => {
+    it('puts, gets and deletes single keys and ranges', async () => {
       await client.put('a').value('1');
       await client.put('b').value(Buffer.from([0xff, 0]));
       await client.put('c').value(3);
@@ -87,7 +87,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       expect((await client.delete().range(client.range({ prefix: 'nothing' }))).deleted).toBe('0');
     });
 
-    it('reads the past, and what was made or changed when', async () => {
+    it('reads past revisions, and filters by create and mod revision', async () => {
       const first = await client.put('k').value('1');
       await client.put('k').value('2');
       const second = await client.put('l').value('3');
@@ -111,7 +111,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       );
     });
 
-    it('keeps a namespace’s keys apart', async () => {
+    it('isolates the keys of a namespace', async () => {
       const [one, two] = [client.namespace('one/'), client.namespace('two/')];
       const inner = one.namespace('inner/');
       await Promise.all([one.put('k').value('1'), two.put('k').value('2'), inner.put('k').value('3')]);
@@ -145,7 +145,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       await expect(twice.commit()).rejects.toThrow('duplicate key given in txn request');
     });
 
-    it('refuses what etcd refuses, as the client’s own errors', async () => {
+    it('surfaces etcd’s rejections as the client’s error types', async () => {
       await expect(client.put('').value('x')).rejects.toThrow(GRPCInvalidArgumentError);
       await expect(client.put('').value('x')).rejects.toThrow('key is not provided');
       await expect(client.put('k').value('x'.repeat(1_600_000))).rejects.toThrow('request is too large');
@@ -154,7 +154,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
   });
 
   describe('leases', () => {
-    it('are kept alive while their client lives, and take their keys along', async () => {
+    it('are kept alive by their client, and delete their keys when revoked', async () => {
       const lease = client.lease(1);
       const kept: string[] = [];
       lease.on('keepaliveSucceeded', ({ TTL }) => kept.push(TTL));
@@ -170,10 +170,10 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       await expect(lease.put('late').value('x')).rejects.toThrow(EtcdLeaseInvalidError);
     });
 
-    it('end by themselves when nobody keeps them, and say that they are lost', async () => {
+    it('expire without keep-alives, and emit `lost` when revoked elsewhere', async () => {
       const left = client.lease(1, { autoKeepAlive: false });
       await left.put('left').value('x');
-      await eventually('the lease to end', async () => expect(await client.get('left')).toBeNull(), 5000);
+      await eventually('the lease to expire', async () => expect(await client.get('left')).toBeNull(), 5000);
       const lost = client.lease(3);
       const id = await lost.grant();
       const told = new Promise<Error>((resolve) => lost.on('lost', resolve));
@@ -197,7 +197,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
     const until = (seen: readonly string[], last: string): Promise<void> =>
       eventually(last, async () => expect(seen.at(-1)).toBe(last), 10_000);
 
-    it('see each change once and in order, many of them on one stream', async () => {
+    it('receive each change once and in order, with several watches on one stream', async () => {
       const one = collect(await client.watch().key('k').withPreviousKV().create());
       const all = collect(await client.watch().prefix('').create());
       const puts = collect(await client.watch().prefix('k').only('put').create());
@@ -216,7 +216,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       expect(puts).toEqual(['k=1', 'k=2']);
     });
 
-    it('start in the past, and end when they are cancelled', async () => {
+    it('start at a past revision, and stop when cancelled', async () => {
       const { header } = await client.put('k').value('1');
       await client.put('k').value('2');
       const watcher = await client.watch().key('k').startRevision(header.revision).create();
@@ -229,7 +229,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       expect(seen).toEqual(['k=1', 'k=2']);
     });
 
-    it('go on where they were when the server was killed and is there again', async () => {
+    it('resume without gaps after the server is killed and restarted', async () => {
       const watcher = await client.watch().prefix('k').create();
       const seen = collect(watcher);
       let cuts = 0;
@@ -248,7 +248,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       expect(cuts).toBeGreaterThan(0);
     });
 
-    it('are told when what they ask for is compacted', async () => {
+    it('fail if their start revision is compacted', async () => {
       const { header } = await client.put('k').value('1');
       const last = await client.put('k').value('2');
       await client.kv.compact({ revision: last.header.revision });
@@ -258,8 +258,8 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
     });
   });
 
-  describe('locks, elections and transactions in memory', () => {
-    it('let one in at a time', async () => {
+  describe('locks, elections and software transactional memory', () => {
+    it('a lock admits one holder at a time', async () => {
       const lock = client.lock('mutex').ttl(5);
       await lock.acquire();
       await expect(connect().lock('mutex').acquire()).rejects.toThrow(EtcdLockFailedError);
@@ -268,7 +268,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       await client.lock('mutex').acquire();
     });
 
-    it('elect one, tell who it is, and let the next one follow', async () => {
+    it('an election has one observable leader, and the next candidate succeeds it', async () => {
       const [first, second] = [connect().election('post', 5), connect().election('post', 5)];
       const leader = first.campaign('a');
       await leader.wait();
@@ -283,16 +283,16 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       await sleep(1500);
       expect(await client.election('post').leader()).toBe('a');
       await leader.proclaim('a2');
-      await eventually('the new word', async () => expect(seen.at(-1)).toBe('a2'));
+      await eventually('the proclaimed value', async () => expect(seen.at(-1)).toBe('a2'));
       await leader.resign();
       await heir.wait();
-      await eventually('the heir', async () => expect(seen.at(-1)).toBe('b'));
+      await eventually('the successor', async () => expect(seen.at(-1)).toBe('b'));
       expect(await client.election('post').leader()).toBe('b');
       await heir.resign();
       await observer.cancel();
     });
 
-    it('count to forty by ten who do it at once', async () => {
+    it('ten concurrent clients increment a counter to 40', async () => {
       await client.put('n').value(0);
       await Promise.all(
         Array.from({ length: 10 }, async () => {
@@ -314,7 +314,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
   });
 
   describe('maintenance', () => {
-    it('tells its status, members and hash, and gives a snapshot', async () => {
+    it('reports the status, members and hash, and streams a snapshot', async () => {
       await client.put('k').value('v');
       expect(await client.maintenance.status()).toMatchObject({ version: expect.stringMatching(/^3\./) });
       const { members } = await client.cluster.memberList({ linearizable: true });
@@ -336,7 +336,7 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
   });
 
   describe('users', () => {
-    it('may do what their roles say, and nothing without a password', async () => {
+    it('are authorized by their roles, and rejected without a password', async () => {
       const root = await client.user('root').create('secret');
       await expect(client.user('root').create('secret')).rejects.toThrow(EtcdUserExistsError);
       const role = await client.role('reader').create();
@@ -422,7 +422,7 @@ describeFlavours('the npm client etcd3 over TLS with %s', { timeout: 120_000 }, 
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it('serves who has a certificate, keys and watches, and nobody else', async () => {
+  it('serves keys and watches only to clients with a certificate', async () => {
     const credentials = {
       rootCertificate: ca,
       privateKey: Buffer.from(certificate.key),

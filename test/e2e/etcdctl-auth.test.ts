@@ -9,7 +9,7 @@ import { CtlPair } from './etcdctl-pair.ts';
  */
 
 describe(
-  'etcdctl prints of drydock’s users what it prints of etcd’s',
+  'etcdctl’s auth commands print the same for drydock as for etcd',
   { ...requires('etcd', 'etcdctl'), timeout: 120_000 },
   () => {
     let pair: CtlPair;
@@ -23,7 +23,7 @@ describe(
       expect(pair.comparisons).toBeGreaterThan(120);
     });
 
-    it('users and roles, before anybody has to be one', async () => {
+    it('users and roles while auth is disabled', async () => {
       await pair.same(
         'auth status',
         'auth status -w json',
@@ -106,7 +106,7 @@ describe(
       await pair.well('user get bob', 'role get reader', 'user grant-role root root');
     });
 
-    it('who may do what, when everybody has to be somebody', async () => {
+    it('permissions while auth is enabled', async () => {
       const all = ['', '--user=root:secret', '--user=alice:pass', '--user=bob:other'];
       const commands = [
         'put p/k v',
@@ -166,7 +166,7 @@ describe(
       );
     });
 
-    it('what etcd 3.5 leaves open to everybody or keeps to itself, and its later releases and drydock do not', async () => {
+    it('drydock follows later etcd releases where 3.5 skips authorization or hides permissions', async () => {
       // The permissions of the root role are shown.
       const root = await pair.drydock.run({ run: '--user=root:secret role get root' });
       expect(root.stdout.toString()).toContain('KV Write:\n\t[, <open ended>');
@@ -195,7 +195,7 @@ describe(
       }
     });
 
-    it('leases, watches, locks and elections of users', async () => {
+    it('leases, watches, locks and elections of authenticated users', async () => {
       await pair.well(
         { run: '--user=root:secret lease grant 1000', bind: { lease: /lease (\w+) granted/ } },
         '--user=root:secret put k x --lease=$lease',
@@ -222,7 +222,7 @@ describe(
       await watch.stop('SIGINT');
     });
 
-    it('what was taken from them, they may not any more', async () => {
+    it('revoked permissions no longer apply', async () => {
       await pair.same(
         '--user=root:secret role revoke-permission reader p/ --prefix',
         '--user=alice:pass get p/k',

@@ -19,7 +19,7 @@ const folder = mkdtempSync(join(tmpdir(), 'drydock-etcdctl-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe(
-  'etcdctl prints of three members of drydock what it prints of three of etcd',
+  'etcdctl prints the same for three members of drydock as for three of etcd',
   { ...requires('etcd', 'etcdctl'), timeout: 120_000 },
   () => {
     let pair: CtlPair;
@@ -76,7 +76,7 @@ describe(
       );
       for (const side of pair.sides) {
         const next = side.names.get('idnext');
-        await eventually('the next to lead', async () => {
+        await eventually('the next member to become leader', async () => {
           await nameLeader(side);
           expect(side.names.get('idleader')).toBe(next);
         });
@@ -98,7 +98,7 @@ describe(
       const id = /Member\s+(\w+) added/;
       // Both implementations require 5 s of connectivity to all members before a reconfiguration.
       for (const side of pair.sides) {
-        await eventually(`${side.flavour} to find itself healthy`, async () => {
+        await eventually(`${side.flavour} to be healthy`, async () => {
           const { stderr } = await side.run({ run: 'member add learner --peer-urls=http://$peer1' });
           expect(stderr).not.toContain('unhealthy cluster');
         });
@@ -216,7 +216,7 @@ async function nameLeader(side: CtlSide): Promise<void> {
 }
 
 describe(
-  'what goes between a real etcd and drydock',
+  'data transfer between a real etcd and drydock',
   { ...requires('etcd', 'etcdctl'), timeout: 120_000 },
   () => {
     let pair: CtlPair;
@@ -233,7 +233,7 @@ describe(
     it.each([
       ['etcd', 'drydock'],
       ['drydock', 'etcd'],
-    ] as const)('make-mirror from %s to %s, while it is written to', async (from, to) => {
+    ] as const)('make-mirror from %s to %s during writes', async (from, to) => {
       const source = pair[from];
       const target = pair[to];
       const mirror = source.spawn({

@@ -145,7 +145,7 @@ export class CtlSide {
   /** Replaces each `$name` with its bound value. */
   resolve(text: string): string {
     return text.replace(/\$([a-z]\w*(?:\.decimal)?)/g, (_, name: string) =>
-      must(this.names.get(name), `nothing is called $${name}`),
+      must(this.names.get(name), `$${name} is not bound`),
     );
   }
 

@@ -10,7 +10,7 @@ import { CtlPair } from './etcdctl-pair.ts';
  */
 
 describe(
-  'etcdctl prints of drydock what it prints of etcd',
+  'etcdctl prints the same for drydock as for etcd',
   { ...requires('etcd', 'etcdctl'), timeout: 120_000 },
   () => {
     let pair: CtlPair;

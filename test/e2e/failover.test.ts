@@ -29,20 +29,20 @@ describe('drydock up', () => {
   const isReady = (pod: Pod): boolean =>
     (pod.status?.conditions ?? []).some(({ type, status }) => type === 'Ready' && status === 'True');
 
-  it('runs three pods on two nodes and wrote a kubeconfig that only its owner can read', async () => {
+  it('runs three pods on two nodes, and writes a kubeconfig that only its owner can read', async () => {
     expect(summary.pods).toHaveLength(3);
     expect(new Set(summary.pods.map((pod) => pod.node)).size).toBe(2);
     expect(statSync(summary.kubeconfig).mode & 0o777).toBe(0o600);
     expect(statSync(join(cluster.dataDirectory, 'pki/ca.key')).mode & 0o777).toBe(0o600);
   });
 
-  it('refuses a second start on the same ports, naming the port and the remedy', async () => {
+  it('rejects a second start on the same ports, and names the port and the remedy', async () => {
     const { code, stderr } = await cluster.run('up', '--once', '--base-port', '17440', '--data-dir', 'other');
     expect(code).toBe(1);
     expect(stderr).toMatch(/127\.0\.0\.1:17440 is in use: .*--base-port/);
   });
 
-  it('goes on within 3 s after the leader is killed, loses no acknowledged write, keeps its pods', async () => {
+  it('resumes writes within 3 s after the leader is killed, and loses no acknowledged write or pod', async () => {
     const before = await pods();
     const acknowledged: string[] = [];
     const gaps: number[] = [];
@@ -72,7 +72,11 @@ describe('drydock up', () => {
     expect(leaderPid).toBeGreaterThan(1);
     const writesBefore = acknowledged.length;
     process.kill(leaderPid, 'SIGKILL');
-    await eventually('writes after the leader', 10_000, () => acknowledged.length > writesBefore + 40);
+    await eventually(
+      'writes after the leader was killed',
+      10_000,
+      () => acknowledged.length > writesBefore + 40,
+    );
     written.abort();
     await writer;
     console.log(`longest gap between acknowledged writes: ${Math.round(Math.max(...gaps))} ms`);
@@ -89,7 +93,7 @@ describe('drydock up', () => {
     ).toEqual([0, 0, 0]);
   }, 30_000);
 
-  it('takes the killed server back when it is started by hand', async () => {
+  it('lets the killed server rejoin when it is started manually', async () => {
     const status = async (): Promise<readonly { name: string; revision?: number }[]> => {
       const { stdout } = await cluster.run('status', '--data-dir', cluster.dataDirectory, '--json');
       return (JSON.parse(stdout) as { servers: { name: string; revision?: number }[] }).servers;
@@ -116,7 +120,7 @@ describe('drydock up', () => {
     expect(node.status?.conditions?.find(({ type }) => type === 'Ready')?.status).not.toBe('True');
   }, 40_000);
 
-  it('stops every process it started on Ctrl-C, also the pods of the killed agent', async () => {
+  it('stops all its processes on Ctrl-C, including the pods of the killed agent', async () => {
     expect(await cluster.interrupt()).toBe(0);
     await eventually('all processes to be gone', 5000, () => cluster.remainingProcesses().length === 0);
   }, 30_000);

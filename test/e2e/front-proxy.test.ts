@@ -51,7 +51,7 @@ function listAs(headers: Record<string, string | string[]>, client: Partial<TlsM
   });
 }
 
-it('lets a proxy with a certificate of its authority speak for users, and nobody else', async () => {
+it('trusts identity headers only from a proxy with a certificate from the request header CA', async () => {
   const headers = { 'X-Remote-User': 'kim', 'X-Remote-Group': ['crew', 'system:masters'] };
   expect(await listAs(headers, proxy)).toBe(200);
   expect(await listAs({ 'X-Remote-User': 'kim' }, proxy)).toBe(403);

@@ -86,11 +86,11 @@ describe('kubectl top', requires('kubectl'), () => {
     return stdout;
   };
 
-  it('shows what nodes use', async () => {
+  it('shows the resource usage of nodes', async () => {
     expect(await top('nodes')).toMatch(/^NAME .*\na +5\d\dm +2\d% +1024Mi +25%/);
   });
 
-  it('shows what pods and their containers use', async () => {
+  it('shows the resource usage of pods and containers', async () => {
     expect(await top('pods', '--containers')).toMatch(/^POD .*\nweb +main +2\d\dm +64Mi/);
     expect(await top('pod', 'web')).toMatch(/^NAME .*\nweb +2\d\dm +64Mi/);
   });
