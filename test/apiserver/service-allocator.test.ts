@@ -20,10 +20,10 @@ describe('cluster IPs', () => {
       // With the same seed, all three servers pick the same addresses.
       [1, 1, 1].map(() => Harness.start({ etcd, platform: testPlatform(7), serviceCidrs: ['10.9.0.0/27'] })),
     );
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 30 }, (_, i) => servers[i % 3]!.call('POST', services, service(`s${i}`))),
     );
-    const ips = answers.map(({ json }) => json['spec'].clusterIP as string);
+    const ips = responses.map(({ json }) => json['spec'].clusterIP as string);
     expect(new Set(ips).size).toBe(30);
     expect(ips.every((ip) => /^10\.9\.0\.([1-9]|[12]\d|30)$/.test(ip))).toBe(true);
 
@@ -38,8 +38,8 @@ describe('cluster IPs', () => {
 
   it('can be requested if they are free and in range', async () => {
     const h = await Harness.start();
-    const asked = await h.must('POST', services, service('a', { clusterIP: '10.96.0.10' }));
-    expect(asked['spec']).toMatchObject({ clusterIP: '10.96.0.10', clusterIPs: ['10.96.0.10'] });
+    const requested = await h.must('POST', services, service('a', { clusterIP: '10.96.0.10' }));
+    expect(requested['spec']).toMatchObject({ clusterIP: '10.96.0.10', clusterIPs: ['10.96.0.10'] });
     const taken = await h.call('POST', services, service('b', { clusterIP: '10.96.0.10' }));
     expect(taken.json['message']).toContain(
       'failed to allocate IP 10.96.0.10: provided IP is already allocated',
@@ -72,15 +72,15 @@ describe('dual-stack services', () => {
 
   it('get the requested IP families, with the primary family first', async () => {
     const h = await Harness.start({ serviceCidrs });
-    const make = (name: string, spec: Json) => h.must('POST', services, service(name, spec));
-    expect(ipsOf(await make('a', {}))).toEqual(['SingleStack', ['IPv4'], 1]);
-    const both = await make('b', { ipFamilyPolicy: 'PreferDualStack' });
+    const create = (name: string, spec: Json) => h.must('POST', services, service(name, spec));
+    expect(ipsOf(await create('a', {}))).toEqual(['SingleStack', ['IPv4'], 1]);
+    const both = await create('b', { ipFamilyPolicy: 'PreferDualStack' });
     expect(ipsOf(both)).toEqual(['PreferDualStack', ['IPv4', 'IPv6'], 2]);
     expect(both['spec'].clusterIPs[1]).toMatch(/^fd00:10:96::[0-9a-f]{1,4}$/);
-    const six = await make('c', { ipFamilies: ['IPv6'] });
+    const six = await create('c', { ipFamilies: ['IPv6'] });
     expect(six['spec'].clusterIP).toMatch(/^fd00:/);
-    const asked = { ipFamilyPolicy: 'RequireDualStack', clusterIP: 'fd00:10:96::53' };
-    expect((await make('d', asked))['spec']).toMatchObject({ ipFamilies: ['IPv6', 'IPv4'] });
+    const requested = { ipFamilyPolicy: 'RequireDualStack', clusterIP: 'fd00:10:96::53' };
+    expect((await create('d', requested))['spec']).toMatchObject({ ipFamilies: ['IPv6', 'IPv4'] });
     const one = await Harness.start();
     const spec = { ipFamilyPolicy: 'RequireDualStack' };
     expect((await one.call('POST', services, service('a', spec))).json['message']).toContain(
@@ -115,14 +115,14 @@ describe('dual-stack services', () => {
       services,
       service('a', { ipFamilyPolicy: 'PreferDualStack', clusterIP: clusterIPs[0], clusterIPs }),
     );
-    const refusalOf = async (spec: Json) => (await h.patch(`${services}/a`, { spec })).json['message'];
-    expect(await refusalOf({ clusterIPs: clusterIPs.with(1, 'fd00:10:96::6') })).toMatch(
+    const errorMessageOf = async (spec: Json) => (await h.patch(`${services}/a`, { spec })).json['message'];
+    expect(await errorMessageOf({ clusterIPs: clusterIPs.with(1, 'fd00:10:96::6') })).toMatch(
       /clusterIPs\[1\].*may not change/,
     );
-    expect(await refusalOf({ clusterIPs: clusterIPs.slice(0, 1) })).toMatch(
+    expect(await errorMessageOf({ clusterIPs: clusterIPs.slice(0, 1) })).toMatch(
       /to release the secondary cluster IP$/,
     );
-    expect(await refusalOf({ ipFamilies: ['IPv4'] })).toMatch(/to release the secondary IP family$/);
+    expect(await errorMessageOf({ ipFamilies: ['IPv4'] })).toMatch(/to release the secondary IP family$/);
   });
 
   it('cannot be SingleStack with two families, even if headless and without a selector', async () => {
@@ -154,8 +154,8 @@ describe('node ports', () => {
 
   it('are in range and unique', async () => {
     const h = await Harness.start();
-    const asked = await h.call('POST', services, service('a', withPort(30_001)));
-    expect([asked.status, nodePortOf(asked)]).toEqual([201, 30_001]);
+    const requested = await h.call('POST', services, service('a', withPort(30_001)));
+    expect([requested.status, nodePortOf(requested)]).toEqual([201, 30_001]);
     const taken = await h.call('POST', services, service('b', withPort(30_001)));
     expect(taken.json['message']).toBe(
       'Service "b" is invalid: spec.ports[0].nodePort: Invalid value: 30001: provided port is already allocated',
@@ -170,8 +170,8 @@ describe('node ports', () => {
 
   it('are kept while the service type needs them, and then freed', async () => {
     const h = await Harness.start();
-    const made = await h.call('POST', services, service('a', withPort()));
-    const nodePort = nodePortOf(made);
+    const created = await h.call('POST', services, service('a', withPort()));
+    const nodePort = nodePortOf(created);
     expect(nodePort).toBeGreaterThanOrEqual(30_086);
     expect(nodePortOf(await h.patch(`${services}/a`, { metadata: { labels: { a: 'b' } } }))).toBe(nodePort);
     expect(nodePortOf(await h.patch(`${services}/a`, { spec: { type: 'ClusterIP' } }))).toBeUndefined();
@@ -226,9 +226,9 @@ it('a load balancer that stops allocating node ports can release them', async ()
 
 it('ipMode is defaulted only if the submitted object has the type LoadBalancer', async () => {
   const h = await Harness.start();
-  const made = await h.must('POST', services, service('a', { type: 'LoadBalancer' }));
+  const created = await h.must('POST', services, service('a', { type: 'LoadBalancer' }));
   const status = { loadBalancer: { ingress: [{ ip: '192.0.2.1' }] } };
   const write = async (sent: Json) => (await h.call('PUT', `${services}/a/status`, { ...sent, status })).text;
   expect(await write(service('a'))).toContain('ipMode: Required value');
-  expect(await write(made)).toContain('"ipMode":"VIP"');
+  expect(await write(created)).toContain('"ipMode":"VIP"');
 });

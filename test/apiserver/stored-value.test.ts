@@ -30,12 +30,12 @@ describe('stored values', () => {
   it('are read in both encodings, whichever one a server writes', async () => {
     const asProtobuf = await Harness.start({ storageMediaType: 'application/vnd.kubernetes.protobuf' });
     const asJson = await Harness.start({ etcd: asProtobuf.etcd });
-    const made = await asProtobuf.must('POST', pods, pod);
+    const created = await asProtobuf.must('POST', pods, pod);
     const key = '/registry/pods/default/web';
     const stored = async (): Promise<Uint8Array> =>
       (await asProtobuf.etcd.range({ key })).kvs[0]?.value ?? new Uint8Array();
     expect(startsWithMagic(await stored())).toBe(true);
-    expect(await asJson.must('GET', `${pods}/web`)).toEqual(made);
+    expect(await asJson.must('GET', `${pods}/web`)).toEqual(created);
 
     const patched = (await asJson.patch(`${pods}/web`, { metadata: { labels: { tier: 'front' } } })).json;
     expect(startsWithMagic(await stored())).toBe(false);

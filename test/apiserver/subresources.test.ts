@@ -31,12 +31,12 @@ describe('pods/binding', () => {
     const h = await Harness.start();
     await h.must('POST', pods, pod('p'));
     const nodes = ['n1', 'n2', 'n3', 'n4'];
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       nodes.map((node) => h.call('POST', `${pods}/p/binding`, binding(node))),
     );
-    expect(answers.map(({ status }) => status).toSorted()).toEqual([201, 409, 409, 409]);
-    const winner = nodes[answers.findIndex(({ status }) => status === 201)];
-    expect(answers.find(({ status }) => status === 409)!.json['message']).toBe(
+    expect(responses.map(({ status }) => status).toSorted()).toEqual([201, 409, 409, 409]);
+    const winner = nodes[responses.findIndex(({ status }) => status === 201)];
+    expect(responses.find(({ status }) => status === 409)!.json['message']).toBe(
       `Operation cannot be fulfilled on pods/binding "p": pod p is already assigned to node "${winner}"`,
     );
     const bound = await h.must('GET', `${pods}/p`);
@@ -161,11 +161,11 @@ describe('scale', () => {
 
 describe('pods/log', () => {
   it('streams the response of the kubelet', async () => {
-    const asked: [Address, HttpRequest][] = [];
+    const requests: [Address, HttpRequest][] = [];
     const h = await Harness.start({
       more: { kubelets: { addressTypes: ['ExternalIP', 'InternalIP'] } },
       platform: testPlatform(1, async (address, request) => {
-        asked.push([address, request]);
+        requests.push([address, request]);
         async function* body(): AsyncGenerator<Uint8Array> {
           yield new TextEncoder().encode('one\n');
           yield new TextEncoder().encode('two\n');
@@ -192,7 +192,7 @@ describe('pods/log', () => {
     const response = await h.respond('GET', `${pods}/p/log?follow=true&tailLines=5&bogus=1`);
     expect(response.headers['content-type']).toBe('text/plain');
     expect(await readText(response.body)).toBe('one\ntwo\n');
-    expect(asked).toMatchObject([
+    expect(requests).toMatchObject([
       [{ host: '10.0.0.7', port: 10250 }, { path: '/containerLogs/default/p/c?follow=true&tailLines=5' }],
     ]);
     const wrong = await h.get(`${pods}/p/log?container=nope`);
@@ -256,10 +256,10 @@ it('limits port-forward in base64 to the ports that single-digit channels allow'
     'sec-websocket-key': 'a2V5',
     'sec-websocket-protocol': 'v4.base64.channel.k8s.io',
   };
-  const answerTo = async (ports: string): Promise<unknown> =>
+  const errorMessageFor = async (ports: string): Promise<unknown> =>
     (await h.get(`${pods}/p/portforward?ports=${ports}`, headers)).json['message'];
-  expect(await answerTo('1,2,3,4,5')).toBe('pod p does not have a host assigned');
-  expect(await answerTo('1,2,3,4,5,6')).toBe('at most 5 ports can be forwarded at once in base64');
+  expect(await errorMessageFor('1,2,3,4,5')).toBe('pod p does not have a host assigned');
+  expect(await errorMessageFor('1,2,3,4,5,6')).toBe('at most 5 ports can be forwarded at once in base64');
 });
 
 describe('the options of log, exec and attach', () => {

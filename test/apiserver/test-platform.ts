@@ -100,7 +100,7 @@ export function testPlatform(
   seed = 1,
   kubelet?: (address: Address, request: HttpRequest) => Promise<HttpResponse>,
 ): TestPlatform {
-  const refuse = (): never => {
+  const unsupported = (): never => {
     throw new Error('not available in this test');
   };
   return {
@@ -111,14 +111,14 @@ export function testPlatform(
     network: {
       http: {
         serve: async (address) => ({ address, close: async () => {} }),
-        request: (address, request) => (kubelet ?? refuse)(address, request),
+        request: (address, request) => (kubelet ?? unsupported)(address, request),
       },
-      links: { listen: refuse, connect: refuse },
-      streams: { listen: refuse, connect: refuse },
+      links: { listen: unsupported, connect: unsupported },
+      streams: { listen: unsupported, connect: unsupported },
     },
-    disk: new Proxy({} as Platform['disk'], { get: refuse }),
-    files: new Proxy({} as Platform['files'], { get: refuse }),
-    processes: new Proxy({} as Platform['processes'], { get: refuse }),
+    disk: new Proxy({} as Platform['disk'], { get: unsupported }),
+    files: new Proxy({} as Platform['files'], { get: unsupported }),
+    processes: new Proxy({} as Platform['processes'], { get: unsupported }),
     containment: noContainment,
     faults: noFaultPoints,
   };

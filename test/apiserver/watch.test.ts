@@ -230,13 +230,13 @@ describe('WatchList', () => {
 
   it('rejects invalid combinations of options', async () => {
     const h = await Harness.start();
-    const refused = [
+    const invalid = [
       'watch=1&sendInitialEvents=true',
       'watch=1&resourceVersionMatch=NotOlderThan',
       'watch=1&sendInitialEvents=true&resourceVersionMatch=Exact',
       'sendInitialEvents=true&resourceVersionMatch=NotOlderThan&resourceVersion=1',
     ];
-    for (const text of refused) expect((await h.get(`${configMaps}?${text}`)).status, text).toBe(422);
+    for (const text of invalid) expect((await h.get(`${configMaps}?${text}`)).status, text).toBe(422);
   });
 
   it('waits for the requested revision, and times out if it is not reached', async () => {
@@ -310,15 +310,15 @@ describe('any watch', () => {
               break;
             case 'watch': {
               const path = `${configMaps}?watch=1&labelSelector=${encodeURIComponent(one.selector)}`;
-              const watch = await patiently(h, h.watch(path));
+              const watch = await whileAdvancingTime(h, h.watch(path));
               watches.push({ watch, selector: one.selector, from: new Map() });
               break;
             }
             case 'list and watch': {
               const query = `labelSelector=${encodeURIComponent(one.selector)}`;
-              const list = await patiently(h, h.must('GET', `${configMaps}?${query}`));
+              const list = await whileAdvancingTime(h, h.must('GET', `${configMaps}?${query}`));
               const at = list['metadata'].resourceVersion as string;
-              const watch = await patiently(
+              const watch = await whileAdvancingTime(
                 h,
                 h.watch(`${configMaps}?watch=1&resourceVersion=${at}&${query}`),
               );
@@ -345,7 +345,7 @@ describe('any watch', () => {
 });
 
 /** Advances time until `pending` resolves, so that the cache can reconnect to the store. */
-async function patiently<T>(h: Harness, pending: Promise<T>): Promise<T> {
+async function whileAdvancingTime<T>(h: Harness, pending: Promise<T>): Promise<T> {
   const waiting = Symbol('waiting');
   for (;;) {
     const first = await Promise.race([pending, settle().then(() => waiting)]);

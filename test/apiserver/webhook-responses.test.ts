@@ -11,17 +11,17 @@ const group = '/apis/admissionregistration.k8s.io/v1';
  * namespaces.
  */
 async function start(response: Json): Promise<{ h: Harness; mutating: Json[]; validating: Json[] }> {
-  const asked = { mutating: [] as Json[], validating: [] as Json[] };
+  const reviews = { mutating: [] as Json[], validating: [] as Json[] };
   const platform = testPlatform(1, async (_, { path, body }) => {
     const { request, ...review } = JSON.parse(new TextDecoder().decode(body)) as Json;
     const mutates = path.startsWith('/mutating');
-    asked[mutates ? 'mutating' : 'validating'].push(request);
-    const answer = { ...review, response: { uid: request.uid, allowed: true, ...(mutates && response) } };
-    return { status: 200, headers: {}, body: new TextEncoder().encode(JSON.stringify(answer)) };
+    reviews[mutates ? 'mutating' : 'validating'].push(request);
+    const result = { ...review, response: { uid: request.uid, allowed: true, ...(mutates && response) } };
+    return { status: 200, headers: {}, body: new TextEncoder().encode(JSON.stringify(result)) };
   });
   const h = await Harness.start({ platform });
   await h.must('POST', configMaps, configMap('old'));
-  for (const kind of Object.keys(asked)) {
+  for (const kind of Object.keys(reviews)) {
     const webhook = {
       name: 'a.example.com',
       clientConfig: { url: `https://hooks.example.com/${kind}` },
@@ -37,7 +37,7 @@ async function start(response: Json): Promise<{ h: Harness; mutating: Json[]; va
     });
   }
   await settle();
-  return { h, ...asked };
+  return { h, ...reviews };
 }
 
 function setting(path: string, value: unknown): Json {

@@ -28,12 +28,12 @@ async function define(...specs: readonly Json[]): Promise<TestResponse> {
     storage: index === 0,
     schema: { openAPIV3Schema: { type: 'object', properties: { spec } } },
   }));
-  const answer = await h.call('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+  const response = await h.call('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
     metadata: { name: 'odds.example.com' },
     spec: { group: 'example.com', scope: 'Cluster', names: { plural: 'odds', kind: 'Odd' }, versions },
   });
   await settle();
-  return answer;
+  return response;
 }
 
 function create(spec: unknown): Promise<TestResponse> {
@@ -87,8 +87,8 @@ it.each([
   ['resource.k8s.io/v1/namespaces/default/resourceclaims', { spec: claim }],
   ['resource.k8s.io/v1/namespaces/default/resourceclaimtemplates', { spec: { spec: claim } }],
 ])('rejects many large patterns in %s', async (path, body) => {
-  const answer = await h.call('POST', `/apis/${path}`, { metadata: { name: 'a' }, ...body });
-  expect(answer.text).toContain(tooMuch);
+  const response = await h.call('POST', `/apis/${path}`, { metadata: { name: 'a' }, ...body });
+  expect(response.text).toContain(tooMuch);
 });
 
 it('does not repeat a long enum for each item of a list', async () => {
@@ -124,8 +124,8 @@ it('rejects a strategic merge patch that repeatedly merges into one large item',
   const env = many(10, (index) => ({ name: 'a'.repeat(50_000) + index }));
   await h.must('POST', pods, pod('a', { spec: { containers: [{ name: 'c', image: 'i', env }] } }));
   const containers = many(100, () => ({ name: 'c', env: [] }));
-  const answer = await h.patch(`${pods}/a`, { spec: { containers } }, 'strategic-merge-patch');
-  expect(answer.json).toMatchObject({ code: 400, message: 'the patch takes too much work to merge' });
+  const response = await h.patch(`${pods}/a`, { spec: { containers } }, 'strategic-merge-patch');
+  expect(response.json).toMatchObject({ code: 400, message: 'the patch takes too much work to merge' });
 });
 
 it('rejects very many items that each need a thousand default lookups', async () => {

@@ -22,9 +22,9 @@ it.each([
     'alias count',
   ],
   ['a key that is a map', '{{a: 1}: 1}', 'invalid map key'],
-])('rejects %s', (_, text, words) => {
+])('rejects %s', (_, text, expected) => {
   const read = readYaml(text);
-  expect(read.ok ? 'read' : read.error).toContain(words);
+  expect(read.ok ? 'read' : read.error).toContain(expected);
 });
 
 it('reads tagged values as their JSON equivalents', () => {

@@ -11,7 +11,7 @@ import { KubeletMetrics } from './kubelet-metrics.ts';
 
 const group = '/apis/metrics.k8s.io/v1beta1';
 
-interface Lab {
+interface Fixture {
   readonly h: Harness;
   /** Keyed by host. */
   readonly kubelets: Map<string, KubeletMetrics>;
@@ -23,7 +23,7 @@ interface Lab {
  * Starts a cluster with nodes `a` and `b` at 10.0.0.1 and 10.0.0.2. The pod `web` has two containers and runs
  * on `a`.
  */
-async function start(): Promise<Lab> {
+async function start(): Promise<Fixture> {
   const asked: string[] = [];
   const kubelets = new Map<string, KubeletMetrics>();
   const platform: TestPlatform = testPlatform(1, async ({ host }, { path }): Promise<HttpResponse> => {
@@ -65,22 +65,22 @@ async function start(): Promise<Lab> {
 }
 
 /** Sends a request and advances the clock by the time that two scrapes take. */
-async function read({ h }: Lab, path: string, headers: Record<string, string> = {}): Promise<Json> {
-  const answer = h.get(`${group}/${path}`, headers);
+async function read({ h }: Fixture, path: string, headers: Record<string, string> = {}): Promise<Json> {
+  const response = h.get(`${group}/${path}`, headers);
   await h.platform.clock.advance(1_000);
-  return (await answer).json;
+  return (await response).json;
 }
 
 it('reports the usage of nodes and pods after two scrapes', async () => {
-  const lab = await start();
-  const { items, ...list } = await read(lab, 'nodes');
+  const fixture = await start();
+  const { items, ...list } = await read(fixture, 'nodes');
   expect(list).toMatchObject({ kind: 'NodeMetricsList', apiVersion: 'metrics.k8s.io/v1beta1' });
   expect(items).toMatchObject([
     { metadata: { name: 'a', labels: { zone: 'a' } }, window: '1s', usage: { cpu: '500m', memory: '1Gi' } },
     { metadata: { name: 'b' } },
   ]);
-  expect(lab.asked).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.1', '10.0.0.2']);
-  expect(await read(lab, 'namespaces/default/pods/web')).toMatchObject({
+  expect(fixture.asked).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.1', '10.0.0.2']);
+  expect(await read(fixture, 'namespaces/default/pods/web')).toMatchObject({
     kind: 'PodMetrics',
     metadata: { name: 'web', namespace: 'default', labels: { app: 'web' } },
     window: '1s',
@@ -90,28 +90,28 @@ it('reports the usage of nodes and pods after two scrapes', async () => {
     ],
   });
   // A recent scrape is reused.
-  expect(lab.asked).toHaveLength(4);
-  await lab.h.platform.clock.advance(15_000);
-  expect((await read(lab, 'nodes/a'))['window']).toBe('16s');
+  expect(fixture.asked).toHaveLength(4);
+  await fixture.h.platform.clock.advance(15_000);
+  expect((await read(fixture, 'nodes/a'))['window']).toBe('16s');
 });
 
 it('scrapes only the kubelets of the selected pods', async () => {
-  const lab = await start();
-  expect((await read(lab, 'pods?labelSelector=app%3Dother'))['items']).toEqual([]);
-  expect(lab.asked).toEqual([]);
-  expect((await read(lab, 'pods?labelSelector=app%3Dweb'))['items']).toHaveLength(1);
-  expect(new Set(lab.asked)).toEqual(new Set(['10.0.0.1']));
+  const fixture = await start();
+  expect((await read(fixture, 'pods?labelSelector=app%3Dother'))['items']).toEqual([]);
+  expect(fixture.asked).toEqual([]);
+  expect((await read(fixture, 'pods?labelSelector=app%3Dweb'))['items']).toHaveLength(1);
+  expect(new Set(fixture.asked)).toEqual(new Set(['10.0.0.1']));
 });
 
 it('omits a node whose scrape fails, and does not retry it at once', async () => {
-  const lab = await start();
-  lab.kubelets.delete('10.0.0.2');
-  expect((await read(lab, 'nodes'))['items']).toMatchObject([{ metadata: { name: 'a' } }]);
-  expect(await read(lab, 'nodes/b')).toMatchObject({
+  const fixture = await start();
+  fixture.kubelets.delete('10.0.0.2');
+  expect((await read(fixture, 'nodes'))['items']).toMatchObject([{ metadata: { name: 'a' } }]);
+  expect(await read(fixture, 'nodes/b')).toMatchObject({
     code: 404,
     message: 'nodemetrics.metrics.k8s.io "b" not found',
   });
-  expect(lab.asked.filter((host) => host === '10.0.0.2')).toHaveLength(1);
+  expect(fixture.asked.filter((host) => host === '10.0.0.2')).toHaveLength(1);
 });
 
 it('responds with a Table', async () => {

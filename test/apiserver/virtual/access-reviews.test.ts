@@ -19,9 +19,9 @@ it.each([
   ],
   [{ labelSelector: { rawSelector: '((' } }, 201, 'labelSelector ignored due to parse error'],
   [{ labelSelector: { requirements: [known, unknown] } }, 201, 'labelSelector partially ignored'],
-])('an access review of %j returns %d: %s', async (resourceAttributes, status, words) => {
+])('an access review of %j returns %d: %s', async (resourceAttributes, status, expected) => {
   const h = await Harness.start();
   const path = '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';
-  const answer = await h.call('POST', path, { spec: { resourceAttributes } });
-  expect([answer.status, answer.text]).toEqual([status, expect.stringContaining(words)]);
+  const response = await h.call('POST', path, { spec: { resourceAttributes } });
+  expect([response.status, response.text]).toEqual([status, expect.stringContaining(expected)]);
 });
