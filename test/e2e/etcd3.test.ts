@@ -34,7 +34,7 @@ import { eventually } from './etcd-tools.ts';
  */
 
 /** An election timeout of one fifth of the default, which allows a lease TTL of one second. */
-const quick = ['--heartbeat-interval', '20', '--election-timeout', '200', '--bcrypt-cost=4'];
+const fastElectionFlags = ['--heartbeat-interval', '20', '--election-timeout', '200', '--bcrypt-cost=4'];
 
 describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour) => {
   let member: EtcdProcess;
@@ -42,13 +42,13 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
 
   const clients: Etcd3[] = [];
   const connect = (options: Partial<IOptions> = {}): Etcd3 => {
-    const made = new Etcd3({ hosts: member.clientUrl, ...options });
-    clients.push(made);
-    return made;
+    const created = new Etcd3({ hosts: member.clientUrl, ...options });
+    clients.push(created);
+    return created;
   };
 
   beforeAll(async () => {
-    member = await EtcdProcess.start({ flavour, flags: quick });
+    member = await EtcdProcess.start({ flavour, flags: fastElectionFlags });
   });
 
   beforeEach(async () => {
@@ -136,9 +136,9 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       const done = await swap('1', '2');
       expect(done.succeeded).toBe(true);
       expect(must(done.responses[1]).response_range.kvs[0]!.value.toString()).toBe('2');
-      const refused = await swap('1', '3');
-      expect(refused.succeeded).toBe(false);
-      expect(must(refused.responses[0]).response_range.kvs[0]!.value.toString()).toBe('2');
+      const rejected = await swap('1', '3');
+      expect(rejected.succeeded).toBe(false);
+      expect(must(rejected.responses[0]).response_range.kvs[0]!.value.toString()).toBe('2');
       const twice = client
         .if('k', 'Version', '>', 0)
         .then(client.put('k').value('a'), client.put('k').value('b'));
@@ -156,14 +156,14 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
   describe('leases', () => {
     it('are kept alive by their client, and delete their keys when revoked', async () => {
       const lease = client.lease(1);
-      const kept: string[] = [];
-      lease.on('keepaliveSucceeded', ({ TTL }) => kept.push(TTL));
+      const renewedTtls: string[] = [];
+      lease.on('keepaliveSucceeded', ({ TTL }) => renewedTtls.push(TTL));
       await lease.put('leased').value('x');
       const once = await lease.keepaliveOnce();
       expect(once).toMatchObject({ TTL: '1' });
       await sleep(1500);
       expect(await client.get('leased').string()).toBe('x');
-      expect(kept.length).toBeGreaterThan(0);
+      expect(renewedTtls.length).toBeGreaterThan(0);
       await lease.revoke();
       expect(lease.revoked()).toBe(true);
       expect(await client.get('leased')).toBeNull();
@@ -176,9 +176,9 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       await eventually('the lease to expire', async () => expect(await client.get('left')).toBeNull(), 5000);
       const lost = client.lease(3);
       const id = await lost.grant();
-      const told = new Promise<Error>((resolve) => lost.on('lost', resolve));
+      const failure = new Promise<Error>((resolve) => lost.on('lost', resolve));
       await client.leaseClient.leaseRevoke({ ID: id });
-      expect(await told).toBeInstanceOf(EtcdLeaseInvalidError);
+      expect(await failure).toBeInstanceOf(EtcdLeaseInvalidError);
     });
   });
 
@@ -253,8 +253,8 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       const last = await client.put('k').value('2');
       await client.kv.compact({ revision: last.header.revision });
       const watcher = client.watch().key('k').startRevision(header.revision).watcher();
-      const told = await new Promise<Error>((resolve) => watcher.on('error', resolve));
-      expect(told.message).toMatch(/^Watcher canceled/);
+      const failure = await new Promise<Error>((resolve) => watcher.on('error', resolve));
+      expect(failure.message).toMatch(/^Watcher canceled/);
     });
   });
 
@@ -277,18 +277,18 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
       const seen: (string | undefined)[] = [];
       observer.on('change', (value) => seen.push(value));
       await eventually('the leader to be seen', async () => expect(observer.leader()).toBe('a'));
-      const heir = second.campaign('b');
-      await heir.getCampaignKey();
+      const successor = second.campaign('b');
+      await successor.getCampaignKey();
       // The client misses a resignation that precedes its watch, and does not signal when that watch starts.
       await sleep(1500);
       expect(await client.election('post').leader()).toBe('a');
       await leader.proclaim('a2');
       await eventually('the proclaimed value', async () => expect(seen.at(-1)).toBe('a2'));
       await leader.resign();
-      await heir.wait();
+      await successor.wait();
       await eventually('the successor', async () => expect(seen.at(-1)).toBe('b'));
       expect(await client.election('post').leader()).toBe('b');
-      await heir.resign();
+      await successor.resign();
       await observer.cancel();
     });
 
@@ -386,18 +386,18 @@ describeFlavours('the npm client etcd3 with %s', { timeout: 120_000 }, (flavour)
 });
 
 describeFlavours('the npm client etcd3 over TLS with %s', { timeout: 120_000 }, (flavour) => {
-  const folder = mkdtempSync(join(tmpdir(), 'drydock-etcd3-'));
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-etcd3-'));
   let member: EtcdProcess;
   let ca: Buffer;
   let certificate: { readonly cert: string; readonly key: string };
 
   beforeAll(async () => {
     const file = (name: string, text: string): string => {
-      const path = join(folder, name);
+      const path = join(directory, name);
       writeFileSync(path, text);
       return path;
     };
-    const authority = await createAuthority(folder);
+    const authority = await createAuthority(directory);
     ca = Buffer.from(authority.certificatePem);
     const server = await issueCertificate(authority, {
       commonName: 's',
@@ -419,7 +419,7 @@ describeFlavours('the npm client etcd3 over TLS with %s', { timeout: 120_000 }, 
 
   afterAll(async () => {
     await member?.close();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   it('serves keys and watches only to clients with a certificate', async () => {

@@ -24,7 +24,7 @@ describe(
     });
 
     it('users and roles while auth is disabled', async () => {
-      await pair.same(
+      await pair.expectSame(
         'auth status',
         'auth status -w json',
         'auth enable',
@@ -103,7 +103,7 @@ describe(
         'user revoke-role ghost reader',
         'auth status -w fields',
       );
-      await pair.well('user get bob', 'role get reader', 'user grant-role root root');
+      await pair.expectSameSuccess('user get bob', 'role get reader', 'user grant-role root root');
     });
 
     it('permissions while auth is enabled', async () => {
@@ -125,13 +125,13 @@ describe(
         'role list',
         'auth status',
       ];
-      await pair.well('auth enable', '--user=root:secret auth enable');
+      await pair.expectSameSuccess('auth enable', '--user=root:secret auth enable');
       for (const user of all) {
         for (const command of commands) {
-          await pair.same(`${user} ${command}`);
+          await pair.expectSame(`${user} ${command}`);
         }
       }
-      await pair.same(
+      await pair.expectSame(
         'get p/k --user=alice:wrong',
         'get p/k --user=ghost:x',
         'get p/k --user=carol:x',
@@ -170,14 +170,14 @@ describe(
       // The permissions of the root role are shown.
       const root = await pair.drydock.run({ run: '--user=root:secret role get root' });
       expect(root.stdout.toString()).toContain('KV Write:\n\t[, <open ended>');
-      const refusals = {
+      const errors = {
         '': 'etcdserver: user name is empty',
         '--user=alice:pass': 'etcdserver: permission denied',
       };
-      for (const [user, refusal] of Object.entries(refusals)) {
+      for (const [user, message] of Object.entries(errors)) {
         for (const command of ['compaction 1', 'defrag', 'endpoint hashkv']) {
           const { code, stderr } = await pair.drydock.run({ run: `${user} ${command}` });
-          expect.soft(stderr, `${user} ${command}`).toContain(refusal);
+          expect.soft(stderr, `${user} ${command}`).toContain(message);
           expect.soft(code, `${user} ${command}`).not.toBe(0);
         }
       }
@@ -191,12 +191,12 @@ describe(
         'lease keep-alive 1 --once',
       ]) {
         const { stderr } = await pair.drydock.run({ run: command });
-        expect.soft(stderr, command).toContain(refusals['']);
+        expect.soft(stderr, command).toContain(errors['']);
       }
     });
 
     it('leases, watches, locks and elections of authenticated users', async () => {
-      await pair.well(
+      await pair.expectSameSuccess(
         { run: '--user=root:secret lease grant 1000', bind: { lease: /lease (\w+) granted/ } },
         '--user=root:secret put k x --lease=$lease',
         {
@@ -204,7 +204,7 @@ describe(
           bind: { mutex: /mutex\/(\w+)/ },
         },
       );
-      await pair.same(
+      await pair.expectSame(
         '--user=bob:other put p/k x --lease=$lease',
         '--user=alice:pass lease timetolive $lease --keys',
         '--user=alice:pass lease timetolive $lease',
@@ -217,13 +217,13 @@ describe(
         '--user=alice:pass elect p/post me',
       );
       const watch = pair.start('--user=alice:pass watch p/ --prefix --rev=1');
-      await pair.same('--user=bob:other put p/end the-end');
+      await pair.expectSame('--user=bob:other put p/end the-end');
       await watch.until(/the-end/);
       await watch.stop('SIGINT');
     });
 
     it('revoked permissions no longer apply', async () => {
-      await pair.same(
+      await pair.expectSame(
         '--user=root:secret role revoke-permission reader p/ --prefix',
         '--user=alice:pass get p/k',
         '--user=root:secret role grant-permission reader read p/k',

@@ -14,9 +14,9 @@ import { CtlPair, type CtlSide } from './etcdctl-pair.ts';
  * between the two.
  */
 
-const folder = mkdtempSync(join(tmpdir(), 'drydock-etcdctl-'));
+const directory = mkdtempSync(join(tmpdir(), 'drydock-etcdctl-'));
 
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 describe(
   'etcdctl prints the same for three members of drydock as for three of etcd',
@@ -37,8 +37,8 @@ describe(
     });
 
     it('endpoints', async () => {
-      await pair.well('put k v', 'put k w', 'put other v', 'del other');
-      await pair.same(
+      await pair.expectSameSuccess('put k v', 'put k w', 'put other v', 'del other');
+      await pair.expectSame(
         { run: 'endpoint health --cluster', unordered: true },
         { run: `endpoint health ${all}`, unordered: true },
         { run: `endpoint health ${all},127.0.0.1:1 --command-timeout=500ms`, unordered: true },
@@ -65,8 +65,8 @@ describe(
     });
 
     it('move-leader', async () => {
-      for (const side of pair.sides) await nameLeader(side);
-      await pair.same(
+      for (const side of pair.sides) await bindLeader(side);
+      await pair.expectSame(
         'move-leader $idnext --endpoints=$endpointnext',
         'move-leader 1234 --endpoints=$endpointleader',
         'move-leader xyz',
@@ -77,11 +77,11 @@ describe(
       for (const side of pair.sides) {
         const next = side.names.get('idnext');
         await eventually('the next member to become leader', async () => {
-          await nameLeader(side);
+          await bindLeader(side);
           expect(side.names.get('idleader')).toBe(next);
         });
       }
-      await pair.same('put k moved', 'get k');
+      await pair.expectSame('put k moved', 'get k');
       for (const side of pair.sides) {
         for (const name of ['leader', 'next']) {
           for (const key of [`id${name}`, `id${name}.decimal`, `endpoint${name}`]) side.names.delete(key);
@@ -103,7 +103,7 @@ describe(
           expect(stderr).not.toContain('unhealthy cluster');
         });
       }
-      await pair.same(
+      await pair.expectSame(
         'member add',
         'member add learner',
         'member add learner --peer-urls=',
@@ -111,12 +111,12 @@ describe(
         'member add learner --peer-urls=http://$peer1',
         'member add a b --peer-urls=http://$newpeer',
       );
-      await pair.well({
+      await pair.expectSameSuccess({
         unordered: true,
         run: 'member add learner --learner --peer-urls=http://$newpeer',
         bind: { learner: id },
       });
-      await pair.same(
+      await pair.expectSame(
         'member add second --learner --peer-urls=http://127.0.0.1:1',
         'member promote $learner',
         'member promote 1234',
@@ -141,7 +141,7 @@ describe(
         joining.push(member);
       }
       await Promise.all(joining.map((member) => member.start()));
-      await pair.same('get k --endpoints=$newclient --consistency=s');
+      await pair.expectSame('get k --endpoints=$newclient --consistency=s');
       // etcd 3.5 returns `Unavailable`, which its clients keep retrying. Later releases and drydock do not.
       for (const run of [
         'get k',
@@ -172,7 +172,7 @@ describe(
           if (!stderr.includes('can only promote a learner member')) expect(code, stderr).toBe(0);
         }
       });
-      await pair.same(
+      await pair.expectSame(
         'member promote $learner',
         { run: 'member list', unordered: true },
         'put k promoted --endpoints=$newclient',
@@ -198,7 +198,7 @@ describe(
 /**
  * Binds `$idleader`, `$endpointleader`, `$idnext` and `$endpointnext` to the leader and the member after it.
  */
-async function nameLeader(side: CtlSide): Promise<void> {
+async function bindLeader(side: CtlSide): Promise<void> {
   const endpoints = side.members.map(({ endpoint }) => endpoint).join(',');
   const { stdout } = await side.run({ run: `endpoint status -w json --endpoints=${endpoints}` });
   const found = JSON.parse(stdout.toString().replace(/:(\d{16,})/g, ':"$1"')) as {
@@ -274,9 +274,9 @@ describe(
     });
 
     it('snapshot save and status', async () => {
-      for (const side of pair.sides) side.names.set('folder', folder);
-      for (const side of pair.sides) side.names.set('file', join(folder, `${side.flavour}.db`));
-      await pair.same(
+      for (const side of pair.sides) side.names.set('folder', directory);
+      for (const side of pair.sides) side.names.set('file', join(directory, `${side.flavour}.db`));
+      await pair.expectSame(
         'snapshot save $file',
         'snapshot save',
         'snapshot save a b',
@@ -291,20 +291,20 @@ describe(
       const { code, stderr } = await pair.drydock.run({ run: 'snapshot status $file' });
       expect(code).not.toBe(0);
       expect(stderr).toMatch(/invalid database|snapshot file integrity check failed|Error/);
-      const refused = await runDrydock([
+      const rejected = await runDrydock([
         'etcd',
         'snapshot',
         'restore',
         theirs,
         '--data-dir',
-        join(folder, 'theirs'),
+        join(directory, 'theirs'),
       ]);
-      expect(refused.code).toBe(1);
-      expect(refused.output).toMatch(/^drydock: .*\n$/);
-      expect(existsSync(join(folder, 'theirs'))).toBe(false);
+      expect(rejected.code).toBe(1);
+      expect(rejected.output).toMatch(/^drydock: .*\n$/);
+      expect(existsSync(join(directory, 'theirs'))).toBe(false);
       expect(readFileSync(file).length).toBeGreaterThan(0);
       const restored = await pair.etcd.run({
-        run: `snapshot restore ${file} --data-dir ${join(folder, 'ours')}`,
+        run: `snapshot restore ${file} --data-dir ${join(directory, 'ours')}`,
       });
       expect(restored.code).not.toBe(0);
     });

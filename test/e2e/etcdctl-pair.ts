@@ -43,7 +43,7 @@ export interface Outcome {
   readonly stderr: string;
 }
 
-interface Ended {
+interface RawResult {
   readonly code: number | null;
   readonly stdout: Buffer;
   readonly stderr: string;
@@ -104,7 +104,7 @@ export class CtlSide {
   }
 
   /** Runs etcdctl to completion. */
-  async run(command: Command): Promise<Ended> {
+  async run(command: Command): Promise<RawResult> {
     const child = this.spawn(command);
     const stdout: Buffer[] = [];
     let stderr = '';
@@ -123,18 +123,18 @@ export class CtlSide {
   }
 
   spawn({ run, env }: Command): ChildProcess {
-    const words = splitWords(this.resolve(run));
-    const endpoints = words.some((word) => word.startsWith('--endpoints'))
+    const args = splitArguments(this.resolve(run));
+    const endpoints = args.some((word) => word.startsWith('--endpoints'))
       ? []
       : [`--endpoints=${this.members[0]!.endpoint}`];
-    return spawn(must(findTool('etcdctl')), [...endpoints, ...words], {
+    return spawn(must(findTool('etcdctl')), [...endpoints, ...args], {
       stdio: ['pipe', 'pipe', 'pipe'],
       env: { PATH: process.env['PATH'], ...env },
     });
   }
 
   /** Waits until the server has `count` watchers. etcdctl prints nothing when a watch starts. */
-  async watchersAre(count: number): Promise<void> {
+  async waitForWatchers(count: number): Promise<void> {
     await eventually(`${count} watchers of ${this.flavour}`, async () => {
       const { text } = await call(`${this.members[0]!.clientUrl}/metrics`);
       const found = /^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(text)?.[1];
@@ -187,7 +187,7 @@ export class CtlSide {
     }
   }
 
-  outcome(command: Command, { code, stdout, stderr }: Ended): Outcome {
+  outcome(command: Command, { code, stdout, stderr }: RawResult): Outcome {
     const text = stdout.toString();
     this.bind(command, text, stderr);
     if (command.message !== undefined) {
@@ -251,7 +251,7 @@ export class CtlPair {
    * Runs each command on both sides and compares the results. Assertions are soft, so that one run shows all
    * differences.
    */
-  async same(...commands: readonly (string | Command)[]): Promise<void> {
+  async expectSame(...commands: readonly (string | Command)[]): Promise<void> {
     for (const one of commands) {
       const command = typeof one === 'string' ? { run: one } : one;
       const [etcd, drydock] = await this.outcomes(command);
@@ -263,7 +263,7 @@ export class CtlPair {
    * Like `same`, but each command must also succeed. Use it for setup, whose failure would leave only errors
    * to compare.
    */
-  async well(...commands: readonly (string | Command)[]): Promise<void> {
+  async expectSameSuccess(...commands: readonly (string | Command)[]): Promise<void> {
     for (const one of commands) {
       const command = typeof one === 'string' ? { run: one } : one;
       const [etcd, drydock] = await this.outcomes(command);
@@ -285,8 +285,8 @@ export class CtlPair {
     expect.soft(drydock, `etcdctl ${what}`).toEqual(etcd);
   }
 
-  async watchersAre(count: number): Promise<void> {
-    await Promise.all(this.sides.map((side) => side.watchersAre(count)));
+  async waitForWatchers(count: number): Promise<void> {
+    await Promise.all(this.sides.map((side) => side.waitForWatchers(count)));
   }
 
   /** Starts a long-running command on both sides. */
@@ -306,12 +306,12 @@ export class CtlPair {
 export class RunningPair {
   readonly #pair: CtlPair;
   readonly #command: Command;
-  readonly #children: readonly Running[];
+  readonly #children: readonly RunningCommand[];
 
   constructor(pair: CtlPair, command: Command) {
     this.#pair = pair;
     this.#command = command;
-    this.#children = pair.sides.map((side) => new Running(side, command));
+    this.#children = pair.sides.map((side) => new RunningCommand(side, command));
   }
 
   /** Waits until the output of both commands matches. */
@@ -346,7 +346,7 @@ export class RunningPair {
   }
 }
 
-class Running {
+class RunningCommand {
   readonly #side: CtlSide;
   readonly #command: Command;
   readonly #child: ChildProcess;
@@ -398,7 +398,7 @@ class Running {
 }
 
 /** Splits a command line into arguments. Quotes group words, and a backslash has no special meaning. */
-export function splitWords(line: string): string[] {
+export function splitArguments(line: string): string[] {
   return [...line.matchAll(/(?:[^\s'"]|'[^']*'|"[^"]*")+/g)].map(([word]) =>
     word.replace(/'([^']*)'|"([^"]*)"/g, (_, single?: string, double?: string) => single ?? double ?? ''),
   );

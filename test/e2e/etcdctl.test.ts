@@ -25,7 +25,7 @@ describe(
     });
 
     it('put', async () => {
-      await pair.same(
+      await pair.expectSame(
         'put k v',
         'put k w --prev-kv',
         'put new x --prev-kv',
@@ -56,7 +56,7 @@ describe(
     });
 
     it('get', async () => {
-      await pair.same(
+      await pair.expectSame(
         'put g/a 3',
         'put g/b 1',
         'put g/c 2',
@@ -111,7 +111,7 @@ describe(
     });
 
     it('del', async () => {
-      await pair.same(
+      await pair.expectSame(
         ...['a', 'b', 'c', 'd', 'e', 'f'].map((key) => `put d/${key} ${key}`),
         'del d/nothing',
         'del d/nothing --prev-kv',
@@ -138,7 +138,7 @@ describe(
         run: `txn ${flags}`,
         input,
       });
-      await pair.same(
+      await pair.expectSame(
         'put t 1',
         txn('value("t") = "1"\n\nput t 2\nget t\n\nput t 3\n\n'),
         txn('value("t") = "1"\n\nput t 2\n\nget t\ndel t\n\n'),
@@ -172,15 +172,15 @@ describe(
     });
 
     it('watch', async () => {
-      await pair.same('put w/before 1');
+      await pair.expectSame('put w/before 1');
       const whole = ['', '--prev-kv', '-w json --prev-kv', '-w fields --prev-kv', '--progress-notify'].map(
         (flags) => pair.start(`watch w/ --prefix ${flags}`),
       );
       const range = pair.start('watch w/a w/c');
       const one = pair.start('watch w/end -w fields');
       const past = pair.start('watch w/ --prefix --rev=2 --prev-kv');
-      const says = 'echo $ETCD_WATCH_REVISION $ETCD_WATCH_EVENT_TYPE $ETCD_WATCH_KEY $ETCD_WATCH_VALUE';
-      const executed = pair.start(`watch w/ --prefix -- sh -c '${says}'`);
+      const script = 'echo $ETCD_WATCH_REVISION $ETCD_WATCH_EVENT_TYPE $ETCD_WATCH_KEY $ETCD_WATCH_VALUE';
+      const executed = pair.start(`watch w/ --prefix -- sh -c '${script}'`);
       // The output of several watches is interleaved in any order.
       const typed = pair.start({ run: 'watch -i', unordered: true });
       // One line lacks a key, and one is not a command.
@@ -189,8 +189,8 @@ describe(
         run: 'watch',
         env: { ETCDCTL_WATCH_KEY: 'w/a', ETCDCTL_WATCH_RANGE_END: 'w/z' },
       });
-      await pair.watchersAre(whole.length + 8);
-      await pair.same(
+      await pair.waitForWatchers(whole.length + 8);
+      await pair.expectSame(
         'put w/a 1',
         'put w/b 2',
         'put w/a 3',
@@ -202,11 +202,16 @@ describe(
       const all = [...whole, one, past, executed, typed, byEnvironment];
       for (const stream of all) await stream.until(/the-end|dGhlLWVuZA==/);
       for (const stream of [range, ...all]) await stream.stop('SIGINT');
-      await pair.same('watch', 'watch w --rev=nonsense', 'watch w/a --prefix --from-key', 'watch w -- ');
+      await pair.expectSame(
+        'watch',
+        'watch w --rev=nonsense',
+        'watch w/a --prefix --from-key',
+        'watch w -- ',
+      );
     });
 
     it('compaction', async () => {
-      await pair.same(
+      await pair.expectSame(
         'put c 1',
         'put c 2',
         'get c -w json',
@@ -229,7 +234,7 @@ describe(
     });
 
     it('alarm, defrag, endpoint, version, completion and help', async () => {
-      await pair.same(
+      await pair.expectSame(
         'alarm list',
         'alarm list -w json',
         'alarm disarm',
@@ -267,7 +272,7 @@ describe(
     });
 
     it('lease', async () => {
-      await pair.same(
+      await pair.expectSame(
         { run: 'lease grant 1000', bind: { lease: /lease (\w+) granted/ } },
         { run: 'lease grant 500 -w json', bind: { second: /"ID":(\d+)/ } },
         { run: 'lease grant 400 -w fields', bind: { third: /"ID" : (\d+)/ } },
@@ -308,10 +313,10 @@ describe(
         'lease',
         'lease nonsense',
       );
-      await pair.same({ run: 'lease grant 3', bind: { short: /lease (\w+) granted/ } });
+      await pair.expectSame({ run: 'lease grant 3', bind: { short: /lease (\w+) granted/ } });
       const kept = pair.start('lease keep-alive $short');
       await kept.until(/keepalived with TTL\(3\)\n.*keepalived/);
-      await pair.same('lease revoke $short');
+      await pair.expectSame('lease revoke $short');
       await kept.stop();
     });
 
@@ -321,11 +326,16 @@ describe(
       const waiting = pair.start(
         "lock mutex --ttl=60 -- sh -c 'echo the lock $ETCD_LOCK_KEY $ETCD_LOCK_REV; exit 3'",
       );
-      await pair.watchersAre(1);
+      await pair.waitForWatchers(1);
       await held.stop('SIGINT');
       await waiting.bind('waiting', /mutex\/(\w+)/);
       await waiting.stop();
-      await pair.same('get mutex --prefix', 'lock', 'lock mutex --ttl=0 true', 'lock a nothing-of-this-name');
+      await pair.expectSame(
+        'get mutex --prefix',
+        'lock',
+        'lock mutex --ttl=0 true',
+        'lock a nothing-of-this-name',
+      );
     });
 
     it('elect', async () => {
@@ -333,23 +343,23 @@ describe(
       await leader.bind('leader', /post\/(\w+)/);
       const observer = pair.start('elect -l post');
       await observer.until(/first/);
-      const heir = pair.start('elect post second');
-      await eventuallyTwo(pair, 'get post/ --prefix --count-only -w fields');
+      const successor = pair.start('elect post second');
+      await waitForCountOfTwo(pair, 'get post/ --prefix --count-only -w fields');
       await leader.stop('SIGINT');
-      await heir.bind('heir', /post\/(\w+)/);
+      await successor.bind('heir', /post\/(\w+)/);
       await observer.until(/second/);
       // A command that is interrupted during a request prints an error, so wait until the observer is
       // watching.
-      await pair.watchersAre(1);
+      await pair.waitForWatchers(1);
       await observer.stop('SIGINT');
-      await heir.stop('SIGINT');
-      await pair.same('get post/ --prefix', 'elect', 'elect a b c');
+      await successor.stop('SIGINT');
+      await pair.expectSame('get post/ --prefix', 'elect', 'elect a b c');
     });
   },
 );
 
 /** Waits until a `--count-only` command reports 2 on both sides. */
-async function eventuallyTwo(pair: CtlPair, run: string): Promise<void> {
+async function waitForCountOfTwo(pair: CtlPair, run: string): Promise<void> {
   for (const side of pair.sides) {
     await eventually(`two on ${side.flavour}`, async () => {
       const { stdout } = await side.run({ run });

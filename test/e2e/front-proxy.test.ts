@@ -39,7 +39,7 @@ function listAs(headers: Record<string, string | string[]>, client: Partial<TlsM
   const { cert, key } = client;
   return new Promise((resolve, reject) => {
     const url = `${server.url}/api/v1/secrets`;
-    const asked = request(
+    const outgoing = request(
       url,
       { headers, cert, key, agent: false, rejectUnauthorized: false },
       (response) => {
@@ -47,7 +47,7 @@ function listAs(headers: Record<string, string | string[]>, client: Partial<TlsM
         resolve(response.statusCode ?? 0);
       },
     );
-    asked.once('error', reject).end();
+    outgoing.once('error', reject).end();
   });
 }
 

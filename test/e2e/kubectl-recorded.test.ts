@@ -131,8 +131,8 @@ describe('kubectl', requires('kubectl', 'reference-data'), () => {
       pod,
     ];
     for (const object of objects) {
-      const made = run(['create', '-f', '-'], JSON.stringify(object));
-      expect(made.status, made.stderr).toBe(0);
+      const result = run(['create', '-f', '-'], JSON.stringify(object));
+      expect(result.status, result.stderr).toBe(0);
     }
     run(['patch', 'pod', 'p1', '--subresource=status', '-p', JSON.stringify({ status: running })]);
   }, 60_000);

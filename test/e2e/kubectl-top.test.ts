@@ -31,8 +31,8 @@ describe('kubectl top', requires('kubectl'), () => {
   const send = async (method: string, path: string, body: unknown): Promise<void> => {
     const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
     const init = { method, headers: { 'content-type': type }, body: JSON.stringify(body) };
-    const answer = await fetch(`${url}${path}`, init);
-    expect(answer.ok, await answer.text()).toBe(true);
+    const response = await fetch(`${url}${path}`, init);
+    expect(response.ok, await response.text()).toBe(true);
   };
 
   beforeAll(async () => {
