@@ -53,8 +53,8 @@ describe('the manual', { timeout }, () => {
   it('finds, shrinks and fixes a failing scenario', async () => {
     const { stdout, read } = await runLocally('failure-scenarios');
     expect(stdout).toContain('write-gap');
-    expect(read('outage.shrunk.yaml')).toMatch(/cut:[\s\S]*crash:/);
-    expect(read('outage.shrunk.yaml')).not.toContain('clock:');
+    expect(read('outage-1-min.yaml')).toContain('cut: leader');
+    expect(read('outage-1-min.yaml')).not.toContain('clock:');
   });
 
   it('compares policies and replays a job log', async () => {
