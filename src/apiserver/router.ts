@@ -8,7 +8,7 @@ import type { User } from './authentication/user.ts';
 import type { Authorization } from './authorization/authorization.ts';
 import { DebugHandler } from './debug-handler.ts';
 import type { DebugOptions } from './debug-handler.ts';
-import { DocumentHandler } from './documents/document-handler.ts';
+import { DocumentHandler } from './discovery/document-handler.ts';
 import type { HealthHandler } from './health-handler.ts';
 import type { KubeletClient } from './kubelets/kubelet-client.ts';
 import { tunnelPath } from './kubelets/tunnels.ts';

@@ -10,7 +10,7 @@ import { ApiServer } from '../../src/apiserver/api-server.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { pod, pods } from '../apiserver/harness.ts';
 import { StoreClient } from '../apiserver/store-client.ts';
-import { KubeletMetrics } from '../apiserver/usage/kubelet-metrics.ts';
+import { KubeletMetrics } from '../apiserver/resource-metrics/kubelet-metrics.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 import { runCommand } from './live-cluster.ts';

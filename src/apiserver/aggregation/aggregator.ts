@@ -11,7 +11,7 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { User } from '../authentication/user.ts';
-import { ChangeSignal } from '../definitions/change-signal.ts';
+import { ChangeSignal } from '../custom-resources/change-signal.ts';
 import { Retries } from '../registry/retries.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { Registry } from '../registry/registry.ts';

@@ -6,7 +6,7 @@ import type { Struct } from '../../api/schema/schema.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { assert } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { ChangeSignal } from '../definitions/change-signal.ts';
+import { ChangeSignal } from '../custom-resources/change-signal.ts';
 import { Retries } from '../registry/retries.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { Registry } from '../registry/registry.ts';

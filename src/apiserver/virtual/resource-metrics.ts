@@ -11,9 +11,9 @@ import { CachedObjects } from '../admission/cached-objects.ts';
 import { knownKubeletAddress } from '../kubelets/kubelet-address.ts';
 import type { KubeletClient } from '../kubelets/kubelet-client.ts';
 import type { Registries } from '../registry/registries.ts';
-import { podUsage, usageOf } from '../usage/usage.ts';
-import type { Usage } from '../usage/usage.ts';
-import { UsageMeter } from '../usage/usage-meter.ts';
+import { podUsage, usageOf } from '../resource-metrics/usage.ts';
+import type { Usage } from '../resource-metrics/usage.ts';
+import { UsageMeter } from '../resource-metrics/usage-meter.ts';
 import type { ReadOnlyResource, Subject } from './virtual-resource.ts';
 
 const nodes = { group: '', version: 'v1', resource: 'nodes' } as const;

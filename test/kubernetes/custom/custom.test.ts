@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { definition, definitions, odd, odds, version } from '../../apiserver/odd-kind.ts';
+import { definition, definitions, odd, odds, version } from '../../apiserver/custom-resources/odd-kind.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import type { ApiResponse } from '../../e2e/apiserver-process.ts';
 import { eventually } from '../../e2e/live-cluster.ts';

@@ -1,5 +1,5 @@
 import type { JsonMap } from '../../../src/api/formats/json.ts';
-import { anything, embedded, integer, object, text } from '../../apiserver/odd-kind.ts';
+import { anything, embedded, integer, object, text } from '../../apiserver/custom-resources/odd-kind.ts';
 
 const list = (items: JsonMap, more: JsonMap = {}): JsonMap => ({
   type: 'array',

@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+
+import { readYaml } from '../../../src/api/schema/yaml-reader.ts';
+import { yaml } from '../../../src/apiserver/serialization/yaml.ts';
+import { decodeUtf8 } from '../../../src/base/bytes.ts';
+
+it('writes a shared value twice, without an alias', () => {
+  const amounts = { cpu: '4' };
+  const node = { status: { capacity: amounts, allocatable: amounts } };
+  expect(decodeUtf8(yaml.encode(node))).toBe(
+    'status:\n  allocatable:\n    cpu: "4"\n  capacity:\n    cpu: "4"\n',
+  );
+});
+
+it.each([
+  ['very many lines', '\n'.repeat(400_001), 'more than 400000 tokens'],
+  ['very many aliases', `[${'&a 1, *a, '.repeat(1001)}]`, 'excessive aliasing'],
+  ['a long text many times', `[&a ${'a'.repeat(100_000)}${', *a'.repeat(90)}]`, 'excessive aliasing'],
+  [
+    'a long map merged many times',
+    `[&a {a: 1 ${' '.repeat(100_000)}}${', {<<: *a}'.repeat(90)}]`,
+    'alias count',
+  ],
+  ['a key that is a map', '{{a: 1}: 1}', 'invalid map key'],
+])('rejects %s', (_, text, expected) => {
+  const read = readYaml(text);
+  expect(read.ok ? 'read' : read.error).toContain(expected);
+});
+
+it('reads tagged values as their JSON equivalents', () => {
+  const read = readYaml('[!!omap [a: 1], !!set {a}, !!binary aGk=, !!timestamp 2001-01-01, {<<: {a: 1}}]');
+  expect(read.ok && read.value.value).toEqual([[{ a: 1 }], { a: null }, 'hi', '2001-01-01', { a: 1 }]);
+});
