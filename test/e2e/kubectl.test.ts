@@ -16,7 +16,7 @@ import { drydock, eventually, LiveCluster, runCommand, type Summary } from './li
 
 const binary = findTool('kubectl');
 
-/** A container that runs until it is told to end. */
+/** A container that runs until it is terminated. */
 const sleeper = { name: 'main', image: 'host', command: ['sleep', '3600'] };
 const quick = { terminationGracePeriodSeconds: 1 };
 
@@ -58,7 +58,7 @@ const service = {
   spec: { selector: { app: 'web' }, ports: [{ port: 80, targetPort: 8080 }] },
 };
 
-/** What its users do with a cluster, with the kubectl they do it with: each test goes on where the last one ended. */
+/** Runs the real kubectl against a live cluster. The tests are consecutive steps on one cluster. */
 describe('kubectl', requires('kubectl'), () => {
   const cluster = new LiveCluster({ basePort: 17_540, loopbackBlock: 192 });
   let summary: Summary;
@@ -78,13 +78,13 @@ describe('kubectl', requires('kubectl'), () => {
   ];
   const run = (args: readonly string[]) => runCommand(binary!, [...common(), ...args], cluster.directory);
 
-  /** Standard output; a failure fails the test with what kubectl said. */
+  /** Runs kubectl and returns its standard output. Throws with its output if it fails. */
   const kubectl = async (...args: readonly string[]): Promise<string> => {
     const { code, stdout, stderr } = await run(args);
     if (code !== 0) throw new Error(`kubectl ${args.join(' ')} ended with ${code}:\n${stderr}${stdout}`);
     return stdout;
   };
-  /** Standard error of a command that has to fail. */
+  /** Runs a kubectl command that must fail, and returns its standard error. */
   const refused = async (...args: readonly string[]): Promise<string> => {
     const { code, stdout, stderr } = await run(args);
     expect(code, stdout).toBe(1);
@@ -95,7 +95,10 @@ describe('kubectl', requires('kubectl'), () => {
   const podsOf = async (selector: string): Promise<readonly Pod[]> =>
     (await get<{ items: readonly Pod[] }>('pods', '-l', selector)).items;
 
-  /** Runs a command that goes on by itself until its output matches, then ends it. */
+  /**
+   * Runs a streaming command until its output matches `wanted`, then terminates it. `meanwhile` starts at its
+   * first output.
+   */
   const follow = (
     args: readonly string[],
     wanted: RegExp,
@@ -121,7 +124,7 @@ describe('kubectl', requires('kubectl'), () => {
         else reject(new Error(`kubectl ${args.join(' ')} never said ${String(wanted)}:\n${output}`));
       });
     });
-  /** A file of YAML documents, each of them JSON. */
+  /** Writes the objects to a multi-document YAML file and returns its path. */
   const manifest = (name: string, ...objects: readonly unknown[]): string => {
     const path = join(cluster.directory, name);
     writeFileSync(path, objects.map((object) => `---\n${JSON.stringify(object)}\n`).join(''));
@@ -139,7 +142,7 @@ describe('kubectl', requires('kubectl'), () => {
     const served = builtinResources.map((resource) => apiVersionOf(resource));
     const reviews = ['authentication.k8s.io/v1', 'authorization.k8s.io/v1'];
     const extensions = ['apiextensions.k8s.io/v1', 'apiregistration.k8s.io/v1'];
-    // There are kubelets to ask.
+    // The metrics API is served because the cluster has kubelets.
     const metrics = 'metrics.k8s.io/v1beta1';
     const versions = [...new Set([...served, ...reviews, ...extensions, metrics])].toSorted();
     expect((await kubectl('api-versions')).trim().split('\n')).toEqual(versions);
@@ -231,7 +234,7 @@ describe('kubectl', requires('kubectl'), () => {
     manifest('settings.yaml', { ...settings, data: { size: '2' } });
     expect(await kubectl('apply', '-f', path, '--dry-run=server')).toContain('configured (server dry run)');
     expect(await kubectl('apply', '-f', path)).toBe('configmap/settings configured\n');
-    // Three-way: the key that the manifest no longer has is gone.
+    // The three-way merge removes the key that the manifest no longer has.
     expect(await kubectl('get', 'configmap', 'settings', '-o', 'jsonpath={.data}')).toBe('{"size":"2"}');
   });
 
@@ -421,7 +424,7 @@ describe('kubectl', requires('kubectl'), () => {
     expect(left.map((pod) => pod.metadata.uid).toSorted()).toEqual(before);
     expect(left.flatMap((pod) => pod.metadata.ownerReferences ?? [])).toEqual([]);
 
-    // A new one adopts them, and creates none.
+    // A new controller adopts the orphans and creates no pods.
     await kubectl('create', '-f', path);
     await kubectl('wait', '--for=jsonpath={.status.readyReplicas}=2', 'rc/web', '--timeout=15s');
     const { metadata } = await get<ReplicationController>('rc', 'web');
@@ -468,7 +471,7 @@ describe('kubectl', requires('kubectl'), () => {
     await kubectl('rollout', 'restart', 'deploy/site');
     await rolledOut();
 
-    // From client-side to server-side apply: the fields of the one become those of the other.
+    // Switching to server-side apply transfers the fields that client-side apply owned.
     expect(await kubectl('apply', '--server-side', '-f', path)).toBe(
       'deployment.apps/site serverside-applied\n',
     );

@@ -7,7 +7,10 @@ import { requires } from '../requirements.ts';
 import { referenceData } from '../tools.ts';
 import { ApiServerProcess } from './apiserver-process.ts';
 
-/** What a real kube-apiserver answered to some hundred requests, with the program that asks them again, kept beside the repository. */
+/**
+ * The recorded responses of a real kube-apiserver to 577 requests, and the scripts that replay and compare
+ * them.
+ */
 const cases = resolve(referenceData, 'kubernetes/wire');
 
 /**
@@ -27,7 +30,10 @@ describe('the answers of a real kube-apiserver', requires('reference-data'), () 
 
   afterAll(() => server?.close());
 
-  /** Resolves with its exit code. Into a file: it exits before a pipe has taken all. */
+  /**
+   * Runs a script and returns its exit code. Output goes to a file, because the script exits before a pipe is
+   * drained.
+   */
   const runScript = (name: string, args: readonly string[], output: string): Promise<number | null> =>
     new Promise((done) => {
       const file = openSync(server.path(output), 'w');

@@ -11,7 +11,7 @@ import { loadTlsMaterial } from '../../src/platform/os/tls.ts';
 const root = resolve(import.meta.dirname, '../..');
 export const drydock = join(root, 'dist/program/cli/drydock.js');
 
-/** What `drydock up --json` prints. */
+/** The output of `drydock up --json`. */
 export interface Summary {
   readonly apiUrl: string;
   readonly kubeconfig: string;
@@ -21,7 +21,7 @@ export interface Summary {
   readonly pods: readonly { readonly name: string; readonly node: string; readonly ip: string }[];
 }
 
-/** A real `drydock up` of this checkout's build, in a folder and on ports of its own. */
+/** Runs `drydock up` from this checkout's build, with its own directory and ports. */
 export class LiveCluster {
   readonly directory = mkdtempSync(join(tmpdir(), 'drydock-e2e-'));
   readonly dataDirectory = join(this.directory, 'data');
@@ -30,14 +30,14 @@ export class LiveCluster {
   #up: ChildProcess | undefined;
   #output = '';
 
-  /** Two clusters at once need ports (30 of them) and loopback blocks (32 of them) of their own. */
+  /** Clusters that run concurrently each need their own 30 ports and 32 loopback blocks. */
   constructor({ basePort = 17_440, loopbackBlock = 160 } = {}) {
     this.#basePort = basePort;
     const place = ['--base-port', String(basePort), '--loopback-block', String(loopbackBlock)];
     this.#flags = ['--data-dir', this.dataDirectory, ...place];
   }
 
-  /** Starts it and resolves with its summary. @throws with what it printed when it ends instead */
+  /** Starts the cluster and returns its summary. Throws with the output if `up` exits first. */
   async start(): Promise<Summary> {
     const up = spawn(process.execPath, [drydock, 'up', '--json', ...this.#flags], { cwd: this.directory });
     this.#up = up;
@@ -57,7 +57,7 @@ export class LiveCluster {
     return this.#output;
   }
 
-  /** Ctrl-C. Resolves with the exit code. */
+  /** Sends SIGINT and returns the exit code. */
   async interrupt(): Promise<number | null> {
     const up = this.#up;
     if (up === undefined || up.exitCode !== null) return up?.exitCode ?? null;
@@ -78,17 +78,17 @@ export class LiveCluster {
     });
   }
 
-  /** Runs a drydock command; resolves with its exit code and what it printed. */
+  /** Runs a drydock command and returns its exit code and output. */
   run(...args: readonly string[]): Promise<{ code: number | null; stdout: string; stderr: string }> {
     return runCommand(process.execPath, [drydock, ...args], this.directory);
   }
 
-  /** Starts a drydock process that goes on, as a person would in another terminal. */
+  /** Starts a long-running drydock command. */
   background(...args: readonly string[]): ChildProcess {
     return spawn(process.execPath, [drydock, ...args], { cwd: this.directory, stdio: 'ignore' });
   }
 
-  /** Processes whose command line or environment names this cluster's folder: none may remain at the end. */
+  /** Returns the processes whose command line or environment mentions this cluster's directory. */
   remainingProcesses(): readonly string[] {
     return (
       readdirSync('/proc')
@@ -97,7 +97,7 @@ export class LiveCluster {
           [`/proc/${pid}/cmdline`, `/proc/${pid}/environ`].some((file) => mentions(file, this.directory)),
         )
         .map((pid) => `${pid} ${readIfThere(`/proc/${pid}/cmdline`).replaceAll('\0', ' ')}`.trim())
-        // One without a command line has ended and only waits to be collected.
+        // A process without a command line is a zombie.
         .filter((line) => line.includes(' '))
     );
   }
@@ -108,7 +108,7 @@ export class LiveCluster {
   }
 }
 
-/** Runs a command to its end. */
+/** Runs a command to completion. */
 export function runCommand(
   command: string,
   args: readonly string[],
@@ -125,7 +125,7 @@ export function runCommand(
   });
 }
 
-/** Polls until `reached` says true; resolves with the milliseconds it took. */
+/** Polls until `reached` returns true, and returns the elapsed milliseconds. Exceptions count as false. */
 export async function eventually(
   what: string,
   millisMax: number,

@@ -6,7 +6,9 @@ import { concatBytes } from '../../src/base/bytes.ts';
 import { frameType, readUint32 } from '../../src/grpc/frame.ts';
 import { frame, parseFrames, uint32 } from '../grpc/wire.ts';
 
-/** A connection on which a test writes any bytes, and sees what comes back and how it ends. */
+/**
+ * A connection on which a test writes arbitrary bytes, and observes the response and whether it is closed.
+ */
 export class RawConnection {
   readonly socket: Socket;
   readonly #chunks: Buffer[] = [];
@@ -19,7 +21,7 @@ export class RawConnection {
     socket.on('close', () => (this.closed = true));
   }
 
-  /** Resolves when it stands. Rejects when nobody listens. */
+  /** Connects to a port on 127.0.0.1. With `silent`, nothing is read until `read` is called. */
   static open(port: number, { tls = false, silent = false } = {}): Promise<RawConnection> {
     return new Promise((resolve, reject) => {
       const socket = tls
@@ -39,7 +41,7 @@ export class RawConnection {
     return this;
   }
 
-  /** Writes as fast as the other side takes it, until it is `count` times or the connection is closed. */
+  /** Writes `bytes` `count` times, as fast as the peer accepts them. Stops if the connection closes. */
   async flood(bytes: Uint8Array, count: number): Promise<void> {
     for (let i = 0; i < count && !this.closed; i++) {
       if (!this.socket.write(bytes)) {
@@ -52,19 +54,19 @@ export class RawConnection {
     return Buffer.concat(this.#chunks);
   }
 
-  /** How often frames of a type have come. */
+  /** Returns the number of received HTTP/2 frames of a type. */
   count(type: number): number {
     return parseFrames(this.received).filter((frame) => frame.type === type).length;
   }
 
-  /** Lets the other side of HTTP/2 send as much as it has, and reads it. */
+  /** Opens the HTTP/2 flow-control windows of the connection and a stream, and starts reading. */
   read(stream: number): void {
     const window = uint32(2 ** 30);
     this.write(frame(frameType.windowUpdate, 0, 0, window), frame(frameType.windowUpdate, 0, stream, window));
     this.socket.resume();
   }
 
-  /** The gRPC messages that have come whole. */
+  /** Returns the complete gRPC messages received on a stream. */
   messages(stream: number): Uint8Array[] {
     const found: Uint8Array[] = [];
     const payloads = parseFrames(this.received).filter(
@@ -80,7 +82,10 @@ export class RawConnection {
     return found;
   }
 
-  /** Waits until it is closed or for so long, and tells in a few words what has come. */
+  /**
+   * Waits until the connection closes or `millisMax` passes, then destroys it and summarizes what was
+   * received.
+   */
   async outcome(millisMax = 1500): Promise<string> {
     const until = performance.now() + millisMax;
     while (!this.closed && performance.now() < until) await sleep(5);
@@ -90,7 +95,10 @@ export class RawConnection {
   }
 }
 
-/** HTTP's status, or HTTP/2's last words: the error code that a GOAWAY or resets had. */
+/**
+ * Summarizes a response as its HTTP/1 status, or as the error codes of its HTTP/2 GOAWAY and RST_STREAM
+ * frames.
+ */
 function describe(received: Buffer): string {
   if (received.length === 0) return 'nothing';
   const status = /^HTTP\/1\.\d (\d+)/.exec(received.toString('latin1'));

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** One command of a recording, and what it asked the server: `METHOD PATH?QUERY`, normalised, with the status of the answer. */
+/** A recorded command. `requests` maps each normalized `METHOD PATH?QUERY` to the status of its response. */
 export interface RecordedCommand {
   readonly name: string;
   readonly args: readonly string[];
@@ -24,13 +24,16 @@ export function readRecordedCommands(file: string): readonly RecordedCommand[] {
     });
 }
 
-/** The same of a command that just ran with `-v=6`. */
+/** Extracts the requests and statuses from the log of a command that ran with `-v=6`. */
 export function requestsIn(log: string): ReadonlyMap<string, string> {
   const lines = log.matchAll(/verb="(\S+)" url="([^"]+)" status="(\d*)/g);
   return new Map([...lines].map(([, method, url, status]) => [normalised(method!, url!), status!] as const));
 }
 
-/** Requests that one has and the other has not, or that were answered otherwise. Discovery is cached: it is asked now and then. */
+/**
+ * Lists the requests that only one side made or whose status differs. Discovery is ignored, because kubectl
+ * caches it.
+ */
 export function differencesOf(
   recorded: ReadonlyMap<string, string>,
   ours: ReadonlyMap<string, string>,
@@ -50,14 +53,14 @@ export function differencesOf(
   return differences;
 }
 
-/** Without the host and what differs from run to run. */
+/** Removes the host and the values that vary between runs. */
 function normalised(method: string, url: string): string {
   const path = url
     .replace(/^https?:\/\/[^/]+/, '')
     .replace(/resourceVersion=\d+/, 'resourceVersion=N')
     .replace(/continue=[^&]*/, 'continue=T')
     .replace(/timeoutSeconds=\d+/, 'timeoutSeconds=N')
-    // kubectl writes the terms in the order of a Go map.
+    // kubectl orders the terms randomly, because it iterates over a Go map.
     .replace(/fieldSelector=([^&]*)/, (_, terms: string) => {
       const sorted = terms
         .replace(/uid%3D[-0-9a-f]{36}/, 'uid%3DU')

@@ -9,7 +9,7 @@ import { drydock, eventually, runCommand } from './live-cluster.ts';
 
 const namespace = 'default';
 
-/** A scheduler and an API server as processes, and what the one heard of the other. */
+/** Runs a scheduler and an API server as processes, and replays the scheduler's recording. */
 describe('drydock scheduler', () => {
   let server: ApiServerProcess;
   let scheduler: ChildProcess;

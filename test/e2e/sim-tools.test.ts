@@ -22,7 +22,7 @@ function run(...args: readonly string[]): Promise<Ended> {
   });
 }
 
-/** Nobody can promise that no leader is ever elected again. */
+/** A scenario that always fails: it crashes the leader but allows no leader change. */
 const hopeless = `
 name: hopeless
 cluster: {store: 3, tick: 20ms}

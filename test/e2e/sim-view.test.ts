@@ -9,7 +9,7 @@ import { requires } from '../requirements.ts';
 import { findChromium } from '../tools.ts';
 import { saveScreenshot } from './browser.ts';
 
-/** `drydock sim view` in a real browser. */
+/** Tests the output of `drydock sim view` in a real browser. */
 const executablePath = findChromium();
 
 const drydock = resolve(import.meta.dirname, '../../dist/program/cli/drydock.js');
@@ -25,7 +25,7 @@ timeline:
 expect: {always: [linearizable, no-lost-ack], liveness: 20s, finally: [{converged: true}]}
 duration: 6s
 `;
-/** Nobody can promise this: it shows what a broken promise looks like. */
+/** A scenario that always fails, to show how a violation is displayed. */
 const hopeless = `
 name: hopeless
 cluster: {store: 3}
@@ -59,7 +59,7 @@ describe('the page of a run', requires('chromium'), () => {
     return out;
   }
 
-  /** A page that must make no request and no mistake. */
+  /** Opens a page. Fails the test if the page throws or makes a network request. */
   async function open(path: string, hash = ''): Promise<Page> {
     const page = await browser.newPage({ viewport: { width: 1500, height: 1000 } });
     page.on('pageerror', (error) => expect.unreachable(String(error)));

@@ -9,7 +9,7 @@ import { simulate } from '../../sim/scenario/simulation.ts';
 import { engine } from '../sim/engine.ts';
 import { drydock } from './live-cluster.ts';
 
-/** Two seconds of the whole cluster, in which nothing but the start happens. */
+/** A whole cluster that starts and runs for two seconds without faults. */
 const short = `
 name: short
 cluster: {servers: 3, agents: 1}
@@ -28,7 +28,7 @@ interface Ended {
   readonly stderr: string;
 }
 
-/** Runs the build, as a user does. */
+/** Runs `drydock sim` from the build. */
 function run(args: readonly string[], nodeFlags: readonly string[] = []): Promise<Ended> {
   return new Promise((resolve) => {
     execFile(process.execPath, [...nodeFlags, drydock, 'sim', ...args], (error, stdout, stderr) => {

@@ -19,7 +19,10 @@ const pod = '/api/v1/namespaces/default/pods/echo';
 const echo =
   "net.createServer((s) => s.on('error', () => {}).pipe(s)).listen(8080, process.env.POD_IP, () => console.log('ahoy'))";
 
-/** What clients other than kubectl carry in WebSockets: the libraries of JavaScript and Python, and browsers. */
+/**
+ * Tests the WebSocket protocols that clients other than kubectl use: the JavaScript and Python libraries, and
+ * browsers.
+ */
 describe('WebSockets', { timeout: 30_000 }, () => {
   const cluster = new LiveCluster({ basePort: 17_740, loopbackBlock: 32 });
   const config = new KubeConfig();
@@ -39,7 +42,10 @@ describe('WebSockets', { timeout: 30_000 }, () => {
 
   afterAll(() => cluster.close(), 30_000);
 
-  /** Messages as text; those that came as bytes with one character for each. */
+  /**
+   * Opens a WebSocket and collects its messages. A binary message is recorded as `bytes ` followed by its
+   * Latin-1 text.
+   */
   function open(path: string, protocols: string[], options = asAdministrator) {
     const socket = new WebSocket(`${config.getCurrentCluster()!.server}${path}`, protocols, options);
     const heard: string[] = [];

@@ -94,7 +94,9 @@ describe(what, { ...requires('test-hosts', 'workloads', 'kubectl'), timeout: 3 *
         return pod;
       }
 
-      /** The name of a pod of the CronJob's template that succeeded, and the rows that it read. */
+      /**
+       * Waits for a pod of the CronJob's template to succeed, and returns its name and the rows that it read.
+       */
       async function waitForVisit(labelSelector) {
         const { metadata } = await waitForPod(labelSelector, ({ status }) => status.phase === 'Succeeded');
         return { name: metadata.name, rows: (await kubectl('logs', metadata.name)).trim().split('\n') };
