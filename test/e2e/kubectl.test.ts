@@ -81,7 +81,7 @@ describe('kubectl', requires('kubectl'), () => {
   /** Runs kubectl and returns its standard output. Throws with its output if it fails. */
   const kubectl = async (...args: readonly string[]): Promise<string> => {
     const { code, stdout, stderr } = await run(args);
-    if (code !== 0) throw new Error(`kubectl ${args.join(' ')} ended with ${code}:\n${stderr}${stdout}`);
+    if (code !== 0) throw new Error(`kubectl ${args.join(' ')} exited with ${code}:\n${stderr}${stdout}`);
     return stdout;
   };
   /** Runs a kubectl command that must fail, and returns its standard error. */
@@ -121,7 +121,7 @@ describe('kubectl', requires('kubectl'), () => {
       child.once('close', () => {
         clearTimeout(timer);
         if (wanted.test(output)) resolve(output);
-        else reject(new Error(`kubectl ${args.join(' ')} never said ${String(wanted)}:\n${output}`));
+        else reject(new Error(`kubectl ${args.join(' ')} never printed ${String(wanted)}:\n${output}`));
       });
     });
   /** Writes the objects to a multi-document YAML file and returns its path. */
@@ -131,7 +131,7 @@ describe('kubectl', requires('kubectl'), () => {
     return path;
   };
 
-  it('knows the server and what it serves', async () => {
+  it('shows the server version and discovers its resources', async () => {
     const release = await kubectl('version');
     console.log(`${binary!}: ${release.split('\n', 1)[0]!}`);
     expect(release).toMatch(/^Server Version: v1\.\d+\.\d+\+drydock$/m);
@@ -149,7 +149,7 @@ describe('kubectl', requires('kubectl'), () => {
     expect(await kubectl('explain', 'pod.spec.containers.command')).toMatch(/FIELD: command <\[\]string>/);
   });
 
-  it('shows objects as tables, wide, in all namespaces, selected, and as data', async () => {
+  it('gets objects as tables, in wide format, across namespaces, by selector, and as YAML', async () => {
     expect(await kubectl('get', 'nodes')).toMatch(
       /^NAME +STATUS +ROLES +AGE +VERSION\nagent-1 +Ready +<none>/,
     );
@@ -172,7 +172,7 @@ describe('kubectl', requires('kubectl'), () => {
     );
   });
 
-  it('says what is missing or wrong in the words of the real server', async () => {
+  it('reports errors with the same messages as kube-apiserver', async () => {
     expect(await refused('get', 'pod', 'nothing')).toBe(
       'Error from server (NotFound): pods "nothing" not found',
     );
@@ -199,7 +199,7 @@ describe('kubectl', requires('kubectl'), () => {
     expect(await refused('get', 'pod', 'solo')).toContain('not found');
   });
 
-  it('creates from manifests and with its own typed, protobuf-speaking commands', async () => {
+  it('creates objects from manifests and with its typed commands, which use protobuf', async () => {
     expect(await kubectl('create', '-f', manifest('all.yaml', settings, solo, web, service))).toBe(
       'configmap/settings created\npod/solo created\nreplicationcontroller/web created\nservice/web created\n',
     );
@@ -215,7 +215,7 @@ describe('kubectl', requires('kubectl'), () => {
     ).toContain('condition met');
   });
 
-  it('takes a List, which kubectl checks itself against the published schema', async () => {
+  it('validates a List on the client against the published schema', async () => {
     const list = (...items: readonly unknown[]) => ({ apiVersion: 'v1', kind: 'List', items });
     const made = { ...settings, metadata: { name: 'listed' } };
     expect(await refused('create', '-f', manifest('list.yaml', list({ ...made, dota: {} })))).toContain(
@@ -227,7 +227,7 @@ describe('kubectl', requires('kubectl'), () => {
     expect(await kubectl('delete', '-f', manifest('list.yaml', list(made)))).toContain('"listed" deleted');
   });
 
-  it('applies a manifest, and again after a change', async () => {
+  it('applies a manifest, and applies it again after a change', async () => {
     const path = manifest('settings.yaml', settings);
     expect(await kubectl('apply', '-f', path)).toBe('configmap/settings configured\n');
     expect(await kubectl('apply', '-f', path)).toBe('configmap/settings unchanged\n');
@@ -260,7 +260,7 @@ describe('kubectl', requires('kubectl'), () => {
     );
   });
 
-  it('reads logs: whole, their end, as they come, and of the life before a crash', async () => {
+  it('reads whole logs, tails and follows them, and reads those of the previous container', async () => {
     expect(await kubectl('logs', 'solo')).toMatch(/^one\ntwo\ntick\n/);
     expect(await kubectl('logs', 'solo', '--tail=1')).toBe('tick\n');
     expect(await kubectl('logs', 'solo', '--timestamps')).toMatch(
@@ -274,13 +274,17 @@ describe('kubectl', requires('kubectl'), () => {
       spec: { ...quick, containers: [{ ...sleeper, command: ['sh', '-c', script] }] },
     };
     await kubectl('create', '-f', manifest('crash.yaml', crash));
-    await eventually('the second life', 10_000, async () => (await kubectl('logs', 'crash')) === 'second\n');
+    await eventually(
+      'the restarted container',
+      10_000,
+      async () => (await kubectl('logs', 'crash')) === 'second\n',
+    );
     expect(await kubectl('logs', 'crash', '--previous')).toBe('first\n');
     expect(await kubectl('get', 'pod', 'crash')).toMatch(/^crash +1\/1 +Running +1 \(\d+s ago\)/m);
     expect(await refused('logs', 'nothing')).toContain('pods "nothing" not found');
   });
 
-  it('runs programs in pods, copies files there and back, and reaches their ports', async () => {
+  it('executes commands in pods, copies files in both directions, and forwards ports', async () => {
     const inSolo = ['exec', 'solo', '--'];
     expect(await kubectl(...inSolo, 'sh', '-c', 'echo $HOSTNAME; echo told >&2')).toBe('solo\n');
     const failed = await run([...inSolo, 'sh', '-c', 'echo why >&2; exit 7']);
@@ -310,14 +314,14 @@ describe('kubectl', requires('kubectl'), () => {
     await kubectl('delete', 'pod', 'served');
   }, 90_000);
 
-  it('lets a node make no pod', async () => {
+  it('does not let a node create an ordinary pod', async () => {
     const asNode = ['--as=system:node:agent-1', '--as-group=system:nodes'];
     await expect(kubectl('run', 'stowaway', '--image=host', ...asNode)).rejects.toThrow(
       'can only create mirror pods',
     );
   });
 
-  it('debugs a pod with one more container, and resizes one by a restart', async () => {
+  it('debugs a pod with an ephemeral container, and resizes a container with a restart', async () => {
     const resizePolicy = [{ resourceName: 'memory', restartPolicy: 'RestartContainer' }];
     const containers = [{ ...sleeper, resizePolicy, resources: { requests: { memory: '10Mi' } } }];
     await kubectl(
@@ -349,7 +353,7 @@ describe('kubectl', requires('kubectl'), () => {
     await kubectl('delete', 'pod/ill');
   }, 120_000);
 
-  it('describes what it finds', async () => {
+  it('describes pods, controllers, nodes and Services', async () => {
     const pod = await kubectl('describe', 'pod', 'crash');
     expect(pod).toMatch(/Last State: +Terminated\n +Reason: +Error\n +Exit Code: +3$/m);
     expect(pod).toMatch(/Normal +Scheduled .* Successfully assigned default\/crash to agent-[12]$/m);
@@ -363,7 +367,7 @@ describe('kubectl', requires('kubectl'), () => {
     expect(await kubectl('get', 'events')).toMatch(/Normal +Started +pod\/solo +Container main started/);
   });
 
-  it('scales, and watches the pods come', async () => {
+  it('scales a controller and watches its replicas become ready', async () => {
     const seen = await follow(
       ['get', 'rc', 'web', '-w', '-o', 'jsonpath={.status.readyReplicas}{"\\n"}'],
       /^4$/m,
@@ -381,7 +385,7 @@ describe('kubectl', requires('kubectl'), () => {
     await eventually('two pods', 10_000, async () => (await podsOf('app=web')).length === 2);
   });
 
-  it('exposes a controller, and the Service finds its pods', async () => {
+  it('exposes a controller as a Service with endpoints for its pods', async () => {
     expect(await kubectl('expose', 'rc', 'web', '--name=web2', '--port=81', '--target-port=8080')).toBe(
       'service/web2 exposed\n',
     );
@@ -396,7 +400,7 @@ describe('kubectl', requires('kubectl'), () => {
       return found.split(' ').toSorted().join() === addresses.join();
     });
     expect(await kubectl('delete', 'service', 'web', 'web2')).toContain('service "web2" deleted');
-    await eventually('the endpoints to go too', 5000, async () =>
+    await eventually('the endpoints to be deleted', 5000, async () =>
       (await kubectl('get', 'endpointslices', '-o', 'name')).startsWith(
         'endpointslice.discovery.k8s.io/hello-',
       ),
@@ -416,7 +420,7 @@ describe('kubectl', requires('kubectl'), () => {
     expect(names).not.toContain(victim!.metadata.name);
   });
 
-  it('deletes a controller: without its pods, with them first, and with them after', async () => {
+  it('deletes a controller with orphan, foreground and background cascading', async () => {
     const path = manifest('web.yaml', web);
     const before = (await podsOf('app=web')).map((pod) => pod.metadata.uid).toSorted();
     await kubectl('delete', 'rc', 'web', '--cascade=orphan');
@@ -438,10 +442,10 @@ describe('kubectl', requires('kubectl'), () => {
     await kubectl('create', '-f', path);
     await eventually('pods', 5000, async () => (await podsOf('app=web')).length === 2);
     await kubectl('delete', 'rc', 'web');
-    await eventually('the pods to go', 10_000, async () => (await podsOf('app=web')).length === 0);
+    await eventually('the pods to be deleted', 10_000, async () => (await podsOf('app=web')).length === 0);
   });
 
-  it('rolls a Deployment out and back, and shows what a change would do', async () => {
+  it('rolls a Deployment out and back, and diffs a change', async () => {
     const site = {
       apiVersion: 'apps/v1',
       kind: 'Deployment',
@@ -494,7 +498,7 @@ describe('kubectl', requires('kubectl'), () => {
     expect(await podsOf('app=site')).toEqual([]);
   }, 120_000);
 
-  it('finds in every namespace who signed the server’s certificate', async () => {
+  it('finds the root CA certificate in a new namespace', async () => {
     await kubectl('create', 'namespace', 'trusting');
     const known = ['-n', 'trusting', 'configmap/kube-root-ca.crt'];
     await kubectl('wait', '--for=create', ...known, '--timeout=15s');
@@ -502,7 +506,7 @@ describe('kubectl', requires('kubectl'), () => {
     await kubectl('delete', 'namespace', 'trusting', '--wait=false');
   });
 
-  it('gets a certificate for whom somebody approved, and for a node that joins by itself', async () => {
+  it('gets a certificate after manual approval, and automatically for a bootstrapping node', async () => {
     const asked = async (name: string, subject: string, signer: string, ...flags: readonly string[]) => {
       const request = await certificateRequest(subject);
       const usages = ['digital signature', 'client auth'];
@@ -530,7 +534,7 @@ describe('kubectl', requires('kubectl'), () => {
     expect(new X509Certificate(pem).verify(authority.publicKey)).toBe(true);
   });
 
-  it('tells who one is and what one may', async () => {
+  it('shows the current identity and checks its permissions', async () => {
     expect(await kubectl('auth', 'whoami')).toMatch(/^Username +kubernetes-admin$/m);
     const bot = '--as=system:serviceaccount:default:bot';
     expect((await run(['auth', 'can-i', 'get', 'pods', bot])).stdout).toBe('no\n');
@@ -570,7 +574,7 @@ describe('kubectl', requires('kubectl'), () => {
     await kubectl('delete', 'quota/few', 'role/reader', 'rolebinding/bot', 'serviceaccount/bot');
   });
 
-  it('runs what comes before a pod’s own containers, with values from ConfigMaps and Secrets', async () => {
+  it('runs init and sidecar containers, with environment variables from a Secret', async () => {
     await kubectl('create', 'secret', 'generic', 'word', '--from-literal=WORD=sesame');
     const say = ['sh', '-c', 'echo $WORD'];
     const envFrom = [{ secretRef: { name: 'word' } }];
@@ -591,7 +595,7 @@ describe('kubectl', requires('kubectl'), () => {
     await kubectl('delete', 'pod/ordered', 'secret/word');
   }, 60_000);
 
-  it('runs stateful sets, daemon sets, jobs and cron jobs', async () => {
+  it('runs StatefulSets, DaemonSets, Jobs and CronJobs', async () => {
     const made = (kind: string, name: string, more: object) => ({
       apiVersion: 'apps/v1',
       kind,
@@ -625,14 +629,14 @@ describe('kubectl', requires('kubectl'), () => {
     expect((await podsOf('app in (db, agent)')).length).toBe(0);
   }, 90_000);
 
-  it('deletes a namespace with all that is in it', async () => {
+  it('deletes a namespace and its contents', async () => {
     await kubectl('create', '-f', manifest('blue.yaml', { ...web, metadata: { name: 'web' } }), '-n', 'blue');
     expect(await kubectl('delete', 'namespace', 'blue')).toBe('namespace "blue" deleted\n');
     expect(await refused('get', 'namespace', 'blue')).toContain('namespaces "blue" not found');
     expect(await kubectl('get', 'pods,configmaps,secrets', '-n', 'blue', '-o', 'name')).toBe('');
   });
 
-  it('keeps pods off a node that is cordoned or tainted, and drains one', async () => {
+  it('cordons, drains and taints nodes', async () => {
     const nodesOf = async (selector: string) =>
       (await podsOf(selector)).flatMap((pod) => pod.spec.nodeName ?? []);
     const path = manifest('web.yaml', { ...web, spec: { ...web.spec, replicas: 3 } });
@@ -663,7 +667,7 @@ describe('kubectl', requires('kubectl'), () => {
     await eventually('no taint', 5000, async () => (await taintsOf()).length === 0);
   }, 90_000);
 
-  it('brings a pod to the node where the volume is that its claim gets', async () => {
+  it('schedules a pod onto the node of the local volume that its claim binds to', async () => {
     const storage = { accessModes: ['ReadWriteOnce'], storageClassName: 'local' };
     const values = ['agent-2'];
     const term = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values }] };

@@ -19,7 +19,7 @@ const cases = resolve(referenceData, 'kubernetes/wire');
  */
 const equalAnswersMin = 575;
 
-describe('the answers of a real kube-apiserver', requires('reference-data'), () => {
+describe('the recorded responses of a real kube-apiserver', requires('reference-data'), () => {
   let server: ApiServerProcess;
 
   beforeAll(async () => {

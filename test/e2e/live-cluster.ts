@@ -49,7 +49,7 @@ export class LiveCluster {
         json += chunk.toString();
         if (json.trimEnd().endsWith('\n}')) resolve_(JSON.parse(json) as Summary);
       });
-      up.once('exit', (code) => reject(new Error(`up ended with ${code}:\n${this.#output}`)));
+      up.once('exit', (code) => reject(new Error(`up exited with ${code}:\n${this.#output}`)));
     });
   }
 

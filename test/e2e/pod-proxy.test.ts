@@ -7,7 +7,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 
 import { ApiServerProcess } from './apiserver-process.ts';
 
-describe('pods/proxy before a real server', () => {
+describe('pods/proxy to a real HTTPS server', () => {
   const pods = '/api/v1/namespaces/default/pods';
   let api: ApiServerProcess;
   let pod: Server;
@@ -37,11 +37,11 @@ describe('pods/proxy before a real server', () => {
     pod.close();
   });
 
-  it('takes whatever certificate it has', async () => {
+  it('does not verify the pod’s certificate', async () => {
     expect((await api.ask('GET', `${path}/`)).status).toBe(200);
   });
 
-  it('carries a WebSocket', async () => {
+  it('relays a WebSocket', async () => {
     const socket = new WebSocket(`${api.url}${path}/`, {
       ca: file('ca.crt'),
       cert: file('admin.crt'),
@@ -54,7 +54,7 @@ describe('pods/proxy before a real server', () => {
     await once(socket, 'close');
   });
 
-  it('does not wait for one that switches protocols unasked', async () => {
+  it('returns 503 if the pod switches protocols without an upgrade request', async () => {
     expect((await api.ask('GET', `${path}/switch`)).status).toBe(503);
   });
 });

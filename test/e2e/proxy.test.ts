@@ -43,7 +43,7 @@ async function read(url: string): Promise<string> {
   }
 }
 
-it('drydock proxy routes the Services of an API server, configured by a file as kube-proxy is', async () => {
+it('drydock proxy routes Services, configured by a KubeProxyConfiguration file', async () => {
   const [{ client: servicePort, peer: healthPort }, { client: metricsPort }] = [
     await freePorts(),
     await freePorts(),
@@ -83,12 +83,12 @@ metricsBindAddress: 127.0.0.1:${metricsPort}
   const flags = ['--config', config, '--proxy-mode=userspace', '--hostname-override=n1'];
   proxy = spawn(process.execPath, [drydock, 'proxy', ...flags], { stdio: 'ignore' });
   await eventually(
-    'the Service answers',
+    'the Service responds',
     30_000,
     async () => (await read(`http://${clusterIP}:${servicePort}`)) === '200 hello',
   );
   await eventually(
-    'all is in force',
+    'all rules are applied',
     10_000,
     async () => (await read(`http://127.0.0.1:${healthPort}/healthz`)) === '200 ok',
   );
@@ -96,7 +96,7 @@ metricsBindAddress: 127.0.0.1:${metricsPort}
   expect(await read(`http://127.0.0.1:${metricsPort}/metrics`)).toMatch(/^drydock_proxy_rules 1$/m);
 }, 60_000);
 
-it('refuses a mode that there is not, and names one that does the same', async () => {
+it('rejects an unsupported proxy mode, and names the alternative', async () => {
   const flags = ['--master=http://127.0.0.1:1', '--proxy-mode=ipvs'];
   const { code, stderr } = await runCommand(process.execPath, [drydock, 'proxy', ...flags], directory);
   expect(code).toBe(2);

@@ -43,12 +43,12 @@ export function differencesOf(
   for (const [request, status] of recorded) {
     const answered = ours.get(request);
     if (answered !== status && !isDiscovery(request)) {
-      differences.push(`${request}: recorded ${status}, ours ${answered ?? 'not asked'}`);
+      differences.push(`${request}: recorded ${status}, ours ${answered ?? 'not sent'}`);
     }
   }
   for (const [request, status] of ours) {
     if (!recorded.has(request) && !isDiscovery(request))
-      differences.push(`${request}: ours alone, ${status}`);
+      differences.push(`${request}: not in the recording, ours ${status}`);
   }
   return differences;
 }

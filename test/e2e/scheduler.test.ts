@@ -51,14 +51,14 @@ describe('drydock scheduler', () => {
     return JSON.parse(stdout) as Record<string, unknown>;
   };
 
-  it('decides the same when it hears again what it heard live', async () => {
+  it('makes the same decisions when its recording is replayed', async () => {
     for (let i = 0; i < 30; i++) {
       const requests = { cpu: `${1 + (i % 3)}`, memory: '1Gi' };
       const spec = { containers: [{ name: 'main', image: 'x', resources: { requests } }] };
       await api.createNamespacedPod({ namespace, body: { metadata: { name: `p${i}` }, spec } });
       if (i % 5 === 4) await api.deleteNamespacedPod({ namespace, name: `p${i - 2}`, gracePeriodSeconds: 0 });
     }
-    await eventually('no node has room for more', 20_000, async () => {
+    await eventually('every pod is bound or unschedulable', 20_000, async () => {
       const { items } = await api.listNamespacedPod({ namespace });
       return items.every(
         ({ spec, status }) => spec?.nodeName !== undefined || (status?.conditions ?? []).length > 0,

@@ -34,7 +34,7 @@ async function play(scenario: Scenario, options: Partial<RealOptions> = {}) {
 }
 
 describe('a scenario on real processes', { timeout: 120_000 }, () => {
-  it('kills, stops, cuts and breaks, and every promise holds', async () => {
+  it('passes every checker under kills, pauses, partitions and connection resets', async () => {
     const scenario = parse(readFileSync('scenarios/brief-outages.yaml', 'utf8'));
     const said: string[] = [];
     const report = await play(scenario, { onProgress: (line) => said.push(line) });
@@ -52,7 +52,7 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
     expect(said.some((line) => /kill server-\d$/.test(line))).toBe(true);
   });
 
-  it('finds a write that was told as done and never sent', async () => {
+  it('detects a write that was acknowledged but never sent', async () => {
     const { verdict, violations } = await play(parse(short), { storeClient: losePuts });
     expect(verdict).toBe('failed');
     expect(violations[0]).toMatchObject({
@@ -61,12 +61,12 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
     });
   });
 
-  it('finds a read from the past, and a watch with a gap', async () => {
+  it('detects a stale read and a gap in a watch', async () => {
     const { violations } = await play(parse(short), { storeClient: (etcd) => skipEvents(repeatReads(etcd)) });
     expect(violations.map(({ checker }) => checker).toSorted()).toEqual(['linearizable', 'watch-guarantees']);
   });
 
-  it('finds a member that ends by itself, at once, and tells what it said last', async () => {
+  it('fails immediately if a member exits unexpectedly, and reports its last output', async () => {
     const startedAt = performance.now();
     const long = parse(short.replace('duration: 2s', 'duration: 60s'));
     const { violations } = await play(long, { command: [process.execPath, '-e', 'console.log("no more")'] });
@@ -81,7 +81,7 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
     expect(performance.now() - startedAt).toBeLessThan(30_000);
   });
 
-  it('says what is the matter when the scenario cannot go on', async () => {
+  it('reports a step that cannot be executed', async () => {
     const step = '\n  - {at: 100ms, kill: server-1}\n  - {at: +100ms, pause: {host: leader, for: 1s}}';
     const { violations } = await play(parse(short.replace('timeline: []', `timeline:${step}`)));
     expect(violations).toEqual([
@@ -92,7 +92,7 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
     ]);
   });
 
-  it('is played by `drydock sim --real`, and refused with a sentence where it cannot be', async () => {
+  it('is run by `drydock sim --real`, which rejects a scenario without that mode', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'drydock-sim-real-'));
     const file = join(folder, 'short.yaml');
     try {

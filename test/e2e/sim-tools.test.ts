@@ -43,7 +43,7 @@ describe('drydock sim', () => {
   afterAll(() => rmSync(folder, { recursive: true }));
 
   it(
-    'draws a scenario for a seed that can be printed and played as a file',
+    'prints the swarm scenario of a seed, which runs identically from a file',
     { timeout: 60_000 },
     async () => {
       const { stdout: text } = await sim('--swarm', '--seed', '2', '--print');
@@ -59,7 +59,7 @@ describe('drydock sim', () => {
     },
   );
 
-  it('writes down why pods are where they are', { timeout: 60_000 }, async () => {
+  it('records scheduling decisions for `drydock explain`', { timeout: 60_000 }, async () => {
     const [story, log] = [join(folder, 'pods.yaml'), join(folder, 'decisions.jsonl')];
     const hello = resolve(import.meta.dirname, '../../scenarios/manifests/hello.yaml');
     const objects = `[{file: ${JSON.stringify(hello)}}]`;
@@ -74,7 +74,7 @@ describe('drydock sim', () => {
     expect(explained.stdout).toContain(`default/${pod}: agent-`);
   });
 
-  it('prints its vocabulary for editors', async () => {
+  it('prints the JSON Schema of scenario files', async () => {
     const { stdout } = await sim('schema');
     expect(JSON.parse(stdout)).toMatchObject({
       type: 'object',
@@ -100,14 +100,14 @@ describe('drydock sim', () => {
     );
   });
 
-  it('is named by a sweep as soon as it is found', { timeout: 120_000 }, async () => {
+  it('reports a failing seed during a sweep', { timeout: 120_000 }, async () => {
     expect((await sim(file, '--seeds', '1..2', '--jobs', '1')).stderr).toMatch(
       /^seed 1 breaks leader-changes$/m,
     );
   });
 
   it(
-    'makes a failing seed small, and writes it as a file that fails alike',
+    'shrinks a failing seed to a smaller scenario file that fails in the same way',
     { timeout: 240_000 },
     async () => {
       const { code, stdout } = await sim('shrink', file, '--seed', '1');
@@ -122,19 +122,33 @@ describe('drydock sim', () => {
     },
   );
 
-  it('plays other futures, and shows where the failure became certain', { timeout: 240_000 }, async () => {
-    const { stdout } = await sim('replay', file, '--seed', '1', '--futures', '2', '--points', '2', '--json');
-    expect(JSON.parse(stdout)).toMatchObject({
-      checker: 'leader-changes',
-      points: [{ of: 2 }, { of: 2 }, { of: 2, failed: 2 }],
-    });
-    const { stderr } = await sim('replay', file, '--seed', '1', '--from', '1s');
-    const times = stderr.split('\n').flatMap((line) => (line === '' ? [] : [Number.parseFloat(line)]));
-    expect(times.length).toBeGreaterThan(0);
-    expect(Math.min(...times)).toBeGreaterThanOrEqual(1);
-  });
+  it(
+    'replays reseeded continuations, and shows when the failure became inevitable',
+    { timeout: 240_000 },
+    async () => {
+      const { stdout } = await sim(
+        'replay',
+        file,
+        '--seed',
+        '1',
+        '--futures',
+        '2',
+        '--points',
+        '2',
+        '--json',
+      );
+      expect(JSON.parse(stdout)).toMatchObject({
+        checker: 'leader-changes',
+        points: [{ of: 2 }, { of: 2 }, { of: 2, failed: 2 }],
+      });
+      const { stderr } = await sim('replay', file, '--seed', '1', '--from', '1s');
+      const times = stderr.split('\n').flatMap((line) => (line === '' ? [] : [Number.parseFloat(line)]));
+      expect(times.length).toBeGreaterThan(0);
+      expect(Math.min(...times)).toBeGreaterThanOrEqual(1);
+    },
+  );
 
-  it('writes histories for the checkers of others', { timeout: 120_000 }, async () => {
+  it('exports histories for external checkers', { timeout: 120_000 }, async () => {
     const written = await Promise.all(
       ['jsonl', 'edn', 'porcupine', 'raft'].map(
         async (format) => (await sim('history', file, '--format', format)).stdout,

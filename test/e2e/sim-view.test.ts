@@ -37,7 +37,7 @@ expect: {always: [linearizable]}
 duration: 6s
 `;
 
-describe('the page of a run', requires('chromium'), () => {
+describe('the simulation viewer', requires('chromium'), () => {
   const folder = mkdtempSync(join(tmpdir(), 'drydock-view-'));
   let browser: Browser;
 
@@ -69,7 +69,7 @@ describe('the page of a run', requires('chromium'), () => {
     return page;
   }
 
-  it('shows each moment, and remembers it in its address', { timeout: 120_000 }, async () => {
+  it('navigates through time, and stores the position in its URL', { timeout: 120_000 }, async () => {
     const page = await open(view(scenario, 2), '#t=0&from=0&to=1000');
     expect(await page.textContent('#verdict')).toBe('passed');
     const members = page.locator('table', { hasText: 'server-1' }).first();
@@ -91,7 +91,7 @@ describe('the page of a run', requires('chromium'), () => {
   });
 
   it(
-    'runs the simulator itself: the same seed, another, another future, and without a fault',
+    'reruns the simulation with the same seed, another seed, a reseeded continuation, and without a step',
     { timeout: 240_000 },
     async () => {
       const page = await open(view(scenario, 5));
@@ -131,7 +131,7 @@ describe('the page of a run', requires('chromium'), () => {
     },
   );
 
-  it('boxes what was broken', { timeout: 120_000 }, async () => {
+  it('highlights a violation', { timeout: 120_000 }, async () => {
     const page = await open(view(hopeless, 1));
     expect(await page.textContent('#verdict')).toBe('failed');
     expect(await page.textContent('.violation')).toMatch(

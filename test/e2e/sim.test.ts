@@ -49,7 +49,7 @@ describe('drydock sim', () => {
   afterAll(() => rmSync(folder, { recursive: true }));
 
   it(
-    'repeats a run in other processes, whatever the engine optimizes or collects',
+    'reproduces a run in other processes, regardless of JIT and garbage collector settings',
     { timeout: 120_000 },
     async () => {
       const parsed = parseScenario(short, 'short.yaml', (path) => readFileSync(path, 'utf8'));
@@ -71,7 +71,7 @@ describe('drydock sim', () => {
     expect(stderr).toBe('');
   });
 
-  it('exits 1 and names what broke, when, and how to see it again', async () => {
+  it('exits with 1 and prints the violation, its time and the command that reproduces it', async () => {
     const { stdout, code } = await run([file('failing.yaml'), '--seeds', '4..5']);
     expect(code).toBe(1);
     expect(stdout).toContain('0 of 2 seeds passed');
@@ -81,7 +81,7 @@ describe('drydock sim', () => {
     }
   });
 
-  it('exits 2 with one sentence for what cannot be run', async () => {
+  it('exits with 2 and one error message for invalid input', async () => {
     for (const [args, sentence] of [
       [
         [file('typo.yaml')],

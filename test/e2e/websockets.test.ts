@@ -35,7 +35,7 @@ describe('WebSockets', { timeout: 30_000 }, () => {
     core = config.makeApiClient(CoreV1Api);
     const containers = [{ name: 'main', image: 'host', command: ['node', '-e', echo] }];
     await core.createNamespacedPod({ namespace, body: { metadata: { name: 'echo' }, spec: { containers } } });
-    await eventually('it listens', 30_000, async () => {
+    await eventually('the pod listens', 30_000, async () => {
       return (await core.readNamespacedPodLog({ namespace, name: 'echo' }).catch(() => '')) === 'ahoy\n';
     });
   }, 120_000);
@@ -79,7 +79,7 @@ describe('WebSockets', { timeout: 30_000 }, () => {
     expect([String(output.read()), status.reason]).toEqual(['hi\n', 'NonZeroExitCode']);
   });
 
-  it('run one in the first protocols, which tell a sentence where later ones tell a Status', async () => {
+  it('run a command with the legacy protocols, which report failure as text instead of a Status', async () => {
     const exec = (script: string): string =>
       `${pod}/exec?stdout=1&command=sh&command=-c&command=${encodeURIComponent(script)}`;
     expect(await allOf(exec('echo hi'), ['channel.k8s.io'])).toEqual(['bytes \x01', 'bytes \x01hi\n']);
@@ -103,7 +103,7 @@ describe('WebSockets', { timeout: 30_000 }, () => {
     input.end();
   });
 
-  it('say on a port’s second channel why it cannot be reached', async () => {
+  it('report an unreachable port on its error channel', async () => {
     expect(await allOf(`${pod}/portforward?ports=258`, ['v4.channel.k8s.io'])).toEqual([
       'bytes \x01\x02\x01',
       'bytes \x00\x02\x01',
@@ -111,12 +111,12 @@ describe('WebSockets', { timeout: 30_000 }, () => {
     ]);
   });
 
-  it('carry a log', async () => {
+  it('stream a log', async () => {
     expect(await allOf(`${pod}/log`, ['binary.k8s.io'])).toEqual(['bytes ahoy\n']);
     expect(await allOf(`${pod}/log`, ['base64.binary.k8s.io'])).toEqual([btoa('ahoy\n')]);
   });
 
-  it('carry a watch, an event in each message', async () => {
+  it('stream a watch, with one event per message', async () => {
     const path = '/api/v1/namespaces?watch=1&timeoutSeconds=1';
     const { items } = await core.listNamespace();
     const names = (await allOf(path, [])).map((text) => JSON.parse(text).object.metadata.name);
@@ -127,7 +127,7 @@ describe('WebSockets', { timeout: 30_000 }, () => {
     expect(heard.map((message) => message.slice(0, 13))).toEqual(items.map(() => 'bytes \x0a\x05ADDED'));
   });
 
-  it('take a token as a protocol, as browsers offer it, and never say it back', async () => {
+  it('accept a bearer token as a subprotocol, as browsers send it, and never echo it', async () => {
     const { status } = await core.createNamespacedServiceAccountToken({
       namespace,
       name: 'default',
