@@ -9,34 +9,45 @@ import type { Key } from './types.ts';
 
 const scheduledName = 'compact/scheduled';
 const finishedName = 'compact/finished';
-/** Hashes of so many compactions are remembered, as etcd does (hashStorageMaxSize). */
+/** The number of compaction hashes retained (etcd's hashStorageMaxSize). */
 const hashesMax = 10;
-/** A compaction of more than this is not hashed on the way: that reads all there is, where scrubbing reads what is new. */
+/**
+ * A larger store is not hashed during compaction, because hashing reads every record and scrubbing only the
+ * new ones.
+ */
 const hashedBytesMax = 256 * 1024 * 1024;
 
-/** A store that is opened on `backend` is at `revision`, which is above all that it holds, and has no past (etcdutl's --bump-revision --mark-compacted). */
+/**
+ * Marks `backend` as compacted at `revision`, which must be above all of its records. A store opened on it
+ * starts at that revision with no history (etcdutl's --bump-revision --mark-compacted).
+ */
 export function skipTo(backend: Backend, revision: number): void {
   backend.setValue(scheduledName, encodeUtf8(String(revision)));
   backend.commit();
 }
 
 /**
- * Forgetting the past. `schedule` is at once what everybody goes by; the records that nobody can see any more are removed by
- * `scrub`, a slice at a time, and a restart in the middle goes on where it has to.
+ * Discards old revisions. `schedule` takes effect for reads immediately. `scrub` then deletes the unreachable
+ * records in batches, and resumes after a restart.
  */
 export class Compaction {
   readonly #backend: Backend;
   readonly #index: KeyIndex;
-  /** -1, as in etcd, until the first compaction: compacting at 0 succeeds once. */
+  /** The compacted revision. As in etcd it starts at -1, so compacting at 0 succeeds once. */
   #revision: number;
   #finished: number;
-  /** The next record to scrub; above `#revision` when all is done. */
+  /** The next record to scrub. It is above `#revision` when scrubbing is complete. */
   #next: Change;
-  /** Of the compaction under way. It is not durable: after a restart in the middle there is none. */
+  /**
+   * The hash of the compaction in progress. It is not durable, so a compaction interrupted by a restart has
+   * none.
+   */
   #hash: CompactionHash | undefined;
-  /** The next record to hash of those that the previous compaction left; undefined when all are hashed. */
+  /**
+   * The next record to hash among those that the previous compaction retained. Undefined when all are hashed.
+   */
   #nextLeft: Change | undefined;
-  /** The compaction before the one under way. */
+  /** The revision of the previous compaction. */
   #previous = -1;
   #hashes: readonly KvHash[] = [];
 
@@ -48,17 +59,17 @@ export class Compaction {
     this.#next = startOf(this.#finished < this.#revision ? Math.max(0, this.#finished) : this.#revision + 1);
   }
 
-  /** Nothing before it can be read. */
+  /** The compacted revision. Earlier revisions cannot be read. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** Nothing is left of what was superseded at or before it. */
+  /** The revision up to which all superseded records have been deleted. */
   get scrubbedRevision(): number {
     return this.#finished;
   }
 
-  /** The hash that the compaction at just this revision took, if it is remembered. */
+  /** Returns the hash computed by the compaction at exactly this revision, if it is still retained. */
   hashOf(revision: number): KvHash | undefined {
     return this.#hashes.find((hash) => hash.revision === revision);
   }
@@ -71,15 +82,17 @@ export class Compaction {
         : undefined;
     this.#nextLeft = this.#revision < 0 ? undefined : startOf(0);
     this.#previous = this.#revision;
-    // A tombstone may have stayed for being at the last compaction's very revision, so start there.
+    // Starts at the previous compaction's revision, because a tombstone at exactly that revision was
+    // retained.
     this.#next = startOf(Math.min(this.#next.main, Math.max(0, this.#revision)));
     this.#revision = revision;
     this.#backend.setValue(scheduledName, encodeUtf8(String(revision)));
   }
 
   /**
-   * Returns whether there is more to do. Only a key that changed since the last compaction has something to forget. Each change
-   * drops the one before it, so that a slice removes about as much as it looks at, however often a key changed.
+   * Scrubs one batch, and reports whether there is more to do. Only keys that changed since the last
+   * compaction have records to delete. Each change deletes its predecessor, so a batch deletes about as many
+   * records as it reads, however often a key changed.
    */
   scrub(recordsMax: number): boolean {
     if (this.#next.main > this.#revision) return false;
@@ -95,7 +108,8 @@ export class Compaction {
     const forgotten = changes.flatMap(([key, { main, sub }]) =>
       this.#index.forgetBefore(key, main, this.#revision, sub),
     );
-    // In the backend's order, so that it reads each block once instead of alternating between distant ones.
+    // Deletes in the backend's order, so that it reads each block once instead of alternating between distant
+    // ones.
     for (const { main, sub } of forgotten.toSorted((a, b) => a.main - b.main || a.sub - b.sub))
       this.#backend.delete(main, sub);
     this.#next = next ?? startOf(this.#revision + 1);
@@ -107,7 +121,10 @@ export class Compaction {
     return false;
   }
 
-  /** Hashes a slice of what the compaction before has left, before any of it is removed. Returns whether there was any. */
+  /**
+   * Hashes one batch of the records that the previous compaction retained, before any are deleted. Returns
+   * false if that is already done.
+   */
   #hashLeft(recordsMax: number): boolean {
     const hash = this.#hash;
     if (hash === undefined || this.#nextLeft === undefined) return false;

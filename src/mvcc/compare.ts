@@ -2,7 +2,10 @@ import { compareBytes } from '../base/bytes.ts';
 import type { KeyHistory } from './key-index.ts';
 import type { Compare, CompareResult } from './types.ts';
 
-/** Whether `compare` holds for a key; undefined = it does not exist. The index knows all but values, so only those are read. */
+/**
+ * Evaluates `compare` for one key. `history` is undefined if the key does not exist. Only a value comparison
+ * reads the backend, because the index has the other fields.
+ */
 export function holdsFor(
   compare: Compare,
   history: KeyHistory | undefined,
@@ -20,7 +23,7 @@ export function holdsFor(
       return holds(compare.result, lease < compare.lease ? -1 : lease > compare.lease ? 1 : 0);
     }
     case 'value':
-      // A missing key has no value, not an empty one: not even 'not-equal' holds (etcd's applyCompare).
+      // Every value comparison fails for a missing key, even 'not-equal' (etcd's applyCompare).
       return history !== undefined && holds(compare.result, compareBytes(valueOf(history), compare.value));
   }
 }

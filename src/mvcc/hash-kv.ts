@@ -11,7 +11,10 @@ const bucketName = encodeUtf8('key');
 const underscore = '_'.charCodeAt(0);
 const tombstoneMark = 't'.charCodeAt(0);
 
-/** A hash of the history up to `revision`, by what a compaction at `compactRevision` has left of it; -1 if there was none. */
+/**
+ * A hash of the history up to `revision`, after a compaction at `compactRevision`, which is -1 if there was
+ * none.
+ */
 export interface KvHash {
   readonly hash: number;
   readonly revision: number;
@@ -19,9 +22,9 @@ export interface KvHash {
 }
 
 /**
- * The sum that etcd's hashes of the history are (storage/mvcc/hash.go): CRC-32C over the bucket's name, then over key and record
- * of one revision after the other. The key of a revision is its main and sub revision, eight bytes each, with '_' between, and a
- * 't' behind if it is a tombstone.
+ * The checksum behind etcd's history hashes (storage/mvcc/hash.go): CRC-32C of the bucket name, followed by
+ * the key and record of each revision. A revision's key is its main and sub revision, eight bytes each,
+ * separated by '_' and followed by 't' for a tombstone.
  */
 class RevisionSum {
   readonly #revisionKey = new Uint8Array(18);
@@ -41,17 +44,18 @@ class RevisionSum {
   }
 }
 
-/** What it costs to hash a record, in records of ordinary size: a slice is bounded by it. */
+/** Returns the cost of hashing a record, in units of an ordinary record. It limits the size of a batch. */
 export function hashCost(record: Uint8Array): number {
   return 1 + (record.length >>> 10);
 }
 
 /**
- * etcd's HashKV over every revision up to the given one. Of what lies at or before the compaction only what is in force at the
- * *given* revision counts; yet if no key exists there, etcd leaves nothing out of what the compaction keeps but tombstones.
+ * Computes etcd's HashKV over all revisions up to a given one. Of the records at or before the compaction,
+ * only those that are current at the *given* revision count. If no key exists at that revision, etcd instead
+ * counts everything that the compaction retains except tombstones.
  *
- * Runs in steps over a view, so that a large store does not stop its member. The caller sees to it that the store was not
- * compacted meanwhile: what was in force can then not be told any more, and it begins again.
+ * It runs in steps over a view, so that a large store does not block its member. If the store is compacted in
+ * the meantime, the index no longer shows which records were current, and the caller must start again.
  */
 export class HashKvRun {
   readonly revision: number;
@@ -59,10 +63,10 @@ export class HashKvRun {
   readonly compactRevision: number;
   readonly #view: BackendView;
   readonly #index: KeyIndex;
-  /** In force at this revision: what counts of the compacted past. */
+  /** A compacted record is hashed only if it is current at this revision. */
   readonly #keptAt: number;
   readonly #sum = new RevisionSum();
-  /** The next record to hash; undefined when all are hashed. */
+  /** The next record to hash. Undefined when all are hashed. */
   #next: Change | undefined = startOf(0);
 
   constructor(view: BackendView, index: KeyIndex, revision: number, compactRevision: number) {
@@ -73,7 +77,7 @@ export class HashKvRun {
     this.#keptAt = existsAny(index, revision) ? revision : compactRevision;
   }
 
-  /** Hashes about `recordsMax` more records. Returns whether there are more. */
+  /** Hashes about `recordsMax` more records, and reports whether any remain. */
   step(recordsMax: number): boolean {
     if (this.#next === undefined) return false;
     this.#next = scanSlice(this.#view, this.#next, this.revision + 1, recordsMax, (main, sub, record) => {
@@ -97,8 +101,8 @@ export class HashKvRun {
 }
 
 /**
- * The hash that etcd takes on the way while it compacts, and answers from then on when asked for just that revision: of every
- * revision after the compaction before, and of what that one left, what this one keeps.
+ * The hash that etcd computes during a compaction, and then returns for exactly that revision. It covers
+ * every revision after the previous compaction, and those older records that this compaction retains.
  */
 export class CompactionHash {
   readonly #index: KeyIndex;
@@ -112,7 +116,7 @@ export class CompactionHash {
     this.#previous = previous;
   }
 
-  /** Takes all records up to the compaction, in order, before the compaction removes any. */
+  /** Adds a record. All records up to the compaction must be added in order, before they are deleted. */
   add(main: number, sub: number, record: Uint8Array): void {
     const tombstone = isTombstone(record);
     if (main > this.#previous || (!tombstone && inForce(this.#index, record, main, this.#revision))) {
@@ -120,20 +124,23 @@ export class CompactionHash {
     }
   }
 
-  /** When all has been added. */
+  /** The result, once all records have been added. */
   get value(): KvHash {
     return { hash: this.#sum.crc, revision: this.#revision, compactRevision: this.#previous };
   }
 }
 
-/** Whether the put at `main` in `record` is what its key reads as at `revision`. A key is put at most once in a revision. */
+/**
+ * Reports whether the put at `main` is its key's current record at `revision`. A key is put at most once per
+ * revision.
+ */
 function inForce(index: KeyIndex, record: Uint8Array, main: number, revision: number): boolean {
   const history = index.get(decodeKey(record));
   const at = history === undefined ? -1 : history.at(revision);
   return at >= 0 && history!.mainAt(at) === main;
 }
 
-/** Whether any key exists at a revision. */
+/** Reports whether any key exists at `revision`. */
 function existsAny(index: KeyIndex, revision: number): boolean {
   const cursor = index.all('', unboundedEnd);
   while (cursor.next()) {

@@ -4,38 +4,48 @@ import { unboundedEnd } from './key-range.ts';
 import type { RecordRun } from './record-run.ts';
 import { type Key, type LeaseId, noLease } from './types.ts';
 
-/** One change of a key (etcd's Revision). `main` is the transaction's revision, `sub` the change's place in it. */
+/**
+ * One change to a key (etcd's Revision). `main` is the transaction's revision, and `sub` the change's
+ * position in it.
+ */
 export interface Change {
   readonly main: number;
   readonly sub: number;
 }
 
 /**
- * The changes of one key, oldest first (etcd's keyIndex). A generation of the key is a run of puts; a
- * tombstone ends it. Half a million changes are ordinary, so a change is two numbers in two arrays and no object.
+ * The changes to one key, oldest first (etcd's keyIndex). A generation of the key is a run of puts that ends
+ * with a tombstone. Half a million changes are common, so each is stored as two numbers in two arrays instead
+ * of as an object.
  *
- * A transaction may change a key more than once: put it and delete it, or delete it and put it. The last of these
- * changes is what its revision reads as.
+ * A transaction may change a key more than once, by putting and deleting it in either order. A read at that
+ * revision sees the last change.
  */
 export class KeyHistory {
   readonly key: Key;
-  /** 2 × main, and 1 more for a tombstone. */
+  /** 2 × main, plus 1 for a tombstone. */
   #mains: number[] = [];
-  /** Nearly all are 0: then there is no list. */
+  /** The sub revisions. Undefined while all are 0, which is the common case. */
   #subs: number[] | undefined;
-  /** How many of the oldest are forgotten and still lie in the lists: moving the others up each time would cost too much. */
+  /**
+   * The number of compacted changes still at the front of the arrays. Shifting the rest each time would be
+   * too slow.
+   */
   #forgotten = 0;
-  /** Of the newest change, so that a put need not read it. Zero while the key does not exist. */
+  /**
+   * The fields of the newest change, so that a put need not read it. They are zero while the key does not
+   * exist.
+   */
   createRevision = 0;
   version = 0;
   lease: LeaseId = noLease;
-  /** Digest of the newest record; 0 while the key does not exist. See state-hash.ts. */
+  /** The digest of the newest record, or 0 while the key does not exist. See state-hash.ts. */
   digest = 0;
   /** The newest record, if it is cached (record-cache.ts). */
   record: Uint8Array | undefined;
-  /** Read since the cache last looked here. */
+  /** The cache's reference bit: whether `record` was read since the last eviction pass. */
   recordUsed = false;
-  /** The run that has the newest record, if a list has made one (record-run.ts). */
+  /** The cached run that contains the newest record, if any (record-run.ts). */
   run: RecordRun | undefined;
 
   constructor(key: Key) {
@@ -79,13 +89,18 @@ export class KeyHistory {
     this.#subs?.push(sub);
   }
 
-  /** The index of the put that is in force at revision `main`; -1 if the key does not exist there. */
+  /**
+   * Returns the index of the put that is current at revision `main`, or -1 if the key does not exist then.
+   */
   at(main: number): number {
     const at = this.#indexAt(main);
     return at < 0 || this.isTombstone(at) ? -1 : at;
   }
 
-  /** The index of the last change at or before `main`; -1 if there is none. Within one revision only the subs ascend. */
+  /**
+   * Returns the index of the last change at or before `main`, or -1. Within one revision, only the subs are
+   * ordered.
+   */
   #indexAt(main: number): number {
     const mains = this.#mains;
     const bound = main * 2 + 1;
@@ -102,11 +117,12 @@ export class KeyHistory {
   }
 
   /**
-   * Takes out and returns the changes before the last one at `main`, which that one superseded, and itself too if it is a tombstone
-   * before `compactRevision`. A tombstone at the compacted revision stays: a watch that starts there must see the delete.
+   * Removes and returns the changes that the last change at `main` superseded. That change is removed too if
+   * it is a tombstone before `compactRevision`. A tombstone at the compacted revision stays, because a watch
+   * that starts there must see the delete.
    *
-   * Removes nothing if the key changes again in `main` after `visitedSub`. A scan that has only come that far has
-   * yet to hash the later record, and calls this again when it gets there.
+   * Removes nothing if the key changes again in `main` after `visitedSub`. A scan that has only come that far
+   * has yet to hash the later record, and calls this again when it gets there.
    */
   forgetBefore(main: number, compactRevision: number, visitedSub = Infinity): Change[] {
     const at = this.#indexAt(main);
@@ -121,7 +137,7 @@ export class KeyHistory {
 
   #forget(count: number): void {
     this.#forgotten += count;
-    // At most half of a list is waste, and a list is copied once for as many as it loses.
+    // Copies the arrays only when half of them is waste, which keeps the amortized cost constant.
     if (this.#forgotten * 2 < this.#mains.length) return;
     this.#mains = this.#mains.slice(this.#forgotten);
     this.#subs = this.#subs?.slice(this.#forgotten);
@@ -129,7 +145,9 @@ export class KeyHistory {
   }
 }
 
-/** Every key that has a history, in key order, and apart from them the keys that exist now. */
+/**
+ * The in-memory index of all keys that have a history, and a second index of the keys that currently exist.
+ */
 export class KeyIndex {
   readonly #all = new OrderedMap<KeyHistory>();
   readonly #existing = new OrderedMap<KeyHistory>();
@@ -138,7 +156,7 @@ export class KeyIndex {
     return this.#all.get(key);
   }
 
-  /** The history of `key`, begun if there is none. */
+  /** Returns the history of `key`, creating it if necessary. */
   open(key: Key): KeyHistory {
     let history = this.#all.get(key);
     if (history === undefined) {
@@ -170,7 +188,9 @@ export class KeyIndex {
     history.lease = noLease;
   }
 
-  /** Takes out and returns what `KeyHistory.forgetBefore` does; forgets the key when nothing is left of it. */
+  /**
+   * Calls `KeyHistory.compactBefore` and returns its result. Removes the key if its history is then empty.
+   */
   forgetBefore(key: Key, main: number, compactRevision: number, visitedSub = Infinity): readonly Change[] {
     const history = this.#all.get(key);
     if (history === undefined) return [];
@@ -179,22 +199,22 @@ export class KeyIndex {
     return dropped;
   }
 
-  /** The keys in [from, end) that exist now. */
+  /** Iterates over the keys in [from, end) that currently exist. */
   existing(from: Key, end: Key): Cursor<KeyHistory> {
     return this.#existing.scan(from, end);
   }
 
-  /** The same by the dozen. */
+  /** Like `existing`, but iterates a whole leaf of the index at a time. */
   existingLeaves(from: Key, end: Key): LeafCursor<KeyHistory> {
     return this.#existing.scanLeaves(from, end);
   }
 
-  /** How many keys in [from, end) exist now. O(log n). */
+  /** Counts the keys in [from, end) that currently exist, in O(log n). */
   existingCount(from: Key, end: Key): number {
     return this.#existing.count(from, end);
   }
 
-  /** The keys in [from, end) that have a history. */
+  /** Iterates over the keys in [from, end) that have a history. */
   all(from: Key, end: Key): Cursor<KeyHistory> {
     return this.#all.scan(from, end);
   }

@@ -1,15 +1,17 @@
 import type { Key, KeyRange } from './types.ts';
 
-/** Greater than every key: keys are byte strings, so no unit of theirs exceeds 0xff. */
+/** Greater than every key, because keys are byte strings and no code unit exceeds 0xff. */
 export const unboundedEnd = '\uffff';
 
-/** `range` as half-open [key, end): the single key `k` is [k, k + '\0'), its successor in byte order. */
+/**
+ * Returns the exclusive end of `range`. For a single key `k` it is `k + '\0'`, the next key in byte order.
+ */
 export function endOf(range: KeyRange): Key {
   if (range.rangeEnd === undefined || range.rangeEnd === '') return `${range.key}\0`;
   return range.rangeEnd === '\0' ? unboundedEnd : range.rangeEnd;
 }
 
-/** Whether `range` is one key: the common case, which needs no scan. */
+/** Reports whether `range` is a single key. This is the common case, and needs no scan. */
 export function isSingleKey(range: KeyRange): boolean {
   return range.rangeEnd === undefined || range.rangeEnd === '';
 }

@@ -4,8 +4,9 @@ import { Slab } from '../base/slab.ts';
 import { type Key, type KeyValue, type LeaseId, noLease, revision } from './types.ts';
 
 /**
- * A record: etcd's mvccpb.KeyValue, byte for byte as etcd writes it, for HashKV is over these bytes and answers carry them as
- * they are. A tombstone's record is its key alone; its revision is where it stands.
+ * A record is etcd's mvccpb.KeyValue, byte for byte as etcd writes it, because HashKV hashes these bytes and
+ * responses carry them unchanged. A tombstone's record has only the key. Its revision is its position in the
+ * backend.
  */
 
 const slab = new Slab();
@@ -17,7 +18,7 @@ const versionTag = 4 * 8;
 const valueTag = 5 * 8 + 2;
 const leaseTag = 6 * 8;
 
-/** The record of a put. */
+/** Encodes the record of a put. */
 export function encodeRecord(
   key: Key,
   createRevision: number,
@@ -60,7 +61,7 @@ export function encodeRecord(
   return bytes;
 }
 
-/** The record of a delete. */
+/** Encodes the record of a delete. */
 export function encodeTombstone(key: Key): Uint8Array {
   const bytes = slab.take(1 + varintBytes(key.length) + key.length);
   putKey(bytes, key);
@@ -87,7 +88,7 @@ function putBigVarint(bytes: Uint8Array, start: number, value: bigint): void {
   bytes[at] = Number(rest);
 }
 
-/** What a record says besides key and value: enough for the key index. Version 0: a tombstone. */
+/** The fields of a record that the key index needs. `version` is 0 for a tombstone. */
 export interface RecordHead {
   readonly key: Key;
   readonly createRevision: number;
@@ -100,14 +101,14 @@ export function decodeHead(record: Uint8Array): RecordHead {
   return { key, createRevision, version, lease };
 }
 
-/** The key of a record: its first field. */
+/** Decodes only the key of a record, which is its first field. */
 export function decodeKey(record: Uint8Array): Key {
   const reader = new ProtoReader(record);
   if (reader.tag() !== 1) throw new ProtoError('a record begins with its key');
   return reader.byteString();
 }
 
-/** Whether the record is of a delete: nothing follows its key. */
+/** Reports whether a record is a tombstone, which has nothing after its key. */
 export function isTombstone(record: Uint8Array): boolean {
   let length = 0;
   let at = 1;
@@ -119,7 +120,10 @@ export function isTombstone(record: Uint8Array): boolean {
   return record.length === at + length;
 }
 
-/** `main`: the record's revision, which a tombstone does not carry. The value is a view of `record`. */
+/**
+ * Decodes a record. `main` is its revision, which a tombstone does not store. The value is a view of
+ * `record`.
+ */
 export function decodeKeyValue(record: Uint8Array, main: number): KeyValue {
   const { key, createRevision, version, value, lease } = read(record);
   return {
@@ -163,7 +167,7 @@ function read(record: Uint8Array): RecordHead & { readonly value: Uint8Array } {
   return { key, createRevision, version, value, lease };
 }
 
-/** The record without its value (`keys_only`). */
+/** Returns the record without its value, for `keys_only`. */
 export function withoutValue(record: Uint8Array): Uint8Array {
   const reader = new ProtoReader(record);
   for (let start = 0; ; start = reader.at) {
@@ -178,7 +182,7 @@ export function withoutValue(record: Uint8Array): Uint8Array {
   }
 }
 
-/** etcd's KeyValue message as a client sees it: a tombstone with its mod revision. */
+/** Encodes a KeyValue for a client. Unlike a stored tombstone, a deleted key includes its mod revision. */
 export function encodeKeyValue(kv: KeyValue): Uint8Array {
   if (kv.version > 0) {
     return encodeRecord(kv.key, kv.createRevision, kv.modRevision, kv.version, kv.value, kv.lease);

@@ -6,21 +6,24 @@ import { err, ok, type Result } from '../base/result.ts';
 import type { Backend } from './backend.ts';
 import { type Key, type LeaseId, type MvccError, noLease } from './types.ts';
 
-/** The longest time to live that etcd grants. */
+/** The maximum TTL that etcd grants. */
 export const leaseTtlSecondsMax = 9_000_000_000;
 
-/** After a promotion no more leases than this expire in any one second, so that revocations keep pace. */
+/** After a promotion, at most this many leases expire per second, so that revocations can keep up. */
 export const expiriesPerSecondMax = 2000;
 
-/** How often what remains of a lease is told to all members (etcd's --lease-checkpoint-interval), and how many at once. */
+/**
+ * The interval between checkpoints of a lease's remaining TTL (etcd's --lease-checkpoint-interval), and the
+ * maximum number per log entry.
+ */
 const checkpointIntervalMillis = 5 * 60_000;
 const checkpointsMax = 1000;
 
-/** A lease as every member knows it: without time, which only the leader keeps (LeaseExpiry). */
+/** The replicated state of a lease. It has no expiry time, which only the leader tracks (LeaseExpiry). */
 export interface Lease {
   readonly id: LeaseId;
   readonly ttlSeconds: number;
-  /** What remained of it at its leader when that last said so; 0: nothing was said since it was granted. */
+  /** The remaining TTL at the last checkpoint. 0 means the full TTL. */
   readonly remainingTtlSeconds: number;
 }
 
@@ -34,12 +37,14 @@ interface HeldLease {
 const leasePrefix = 'lease/';
 const writer = new ProtoWriter();
 
-/** The replicated half of etcd's lessor: which leases exist and which keys hang on them. Kept in the backend. */
+/**
+ * The replicated half of etcd's lessor: the leases, which are stored in the backend, and their attached keys.
+ */
 export class Lessor {
   readonly #backend: Backend;
   readonly #leases = new Map<LeaseId, HeldLease>();
 
-  /** The leases in `backend`; their keys are attached by the owner, who knows them. */
+  /** Loads the leases from `backend`. The store then attaches their keys. */
   constructor(backend: Backend) {
     this.#backend = backend;
     for (const [name, value] of backend.values(leasePrefix)) {
@@ -48,7 +53,7 @@ export class Lessor {
     }
   }
 
-  /** How many keys hang on leases. */
+  /** The total number of keys attached to leases. */
   get keyCount(): number {
     let count = 0;
     for (const { keys } of this.#leases.values()) count += keys.size;
@@ -64,7 +69,7 @@ export class Lessor {
     return lease && withoutKeys(lease);
   }
 
-  /** Whether `key` hangs on the lease. */
+  /** Reports whether `key` is attached to the lease. */
   holds(id: LeaseId, key: Key): boolean {
     return this.#leases.get(id)?.keys.has(key) ?? false;
   }
@@ -86,7 +91,7 @@ export class Lessor {
     this.#save(lease);
   }
 
-  /** Forgets a lease whose keys are all gone. */
+  /** Deletes a lease. Its keys must already have been deleted. */
   drop(id: LeaseId): void {
     assert(must(this.#leases.get(id)).keys.size === 0, 'a dropped lease holds no key');
     this.#leases.delete(id);
@@ -102,12 +107,12 @@ export class Lessor {
     assert(held, 'a detached key was attached');
   }
 
-  /** In ascending order of their ids. */
+  /** Returns all leases, ordered by ID. */
   leases(): Lease[] {
     return [...this.#leases.values()].map(withoutKeys).toSorted((a, b) => compareIds(a.id, b.id));
   }
 
-  /** The lease's keys in order; undefined if there is no such lease. */
+  /** Returns the lease's keys in order, or undefined if there is no such lease. */
   keys(id: LeaseId): Key[] | undefined {
     const lease = this.#leases.get(id);
     return lease && [...lease.keys].toSorted(compareStrings);
@@ -143,24 +148,28 @@ interface Timed {
   readonly id: LeaseId;
   readonly ttlSeconds: number;
   expiryMillis: number;
-  /** When what remains is to be told next. */
+  /** The time of the next checkpoint. */
   checkpointMillis: number;
-  /** Whether the other members were told of less than its full time. */
+  /** Whether a checkpoint has recorded less than the full TTL. */
   shortened: boolean;
 }
 
-/** When to look at a lease again: at or before its expiry, which a renewal moves without touching the heap. */
+/**
+ * A heap entry: when to check a lease next. It may be before the expiry, because a renewal does not update
+ * the heap.
+ */
 interface Wake {
   readonly atMillis: number;
   readonly lease: Timed;
 }
 
 /**
- * The leader's half of etcd's lessor: when leases expire. Only the leader has a clock that counts, so a
- * follower's instance is empty; `promote` fills it and `demote` empties it. Nothing is deleted here: the
- * leader proposes a revocation for what `expired` returns, and calls `revoked` when that is applied.
+ * The leader's half of etcd's lessor, which tracks when leases expire. Only the leader's clock matters, so a
+ * follower's instance is empty: `promote` fills it and `demote` clears it. It revokes nothing itself. The
+ * leader proposes a revocation for each lease that `expired` returns, and calls `revoked` once that is
+ * applied.
  *
- * `nowMillis` is the caller's monotonic clock, the same for all calls.
+ * `nowMillis` must come from the same monotonic clock in all calls.
  */
 export class LeaseExpiry {
   readonly #leases = new Map<LeaseId, Timed>();
@@ -171,9 +180,9 @@ export class LeaseExpiry {
   }
 
   /**
-   * Starts to keep time for `leases`: nobody knows how long ago each was renewed, so each gets its full
-   * time, or what remained at the last checkpoint, and `extendMillis` (an election timeout) on top. Many at once are spread
-   * out.
+   * Starts tracking `leases`. The time of their last renewal is unknown, so each gets its full TTL or its
+   * checkpointed remainder, plus `extendMillis` (an election timeout). Expiries are spread out if too many
+   * coincide.
    */
   promote(leases: Iterable<Lease>, nowMillis: number, extendMillis: number): void {
     this.demote();
@@ -195,7 +204,7 @@ export class LeaseExpiry {
     }
   }
 
-  /** Leadership is lost: forgets everything. */
+  /** Stops tracking all leases, after leadership is lost. */
   demote(): void {
     this.#leases.clear();
     this.#wakes = new Heap(wakesBefore);
@@ -212,8 +221,8 @@ export class LeaseExpiry {
   }
 
   /**
-   * Whether a renewal must first be told to all members, by a checkpoint of 0: they were told of less, and the next leader
-   * would end the lease before the time that its owner is promised. True once for each time they were told.
+   * Reports whether a renewal must first be replicated as a checkpoint of 0, and clears that flag. Without
+   * it, the next leader would use an earlier, shorter checkpoint and expire the lease too soon.
    */
   takeShortened(id: LeaseId): boolean {
     const lease = this.#leases.get(id);
@@ -222,13 +231,16 @@ export class LeaseExpiry {
     return true;
   }
 
-  /** The checkpoint of 0 may not have come about. */
+  /** Restores the flag that `takeShortened` cleared, because the checkpoint of 0 may have failed. */
   stillShortened(id: LeaseId): void {
     const lease = this.#leases.get(id);
     if (lease !== undefined) lease.shortened = true;
   }
 
-  /** Gives the lease its full time again and returns that in seconds; undefined if it is unknown or expired. */
+  /**
+   * Resets the lease to its full TTL and returns that in seconds. Returns undefined if it is unknown or has
+   * expired.
+   */
   renew(id: LeaseId, nowMillis: number): number | undefined {
     const lease = this.#leases.get(id);
     if (lease === undefined || lease.expiryMillis <= nowMillis) return undefined;
@@ -237,8 +249,8 @@ export class LeaseExpiry {
   }
 
   /**
-   * What remains, in whole seconds, of leases that outlive the interval between checkpoints and were not told for that long.
-   * They count as told.
+   * Returns the remaining whole seconds of the leases that are due for a checkpoint, and marks them as
+   * checkpointed. Only leases whose TTL exceeds the checkpoint interval become due.
    */
   checkpointsDue(
     nowMillis: number,
@@ -262,15 +274,15 @@ export class LeaseExpiry {
 
   revoked(id: LeaseId): void {
     this.#leases.delete(id);
-    // Wakes of revoked leases are dropped when they come up; do not let them outnumber the others.
+    // Heap entries of revoked leases are removed lazily. Rebuild the heap when they outnumber the live ones.
     if (this.#wakes.size <= 2 * this.#leases.size + 64) return;
     this.#wakes = new Heap(wakesBefore);
     for (const lease of this.#leases.values()) this.#wakes.push({ atMillis: lease.expiryMillis, lease });
   }
 
   /**
-   * At most `max` leases whose time is over, in ascending order of their ids; those that expired first are
-   * taken first. A lease is among them until it is `revoked`.
+   * Returns at most `max` expired leases, ordered by ID. Those that expired first are selected first. A lease
+   * is returned again until it is `revoked`.
    */
   expired(nowMillis: number, max: number): LeaseId[] {
     const ids: LeaseId[] = [];
@@ -288,18 +300,21 @@ export class LeaseExpiry {
     return ids.toSorted(compareIds);
   }
 
-  /** Whether `expired` would return any. */
+  /** Reports whether any lease has expired. */
   anyExpired(nowMillis: number): boolean {
     return this.expired(nowMillis, 1).length > 0;
   }
 
-  /** Time to live, 0 when expired; undefined if the lease is unknown. */
+  /** Returns the remaining TTL, 0 if the lease has expired, or undefined if it is unknown. */
   remainingMillis(id: LeaseId, nowMillis: number): number | undefined {
     const lease = this.#leases.get(id);
     return lease && Math.max(0, lease.expiryMillis - nowMillis);
   }
 
-  /** As etcd lists them. Those whose time is not known come last, all of them where nobody keeps it. */
+  /**
+   * Sorts leases by expiry, as etcd lists them. Untracked leases come last, so on a follower the order is
+   * unchanged.
+   */
   soonestFirst(leases: readonly Lease[]): readonly Lease[] {
     const expiryOf = ({ id }: Lease): number => this.#leases.get(id)?.expiryMillis ?? Number.MAX_VALUE;
     return leases.toSorted((a, b) => expiryOf(a) - expiryOf(b));

@@ -2,12 +2,14 @@ import { assert } from '../base/assert.ts';
 import { OrderedMap } from '../base/ordered-map.ts';
 import type { Backend, BackendReader, BackendView, VisitRecord } from './backend.ts';
 
-/** What a named value and a record cost besides their contents: their keys. */
+/** The size of a record's key, which counts towards `liveBytes`. */
 export const recordKeyBytes = 17;
 
-/** The content of a backend in memory, changed in place. */
+/** The contents of an in-memory backend. They are modified in place. */
 class Tables implements BackendReader {
-  /** By main, then by sub. Main ascends in insertion order, and compaction leaves holes. */
+  /**
+   * Records by main and then sub revision. Insertion order is ascending main, with gaps left by compaction.
+   */
   readonly records = new Map<number, (Uint8Array | undefined)[]>();
   readonly named = new OrderedMap<Uint8Array>();
   count = 0;
@@ -20,7 +22,8 @@ class Tables implements BackendReader {
 
   scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub = 0): void {
     const firstSub = (main: number): number => (main === fromMain ? fromSub : 0);
-    // Above the compacted revision every main is present; below, few are left of many.
+    // Iterates by revision if the range is dense. Below the compacted revision it is sparse, so iterates the
+    // map instead.
     if (endMain - fromMain <= this.records.size) {
       for (let main = fromMain; main < endMain; main++) {
         if (!visitAll(main, this.records.get(main), firstSub(main), visit)) return;
@@ -59,7 +62,10 @@ function visitAll(
   return true;
 }
 
-/** A Backend in memory: nothing is durable, bytes are shared and not copied. For tests, and the base of the simulated one. */
+/**
+ * An in-memory Backend. Nothing is durable, and byte arrays are shared instead of copied. Tests use it, and
+ * the simulated backend builds on it.
+ */
 export class MemoryBackend implements Backend {
   readonly #tables = new Tables();
   readonly failed: Promise<Error> = new Promise(() => {});
@@ -105,7 +111,7 @@ export class MemoryBackend implements Backend {
     tables.count--;
     tables.bytes -= recordKeyBytes + record.length;
     ofMain[sub] = undefined;
-    // The last slot always holds a record, so that an empty revision is found without a search.
+    // The last slot always holds a record, so that an empty revision is detected without a search.
     while (ofMain.length > 0 && ofMain.at(-1) === undefined) ofMain.pop();
     if (ofMain.length === 0) tables.records.delete(main);
   }
@@ -135,14 +141,14 @@ export class MemoryBackend implements Backend {
   }
 
   commit(): void {
-    // Memory has nothing to make durable.
+    // There is nothing to persist.
   }
 
   async flush(): Promise<void> {}
 
   async drained(): Promise<void> {}
 
-  /** A copy of the tables, not of the bytes in them. */
+  /** Copies the tables, but not the byte arrays in them. */
   view(): BackendView {
     const copy = new Tables();
     for (const [main, ofMain] of this.#tables.records) copy.records.set(main, [...ofMain]);

@@ -7,15 +7,18 @@ interface Entry<T> {
 }
 
 /**
- * Items by a half-open key range, found by a key inside it. Equal ranges share an entry: many watchers
- * watch few ranges. The entries, sorted by `from`, form an implicit balanced tree in which each subtree
- * knows its greatest end (an interval tree), so that a lookup takes O(log ranges + hits).
+ * An interval tree: finds the items whose half-open key range contains a key. Equal ranges share an entry,
+ * because many watchers watch few ranges. The entries, sorted by `from`, form an implicit balanced tree that
+ * stores each subtree's greatest end, so a lookup takes O(log ranges + hits).
  */
 export class RangeIndex<T> {
   readonly #entries: Entry<T>[] = [];
-  /** The greatest end in the subtree whose middle is i. */
+  /** The greatest end in the subtree whose root is entry i. */
   readonly #maxEnds: Key[] = [];
-  /** Ranges came or went since `#maxEnds` was made: it is made again when somebody looks, not for each of 10 000. */
+  /**
+   * Whether `#maxEnds` is out of date. It is rebuilt at the next lookup, so that adding 10,000 ranges
+   * rebuilds it once.
+   */
   #stale = false;
 
   add(from: Key, end: Key, item: T): void {
@@ -38,7 +41,10 @@ export class RangeIndex<T> {
     this.#stale = true;
   }
 
-  /** Visits the items whose range contains `key`, by range and then in the order of adding. `visit` adds and deletes none. */
+  /**
+   * Visits the items whose range contains `key`, ordered by range and then by insertion. `visit` must not add
+   * or delete items.
+   */
   visit(key: Key, visit: (item: T) => void): void {
     if (this.#stale) {
       this.#maxEnds.length = this.#entries.length;

@@ -2,20 +2,21 @@ import { compareBytes } from '../base/bytes.ts';
 import { compareStrings } from '../base/order.ts';
 import type { KeyValue, RangeRequest } from './types.ts';
 
-/** Whether the first `limit` kvs in key order are the answer, so that the scan may stop there. */
+/** Reports whether the result is the first `limit` kvs in key order, so that the scan can stop there. */
 export function isPlain(request: RangeRequest): boolean {
   const sort = request.sort;
   return (sort === undefined || (sort.target === 'key' && sort.order === 'ascend')) && !hasFilters(request);
 }
 
-/** How many kvs in key order the answer is chosen from, when it is `limit` long. */
+/** Returns how many kvs must be scanned, in key order, to select a result of `limit` kvs. */
 export function scannedMax(request: RangeRequest, limit: number): number {
   if (isPlain(request)) return limit;
-  // etcd's rangeLimit looks at the order alone: without one it stops where the limit is exceeded, and sorts what it has.
+  // etcd's rangeLimit considers only the sort order. Without one, it stops just past the limit and sorts what
+  // it has.
   return request.sort?.order === 'none' && !hasFilters(request) ? limit + 1 : Infinity;
 }
 
-/** Filters and sorts `kvs`, which are in key order, as `request` asks. Equal sort keys stay in key order. */
+/** Filters and sorts `kvs`, which are in key order, as `request` specifies. Ties stay in key order. */
 export function select(kvs: KeyValue[], request: RangeRequest): KeyValue[] {
   const kept = hasFilters(request) ? kvs.filter((kv) => passes(kv, request)) : kvs;
   const sort = request.sort;
@@ -33,7 +34,7 @@ function hasFilters(request: RangeRequest): boolean {
   );
 }
 
-/** 0, as on the wire, means "no bound". */
+/** Applies the revision filters. As on the wire, 0 means no bound. */
 function passes(kv: KeyValue, request: RangeRequest): boolean {
   return (
     kv.modRevision >= (request.minModRevision ?? 0) &&

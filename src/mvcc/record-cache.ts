@@ -5,34 +5,35 @@ import { unboundedEnd } from './key-range.ts';
 import { RecordRun, RunBuilder } from './record-run.ts';
 import type { Key } from './types.ts';
 
-/** What a cached record or run costs besides its bytes: a typed array and its buffer; of a run, a few words for each record, too. */
+/**
+ * The memory overhead of a cached record or run, for its typed array and buffer, and of each record within a
+ * run.
+ */
 const overheadBytes = 200;
 const overheadBytesInRun = 24;
-/** Keys, or runs, looked at per eviction at most; the next one goes on from there. */
+/** The maximum number of keys or runs examined per eviction. The next eviction continues from there. */
 const evictionStepsMax = 256;
-/** The neighbours of longer records are not kept together: copying them is what costs, then. */
+/** The maximum size of a run. For larger records, the cost of copying outweighs the benefit. */
 const runBytesMax = 512 * 1024;
-/** A run is made when a list takes at least one in so many of its records. */
+/** A run is built if a range read needs at least this fraction (1 in N) of a leaf's records. */
 const runPartMin = 4;
 
-/** On a leaf whose records are too long for a run. */
+/** Marks a leaf whose records are too large for a run. */
 const tooLong = Symbol('too long');
 
 /**
- * The newest records that were read lately, as encoded bytes: who reads again is answered from here without touching the
- * backend.
+ * Caches the encoded newest records of recently read keys, so that repeated reads do not touch the backend.
  *
- * A record that was read on its own hangs on its key's history. Those that a list has read are kept together by leaves of the
- * key index, as a run, which the leaf and all its histories refer to. Each record is here once at most. What the cache
- * keeps is how much they are, a clock hand over the keys, and one over the runs, that evict what was not read since it
- * last came by.
+ * A record that was read alone is stored on its key's history. Records read by a range are stored as one run
+ * per leaf of the key index, which the leaf and its histories refer to. A record is cached at most once. This
+ * class tracks the total size, and evicts with the clock algorithm, using one hand for keys and one for runs.
  */
 export class RecordCache {
   readonly #index: KeyIndex;
   readonly #bytesMax: number;
   #recordBytes = 0;
   #hand: Key = '';
-  /** In the order in which the hand comes by. */
+  /** The runs, in the order in which the clock hand visits them. */
   readonly #runs = new Set<RecordRun>();
   #runBytes = 0;
 
@@ -57,7 +58,10 @@ export class RecordCache {
     return run.record(run.placeOf(history, 0));
   }
 
-  /** Keeps a copy of `record`, the newest of `history`, and returns it. */
+  /**
+   * Caches a copy of `record`, the newest of `history`, and returns it. A very large record is returned
+   * uncached.
+   */
   add(history: KeyHistory, record: Uint8Array): Uint8Array {
     const size = record.length + overheadBytes;
     if (size > this.#bytesMax / 4) return record;
@@ -70,8 +74,8 @@ export class RecordCache {
   }
 
   /**
-   * The run of a leaf, made if need be when a good part of it is wanted, up to `to`; `read` gets the newest record of a history
-   * that has none here. Undefined: there is none, and the records are to be read one by one.
+   * Returns the run of a leaf, building it if the range up to `to` covers enough of the leaf. `read` loads
+   * the newest record of an uncached key. Returns undefined if the caller must read the records one by one.
    */
   run(
     leaf: LeafCursor<KeyHistory>,
@@ -89,7 +93,7 @@ export class RecordCache {
     return run;
   }
 
-  /** The history has a newer record, or none. */
+  /** Invalidates the cached record of a key that was changed or deleted. */
   drop(history: KeyHistory): void {
     const { record, run } = history;
     if (record !== undefined) {
@@ -137,7 +141,7 @@ export class RecordCache {
     run.release();
   }
 
-  /** Of the two kinds the one that has more gives way. */
+  /** Evicts from whichever of runs and single records takes more space. */
   #evict(): void {
     if (this.#runBytes > this.#recordBytes) this.#evictRuns();
     else this.#evictRecords();

@@ -4,23 +4,24 @@ import type { KeyHistory } from './key-index.ts';
 import { decodeKey } from './key-value-codec.ts';
 import type { RangeRecords, RangeRuns } from './types.ts';
 
-/** RangeResponse.kvs: field 2, a message. */
+/** The tag of RangeResponse.kvs: field 2, length-delimited. */
 const kvsTag = 2 * 8 + 2;
 
 /**
- * The newest records of consecutive keys, one after the other as the field `kvs` of a RangeResponse has them: a list is made
- * of a few of these, and nothing is done per key. Its bytes never change; a newer record makes the run stale.
+ * The newest records of consecutive keys, encoded as the `kvs` field of a RangeResponse. A range response is
+ * assembled from a few runs, with no work per key. The bytes never change, and a newer record makes the run
+ * stale.
  */
 export class RecordRun {
   bytes: Uint8Array;
   histories: readonly KeyHistory[];
-  /** Where each record ends. */
+  /** The end offset of each record. */
   readonly #ends: readonly number[];
-  /** Every record is still the newest of its key. */
+  /** Whether every record is still the newest of its key. */
   isFresh = true;
-  /** Read since the cache last looked here. */
+  /** The cache's reference bit: whether the run was read since the last eviction pass. */
   isUsed = false;
-  /** How many histories refer to this run: those whose record here is still the newest. */
+  /** The number of histories that refer to this run, because their record in it is still their newest. */
   referrers: number;
 
   constructor(bytes: Uint8Array, ends: readonly number[], histories: readonly KeyHistory[]) {
@@ -30,45 +31,45 @@ export class RecordRun {
     this.referrers = histories.length;
   }
 
-  /** Lets go of all that it holds: a leaf may go on to refer to it. */
+  /** Frees the run's contents, because a leaf may still refer to the run itself. */
   release(): void {
     this.isFresh = false;
     this.bytes = emptyBytes;
     this.histories = [];
   }
 
-  /** The records [from, to). */
+  /** Returns the bytes of records [from, to). */
   part(from: number, to: number): Uint8Array {
     if (from === 0 && to === this.#ends.length) return this.bytes;
     return this.bytes.subarray(this.startOf(from), this.startOf(to));
   }
 
-  /** Where record `i` begins, with its tag and length. */
+  /** Returns the offset of record `i`, including its tag and length. */
   startOf(i: number): number {
     return i === 0 ? 0 : this.#ends[i - 1]!;
   }
 
-  /** Record `i` on its own. */
+  /** Returns record `i` without its tag and length. */
   record(i: number): Uint8Array {
     let start = this.startOf(i) + 1;
     while (this.bytes[start++]! >= 0x80);
     return this.bytes.subarray(start, this.#ends[i]!);
   }
 
-  /** The place of a history's record; `guess` is looked at first. */
+  /** Returns the index of a history's record, trying `guess` first. */
   placeOf(history: KeyHistory, guess: number): number {
     return this.histories[guess] === history ? guess : this.histories.indexOf(history);
   }
 }
 
-/** Puts a run together: of new records, and of stretches of older runs. */
+/** Builds a run from new records and from parts of older runs. */
 export class RunBuilder {
   readonly #ends: number[] = [];
   readonly #pieces: { readonly bytes: Uint8Array; start: number; end: number; readonly isRecord: boolean }[] =
     [];
   #length = 0;
 
-  /** Of all that was added, in bytes. */
+  /** The encoded size of the records added so far, in bytes. */
   get length(): number {
     return this.#length;
   }
@@ -78,7 +79,7 @@ export class RunBuilder {
     this.#added(1 + varintBytes(record.length) + record.length);
   }
 
-  /** Record `i` of `run`. */
+  /** Adds record `i` of `run`. */
   addFrom(run: RecordRun, i: number): void {
     const { bytes } = run;
     const start = run.startOf(i);
@@ -94,7 +95,7 @@ export class RunBuilder {
     this.#ends.push(this.#length);
   }
 
-  /** The bytes of all that was added. */
+  /** Returns the encoded records. */
   finish(): Uint8Array {
     const bytes = new Uint8Array(this.#length);
     let at = 0;
@@ -114,7 +115,7 @@ export class RunBuilder {
   }
 }
 
-/** Records that are not in runs, as one. */
+/** Converts individual records to a single run. */
 export function asRuns({ records, count, more }: RangeRecords): RangeRuns {
   const builder = new RunBuilder();
   for (const record of records) builder.addRecord(record);

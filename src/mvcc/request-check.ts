@@ -10,11 +10,14 @@ import {
 } from './types.ts';
 
 /**
- * What can be said about a request without looking at the store (etcd's api/v3rpc/key.go). Each function
- * returns the refusal, or undefined.
+ * Validates requests without consulting the store (etcd's api/v3rpc/key.go). Each `check*` function returns
+ * an error code, or undefined if the request is valid.
  */
 
-/** Most compares, or ops in one branch, of a transaction; a nested one shares what its parent leaves. */
+/**
+ * The maximum number of compares, or of operations per branch. A nested transaction gets what its parent
+ * leaves.
+ */
 export const txnOpsMax = 128;
 
 export function checkRange(request: RangeRequest): MvccErrorCode | undefined {
@@ -39,7 +42,7 @@ export function checkTxn(txn: TxnRequest, opsMax = txnOpsMax): MvccErrorCode | u
   );
 }
 
-/** Whether nothing in `txn`, on either branch, can write. Such a transaction needs no log entry. */
+/** Reports whether neither branch of `txn` can write. Such a transaction needs no log entry. */
 export function isReadOnly(txn: TxnRequest): boolean {
   return txn.success.every(opIsReadOnly) && txn.failure.every(opIsReadOnly);
 }
@@ -76,25 +79,28 @@ function checkOp(op: RequestOp, nestedOpsMax: number): MvccErrorCode | undefined
   }
 }
 
-/** Half-open [from, end). */
+/** The half-open range [from, end). */
 type Span = readonly [from: Key, end: Key];
 
-/** What the ops of one run may write. */
+/** The keys that one branch may write. */
 interface Footprint {
   readonly puts: Set<Key>;
   readonly deletes: Span[];
 }
 
 /**
- * Whether etcd finds that some run of `ops` puts a key twice, or puts and deletes it (checkIntervals in api/v3rpc/key.go). It
- * overlooks two cases, so a key may change more than once in a revision: a range end of '\0' is to it a key like others,
- * lesser than all, and a nested transaction's puts are held against the deletes of its parent and of *earlier* siblings only.
+ * Reports whether etcd finds that `ops` may put a key twice, or both put and delete it (checkIntervals in
+ * api/v3rpc/key.go).
+ *
+ * etcd misses two cases, so a key can still change more than once in a revision. It treats a range end of
+ * '\0' as an ordinary, smallest key. And it compares a nested transaction's puts only with the deletes of its
+ * parent and of *earlier* siblings.
  */
 function checkOverlap(ops: readonly RequestOp[]): boolean {
   return ops.length > 1 || ops[0]?.type === 'txn' ? footprintOf(ops) === undefined : false;
 }
 
-/** undefined when two ops of one run overlap. */
+/** Returns the keys that `ops` may write, or undefined if two operations that can both run overlap. */
 function footprintOf(ops: readonly RequestOp[]): Footprint | undefined {
   const deletes: Span[] = [];
   for (const op of ops) {
@@ -117,7 +123,7 @@ function footprintOf(ops: readonly RequestOp[]): Footprint | undefined {
   return { puts, deletes };
 }
 
-/** False when one of `added` is there already or deleted. */
+/** Adds keys to `puts`. Returns false if one is already put or deleted. */
 function addPuts(puts: Set<Key>, added: Iterable<Key>, deletes: readonly Span[]): boolean {
   for (const key of added) {
     if (puts.has(key) || deletes.some(([from, end]) => from <= key && key < end)) return false;
@@ -126,7 +132,7 @@ function addPuts(puts: Set<Key>, added: Iterable<Key>, deletes: readonly Span[])
   return true;
 }
 
-/** The range as it is written: '\0' does not stand for no end here. */
+/** Returns the literal span of a delete. Here, a range end of '\0' does not mean unbounded. */
 function writtenSpan({ key, rangeEnd = '' }: DeleteRangeRequest): Span {
   return [key, rangeEnd === '' ? `${key}\0` : rangeEnd];
 }

@@ -1,7 +1,7 @@
 import { ProtoReader, ProtoWriter } from '../../base/protobuf.ts';
 import type { Permission, Role, User } from './auth-types.ts';
 
-/** Users and roles as they are kept in the backend: etcd's own messages (authpb.User, authpb.Role). */
+/** Users and roles are stored in the backend as etcd's messages (authpb.User, authpb.Role). */
 
 const writer = new ProtoWriter();
 

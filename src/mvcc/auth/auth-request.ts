@@ -1,12 +1,12 @@
 import type { Permission } from './auth-types.ts';
 
-/** A change of users, roles and permissions, as the log carries it. Passwords were hashed before. */
+/** A change to users, roles or permissions, as stored in the log. Passwords have already been hashed. */
 export type AuthRequest =
   | { readonly type: 'enable' }
   | { readonly type: 'disable' }
   /**
-   * The password was right a moment ago. `tokenPrefix` is 16 random letters, or empty when tokens are signed and need
-   * not be known to the members.
+   * The password has already been checked. `tokenPrefix` is 16 random letters, or empty if tokens are signed
+   * and so need no replication.
    */
   | { readonly type: 'authenticate'; readonly name: string; readonly tokenPrefix: string }
   | {
@@ -21,7 +21,7 @@ export type AuthRequest =
   | { readonly type: 'user-revoke-role'; readonly name: string; readonly role: string }
   | { readonly type: 'role-add'; readonly name: string }
   | { readonly type: 'role-delete'; readonly name: string }
-  /** `permission` may be missing: etcd refuses that when the request is applied. */
+  /** `permission` may be missing. As in etcd, that is rejected at apply time. */
   | {
       readonly type: 'role-grant-permission';
       readonly name: string;
@@ -34,7 +34,10 @@ export type AuthRequest =
       readonly rangeEnd: string;
     };
 
-/** `token` answers 'authenticate': the prefix, a dot and the index of the log entry. Else, or without a prefix, empty. */
+/**
+ * For 'authenticate', `token` is `<prefix>.<log index>`. It is empty for other requests, and if there is no
+ * prefix.
+ */
 export interface AuthResponse {
   readonly token: string;
 }

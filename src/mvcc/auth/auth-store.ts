@@ -24,42 +24,44 @@ import {
 } from './permission-check.ts';
 import { SpanSet } from './span-set.ts';
 
-/** Who asks, and how new the rules were by which the member's door let them in. */
+/** The caller, and the auth store revision at which the caller was authenticated. */
 export interface AuthInfo {
   readonly username: string;
   readonly authRevision: number;
 }
 
-/** Is told, in the order of the log, what becomes of tokens. Must not call back. */
+/** Receives the events that affect tokens, in log order. It must not call back into the store. */
 export interface TokenObserver {
-  /** `token` now stands for `username`. */
+  /** `token` was issued to `username`. */
   assigned(token: string, username: string): void;
-  /** The user is gone, or has a new password: none of its tokens is good any more. */
+  /** The user was deleted or has a new password, which invalidates all of its tokens. */
   userChanged(username: string): void;
   disabled(): void;
 }
 
-/** What a user may do, all roles together. */
+/** The union of the permissions of a user's roles. */
 interface MergedPermissions {
   readonly read: SpanSet;
   readonly write: SpanSet;
 }
 
 /**
- * mvcc/auth/: etcd's users, roles and permissions, as replicated state beside the data (server/auth/store.go).
+ * etcd's users, roles and permissions, as replicated state next to the data (server/auth/store.go).
  *
- * AuthStore is driven by the log like Store: the same requests in the same order give the same state and answers on every
- * member. It judges each request when it is applied, by the rules as they are then.
+ * Like Store, it is driven by the log: the same requests in the same order give the same state and results on
+ * every member. Each request is authorized at apply time, against the permissions at that point.
  *
- * Boundary: pure and synchronous. No hashing of passwords and no tokens (etcd/auth/ does both), no clock, no wire format.
+ * It is pure and synchronous, and has no clock or wire format. Password hashing and tokens are in etcd/auth/.
  *
  * Invariants
- *   A1  A refused request changes nothing.
- *   A2  Every change of users, roles or permissions, and switching off, raises the revision by one. Switching on does not.
- *   A3  While it is on there is a user root with the role root, so that somebody can switch it off.
- *   A4  What the backend holds under `auth/` is the state: opening it again gives the same store.
- *   A5  A request is allowed only if merged spans of the user's roles cover every key that it can reach, or the user has the
- *       role root. Whoever was let in by older rules is refused: `auth-revision-old`.
+ * - A1: A rejected request changes nothing.
+ * - A2: Every change to users, roles or permissions increments the revision. So does disabling auth, but not
+ *   enabling it.
+ * - A3: While auth is enabled, the user root exists and has the role root, so that auth can be disabled
+ *   again.
+ * - A4: The backend's values under `auth/` are the whole state. Reopening the backend gives the same store.
+ * - A5: A request is allowed only if the user has the role root, or the user's roles cover every key that it
+ *   can reach. A caller authenticated at an older revision is rejected with `auth-revision-old`.
  */
 export class AuthStore {
   readonly #backend: Backend;
@@ -67,15 +69,15 @@ export class AuthStore {
   readonly #roles = new Map<string, Role>();
   readonly #userNumbers = new Numbers();
   readonly #roleNumbers = new Numbers();
-  /** Merged permissions by user; built when first asked for, dropped when a role or the user changes. */
+  /** A cache of merged permissions by user. Entries are dropped when the user or a role changes. */
   readonly #merged = new Map<string, MergedPermissions>();
   #enabled = false;
-  /** As in etcd a new store is at 1. */
+  /** A new store is at revision 1, as in etcd. */
   #revision = 1;
-  /** Whoever keeps simple tokens. */
+  /** The holder of simple tokens, if any. */
   observer: TokenObserver | undefined;
 
-  /** The users and roles in `backend`. */
+  /** Loads the users and roles from `backend`. */
   constructor(backend: Backend) {
     this.#backend = backend;
     for (const [name, value] of backend.values(userPrefix)) {
@@ -104,35 +106,41 @@ export class AuthStore {
     return this.#users.get(name);
   }
 
-  /** The role; root's, if it was added, may do everything. */
+  /** Returns a role. The root role, if it has been added, is reported as having all permissions. */
   role(name: string): Role | undefined {
     const role = this.#roles.get(name);
     return role !== undefined && name === rootName ? { name, permissions: [everything] } : role;
   }
 
-  /** In byte order. */
+  /** Returns the user names in byte order. */
   userNames(): string[] {
     return [...this.#users.keys()].toSorted(compareNames);
   }
 
-  /** In byte order. */
+  /** Returns the role names in byte order. */
   roleNames(): string[] {
     return [...this.#roles.keys()].toSorted(compareNames);
   }
 
-  /** How this cluster itself asks: expired leases are revoked whatever keys they hold (etcd's WithRoot). */
+  /**
+   * Returns the credentials for the cluster's own requests (etcd's WithRoot), so that an expired lease is
+   * revoked whatever keys it has.
+   */
   rootInfo(): AuthInfo | undefined {
     return this.#enabled ? { username: rootName, authRevision: this.#revision } : undefined;
   }
 
-  /** Changes the state as a committed log entry says. `index` is the entry's. */
+  /** Applies the request of the committed log entry at `index`. */
   apply(request: AuthRequest, index: number): Result<AuthResponse, AuthErrorCode> {
     if (request.type === 'authenticate') return this.#authenticate(request.name, request.tokenPrefix, index);
     const refusal = this.#change(request);
     return refusal === undefined ? ok(noToken) : err(refusal);
   }
 
-  /** The refusal of a request whose turn in the log it is. undefined: it may go on. */
+  /**
+   * Authorizes a request at apply time. Like all `check*` methods, returns the error code, or undefined if
+   * allowed.
+   */
   checkRequest(
     request: GuardedRequest,
     info: AuthInfo | undefined,
@@ -141,17 +149,17 @@ export class AuthStore {
     return this.#enabled ? checkPermissions(request, this.permissionsOf(info), leases) : undefined;
   }
 
-  /** Whether `info` may read `range`, in the encoding of the wire: for ranges and watches. */
+  /** Checks that the caller may read `range`, given in wire form. Used for ranges and watches. */
   checkRead(range: KeyRange, info: AuthInfo | undefined): AuthErrorCode | undefined {
     return this.#enabled ? this.#checkRange(range, info, 'read') : undefined;
   }
 
-  /** Whether `info` may do what only the role root may. */
+  /** Checks that the caller has the root role. */
   checkAdmin(info: AuthInfo | undefined): AuthErrorCode | undefined {
     return this.#enabled ? this.#checkAdmin(info) : undefined;
   }
 
-  /** Whether `info` may see the keys of the lease (TimeToLive with `keys`). */
+  /** Checks that the caller may read all keys of the lease (TimeToLive with `keys`). */
   checkLeaseKeys(id: LeaseId, info: AuthInfo | undefined, leases: LeaseKeys): AuthErrorCode | undefined {
     if (!this.#enabled) return undefined;
     for (const key of leases.leaseKeys(id) ?? []) {
@@ -161,30 +169,30 @@ export class AuthStore {
     return undefined;
   }
 
-  /** Whether `info` may let the lease live on, or end it. */
+  /** Checks that the caller may renew or revoke the lease. */
   checkLeaseWrite(id: LeaseId, info: AuthInfo | undefined, leases: LeaseKeys): AuthErrorCode | undefined {
     return this.#enabled ? checkLease(id, this.permissionsOf(info), leases) : undefined;
   }
 
-  /** The refusal of whoever did not say who they are. */
+  /** Checks that the caller is not anonymous. */
   checkNamed(info: AuthInfo | undefined): AuthErrorCode | undefined {
     return this.#enabled && (info?.username ?? '') === '' ? 'user-name-empty' : undefined;
   }
 
-  /** Everybody may look at themselves. */
+  /** Checks that the caller may read a user. Every user may read itself. */
   checkUserGet(name: string, info: AuthInfo | undefined): AuthErrorCode | undefined {
     const refusal = this.checkAdmin(info);
     return refusal !== undefined && name === info?.username ? undefined : refusal;
   }
 
-  /** Everybody may look at the roles they have. */
+  /** Checks that the caller may read a role. Every user may read its own roles. */
   checkRoleGet(name: string, info: AuthInfo | undefined): AuthErrorCode | undefined {
     const refusal = this.checkAdmin(info);
     const roles = info === undefined ? undefined : this.#users.get(info.username)?.roles;
     return refusal !== undefined && roles?.includes(name) === true ? undefined : refusal;
   }
 
-  /** The questions of a request's parts, for whoever asks them one by one. */
+  /** Returns the caller's permissions, for checking the parts of a request one by one. */
   permissionsOf(info: AuthInfo | undefined): Permissions {
     return {
       read: (range) => (this.#enabled ? this.#checkRange(range, info, 'read') : undefined),
@@ -347,7 +355,7 @@ export class AuthStore {
 
   #roleGrantPermission(name: string, permission: Permission | undefined): AuthErrorCode | undefined {
     if (permission === undefined) return 'permission-not-given';
-    // An empty range allows nothing, and an empty key is none.
+    // An empty key or an empty range is invalid.
     if (permission.key === '' || endOf(permission) <= permission.key) return 'auth-management-invalid';
     const role = this.#roles.get(name);
     if (role === undefined) return 'role-not-found';
@@ -411,7 +419,10 @@ const rolePrefix = 'auth/role/';
 const everything: Permission = { type: permissionTypes.readWrite, key: '', rangeEnd: '\0' };
 const writer = new ProtoWriter();
 
-/** Names of users and roles are any text of any length; in the backend they go by small numbers. */
+/**
+ * Assigns small numbers to user or role names. Backend keys use the numbers, because names can be any text of
+ * any length.
+ */
 class Numbers {
   readonly #numbers = new Map<string, number>();
 
@@ -419,7 +430,9 @@ class Numbers {
     this.#numbers.set(name, number);
   }
 
-  /** The name's number. A new name gets one that follows from those in use alone, the same on every member. */
+  /**
+   * Returns the name's number. A new number depends only on those in use, so it is the same on every member.
+   */
   of(name: string): number {
     const known = this.#numbers.get(name);
     if (known !== undefined) return known;
@@ -437,8 +450,8 @@ class Numbers {
 }
 
 /**
- * `permissions` with one more. The same range again gets the new type, but only where it is the first of its key: etcd looks
- * no further, and so the same range can stand there twice. Revoking it removes both.
+ * Returns `permissions` with `added`. As in etcd, it replaces an entry with the same range only if that is
+ * the first entry for its key. The same range can therefore appear twice, and revoking it removes both.
  */
 function granted(permissions: readonly Permission[], added: Permission): Permission[] {
   const at = permissions.findIndex(({ key }) => key >= added.key);
@@ -449,7 +462,7 @@ function granted(permissions: readonly Permission[], added: Permission): Permiss
   return [...permissions, added].toSorted((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0));
 }
 
-/** Go's order of strings: by their bytes in UTF-8. */
+/** Compares names as Go does, by their UTF-8 bytes. */
 function compareNames(a: string, b: string): number {
   return compareBytes(encodeUtf8(a), encodeUtf8(b));
 }

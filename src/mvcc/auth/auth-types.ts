@@ -1,9 +1,9 @@
 import type { KeyRange } from '../types.ts';
 
-/** etcd's numbers for what a permission allows. Others are kept, as etcd keeps them, and allow nothing. */
+/** etcd's permission types. As in etcd, other values are stored but allow nothing. */
 export const permissionTypes = { read: 0, write: 1, readWrite: 2 } as const;
 
-/** What a role may do with the keys of a range. */
+/** A role's access to a range of keys. */
 export interface Permission extends KeyRange {
   readonly type: number;
   readonly rangeEnd: string;
@@ -11,23 +11,26 @@ export interface Permission extends KeyRange {
 
 export interface Role {
   readonly name: string;
-  /** By key; those of one key in the order in which they were granted. */
+  /** Ordered by key, and then by when they were granted. */
   readonly permissions: readonly Permission[];
 }
 
 export interface User {
   readonly name: string;
-  /** bcrypt's text form; empty for a user without a password, who is known by a certificate only. */
+  /**
+   * The bcrypt hash in text form. Empty for a user without a password, who can authenticate only by
+   * certificate.
+   */
   readonly passwordHash: string;
   readonly noPassword: boolean;
-  /** Names, in byte order of their UTF-8. The role `root` need not exist to be granted. */
+  /** Role names in UTF-8 byte order. The role `root` can be granted without having been added. */
   readonly roles: readonly string[];
 }
 
-/** The user and the role that may do everything. */
+/** The name of the user and of the role that have all permissions. */
 export const rootName = 'root';
 
-/** Expected refusals, by etcd's own sentences (see etcd/errors.ts for the wire codes). */
+/** The expected auth errors. etcd/errors.ts maps them to etcd's messages and gRPC codes. */
 export type AuthErrorCode =
   | 'root-user-not-found'
   | 'root-role-not-granted'

@@ -12,22 +12,24 @@ import {
 import type { AuthRequest } from './auth-request.ts';
 import type { AuthErrorCode } from './auth-types.ts';
 
-/** What one user may do, as of now. Each question is answered with the refusal, or undefined. */
+/**
+ * One user's current permissions. Each method returns an error code, or undefined if the access is allowed.
+ */
 export interface Permissions {
   read(range: KeyRange): AuthErrorCode | undefined;
   write(range: KeyRange): AuthErrorCode | undefined;
-  /** Whether the user has the root role. */
+  /** Checks that the user has the root role. */
   admin(): AuthErrorCode | undefined;
 }
 
-/** Which keys hang on a lease; undefined if there is no such lease. */
+/** Looks up the keys attached to a lease. Returns undefined if there is no such lease. */
 export interface LeaseKeys {
   leaseKeys(id: LeaseId): readonly Key[] | undefined;
 }
 
 /**
- * What the log carries, as far as permissions go. Requests of the last line were judged where they came in, or are what
- * members say among themselves.
+ * The parts of a log request that matter for authorization. The types in the last group are internal, or were
+ * authorized by the member that received them.
  */
 export type GuardedRequest =
   | { readonly type: 'put'; readonly request: PutRequest }
@@ -46,7 +48,10 @@ export type GuardedRequest =
         | 'member-update';
     };
 
-/** etcd's auth applier (server/etcdserver/apply/apply_auth.go), with the gaps closed that 3.5.28 to 3.7.1 closed. */
+/**
+ * Authorizes a request as etcd's auth applier does (server/etcdserver/apply/apply_auth.go), including the
+ * fixes of etcd 3.5.28 to 3.7.1.
+ */
 export function checkPermissions(
   request: GuardedRequest,
   may: Permissions,
@@ -62,14 +67,14 @@ export function checkPermissions(
     case 'lease-revoke':
       return checkLease(request.id, may, leases);
     case 'auth':
-      // Who authenticates is nobody yet.
+      // The caller of Authenticate has no identity yet.
       return request.request.type === 'authenticate' ? undefined : may.admin();
     default:
       return undefined;
   }
 }
 
-/** Reads and writes of all its operations, on either branch: both are asked before one is chosen. */
+/** Authorizes the compares and the operations of both branches, before a branch is chosen. */
 export function checkTxn(txn: TxnRequest, may: Permissions, leases: LeaseKeys): AuthErrorCode | undefined {
   for (const compare of txn.compare) {
     const refusal = may.read(compare);
@@ -82,7 +87,7 @@ export function checkTxn(txn: TxnRequest, may: Permissions, leases: LeaseKeys): 
   return undefined;
 }
 
-/** Whoever may not write all the keys of a lease may not end it, nor bind more keys to its end. */
+/** Revoking a lease, or attaching a key to it, requires write permission for all of its keys. */
 export function checkLease(id: LeaseId, may: Permissions, leases: LeaseKeys): AuthErrorCode | undefined {
   const keys = id === noLease ? undefined : leases.leaseKeys(id);
   if (keys === undefined || may.admin() === undefined) return undefined;

@@ -2,13 +2,13 @@ import { compareStrings } from '../../base/order.ts';
 import { endOf } from '../key-range.ts';
 import type { Key, KeyRange } from '../types.ts';
 
-/** Half-open [from, end). */
+/** The half-open range [from, end). */
 interface Span {
   readonly from: Key;
   end: Key;
 }
 
-/** A set of keys as the fewest spans: sorted, none touching the next. Answers in O(log n). */
+/** A set of keys, stored as sorted spans that neither overlap nor touch. Lookups take O(log n). */
 export class SpanSet {
   readonly #spans: readonly Span[];
 
@@ -30,8 +30,8 @@ export class SpanSet {
   }
 
   /**
-   * Whether every key of `range` is in the set. A range that holds no key (end <= key) counts as its first one, as in etcd's
-   * interval tree.
+   * Reports whether every key of `range` is in the set. As in etcd's interval tree, an empty range (end <=
+   * key) is treated as its first key.
    */
   covers(range: KeyRange): boolean {
     const end = endOf(range);
@@ -39,7 +39,7 @@ export class SpanSet {
     return span !== undefined && span.end > range.key && span.end >= end;
   }
 
-  /** The last span that starts at or before `key`. */
+  /** Returns the last span that starts at or before `key`. */
   #lastFrom(key: Key): Span | undefined {
     let low = 0;
     let high = this.#spans.length;
