@@ -75,7 +75,7 @@ export class Compaction {
   }
 
   schedule(revision: number): void {
-    assert(revision > this.#revision, 'compaction goes forward');
+    assert(revision > this.#revision, 'compaction revision must increase');
     this.#hash =
       this.#backend.liveBytes <= hashedBytesMax
         ? new CompactionHash(this.#index, revision, this.#revision)

@@ -91,7 +91,7 @@ export class HashKvRun {
   }
 
   get hash(): number {
-    assert(this.#next === undefined, 'the hash is known when all is hashed');
+    assert(this.#next === undefined, 'hash must not be read before all records are hashed');
     return this.#sum.crc;
   }
 

@@ -83,7 +83,10 @@ export class KeyHistory {
   add(main: number, sub: number, tombstone: boolean): void {
     const last = this.length - 1;
     const lastMain = last < 0 ? 0 : this.mainAt(last);
-    assert(lastMain < main || (lastMain === main && this.subAt(last) < sub), 'the changes of a key ascend');
+    assert(
+      lastMain < main || (lastMain === main && this.subAt(last) < sub),
+      'changes to a key must be added in revision order',
+    );
     if (sub > 0) this.#subs ??= this.#mains.map(() => 0);
     this.#mains.push(main * 2 + (tombstone ? 1 : 0));
     this.#subs?.push(sub);
@@ -227,22 +230,28 @@ export class KeyIndex {
     while (cursor.next()) {
       const history = cursor.value;
       const { length } = history;
-      assert(length > 0, 'a key without history is forgotten');
-      assert(history.key === cursor.key, 'a history is under its key');
+      assert(length > 0, 'indexed key must have a history');
+      assert(history.key === cursor.key, 'history must be stored under its own key');
       assert(
         history.exists === !history.isTombstone(length - 1),
-        'a key exists unless its newest is a tombstone',
+        'key must exist unless its newest change is a tombstone',
       );
       if (history.exists) {
         existing++;
-        assert(this.#existing.get(history.key) === history, 'an existing key is among the existing');
+        assert(
+          this.#existing.get(history.key) === history,
+          'existing key must be in the index of existing keys',
+        );
       }
       for (let i = 1; i < length; i++) {
-        assert(isBefore(history.change(i - 1), history.change(i)), 'changes ascend');
-        assert(!(history.isTombstone(i - 1) && history.isTombstone(i)), 'what does not exist is not deleted');
+        assert(isBefore(history.change(i - 1), history.change(i)), 'changes must be in revision order');
+        assert(
+          !(history.isTombstone(i - 1) && history.isTombstone(i)),
+          'tombstone must not follow a tombstone',
+        );
       }
     }
-    assert(this.#existing.size === existing, 'only existing keys are among the existing');
+    assert(this.#existing.size === existing, 'index of existing keys must contain only existing keys');
   }
 }
 

@@ -104,7 +104,7 @@ export function decodeHead(record: Uint8Array): RecordHead {
 /** Decodes only the key of a record, which is its first field. */
 export function decodeKey(record: Uint8Array): Key {
   const reader = new ProtoReader(record);
-  if (reader.tag() !== 1) throw new ProtoError('a record begins with its key');
+  if (reader.tag() !== 1) throw new ProtoError('record must start with its key');
   return reader.byteString();
 }
 

@@ -75,7 +75,7 @@ export class Lessor {
   }
 
   grant(id: LeaseId, ttlSeconds: number): Result<Lease, MvccError> {
-    assert(id !== noLease, 'the server chooses an id before it proposes the grant');
+    assert(id !== noLease, 'lease ID must be chosen before the grant is proposed');
     if (ttlSeconds > leaseTtlSecondsMax) return err({ code: 'lease-ttl-too-large' });
     if (this.#leases.has(id)) return err({ code: 'lease-exists' });
     const lease: HeldLease = { id, ttlSeconds, remainingTtlSeconds: 0, keys: new Set() };
@@ -93,18 +93,18 @@ export class Lessor {
 
   /** Deletes a lease. Its keys must already have been deleted. */
   drop(id: LeaseId): void {
-    assert(must(this.#leases.get(id)).keys.size === 0, 'a dropped lease holds no key');
+    assert(must(this.#leases.get(id)).keys.size === 0, 'lease must have no keys when it is dropped');
     this.#leases.delete(id);
     this.#backend.setValue(nameOf(id), undefined);
   }
 
   attach(id: LeaseId, key: Key): void {
-    must(this.#leases.get(id), 'a put is checked for its lease first').keys.add(key);
+    must(this.#leases.get(id), 'lease must exist before a key is attached').keys.add(key);
   }
 
   detach(id: LeaseId, key: Key): void {
-    const held = must(this.#leases.get(id), 'a lease outlives its keys').keys.delete(key);
-    assert(held, 'a detached key was attached');
+    const held = must(this.#leases.get(id), 'lease must outlive its keys').keys.delete(key);
+    assert(held, 'key to detach must be attached');
   }
 
   /** Returns all leases, ordered by ID. */

@@ -88,7 +88,7 @@ export class MemoryBackend implements Backend {
 
   put(main: number, sub: number, record: Uint8Array): void {
     const tables = this.#tables;
-    assert(main >= tables.lastMain, 'revisions ascend');
+    assert(main >= tables.lastMain, 'revisions must ascend');
     tables.lastMain = main;
     tables.count++;
     tables.bytes += recordKeyBytes + record.length;
@@ -98,7 +98,7 @@ export class MemoryBackend implements Backend {
       first[sub] = record;
       tables.records.set(main, first);
     } else {
-      assert(sub >= ofMain.length, 'sub-revisions ascend');
+      assert(sub >= ofMain.length, 'sub revisions must ascend');
       ofMain[sub] = record;
     }
   }

@@ -38,7 +38,7 @@ export class RecordCache {
   #runBytes = 0;
 
   constructor(index: KeyIndex, bytesMax: number) {
-    assert(bytesMax >= 0, 'a cache has a bound');
+    assert(bytesMax >= 0, 'cache size must not be negative');
     this.#index = index;
     this.#bytesMax = bytesMax;
   }

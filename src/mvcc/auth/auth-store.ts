@@ -393,7 +393,10 @@ export class AuthStore {
     this.#revision++;
     this.#saveState();
     const root = this.#users.get(rootName);
-    assert(!this.#enabled || root?.roles.includes(rootName) === true, 'A3: somebody can switch it off');
+    assert(
+      !this.#enabled || root?.roles.includes(rootName) === true,
+      'A3: root must have the root role while auth is enabled',
+    );
   }
 
   #saveState(): void {
