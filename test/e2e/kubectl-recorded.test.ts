@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { areMet, requires } from '../requirements.ts';
 import { findCachedTool, referenceData } from '../tools.ts';
 import { ApiServerProcess } from './apiserver-process.ts';
-import { differencesOf, readRecordedCommands, requestsIn } from './recorded-commands.ts';
+import { findDifferences, readRecordedCommands, parseRequests } from './recorded-commands.ts';
 
 /** A recording of 88 kubectl 1.35 commands against a real kube-apiserver. */
 const summary = resolve(referenceData, 'kubernetes/recorded/SUMMARY-kubectl-1.35.md');
@@ -147,7 +147,7 @@ describe('kubectl', requires('kubectl', 'reference-data'), () => {
         ? 'apiVersion: v1\nkind: Service\nmetadata: {name: BAD_NAME}\nspec: {}\n'
         : undefined;
       const { stderr } = run(['-v=6', ...args], input);
-      if (why === undefined) expect(differencesOf(requests, requestsIn(stderr)), stderr).toEqual([]);
+      if (why === undefined) expect(findDifferences(requests, parseRequests(stderr)), stderr).toEqual([]);
     });
   }
 });

@@ -85,14 +85,14 @@ describe('kubectl', requires('kubectl'), () => {
     return stdout;
   };
   /** Runs a kubectl command that must fail, and returns its standard error. */
-  const refused = async (...args: readonly string[]): Promise<string> => {
+  const kubectlFailure = async (...args: readonly string[]): Promise<string> => {
     const { code, stdout, stderr } = await run(args);
     expect(code, stdout).toBe(1);
     return stderr.trim();
   };
   const get = async <T>(...args: readonly string[]): Promise<T> =>
     JSON.parse(await kubectl('get', ...args, '-o', 'json')) as T;
-  const podsOf = async (selector: string): Promise<readonly Pod[]> =>
+  const listPods = async (selector: string): Promise<readonly Pod[]> =>
     (await get<{ items: readonly Pod[] }>('pods', '-l', selector)).items;
 
   /**
@@ -173,30 +173,30 @@ describe('kubectl', requires('kubectl'), () => {
   });
 
   it('reports errors with the same messages as kube-apiserver', async () => {
-    expect(await refused('get', 'pod', 'nothing')).toBe(
+    expect(await kubectlFailure('get', 'pod', 'nothing')).toBe(
       'Error from server (NotFound): pods "nothing" not found',
     );
-    expect(await refused('get', 'pods', '--field-selector', 'no=x')).toContain(
+    expect(await kubectlFailure('get', 'pods', '--field-selector', 'no=x')).toContain(
       'field label not supported: no',
     );
-    expect(await refused('create', 'namespace', 'default')).toBe(
+    expect(await kubectlFailure('create', 'namespace', 'default')).toBe(
       'Error from server (AlreadyExists): namespaces "default" already exists',
     );
-    expect(await refused('delete', 'namespace', 'default')).toBe(
+    expect(await kubectlFailure('delete', 'namespace', 'default')).toBe(
       'Error from server (Forbidden): namespaces "default" is forbidden: this namespace may not be deleted',
     );
-    expect(await refused('rollout', 'status', 'rc/hello')).toContain(
+    expect(await kubectlFailure('rollout', 'status', 'rc/hello')).toContain(
       'no status viewer has been implemented for ReplicationController',
     );
     const typo = { ...solo, spec: { containers: [{ ...sleeper, comand: ['x'] }] } };
     const path = manifest('typo.yaml', typo);
-    expect(await refused('create', '-f', path, '--validate=strict')).toContain(
+    expect(await kubectlFailure('create', '-f', path, '--validate=strict')).toContain(
       'Pod in version "v1" cannot be handled as a Pod: strict decoding error: unknown field "spec.containers[0].comand"',
     );
     const dry = await run(['create', '-f', path, '--validate=warn', '--dry-run=server']);
     expect(dry.stderr).toContain('Warning: unknown field "spec.containers[0].comand"');
     expect(dry.stdout).toBe('pod/solo created (server dry run)\n');
-    expect(await refused('get', 'pod', 'solo')).toContain('not found');
+    expect(await kubectlFailure('get', 'pod', 'solo')).toContain('not found');
   });
 
   it('creates objects from manifests and with its typed commands, which use protobuf', async () => {
@@ -218,9 +218,9 @@ describe('kubectl', requires('kubectl'), () => {
   it('validates a List on the client against the published schema', async () => {
     const list = (...items: readonly unknown[]) => ({ apiVersion: 'v1', kind: 'List', items });
     const made = { ...settings, metadata: { name: 'listed' } };
-    expect(await refused('create', '-f', manifest('list.yaml', list({ ...made, dota: {} })))).toContain(
-      'ValidationError(ConfigMap): unknown field "dota" in io.k8s.api.core.v1.ConfigMap',
-    );
+    expect(
+      await kubectlFailure('create', '-f', manifest('list.yaml', list({ ...made, dota: {} }))),
+    ).toContain('ValidationError(ConfigMap): unknown field "dota" in io.k8s.api.core.v1.ConfigMap');
     expect(await kubectl('create', '-f', manifest('list.yaml', list(made)))).toBe(
       'configmap/listed created\n',
     );
@@ -240,7 +240,7 @@ describe('kubectl', requires('kubectl'), () => {
 
   it('changes labels, annotations and fields', async () => {
     expect(await kubectl('label', 'pod', 'solo', 'tier=back')).toBe('pod/solo labeled\n');
-    expect(await refused('label', 'pod', 'solo', 'tier=front')).toContain(
+    expect(await kubectlFailure('label', 'pod', 'solo', 'tier=front')).toContain(
       "'tier' already has a value (back)",
     );
     await kubectl('label', 'pod', 'solo', 'tier=front', '--overwrite');
@@ -255,7 +255,7 @@ describe('kubectl', requires('kubectl'), () => {
       await kubectl('patch', 'configmap', 'settings', '--type', type, '-p', patch);
     }
     expect((await get<{ data: unknown }>('configmap', 'settings')).data).toEqual({ b: '3', size: '2' });
-    expect(await refused('patch', 'pod', 'solo', '-p', '{"spec":{"nodeName":"x"}}')).toContain(
+    expect(await kubectlFailure('patch', 'pod', 'solo', '-p', '{"spec":{"nodeName":"x"}}')).toContain(
       'The Pod "solo" is invalid: spec: Forbidden: pod updates may not change fields other than',
     );
   });
@@ -281,7 +281,7 @@ describe('kubectl', requires('kubectl'), () => {
     );
     expect(await kubectl('logs', 'crash', '--previous')).toBe('first\n');
     expect(await kubectl('get', 'pod', 'crash')).toMatch(/^crash +1\/1 +Running +1 \(\d+s ago\)/m);
-    expect(await refused('logs', 'nothing')).toContain('pods "nothing" not found');
+    expect(await kubectlFailure('logs', 'nothing')).toContain('pods "nothing" not found');
   });
 
   it('executes commands in pods, copies files in both directions, and forwards ports', async () => {
@@ -289,7 +289,7 @@ describe('kubectl', requires('kubectl'), () => {
     expect(await kubectl(...inSolo, 'sh', '-c', 'echo $HOSTNAME; echo told >&2')).toBe('solo\n');
     const failed = await run([...inSolo, 'sh', '-c', 'echo why >&2; exit 7']);
     expect([failed.code, failed.stderr]).toEqual([7, 'why\ncommand terminated with exit code 7\n']);
-    expect(await refused('exec', 'nothing', '--', 'true')).toContain('pods "nothing" not found');
+    expect(await kubectlFailure('exec', 'nothing', '--', 'true')).toContain('pods "nothing" not found');
     const bytes = Buffer.alloc(3_000_000, 'drydock');
     writeFileSync(join(cluster.directory, 'there'), bytes);
     await kubectl('cp', 'there', 'solo:copied');
@@ -307,8 +307,8 @@ describe('kubectl', requires('kubectl'), () => {
     await kubectl('wait', '--for=condition=Ready', 'pod/served', '--timeout=20s');
     await follow(['port-forward', 'pod/served', '17598:8080'], /Handling connection/, async () => {
       await eventually('the forwarded port', 10_000, async () => {
-        const answer = await fetch('http://127.0.0.1:17598/').catch(() => undefined);
-        return (await answer?.text()) === 'reached';
+        const response = await fetch('http://127.0.0.1:17598/').catch(() => undefined);
+        return (await response?.text()) === 'reached';
       });
     });
     await kubectl('delete', 'pod', 'served');
@@ -378,18 +378,18 @@ describe('kubectl', requires('kubectl'), () => {
       },
     );
     expect(seen).toMatch(/^2\n/);
-    expect(await refused('scale', 'rc', 'web', '--replicas=9', '--current-replicas=2')).toContain(
+    expect(await kubectlFailure('scale', 'rc', 'web', '--replicas=9', '--current-replicas=2')).toContain(
       'Expected replicas to be 2, was 4',
     );
     await kubectl('scale', 'rc', 'web', '--replicas=2');
-    await eventually('two pods', 10_000, async () => (await podsOf('app=web')).length === 2);
+    await eventually('two pods', 10_000, async () => (await listPods('app=web')).length === 2);
   });
 
   it('exposes a controller as a Service with endpoints for its pods', async () => {
     expect(await kubectl('expose', 'rc', 'web', '--name=web2', '--port=81', '--target-port=8080')).toBe(
       'service/web2 exposed\n',
     );
-    const addresses = (await podsOf('app=web')).map((pod) => pod.status!.podIP!).toSorted();
+    const addresses = (await listPods('app=web')).map((pod) => pod.status!.podIP!).toSorted();
     await eventually('endpoints', 5000, async () => {
       const found = await kubectl(
         'get',
@@ -409,12 +409,12 @@ describe('kubectl', requires('kubectl'), () => {
   });
 
   it('deletes a pod, which its controller replaces', async () => {
-    const [victim, other] = await podsOf('app=web');
+    const [victim, other] = await listPods('app=web');
     expect(await kubectl('delete', 'pod', victim!.metadata.name)).toContain(
       `pod "${victim!.metadata.name}" deleted`,
     );
     await kubectl('wait', '--for=jsonpath={.status.readyReplicas}=2', 'rc/web', '--timeout=15s');
-    const names = (await podsOf('app=web')).map((pod) => pod.metadata.name);
+    const names = (await listPods('app=web')).map((pod) => pod.metadata.name);
     expect(names).toHaveLength(2);
     expect(names).toContain(other!.metadata.name);
     expect(names).not.toContain(victim!.metadata.name);
@@ -422,9 +422,9 @@ describe('kubectl', requires('kubectl'), () => {
 
   it('deletes a controller with orphan, foreground and background cascading', async () => {
     const path = manifest('web.yaml', web);
-    const before = (await podsOf('app=web')).map((pod) => pod.metadata.uid).toSorted();
+    const before = (await listPods('app=web')).map((pod) => pod.metadata.uid).toSorted();
     await kubectl('delete', 'rc', 'web', '--cascade=orphan');
-    const left = await podsOf('app=web');
+    const left = await listPods('app=web');
     expect(left.map((pod) => pod.metadata.uid).toSorted()).toEqual(before);
     expect(left.flatMap((pod) => pod.metadata.ownerReferences ?? [])).toEqual([]);
 
@@ -432,17 +432,17 @@ describe('kubectl', requires('kubectl'), () => {
     await kubectl('create', '-f', path);
     await kubectl('wait', '--for=jsonpath={.status.readyReplicas}=2', 'rc/web', '--timeout=15s');
     const { metadata } = await get<ReplicationController>('rc', 'web');
-    const adopted = await podsOf('app=web');
+    const adopted = await listPods('app=web');
     expect(adopted.map((pod) => pod.metadata.uid).toSorted()).toEqual(before);
     expect(adopted.map((pod) => pod.metadata.ownerReferences![0]!.uid)).toEqual([metadata.uid, metadata.uid]);
 
     await kubectl('delete', 'rc', 'web', '--cascade=foreground');
-    expect(await podsOf('app=web')).toEqual([]);
+    expect(await listPods('app=web')).toEqual([]);
 
     await kubectl('create', '-f', path);
-    await eventually('pods', 5000, async () => (await podsOf('app=web')).length === 2);
+    await eventually('pods', 5000, async () => (await listPods('app=web')).length === 2);
     await kubectl('delete', 'rc', 'web');
-    await eventually('the pods to be deleted', 10_000, async () => (await podsOf('app=web')).length === 0);
+    await eventually('the pods to be deleted', 10_000, async () => (await listPods('app=web')).length === 0);
   });
 
   it('rolls a Deployment out and back, and diffs a change', async () => {
@@ -469,7 +469,9 @@ describe('kubectl', requires('kubectl'), () => {
     expect(await kubectl('rollout', 'history', 'deploy/site')).toMatch(/^1 +<none>\n2 +<none>$/m);
     expect(await kubectl('rollout', 'history', 'deploy/site', '--revision=2')).toMatch(/COLOUR:\s+blue/);
     expect(await kubectl('rollout', 'pause', 'deploy/site')).toBe('deployment.apps/site paused\n');
-    expect(await refused('rollout', 'undo', 'deploy/site')).toContain('cannot rollback a paused deployment');
+    expect(await kubectlFailure('rollout', 'undo', 'deploy/site')).toContain(
+      'cannot rollback a paused deployment',
+    );
     await kubectl('rollout', 'resume', 'deploy/site');
     expect(await kubectl('rollout', 'undo', 'deploy/site')).toBe('deployment.apps/site rolled back\n');
     await kubectl('rollout', 'restart', 'deploy/site');
@@ -483,8 +485,8 @@ describe('kubectl', requires('kubectl'), () => {
     manifest('site.yaml', { ...site, spec: { ...site.spec, replicas: 1 } });
     expect((await run(['diff', '-f', path])).stdout).toMatch(/^-  replicas: 2\n\+  replicas: 1$/m);
     expect(await kubectl('replace', '-f', path)).toBe('deployment.apps/site replaced\n');
-    await refused('apply', '--server-side', '-f', manifest('two.yaml', site)).then((told) =>
-      expect(told).toContain('conflict with "kubectl-replace" using apps/v1: .spec.replicas'),
+    await kubectlFailure('apply', '--server-side', '-f', manifest('two.yaml', site)).then((stderr) =>
+      expect(stderr).toContain('conflict with "kubectl-replace" using apps/v1: .spec.replicas'),
     );
     await kubectl('apply', '--server-side', '--force-conflicts', '-f', manifest('two.yaml', site));
     const edited = await runCommand(
@@ -495,7 +497,7 @@ describe('kubectl', requires('kubectl'), () => {
     expect(edited.stdout).toBe('deployment.apps/site edited\n');
     await kubectl('autoscale', 'deploy/site', '--min=1', '--max=3');
     await kubectl('delete', 'deploy/site', 'hpa/site', '--cascade=foreground');
-    expect(await podsOf('app=site')).toEqual([]);
+    expect(await listPods('app=site')).toEqual([]);
   }, 120_000);
 
   it('finds the root CA certificate in a new namespace', async () => {
@@ -507,7 +509,12 @@ describe('kubectl', requires('kubectl'), () => {
   });
 
   it('gets a certificate after manual approval, and automatically for a bootstrapping node', async () => {
-    const asked = async (name: string, subject: string, signer: string, ...flags: readonly string[]) => {
+    const requestCertificate = async (
+      name: string,
+      subject: string,
+      signer: string,
+      ...flags: readonly string[]
+    ) => {
       const request = await certificateRequest(subject);
       const usages = ['digital signature', 'client auth'];
       const signerName = `kubernetes.io/${signer}`;
@@ -521,13 +528,18 @@ describe('kubectl', requires('kubectl'), () => {
     };
     const issued = (name: string) =>
       kubectl('wait', `csr/${name}`, '--for=jsonpath={.status.certificate}', '--timeout=15s');
-    await asked('kim', 'CN=kim, O=builders', 'kube-apiserver-client');
+    await requestCertificate('kim', 'CN=kim, O=builders', 'kube-apiserver-client');
     expect(await kubectl('get', 'csr', 'kim')).toMatch(/kubernetes-admin +60m +Pending/);
     await kubectl('certificate', 'approve', 'kim');
     await issued('kim');
     expect(await kubectl('get', 'csr', 'kim')).toMatch(/Approved,Issued/);
     const joiner = ['--as=system:bootstrap:abcdef', '--as-group=system:bootstrappers'];
-    await asked('n9', 'CN=system:node:n9, O=system:nodes', 'kube-apiserver-client-kubelet', ...joiner);
+    await requestCertificate(
+      'n9',
+      'CN=system:node:n9, O=system:nodes',
+      'kube-apiserver-client-kubelet',
+      ...joiner,
+    );
     await issued('n9');
     const pem = atob(await kubectl('get', 'csr', 'n9', '-o', 'jsonpath={.status.certificate}'));
     const authority = new X509Certificate(readFileSync(join(cluster.dataDirectory, 'pki/ca.crt')));
@@ -568,7 +580,7 @@ describe('kubectl', requires('kubectl'), () => {
     await eventually('the quota to be counted', 10_000, async () =>
       /^count\/roles\S+ +1 +1$/m.test(await kubectl('describe', 'quota', 'few')),
     );
-    expect(await refused('create', 'role', 'more', '--verb=get', '--resource=pods')).toContain(
+    expect(await kubectlFailure('create', 'role', 'more', '--verb=get', '--resource=pods')).toContain(
       'exceeded quota: few',
     );
     await kubectl('delete', 'quota/few', 'role/reader', 'rolebinding/bot', 'serviceaccount/bot');
@@ -576,16 +588,16 @@ describe('kubectl', requires('kubectl'), () => {
 
   it('runs init and sidecar containers, with environment variables from a Secret', async () => {
     await kubectl('create', 'secret', 'generic', 'word', '--from-literal=WORD=sesame');
-    const say = ['sh', '-c', 'echo $WORD'];
+    const printWord = ['sh', '-c', 'echo $WORD'];
     const envFrom = [{ secretRef: { name: 'word' } }];
     const spec = {
       ...quick,
       restartPolicy: 'Never',
       initContainers: [
-        { name: 'setup', image: 'host', command: say, envFrom },
+        { name: 'setup', image: 'host', command: printWord, envFrom },
         { name: 'beside', image: 'host', command: ['sleep', '1000'], restartPolicy: 'Always' },
       ],
-      containers: [{ name: 'main', image: 'host', command: say, envFrom }],
+      containers: [{ name: 'main', image: 'host', command: printWord, envFrom }],
     };
     const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'ordered' }, spec };
     await kubectl('create', '-f', manifest('ordered.yaml', pod));
@@ -618,27 +630,27 @@ describe('kubectl', requires('kubectl'), () => {
     await kubectl('rollout', 'status', 'ds/agent', '--timeout=20s');
     await kubectl('wait', '--for=condition=Complete', 'job/once', '--timeout=20s');
     expect(await kubectl('logs', 'job/once')).toBe('done\n');
-    expect((await podsOf('app=db')).map((pod) => pod.metadata.name).toSorted()).toEqual(['db-0', 'db-1']);
-    expect((await podsOf('app=agent')).map((pod) => pod.spec.nodeName).toSorted()).toEqual([
+    expect((await listPods('app=db')).map((pod) => pod.metadata.name).toSorted()).toEqual(['db-0', 'db-1']);
+    expect((await listPods('app=agent')).map((pod) => pod.spec.nodeName).toSorted()).toEqual([
       'agent-1',
       'agent-2',
     ]);
     await kubectl('create', 'job', 'now', '--from=cronjob/tick');
     await kubectl('wait', '--for=condition=Complete', 'job/now', '--timeout=20s');
     await kubectl('delete', 'sts/db', 'ds/agent', 'job/once', 'cronjob/tick', '--cascade=foreground');
-    expect((await podsOf('app in (db, agent)')).length).toBe(0);
+    expect((await listPods('app in (db, agent)')).length).toBe(0);
   }, 90_000);
 
   it('deletes a namespace and its contents', async () => {
     await kubectl('create', '-f', manifest('blue.yaml', { ...web, metadata: { name: 'web' } }), '-n', 'blue');
     expect(await kubectl('delete', 'namespace', 'blue')).toBe('namespace "blue" deleted\n');
-    expect(await refused('get', 'namespace', 'blue')).toContain('namespaces "blue" not found');
+    expect(await kubectlFailure('get', 'namespace', 'blue')).toContain('namespaces "blue" not found');
     expect(await kubectl('get', 'pods,configmaps,secrets', '-n', 'blue', '-o', 'name')).toBe('');
   });
 
   it('cordons, drains and taints nodes', async () => {
     const nodesOf = async (selector: string) =>
-      (await podsOf(selector)).flatMap((pod) => pod.spec.nodeName ?? []);
+      (await listPods(selector)).flatMap((pod) => pod.spec.nodeName ?? []);
     const path = manifest('web.yaml', { ...web, spec: { ...web.spec, replicas: 3 } });
     expect(await kubectl('cordon', 'agent-2')).toBe('node/agent-2 cordoned\n');
     expect(await kubectl('get', 'nodes')).toMatch(/^agent-2 +Ready,SchedulingDisabled/m);
@@ -712,6 +724,6 @@ describe('kubectl', requires('kubectl'), () => {
     await kubectl('wait', '--for=jsonpath={.status.phase}=Bound', 'pvc/data', '--timeout=15s');
     expect((await get<Pod>('pod', 'writer')).spec.nodeName).toBe('agent-2');
     await kubectl('delete', '-f', path, '--timeout=20s');
-    expect(await refused('get', 'pvc', 'data')).toContain('not found');
+    expect(await kubectlFailure('get', 'pvc', 'data')).toContain('not found');
   }, 60_000);
 });

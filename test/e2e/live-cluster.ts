@@ -96,7 +96,7 @@ export class LiveCluster {
         .filter((pid) =>
           [`/proc/${pid}/cmdline`, `/proc/${pid}/environ`].some((file) => mentions(file, this.directory)),
         )
-        .map((pid) => `${pid} ${readIfThere(`/proc/${pid}/cmdline`).replaceAll('\0', ' ')}`.trim())
+        .map((pid) => `${pid} ${readOrEmpty(`/proc/${pid}/cmdline`).replaceAll('\0', ' ')}`.trim())
         // A process without a command line is a zombie.
         .filter((line) => line.includes(' '))
     );
@@ -145,10 +145,10 @@ export async function eventually(
 }
 
 function mentions(file: string, text: string): boolean {
-  return readIfThere(file).includes(text);
+  return readOrEmpty(file).includes(text);
 }
 
-function readIfThere(file: string): string {
+function readOrEmpty(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch {

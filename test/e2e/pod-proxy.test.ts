@@ -23,12 +23,12 @@ describe('pods/proxy to a real HTTPS server', () => {
       response.end('{}');
     });
     new WebSocketServer({ server: pod }).on('connection', (socket) =>
-      socket.on('message', (said) => socket.send(said)),
+      socket.on('message', (data) => socket.send(data)),
     );
     await once(pod.listen(0, '127.0.0.1'), 'listening');
     const spec = { containers: [{ name: 'main', image: 'host' }] };
-    const made = await api.demand('POST', pods, { metadata: { name: 'web' }, spec });
-    await api.demand('PUT', `${pods}/web/status`, { ...made, status: { podIP: '127.0.0.1' } });
+    const created = await api.demand('POST', pods, { metadata: { name: 'web' }, spec });
+    await api.demand('PUT', `${pods}/web/status`, { ...created, status: { podIP: '127.0.0.1' } });
     path = `${pods}/https:web:${(pod.address() as AddressInfo).port}/proxy`;
   }, 60_000);
 

@@ -29,9 +29,9 @@ export class RawConnection {
         : connect({ port, host: '127.0.0.1' });
       socket.once('error', reject);
       socket.once(tls ? 'secureConnect' : 'connect', () => {
-        const made = new RawConnection(socket);
+        const connection = new RawConnection(socket);
         if (silent) socket.pause();
-        resolve(made);
+        resolve(connection);
       });
     });
   }
@@ -89,9 +89,9 @@ export class RawConnection {
   async outcome(millisMax = 1500): Promise<string> {
     const until = performance.now() + millisMax;
     while (!this.closed && performance.now() < until) await sleep(5);
-    const words = [describe(this.received), this.closed ? 'closed' : 'open'];
+    const parts = [summarizeResponse(this.received), this.closed ? 'closed' : 'open'];
     this.socket.destroy();
-    return words.filter((word) => word !== '').join(', ');
+    return parts.filter((word) => word !== '').join(', ');
   }
 }
 
@@ -99,7 +99,7 @@ export class RawConnection {
  * Summarizes a response as its HTTP/1 status, or as the error codes of its HTTP/2 GOAWAY and RST_STREAM
  * frames.
  */
-function describe(received: Buffer): string {
+function summarizeResponse(received: Buffer): string {
   if (received.length === 0) return 'nothing';
   const status = /^HTTP\/1\.\d (\d+)/.exec(received.toString('latin1'));
   if (status !== null) return `HTTP ${status[1]}`;

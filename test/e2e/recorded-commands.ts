@@ -18,32 +18,34 @@ export function readRecordedCommands(file: string): readonly RecordedCommand[] {
       if (name === undefined || command === undefined) return [];
       const requests = lines.flatMap((line) => {
         const [, method, path, status] = /^- (\S+) (\S+) → (\S+)/.exec(line) ?? [];
-        return method === undefined ? [] : [[normalised(method, path!), status!] as const];
+        return method === undefined ? [] : [[normalizeRequest(method, path!), status!] as const];
       });
       return [{ name, args: command.split(' '), requests: new Map(requests) }];
     });
 }
 
 /** Extracts the requests and statuses from the log of a command that ran with `-v=6`. */
-export function requestsIn(log: string): ReadonlyMap<string, string> {
+export function parseRequests(log: string): ReadonlyMap<string, string> {
   const lines = log.matchAll(/verb="(\S+)" url="([^"]+)" status="(\d*)/g);
-  return new Map([...lines].map(([, method, url, status]) => [normalised(method!, url!), status!] as const));
+  return new Map(
+    [...lines].map(([, method, url, status]) => [normalizeRequest(method!, url!), status!] as const),
+  );
 }
 
 /**
  * Lists the requests that only one side made or whose status differs. Discovery is ignored, because kubectl
  * caches it.
  */
-export function differencesOf(
+export function findDifferences(
   recorded: ReadonlyMap<string, string>,
   ours: ReadonlyMap<string, string>,
 ): readonly string[] {
   const isDiscovery = (request: string): boolean => /^GET \/(apis?|openapi\/v[23].*)(\?|$)/.test(request);
   const differences: string[] = [];
   for (const [request, status] of recorded) {
-    const answered = ours.get(request);
-    if (answered !== status && !isDiscovery(request)) {
-      differences.push(`${request}: recorded ${status}, ours ${answered ?? 'not sent'}`);
+    const ourStatus = ours.get(request);
+    if (ourStatus !== status && !isDiscovery(request)) {
+      differences.push(`${request}: recorded ${status}, ours ${ourStatus ?? 'not sent'}`);
     }
   }
   for (const [request, status] of ours) {
@@ -54,7 +56,7 @@ export function differencesOf(
 }
 
 /** Removes the host and the values that vary between runs. */
-function normalised(method: string, url: string): string {
+function normalizeRequest(method: string, url: string): string {
   const path = url
     .replace(/^https?:\/\/[^/]+/, '')
     .replace(/resourceVersion=\d+/, 'resourceVersion=N')

@@ -42,7 +42,7 @@ describe('drydock scheduler', () => {
     await server.close();
   });
 
-  const again = async (...more: string[]): Promise<Record<string, unknown>> => {
+  const replay = async (...more: string[]): Promise<Record<string, unknown>> => {
     const { stdout } = await runCommand(
       process.execPath,
       [drydock, 'bench', 'again', server.path('heard'), '--json', ...more],
@@ -67,9 +67,9 @@ describe('drydock scheduler', () => {
     const ended = new Promise((resolve) => scheduler.once('exit', resolve));
     scheduler.kill('SIGTERM');
     await ended;
-    const same = await again();
+    const same = await replay();
     expect(same).toMatchObject({ otherwise: 0, hashNow: same['hash'] });
     expect(same['decisions']).toBeGreaterThan(20);
-    expect((await again('--policy', 'most-allocated'))['otherwise']).toBeGreaterThan(0);
+    expect((await replay('--policy', 'most-allocated'))['otherwise']).toBeGreaterThan(0);
   }, 60_000);
 });

@@ -27,7 +27,7 @@ expect: {always: [no-lost-ack, linearizable, watch-guarantees, log-matching]}
 duration: 2s
 `;
 
-async function play(scenario: Scenario, options: Partial<RealOptions> = {}) {
+async function runScenario(scenario: Scenario, options: Partial<RealOptions> = {}) {
   const report = await playForReal(scenario, { seed: 1, command, ...options });
   if (report.folder !== undefined) rmSync(report.folder, { recursive: true });
   return report;
@@ -36,8 +36,8 @@ async function play(scenario: Scenario, options: Partial<RealOptions> = {}) {
 describe('a scenario on real processes', { timeout: 120_000 }, () => {
   it('passes every checker under kills, pauses, partitions and connection resets', async () => {
     const scenario = parse(readFileSync('scenarios/brief-outages.yaml', 'utf8'));
-    const said: string[] = [];
-    const report = await play(scenario, { onProgress: (line) => said.push(line) });
+    const progress: string[] = [];
+    const report = await runScenario(scenario, { onProgress: (line) => progress.push(line) });
     expect(report.violations).toEqual([]);
     expect(report).toMatchObject({
       mode: 'real',
@@ -49,11 +49,11 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
     expect(report.events).toBeGreaterThan(200);
     expect(report.faults['packet-cut']).toBeGreaterThan(0);
     expect(report.faults['connection-reset']).toBeGreaterThan(0);
-    expect(said.some((line) => /kill server-\d$/.test(line))).toBe(true);
+    expect(progress.some((line) => /kill server-\d$/.test(line))).toBe(true);
   });
 
   it('detects a write that was acknowledged but never sent', async () => {
-    const { verdict, violations } = await play(parse(short), { storeClient: losePuts });
+    const { verdict, violations } = await runScenario(parse(short), { storeClient: losePuts });
     expect(verdict).toBe('failed');
     expect(violations[0]).toMatchObject({
       checker: 'no-lost-ack',
@@ -62,14 +62,18 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
   });
 
   it('detects a stale read and a gap in a watch', async () => {
-    const { violations } = await play(parse(short), { storeClient: (etcd) => skipEvents(repeatReads(etcd)) });
+    const { violations } = await runScenario(parse(short), {
+      storeClient: (etcd) => skipEvents(repeatReads(etcd)),
+    });
     expect(violations.map(({ checker }) => checker).toSorted()).toEqual(['linearizable', 'watch-guarantees']);
   });
 
   it('fails immediately if a member exits unexpectedly, and reports its last output', async () => {
     const startedAt = performance.now();
     const long = parse(short.replace('duration: 2s', 'duration: 60s'));
-    const { violations } = await play(long, { command: [process.execPath, '-e', 'console.log("no more")'] });
+    const { violations } = await runScenario(long, {
+      command: [process.execPath, '-e', 'console.log("no more")'],
+    });
     expect(violations).toEqual([
       {
         checker: 'crash',
@@ -83,7 +87,7 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
 
   it('reports a step that cannot be executed', async () => {
     const step = '\n  - {at: 100ms, kill: server-1}\n  - {at: +100ms, pause: {host: leader, for: 1s}}';
-    const { violations } = await play(parse(short.replace('timeline: []', `timeline:${step}`)));
+    const { violations } = await runScenario(parse(short.replace('timeline: []', `timeline:${step}`)));
     expect(violations).toEqual([
       expect.objectContaining({
         checker: 'scenario',
@@ -93,24 +97,24 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
   });
 
   it('is run by `drydock sim --real`, which rejects a scenario without that mode', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'drydock-sim-real-'));
-    const file = join(folder, 'short.yaml');
+    const directory = mkdtempSync(join(tmpdir(), 'drydock-sim-real-'));
+    const file = join(directory, 'short.yaml');
     try {
       writeFileSync(file, short.replace('2s', '1s'));
-      const played = await run([file, '--real', '--json']);
-      expect(played.code).toBe(0);
-      expect(JSON.parse(played.stdout)).toMatchObject({ mode: 'real', verdict: 'passed', seed: 1 });
-      expect(played.stderr).toContain('the run begins');
+      const result = await run([file, '--real', '--json']);
+      expect(result.code).toBe(0);
+      expect(JSON.parse(result.stdout)).toMatchObject({ mode: 'real', verdict: 'passed', seed: 1 });
+      expect(result.stderr).toContain('the run begins');
       const text = await run([file, '--real', '--log']);
       expect(text.stdout).toMatch(/passed {2}short on real processes, seed 1\n/);
       expect(text.stdout).toContain('unchecked  log-matching (');
       expect(text.stderr).toMatch(/server-1 \{"time".*ready to serve/);
       writeFileSync(file, short.replace('modes: [sim, real]\n', ''));
-      const refused = await run([file, '--real']);
-      expect(refused.code).toBe(2);
-      expect(refused.stderr).toContain('add `modes: [sim, real]`');
+      const rejected = await run([file, '--real']);
+      expect(rejected.code).toBe(2);
+      expect(rejected.stderr).toContain('add `modes: [sim, real]`');
     } finally {
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     }
   });
 });

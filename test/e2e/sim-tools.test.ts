@@ -6,15 +6,15 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 const drydock = resolve(import.meta.dirname, '../../dist/program/cli/drydock.js');
 
-interface Ended {
+interface CommandResult {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-const sim = (...args: readonly string[]): Promise<Ended> => run('sim', ...args);
+const sim = (...args: readonly string[]): Promise<CommandResult> => run('sim', ...args);
 
-function run(...args: readonly string[]): Promise<Ended> {
+function run(...args: readonly string[]): Promise<CommandResult> {
   return new Promise((done) => {
     execFile(process.execPath, [drydock, ...args], { maxBuffer: 1 << 28 }, (error, stdout, stderr) => {
       done({ code: error === null ? 0 : Number(error.code), stdout, stderr });
@@ -37,21 +37,21 @@ duration: 3s
 `;
 
 describe('drydock sim', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'drydock-sim-tools-'));
-  const file = join(folder, 'hopeless.yaml');
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-sim-tools-'));
+  const file = join(directory, 'hopeless.yaml');
   writeFileSync(file, hopeless);
-  afterAll(() => rmSync(folder, { recursive: true }));
+  afterAll(() => rmSync(directory, { recursive: true }));
 
   it(
     'prints the swarm scenario of a seed, which runs identically from a file',
     { timeout: 60_000 },
     async () => {
       const { stdout: text } = await sim('--swarm', '--seed', '2', '--print');
-      const drawn = join(folder, 'drawn.yaml');
-      writeFileSync(drawn, text);
+      const generated = join(directory, 'drawn.yaml');
+      writeFileSync(generated, text);
       const [asSwarm, asFile] = await Promise.all([
         sim('--swarm', '--seed', '2', '--json'),
-        sim(drawn, '--seed', '2', '--json'),
+        sim(generated, '--seed', '2', '--json'),
       ]);
       const { realMillis: _one, ...first } = JSON.parse(asSwarm.stdout) as Record<string, unknown>;
       const { realMillis: _other, ...second } = JSON.parse(asFile.stdout) as Record<string, unknown>;
@@ -60,14 +60,14 @@ describe('drydock sim', () => {
   );
 
   it('records scheduling decisions for `drydock explain`', { timeout: 60_000 }, async () => {
-    const [story, log] = [join(folder, 'pods.yaml'), join(folder, 'decisions.jsonl')];
+    const [scenario, log] = [join(directory, 'pods.yaml'), join(directory, 'decisions.jsonl')];
     const hello = resolve(import.meta.dirname, '../../scenarios/manifests/hello.yaml');
     const objects = `[{file: ${JSON.stringify(hello)}}]`;
     writeFileSync(
-      story,
+      scenario,
       `name: pods\ncluster: {servers: 3, agents: 2}\nobjects: ${objects}\nexpect: {always: [no-double-bind]}\nduration: 10s\n`,
     );
-    const { code, stderr } = await sim(story, '--decisions', log);
+    const { code, stderr } = await sim(scenario, '--decisions', log);
     expect([code, stderr]).toEqual([0, '']);
     const pod = /"pod":"default\/([^"]+)"/.exec(readFileSync(log, 'utf8'))?.[1] ?? '';
     const explained = await run('explain', 'pod', pod, '--log', log);
@@ -113,7 +113,7 @@ describe('drydock sim', () => {
       const { code, stdout } = await sim('shrink', file, '--seed', '1');
       expect(code).toBe(0);
       expect(stdout).toMatch(/1 of 4 steps are left/);
-      const small = join(folder, 'hopeless-1-min.yaml');
+      const small = join(directory, 'hopeless-1-min.yaml');
       expect(readFileSync(small, 'utf8')).toMatch(/^# Seed 1 breaks leader-changes/);
       const again = await sim(small, '--seed', '1');
       expect(again.code).toBe(1);

@@ -38,7 +38,7 @@ duration: 6s
 `;
 
 describe('the simulation viewer', requires('chromium'), () => {
-  const folder = mkdtempSync(join(tmpdir(), 'drydock-view-'));
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-view-'));
   let browser: Browser;
 
   beforeAll(async () => {
@@ -47,14 +47,14 @@ describe('the simulation viewer', requires('chromium'), () => {
 
   afterAll(async () => {
     await browser.close();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   function view(text: string, seed: number): string {
     const name = /name: (.*)/.exec(text)![1]!;
-    const file = join(folder, `${name}.yaml`);
+    const file = join(directory, `${name}.yaml`);
     writeFileSync(file, text);
-    const out = join(folder, `${name}.html`);
+    const out = join(directory, `${name}.html`);
     execFileSync(process.execPath, [drydock, 'sim', 'view', file, '--seed', String(seed), '--out', out]);
     return out;
   }
@@ -82,7 +82,7 @@ describe('the simulation viewer', requires('chromium'), () => {
     expect(await members.textContent()).not.toBe(before);
     expect(await members.textContent()).toContain('leader');
     expect(page.url()).toMatch(/#scenario=viewed&seed=2&t=\d/);
-    const again = await open(join(folder, 'viewed.html'), new URL(page.url()).hash);
+    const again = await open(join(directory, 'viewed.html'), new URL(page.url()).hash);
     expect(await again.textContent('#clock')).toBe(await page.textContent('#clock'));
     await again.keyboard.press('Space');
     await again.waitForTimeout(300);
@@ -108,7 +108,7 @@ describe('the simulation viewer', requires('chromium'), () => {
       const { report } = JSON.parse(
         execFileSync(
           process.execPath,
-          [drydock, 'sim', 'view', join(folder, 'viewed.yaml'), '--seed', '6', '--json'],
+          [drydock, 'sim', 'view', join(directory, 'viewed.yaml'), '--seed', '6', '--json'],
           {
             maxBuffer: 1 << 30,
           },
@@ -137,6 +137,6 @@ describe('the simulation viewer', requires('chromium'), () => {
     expect(await page.textContent('.violation')).toMatch(
       /scenario at [\d.]+ s.*did not come true within 1000 ms/,
     );
-    expect(readFileSync(join(folder, 'hopeless.html'), 'utf8')).toContain('<!doctype html>');
+    expect(readFileSync(join(directory, 'hopeless.html'), 'utf8')).toContain('<!doctype html>');
   });
 });

@@ -22,14 +22,14 @@ const failing = `${short}`.replace(
   'linearizable], finally: [pods-running: {count: 1}], within: 500ms',
 );
 
-interface Ended {
+interface CommandResult {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
 /** Runs `drydock sim` from the build. */
-function run(args: readonly string[], nodeFlags: readonly string[] = []): Promise<Ended> {
+function run(args: readonly string[], nodeFlags: readonly string[] = []): Promise<CommandResult> {
   return new Promise((resolve) => {
     execFile(process.execPath, [...nodeFlags, drydock, 'sim', ...args], (error, stdout, stderr) => {
       resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr });
@@ -38,15 +38,15 @@ function run(args: readonly string[], nodeFlags: readonly string[] = []): Promis
 }
 
 describe('drydock sim', () => {
-  let folder: string;
-  const file = (name: string): string => join(folder, name);
+  let directory: string;
+  const file = (name: string): string => join(directory, name);
   beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), 'drydock-sim-'));
+    directory = mkdtempSync(join(tmpdir(), 'drydock-sim-'));
     writeFileSync(file('short.yaml'), short);
     writeFileSync(file('failing.yaml'), failing);
     writeFileSync(file('typo.yaml'), short.replace('agents', 'agnets'));
   });
-  afterAll(() => rmSync(folder, { recursive: true }));
+  afterAll(() => rmSync(directory, { recursive: true }));
 
   it(
     'reproduces a run in other processes, regardless of JIT and garbage collector settings',
@@ -82,7 +82,7 @@ describe('drydock sim', () => {
   });
 
   it('exits with 2 and one error message for invalid input', async () => {
-    for (const [args, sentence] of [
+    for (const [args, message] of [
       [
         [file('typo.yaml')],
         /typo\.yaml:3: unknown key agnets in cluster; allowed are store, servers, spares, agents/,
@@ -93,7 +93,7 @@ describe('drydock sim', () => {
     ] as const) {
       const { stderr, stdout, code } = await run(args);
       expect([code, stdout]).toEqual([2, '']);
-      expect(stderr).toMatch(sentence);
+      expect(stderr).toMatch(message);
     }
   });
 });

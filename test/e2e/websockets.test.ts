@@ -55,7 +55,7 @@ describe('WebSockets', { timeout: 30_000 }, () => {
     return { socket, heard };
   }
 
-  async function allOf(path: string, protocols: string[]): Promise<readonly string[]> {
+  async function readAllMessages(path: string, protocols: string[]): Promise<readonly string[]> {
     const { socket, heard } = open(path, protocols);
     await once(socket, 'close');
     return heard;
@@ -82,8 +82,11 @@ describe('WebSockets', { timeout: 30_000 }, () => {
   it('run a command with the legacy protocols, which report failure as text instead of a Status', async () => {
     const exec = (script: string): string =>
       `${pod}/exec?stdout=1&command=sh&command=-c&command=${encodeURIComponent(script)}`;
-    expect(await allOf(exec('echo hi'), ['channel.k8s.io'])).toEqual(['bytes \x01', 'bytes \x01hi\n']);
-    expect((await allOf(exec('exit 3'), [])).at(-1)).toContain(
+    expect(await readAllMessages(exec('echo hi'), ['channel.k8s.io'])).toEqual([
+      'bytes \x01',
+      'bytes \x01hi\n',
+    ]);
+    expect((await readAllMessages(exec('exit 3'), [])).at(-1)).toContain(
       'bytes \x03command terminated with non-zero exit code',
     );
     const { socket, heard } = open(`${exec('head -n 1')}&stdin=1`, ['base64.channel.k8s.io']);
@@ -104,7 +107,7 @@ describe('WebSockets', { timeout: 30_000 }, () => {
   });
 
   it('report an unreachable port on its error channel', async () => {
-    expect(await allOf(`${pod}/portforward?ports=258`, ['v4.channel.k8s.io'])).toEqual([
+    expect(await readAllMessages(`${pod}/portforward?ports=258`, ['v4.channel.k8s.io'])).toEqual([
       'bytes \x01\x02\x01',
       'bytes \x00\x02\x01',
       expect.stringContaining('bytes \x01error forwarding port 258'),
@@ -112,14 +115,14 @@ describe('WebSockets', { timeout: 30_000 }, () => {
   });
 
   it('stream a log', async () => {
-    expect(await allOf(`${pod}/log`, ['binary.k8s.io'])).toEqual(['bytes ahoy\n']);
-    expect(await allOf(`${pod}/log`, ['base64.binary.k8s.io'])).toEqual([btoa('ahoy\n')]);
+    expect(await readAllMessages(`${pod}/log`, ['binary.k8s.io'])).toEqual(['bytes ahoy\n']);
+    expect(await readAllMessages(`${pod}/log`, ['base64.binary.k8s.io'])).toEqual([btoa('ahoy\n')]);
   });
 
   it('stream a watch, with one event per message', async () => {
     const path = '/api/v1/namespaces?watch=1&timeoutSeconds=1';
     const { items } = await core.listNamespace();
-    const names = (await allOf(path, [])).map((text) => JSON.parse(text).object.metadata.name);
+    const names = (await readAllMessages(path, [])).map((text) => JSON.parse(text).object.metadata.name);
     expect(names).toEqual(items.map(({ metadata }) => metadata!.name));
     const headers = { accept: 'application/vnd.kubernetes.protobuf' };
     const { socket, heard } = open(path, [], { ...asAdministrator, headers });
@@ -133,7 +136,7 @@ describe('WebSockets', { timeout: 30_000 }, () => {
       name: 'default',
       body: { spec: { audiences: [] } },
     });
-    const answerTo = async (token: string): Promise<number | undefined> => {
+    const statusWithToken = async (token: string): Promise<number | undefined> => {
       const offered = [
         `base64url.bearer.authorization.k8s.io.${Buffer.from(token).toString('base64url')}`,
         'watch',
@@ -149,7 +152,7 @@ describe('WebSockets', { timeout: 30_000 }, () => {
       socket.on('error', () => {}).terminate();
       return response.statusCode;
     };
-    expect([await answerTo('forged'), await answerTo(status!.token)]).toEqual([401, 403]);
+    expect([await statusWithToken('forged'), await statusWithToken(status!.token)]).toEqual([401, 403]);
     await config.makeApiClient(RbacAuthorizationV1Api).createClusterRoleBinding({
       body: {
         metadata: { name: 'browser' },
@@ -157,6 +160,6 @@ describe('WebSockets', { timeout: 30_000 }, () => {
         subjects: [{ kind: 'ServiceAccount', namespace, name: 'default' }],
       },
     });
-    await vi.waitFor(async () => expect(await answerTo(status!.token)).toBe(101), 10_000);
+    await vi.waitFor(async () => expect(await statusWithToken(status!.token)).toBe(101), 10_000);
   });
 });
