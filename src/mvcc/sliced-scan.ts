@@ -28,7 +28,7 @@ export function scanSlice(
   return next;
 }
 
-/** The position of the first record of revision `main`. */
+/** Returns the position of the first record of revision `main`. */
 export function startOf(main: number): Change {
   return { main, sub: 0 };
 }

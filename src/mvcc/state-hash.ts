@@ -1,7 +1,7 @@
 /**
- * A hash of a set of records that does not depend on their order and can be kept up to date: the sum
- * of their digests modulo 2^48. Members that applied the same log have the same sum (etcd's HashKV has
- * to read the whole store for it).
+ * The state hash is the sum of the records' digests modulo 2^48, so it is independent of order and can be
+ * updated incrementally. Members that applied the same log have the same sum. etcd's HashKV has to read the
+ * whole store instead.
  */
 const modulus = 2 ** 48;
 
@@ -13,14 +13,15 @@ export function removeDigest(sum: number, digest: number): number {
   return (sum - digest + modulus) % modulus;
 }
 
-/** The state hash as text: the set's sum and the revision it was taken at. */
+/** Formats a state hash as its sum and the revision at which it was taken. */
 export function formatHash(sum: number, revision: number): string {
   return `${sum.toString(16).padStart(12, '0')}@${revision}`;
 }
 
 /**
- * 48 bits over a record: two multiplicative lanes with different primes that take four bytes each in a step. One lane alone
- * is a bijection of each word it takes, so two records that differ in one word differ in the first 32 bits.
+ * Returns a 48-bit digest of a record. Two multiplicative lanes with different primes each consume four bytes
+ * per step. Each step is a bijection of its word, so two records that differ in one word differ in the first
+ * 32 bits.
  */
 export function digestOf(record: Uint8Array): number {
   let a = 0x811c9dc5 ^ record.length;

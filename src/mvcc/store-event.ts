@@ -9,8 +9,8 @@ const kvTag = 2 * 8 + 2;
 const prevKvTag = 3 * 8 + 2;
 
 /**
- * A change as its watchers get it. One object for all of them: whichever form somebody needs, decoded or as etcd's
- * mvccpb.Event message, is made once.
+ * A change as delivered to watchers. All watchers share one instance, so its decoded form and its
+ * mvccpb.Event encoding are each computed at most once.
  */
 export class StoreEvent implements Event {
   readonly type: 'put' | 'delete';
@@ -40,7 +40,7 @@ export class StoreEvent implements Event {
     return new StoreEvent(this.#main, this.#record, this.type === 'delete', prevKv);
   }
 
-  /** The mvccpb.Event message. Not to be changed. */
+  /** The encoded mvccpb.Event message. Callers must not modify it. */
   get encoded(): Uint8Array {
     this.#encoded ??= this.#encode();
     return this.#encoded;

@@ -48,15 +48,15 @@ import { type StoreChange, WatchHub } from './watch-hub.ts';
 import type { StoreWatchRequest, Watcher, WatchSink } from './watcher.ts';
 
 export interface StoreOptions {
-  /** Newest records held in memory as they are sent. Default 64 MiB. */
+  /** The size limit of the cache of newest records. Defaults to 64 MiB. */
   readonly cacheBytesMax?: number;
 }
 
-/** What a store has done since it was opened; operations within transactions count as themselves, too. */
+/** Operation counts since the store was opened. Operations inside transactions are counted too. */
 export interface StoreTotals {
   ranges: number;
   puts: number;
-  /** Of keys and values. */
+  /** The total size of the keys and values put. */
   putBytes: number;
   deletes: number;
   txns: number;
@@ -65,28 +65,31 @@ export interface StoreTotals {
 const cacheBytesDefault = 64 * 1024 * 1024;
 
 /**
- * mvcc/: etcd's data model: a map of byte strings that remembers its past.
+ * etcd's data model: a multi-version map of byte strings.
  *
- * Every changing transaction gets the next main revision, and each change in it a sub-revision. Old
- * revisions can be read and watched until they are compacted. Store is the state machine that the log
- * drives: the same calls in the same order give the same state, responses and hash on every member.
+ * Each transaction that changes something gets the next main revision, and each change in it a sub revision.
+ * Old revisions can be read and watched until they are compacted. Store is a deterministic state machine: the
+ * same calls in the same order give the same state, responses and hash on every member.
  *
- * Boundary: pure and synchronous; no I/O (Backend is the port), no clock (LeaseExpiry is told the time). It keeps the
- * byte arrays it is given and hands them out again: nobody may write into them. It never commits the backend: whoever
- * drives it commits once per applied batch, with the applied index, so that they are durable together or not at all.
+ * It is pure and synchronous. All I/O goes through Backend, and it has no clock. It retains the byte arrays
+ * that it is given and returns them again, so callers must not modify them. It never commits the backend. The
+ * driver commits once per applied batch, together with the applied index, so that both become durable
+ * atomically.
  *
  * Invariants
- *   M1  A request that is refused, or changes nothing, changes nothing: no revision is spent. All checks
- *       come before the first write.
- *   M2  Main revisions are dense and ascending. A key that changes several times in one reads as its last change there.
- *   M3  Every revision in [compactRevision, revision] reads the same until it is compacted.
- *   M4  Every key that exists under a lease is listed by that lease, the lease exists, and nothing else
- *       is listed.
- *   M5  A watcher gets every change that matches it exactly once, by (main, sub), one revision never
- *       divided, or is told `compacted`. What a transaction did and undid is gone when just its revision is compacted.
- *   M6  The incremental state hash is the hash of the state.
- *   M7  The backend holds a record for each change in the key index, and no other but what `scrub` has yet to remove.
- *   M8  All answers are the same however far `scrub` has come, and whatever is cached.
+ * - M1: A request that is rejected or changes nothing consumes no revision. All checks precede the first
+ *   write.
+ * - M2: Main revisions are dense and ascending. If a key changes several times in one, reads see its last
+ *   change.
+ * - M3: Every revision in [compactRevision, revision] reads the same until it is compacted.
+ * - M4: The lease of every existing key exists and lists that key. Leases list no other keys.
+ * - M5: A watcher receives every matching change exactly once, in (main, sub) order and in whole revisions,
+ *   or is notified with `compacted`. A change that its own transaction undid is lost once exactly that
+ *   revision is compacted.
+ * - M6: The incremental state hash equals the hash of the state.
+ * - M7: The backend has one record for each change in the key index, and otherwise only records that await
+ *   `scrub`.
+ * - M8: Results do not depend on the progress of `scrub` or on the cache.
  */
 export class Store {
   readonly #backend: Backend;
@@ -95,17 +98,19 @@ export class Store {
   readonly #lessor: Lessor;
   readonly #hub: WatchHub;
   readonly #compaction: Compaction;
-  /** For the metrics; no part of the state. */
+  /** Used for metrics. Not part of the replicated state. */
   readonly #totals: StoreTotals = { ranges: 0, puts: 0, putBytes: 0, deletes: 0, txns: 0 };
   #revision = 1;
-  /** Sum of the digests of all records that are in force now; kept from the first time that somebody asks for it. */
+  /**
+   * The sum of the digests of all current records. It is maintained from the first call of `hash` onwards.
+   */
   #hashSum: number | undefined;
-  /** What the transaction under way has changed so far: the place in it is the sub-revision. */
+  /** The changes of the transaction in progress, indexed by sub revision. */
   #changes: StoreChange[] = [];
-  /** Guards against sinks that write. */
+  /** Guards against watch sinks that write to the store. */
   #notifying = false;
 
-  /** A store with the state in `backend`, which may be empty, and no watchers. */
+  /** Loads the state from `backend`, which may be empty. */
   constructor(backend: Backend = new MemoryBackend(), options: StoreOptions = {}) {
     this.#backend = backend;
     this.#cache = new RecordCache(this.#index, options.cacheBytesMax ?? cacheBytesDefault);
@@ -130,7 +135,8 @@ export class Store {
       if (version === 0) index.delete(history, { main, sub });
       else index.put(history, { main, sub }, createRevision, version, lease);
     });
-    // The newest revision may have been a delete that is compacted away: the compaction remembers it (etcd#17780).
+    // The newest revision may be a delete that compaction removed, so the compacted revision counts too
+    // (etcd#17780).
     this.#revision = Math.max(last, this.compactRevision, 1);
     const cursor = index.existing('', unboundedEnd);
     while (cursor.next()) {
@@ -139,12 +145,12 @@ export class Store {
     }
   }
 
-  /** The newest revision; 1 while nothing has been written. */
+  /** The current revision. An empty store is at 1. */
   get revision(): Revision {
     return this.#revision as Revision;
   }
 
-  /** The oldest revision that can still be read; 0 while nothing has been compacted. */
+  /** The oldest revision that can still be read, or 0 if there has been no compaction. */
   get compactRevision(): Revision {
     return Math.max(0, this.#compaction.revision) as Revision;
   }
@@ -153,7 +159,7 @@ export class Store {
     return this.#hub.watcherCount;
   }
 
-  /** Those that are behind, or wait for their reader. */
+  /** The number of watchers that are unsynced or paused. */
   get slowWatcherCount(): number {
     return this.#hub.slowWatcherCount;
   }
@@ -162,30 +168,34 @@ export class Store {
     return this.#totals;
   }
 
-  /** How many keys exist now. */
+  /** The number of keys that currently exist. */
   get keyCount(): number {
     return this.#index.existingCount('', unboundedEnd);
   }
 
-  /** Kvs in key order unless `sort` says otherwise. Errors: key-not-provided, compacted, future-revision. */
+  /**
+   * Reads a range, in key order unless `sort` is set. Errors: key-not-provided, compacted, future-revision.
+   */
   range(request: RangeRequest): Result<RangeResponse, MvccError> {
     const refusal = checkRange(request) ?? this.#checkRevision(request.revision ?? 0);
     return refusal === undefined ? ok(this.#range(request)) : err({ code: refusal });
   }
 
-  /** As `range`, but the kvs as they are stored and sent: encoded KeyValues, nothing decoded. They are not to be changed. */
+  /** Like `range`, but returns the encoded KeyValues without decoding them. Callers must not modify them. */
   rangeRecords(request: RangeRequest): Result<RangeRecords, MvccError> {
     const refusal = checkRange(request) ?? this.#checkRevision(request.revision ?? 0);
     return refusal === undefined ? ok(this.#rangeRecords(request)) : err({ code: refusal });
   }
 
-  /** As `rangeRecords`, for answers with many kvs: what comes is to be copied, and nothing is to be done for each kv. */
+  /**
+   * Like `rangeRecords`, for large results. Returns runs of records that can be sent with no work per key.
+   */
   rangeRuns(request: RangeRequest): Result<RangeRuns, MvccError> {
     const refusal = checkRange(request) ?? this.#checkRevision(request.revision ?? 0);
     return refusal === undefined ? ok(this.#rangeRuns(request)) : err({ code: refusal });
   }
 
-  /** Errors: key-not-provided, value-provided, lease-provided, key-not-found, lease-not-found. */
+  /** Puts a key. Errors: key-not-provided, value-provided, lease-provided, key-not-found, lease-not-found. */
   put(request: PutRequest): Result<PutResponse, MvccError> {
     const refusal = checkPut(request) ?? this.#checkPutLease(request) ?? this.#checkPutKey(request);
     if (refusal !== undefined) return err({ code: refusal });
@@ -194,7 +204,7 @@ export class Store {
     return ok(response);
   }
 
-  /** Deletes what is there, in one revision. Errors: key-not-provided. */
+  /** Deletes the keys in a range, in one revision. Errors: key-not-provided. */
   deleteRange(request: DeleteRangeRequest): Result<DeleteRangeResponse, MvccError> {
     const refusal = checkDeleteRange(request);
     if (refusal !== undefined) return err({ code: refusal });
@@ -204,13 +214,14 @@ export class Store {
   }
 
   /**
-   * Compares, then runs one branch in order; each op sees what the earlier ones did. All compares,
-   * those of nested transactions too, look at the state before the first op.
+   * Evaluates the compares, then runs one branch in order. Each operation sees the effects of the earlier
+   * ones. All compares, including those of nested transactions, see the state before the first operation.
    *
-   * Errors: those of the ops that would run, duplicate-key.
+   * Errors: duplicate-key, and those of the operations that would run.
    */
   txn(request: TxnRequest): Result<TxnResponse, MvccError> {
-    // How many operations are too many is said at the door: members may be told differently, and must still agree here.
+    // The operation limit is enforced before proposing. Members may have different limits, but must agree
+    // here.
     let refusal = checkTxn(request, Infinity);
     if (refusal !== undefined) return err({ code: refusal });
     const path: boolean[] = [];
@@ -224,8 +235,8 @@ export class Store {
   }
 
   /**
-   * From now on nothing before `compactRevision` can be read. What no read or watch needs any more is removed by `scrub`.
-   * Errors: compacted (not after the last compaction), future-revision.
+   * Makes revisions before `compactRevision` unreadable. `scrub` later deletes the records that are no longer
+   * needed. Errors: compacted (if not after the last compaction), future-revision.
    */
   compact(compactRevision: number): Result<void, MvccError> {
     if (compactRevision > this.#revision) return err({ code: 'future-revision' });
@@ -234,26 +245,28 @@ export class Store {
     return ok(undefined);
   }
 
-  /** Removes what compactions left behind, looking at about `recordsMax` records. Returns whether there is more to do. */
+  /** Deletes compacted records, examining about `recordsMax` of them. Reports whether there is more to do. */
   scrub(recordsMax: number): boolean {
     return this.#compaction.scrub(recordsMax);
   }
 
-  /** Adds a lease; `id` is not 0. Spends no revision. Errors: lease-exists, lease-ttl-too-large. */
+  /**
+   * Adds a lease without consuming a revision. `id` must not be 0. Errors: lease-exists, lease-ttl-too-large.
+   */
   leaseGrant(id: LeaseId, ttlSeconds: number): Result<Lease, MvccError> {
     return this.#lessor.grant(id, ttlSeconds);
   }
 
-  /** Remembers what remained of a lease at its leader; nothing if it is gone. */
+  /** Records a lease's remaining TTL. Does nothing if the lease no longer exists. */
   leaseCheckpoint(id: LeaseId, remainingTtlSeconds: number): void {
     this.#lessor.checkpoint(id, remainingTtlSeconds);
   }
 
-  /** Ends a lease and deletes its keys, in key order, in one revision. Errors: lease-not-found. */
+  /** Revokes a lease and deletes its keys, in key order and in one revision. Errors: lease-not-found. */
   leaseRevoke(id: LeaseId): Result<void, MvccError> {
     const keys = this.#lessor.keys(id);
     if (keys === undefined) return err({ code: 'lease-not-found' });
-    // etcd deletes each of them by a range of its own, and counts that.
+    // etcd counts a separate delete for each key.
     this.#totals.deletes += keys.length;
     for (const key of keys) this.#delete(must(this.#index.get(key)));
     this.#lessor.drop(id);
@@ -261,7 +274,7 @@ export class Store {
     return ok(undefined);
   }
 
-  /** The lease `key` hangs on; noLease if none, or no such key. */
+  /** Returns the lease that `key` is attached to, or noLease if it has none or does not exist. */
   leaseOf(key: Key): LeaseId {
     return this.#index.get(key)?.lease ?? noLease;
   }
@@ -270,19 +283,20 @@ export class Store {
     return this.#lessor.get(id);
   }
 
-  /** In ascending order of their ids. */
+  /** Returns all leases, ordered by ID. */
   leases(): readonly Lease[] {
     return this.#lessor.leases();
   }
 
-  /** The lease's keys in order; undefined if there is no such lease. */
+  /** Returns the lease's keys in order, or undefined if there is no such lease. */
   leaseKeys(id: LeaseId): readonly Key[] | undefined {
     return this.#lessor.keys(id);
   }
 
   /**
-   * A hash of all keys that exist at a revision, to compare members by. A full read the first time, then O(1) for the newest
-   * revision (0 or absent), a full read for others. Errors: compacted, future-revision.
+   * Returns a hash of all keys that exist at a revision, for comparing members. For the current revision (0
+   * or absent) it takes O(1) after the first call. Otherwise it reads the whole store. Errors: compacted,
+   * future-revision.
    */
   hash(atRevision = 0): Result<string, MvccError> {
     const refusal = this.#checkRevision(atRevision);
@@ -293,8 +307,8 @@ export class Store {
   }
 
   /**
-   * Begins etcd's HashKV over everything up to a revision (0: the newest; before 0 there is nothing), to be stepped to its end and
-   * then closed. Errors: compacted, future-revision.
+   * Starts etcd's HashKV of everything up to a revision. 0 means the current one, and a negative one covers
+   * nothing. The caller steps the run to its end and closes it. Errors: compacted, future-revision.
    */
   hashKv(atRevision = 0, view: BackendView = this.#backend.view()): Result<HashKvRun, MvccError> {
     const refusal = this.#checkRevision(atRevision);
@@ -307,24 +321,24 @@ export class Store {
   }
 
   /**
-   * The hash that the compaction at just this revision took of what it found. Members remember some, since their start, so it is
-   * no part of the state.
+   * Returns the hash computed by the compaction at exactly this revision. A member retains only a few, in
+   * memory, so they are not part of the replicated state.
    */
   compactionHash(atRevision: number): KvHash | undefined {
     return this.#compaction.hashOf(atRevision);
   }
 
   /**
-   * Watches a range. Events come synchronously: to a synced watcher at the end of each transaction, to
-   * one that starts in the past from `syncWatchers`. No order between watchers is promised.
+   * Watches a range. Events are delivered synchronously: at the end of each transaction for a synced watcher,
+   * and from `syncWatchers` for one that starts in the past. There is no ordering between watchers.
    */
   watch(request: StoreWatchRequest, sink: WatchSink): Watcher {
     return this.#hub.watch(request, sink);
   }
 
   /**
-   * Lets watchers that are behind catch up by at most `revisionsMax` revisions, and ends those whose next
-   * revision is compacted. Returns whether some remain behind: call again.
+   * Advances unsynced watchers by at most `revisionsMax` revisions, and ends those whose next revision is
+   * compacted. Returns true if some are still unsynced, in which case the caller should call it again.
    */
   syncWatchers(revisionsMax = 1000): boolean {
     this.#startNotifying();
@@ -334,14 +348,15 @@ export class Store {
   }
 
   /**
-   * Takes over the watchers of the store that this one replaces after a snapshot from the leader. They go
-   * on where they are: none sees a revision twice, and one that was ahead stays silent until it is reached.
+   * Takes over the watchers of the store that this one replaces after a leader's snapshot. They resume from
+   * their positions: none sees a revision twice, and one that is ahead receives nothing until the store
+   * reaches it.
    */
   adoptWatchers(previous: Store): void {
     this.#hub.adopt(previous.#hub);
   }
 
-  /** Reads everything: for tests and simulations. @throws AssertionError */
+  /** Checks the invariants by reading the whole store, for tests and simulation. @throws AssertionError */
   checkInvariants(): void {
     assert(this.#changes.length === 0, 'no transaction is under way');
     assert(this.#compaction.revision <= this.#revision, 'the future is not compacted');
@@ -356,7 +371,7 @@ export class Store {
       records += length;
       let kv: KeyValue | undefined;
       for (let i = 0; i < length; i++) {
-        // What is read for this is no reason to keep it in the cache.
+        // Bypasses the cache, so that the check does not fill it.
         const main = history.mainAt(i);
         kv = decodeKeyValue(this.#stored(history, i), main);
         assert(kv.key === key, 'M7: a record is of its key');
@@ -388,7 +403,10 @@ export class Store {
     );
   }
 
-  /** The revision a read of "the newest" sees: inside a transaction, its own once it has changed something. */
+  /**
+   * The revision that a current read sees. Inside a transaction that has changed something, it is the
+   * transaction's own.
+   */
   get #now(): number {
     return this.#changes.length > 0 ? this.#revision + 1 : this.#revision;
   }
@@ -403,15 +421,22 @@ export class Store {
     return lease === noLease || this.#lessor.has(lease) ? undefined : 'lease-not-found';
   }
 
-  /** `deleted`: what its transaction deletes before. */
+  /**
+   * Checks that the key exists if the put needs it to. `deleted` has the earlier deletes of the same
+   * transaction.
+   */
   #checkPutKey(request: PutRequest, deleted: readonly DeleteRangeRequest[] = []): MvccErrorCode | undefined {
     if (request.ignoreValue !== true && request.ignoreLease !== true) return undefined;
     if (this.#index.get(request.key)?.exists !== true) return 'key-not-found';
-    // etcd looks at the state before the transaction only, writes half of it, and dies of it on every member.
+    // etcd checks only the state before the transaction, applies half of it, and then crashes on every
+    // member.
     return deleted.some((range) => contains(range, request.key)) ? 'key-not-found' : undefined;
   }
 
-  /** Appends which branch each transaction on the way takes, parents before their children, in op order. */
+  /**
+   * Appends the branch that each transaction takes to `path`, in operation order with parents before
+   * children.
+   */
   #choosePath(txn: TxnRequest, path: boolean[]): void {
     const succeeded = txn.compare.every((compare) => this.#compare(compare));
     path.push(succeeded);
@@ -433,7 +458,7 @@ export class Store {
     return true;
   }
 
-  /** First all puts of the run, then all its reads, as etcd does. */
+  /** Validates the operations that will run: first all puts and then all reads, as etcd does. */
   #checkRun(txn: TxnRequest, path: readonly boolean[]): MvccErrorCode | undefined {
     const deleted: DeleteRangeRequest[] = [];
     const refusal = this.#firstRefusal(txn, path.values(), (op) => {
@@ -445,7 +470,8 @@ export class Store {
     return this.#firstRefusal(txn, path.values(), (op) => {
       if (op.type !== 'range') return undefined;
       const at = op.request.revision ?? 0;
-      // In a transaction, and there alone, etcd takes one before 0 at its word: it is compacted, but for -1 at first.
+      // Only inside a transaction, etcd takes a negative revision literally. It is compacted, except for -1
+      // before the first compaction.
       return at < 0 && at < this.#compaction.revision ? 'compacted' : this.#checkRevision(at);
     });
   }
@@ -557,14 +583,14 @@ export class Store {
     return { runs, length, kvCount, lastKey, count, more: count > kvCount };
   }
 
-  /** Records [from, to) of a leaf, put together for this once. */
+  /** Joins records [from, to) of a leaf without caching the result. */
   #joined(histories: readonly KeyHistory[], from: number, to: number): Uint8Array {
     const builder = new RunBuilder();
     for (let i = from; i < to; i++) builder.addRecord(this.#record(histories[i]!, histories[i]!.length - 1));
     return builder.finish();
   }
 
-  /** Visits the first `wanted` kvs of the range in key order; returns how many there are in all. */
+  /** Visits the first `wanted` kvs of the range in key order, and returns the total number in the range. */
   #visit(request: RangeRequest, wanted: number, visit: (history: KeyHistory, at: number) => void): number {
     const main = (request.revision ?? 0) > 0 ? request.revision! : this.#now;
     if (isSingleKey(request)) {
@@ -639,7 +665,7 @@ export class Store {
     this.#change(history, at, encodeTombstone(key), true);
   }
 
-  /** Writes the next sub-revision of the transaction under way. */
+  /** Writes the next sub revision of the transaction in progress. */
   #change(
     history: KeyHistory,
     { main, sub }: { readonly main: number; readonly sub: number },
@@ -656,7 +682,9 @@ export class Store {
     history.digest = digest;
   }
 
-  /** Ends the transaction under way: if it changed something, its revision is now the newest. */
+  /**
+   * Ends the transaction in progress. If it changed something, advances the revision and notifies watchers.
+   */
   #end(): void {
     const changes = this.#changes;
     if (changes.length === 0) return;
@@ -679,7 +707,7 @@ export class Store {
   }
 
   #kvAt(key: Key, main: number): KeyValue | undefined {
-    // What is compacted is gone, also while it still lies there (M8).
+    // Compacted revisions are unreadable even before they are scrubbed (M8).
     if (main < this.#compaction.revision) return undefined;
     const history = this.#index.get(key);
     const at = history === undefined ? -1 : history.at(main);
@@ -690,7 +718,7 @@ export class Store {
     return decodeKeyValue(this.#record(history, at), history.mainAt(at));
   }
 
-  /** The record of a change; the newest one from the cache if it is there. */
+  /** Returns the record of a change. The newest record of a key goes through the cache. */
   #record(history: KeyHistory, at: number): Uint8Array {
     if (at !== history.length - 1 || !history.exists) return this.#stored(history, at);
     return this.#cache.get(history) ?? this.#cache.add(history, this.#stored(history, at));
@@ -702,7 +730,10 @@ export class Store {
     return must(this.#backend.get(history.mainAt(at), history.subAt(at)), 'M7: a change has its record');
   }
 
-  /** From now on the hash is kept up to date: few stores are ever asked, and a large one takes seconds to read. */
+  /**
+   * Returns the current hash sum, and maintains it from now on. It is computed lazily, because few stores
+   * need it and a large one takes seconds to read.
+   */
   #keepHash(): number {
     if (this.#hashSum !== undefined) return this.#hashSum;
     let sum = 0;

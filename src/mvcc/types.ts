@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import type { Brand } from '../base/brand.ts';
 
-/** The store's main revision: one per changing transaction. A new store is at 1. */
+/** The store's main revision. It starts at 1 and increases with each transaction that changes something. */
 export type Revision = Brand<number, 'Revision'>;
 
 export function revision(value: number): Revision {
@@ -9,13 +9,13 @@ export function revision(value: number): Revision {
   return value as Revision;
 }
 
-/** A lease: 64 bits, chosen by clients or the server. `noLease` attaches nothing. */
+/** A 64-bit lease ID, chosen by the client or the server. `noLease` means no lease. */
 export type LeaseId = Brand<bigint, 'LeaseId'>;
 export const noLease = 0n as LeaseId;
 
 /**
- * A key: a *byte string*, one UTF-16 unit (0..255) per byte, so that `<` is etcd's byte order and a Map can
- * hold it. `/registry/…` keys are ASCII and are therefore themselves.
+ * A key as a *byte string*, with one UTF-16 code unit (0..255) per byte, so that `<` gives etcd's byte order
+ * and a Map can hold it. ASCII keys such as `/registry/…` need no conversion.
  */
 export type Key = string;
 
@@ -25,21 +25,21 @@ export interface KeyValue {
   readonly value: Uint8Array;
   readonly createRevision: Revision;
   readonly modRevision: Revision;
-  /** Writes since the key was created; 1 for the first. */
+  /** The number of puts since the key was created, starting at 1. */
   readonly version: number;
   readonly lease: LeaseId;
 }
 
 /**
- * A range of keys, as etcd encodes it: no `rangeEnd` = the one key; `rangeEnd` '\0' = every key >= `key`;
- * else [key, rangeEnd). key '\0' with rangeEnd '\0' is everything.
+ * A range of keys in etcd's encoding: [key, rangeEnd). Without `rangeEnd` it is the single key. A `rangeEnd`
+ * of '\0' means every key >= `key`, so '\0' for both means all keys.
  */
 export interface KeyRange {
   readonly key: Key;
   readonly rangeEnd?: Key;
 }
 
-/** The end of the range of all keys that start with `prefix`. */
+/** Returns the range end for all keys that start with `prefix`. */
 export function prefixEnd(prefix: Key): Key {
   for (let i = prefix.length - 1; i >= 0; i--) {
     const unit = prefix.charCodeAt(i);
@@ -49,13 +49,16 @@ export function prefixEnd(prefix: Key): Key {
 }
 
 export interface RangeRequest extends KeyRange {
-  /** Most kvs to return; 0 or absent = all. */
+  /** The maximum number of kvs to return. 0 or absent means no limit. */
   readonly limit?: number;
-  /** Read at this revision; 0 or absent = the newest. */
+  /** The revision to read at. 0 or absent means the current one. */
   readonly revision?: number;
   readonly sort?: {
     readonly target: 'key' | 'version' | 'create' | 'mod' | 'value';
-    /** `none` ascends, but only the first `limit` keys and one more are looked at, as in etcd, unless there are filters. */
+    /**
+     * `none` sorts ascending. As in etcd, it considers only the first `limit` + 1 keys, unless there are
+     * filters.
+     */
     readonly order: 'none' | 'ascend' | 'descend';
   };
   readonly keysOnly?: boolean;
@@ -64,33 +67,33 @@ export interface RangeRequest extends KeyRange {
   readonly maxModRevision?: number;
   readonly minCreateRevision?: number;
   readonly maxCreateRevision?: number;
-  /** What its decoder found wrong with it. It is refused for it when its turn among the checks comes. */
+  /** An error found while decoding. Validation reports it later, so that errors keep etcd's precedence. */
   readonly flaw?: MvccErrorCode;
 }
 
 export interface RangeResponse {
   readonly kvs: readonly KeyValue[];
-  /** All keys in the range at that revision, whatever `limit` and the filters say. */
+  /** The number of keys in the range at that revision, regardless of `limit` and the filters. */
   readonly count: number;
-  /** Whether `limit` cut something off. */
+  /** Whether `limit` truncated the result. */
   readonly more: boolean;
 }
 
-/** As RangeResponse, with the kvs as records: encoded KeyValues. */
+/** A RangeResponse whose kvs are still encoded. */
 export interface RangeRecords {
   readonly records: readonly Uint8Array[];
   readonly count: number;
   readonly more: boolean;
 }
 
-/** As RangeResponse, with the kvs in runs: as the field `kvs` of etcd's RangeResponse, ready to be sent. */
+/** A RangeResponse whose kvs are runs that are already encoded as its `kvs` field. */
 export interface RangeRuns {
   readonly runs: readonly Uint8Array[];
-  /** Of all runs, in bytes. */
+  /** The total size of the runs in bytes. */
   readonly length: number;
-  /** How many kvs are in them. */
+  /** The number of kvs in the runs. */
   readonly kvCount: number;
-  /** The key of the last one; '' if there is none. */
+  /** The last key, or '' if there is none. */
   readonly lastKey: Key;
   readonly count: number;
   readonly more: boolean;
@@ -153,12 +156,12 @@ export interface TxnResponse {
 
 export interface Event {
   readonly type: 'put' | 'delete';
-  /** For a delete: only key and modRevision carry meaning (value empty, version 0). */
+  /** For a delete, only `key` and `modRevision` are meaningful. The value is empty and the version is 0. */
   readonly kv: KeyValue;
   readonly prevKv?: KeyValue;
 }
 
-/** Expected failures of the store, by etcd's own sentences (see etcd/errors.ts for the wire codes). */
+/** The expected errors of the store. etcd/errors.ts maps them to etcd's messages and gRPC codes. */
 export type MvccErrorCode =
   | 'key-not-provided'
   | 'key-not-found'

@@ -8,11 +8,14 @@ import { StoreEvent } from './store-event.ts';
 import { type Key, type KeyValue, type Revision, revision } from './types.ts';
 import type { StoreWatchRequest, Watcher, WatchSink } from './watcher.ts';
 
-/** What the hub needs to know of the store. */
+/** The part of the store that the hub uses. */
 export interface WatchSource {
   revision(): number;
   compactRevision(): number;
-  /** The key's value in force at `main`; undefined if there was none or it is compacted. */
+  /**
+   * Returns the key's value at revision `main`, or undefined if it did not exist or that revision is
+   * compacted.
+   */
   kvAt(key: Key, main: number): KeyValue | undefined;
   scan(fromMain: number, endMain: number, visit: VisitRecord): void;
 }
@@ -25,10 +28,12 @@ export interface StoreChange {
   readonly tombstone: boolean;
 }
 
-/** `paused`: its reader takes nothing now. It is in no group and costs nothing until it resumes, behind. */
+/** A `paused` watcher is in no group and costs nothing. It is usually unsynced when it resumes. */
 type Phase = 'synced' | 'unsynced' | 'paused' | 'ended';
 
-/** Where all lists of pending events begin: watchers of the same have the same list. */
+/**
+ * The empty list from which all pending lists start, so that watchers with the same events share one list.
+ */
 const nothing = new SharedList<StoreEvent>();
 
 class HubWatcher implements Watcher {
@@ -41,13 +46,16 @@ class HubWatcher implements Watcher {
   readonly sink: WatchSink;
   hub: WatchHub;
   phase: Phase = 'ended';
-  /** Unsynced: the first revision not yet delivered. Synced: the first one wanted. */
+  /**
+   * For an unsynced watcher, the first undelivered revision. For a synced one, the first revision that it
+   * wants.
+   */
   next: number;
-  /** Events of the delivery under way. */
+  /** The events of the delivery in progress. */
   pending: SharedList<StoreEvent> = nothing;
 
   constructor(hub: WatchHub, request: StoreWatchRequest, sink: WatchSink, next: number) {
-    // etcd reads an empty key as the least one.
+    // etcd treats an empty key as the smallest key.
     const range = request.key === '' ? { ...request, key: '\0' } : request;
     this.from = range.key;
     this.end = endOf(range);
@@ -77,11 +85,11 @@ class HubWatcher implements Watcher {
   }
 }
 
-/** Watchers by what they watch: single keys in a map, ranges in an interval tree. */
+/** Indexes watchers by what they watch: single keys in a map, and ranges in an interval tree. */
 class WatcherGroup {
   readonly #keys = new Map<Key, Set<HubWatcher>>();
   readonly #ranges = new RangeIndex<HubWatcher>();
-  /** In the order of joining. */
+  /** The watchers in the order in which they were added. */
   readonly members = new Set<HubWatcher>();
 
   add(watcher: HubWatcher): void {
@@ -106,7 +114,7 @@ class WatcherGroup {
     if (same.size === 0) this.#keys.delete(watcher.from);
   }
 
-  /** Visits all that watch `key`. */
+  /** Visits all watchers of `key`. */
   visit(key: Key, visit: (watcher: HubWatcher) => void): void {
     const same = this.#keys.get(key);
     if (same !== undefined) {
@@ -117,8 +125,8 @@ class WatcherGroup {
 }
 
 /**
- * All watchers of a store (etcd's watchableStore). Synced ones are served from each transaction as it
- * ends; unsynced ones from the backend, a bounded window of revisions at a time, taking turns.
+ * All watchers of a store (etcd's watchableStore). Synced watchers receive each transaction as it ends.
+ * Unsynced ones catch up from the backend in round-robin order, a bounded window of revisions at a time.
  */
 export class WatchHub {
   readonly #source: WatchSource;
@@ -126,7 +134,7 @@ export class WatchHub {
   readonly #unsynced = new WatcherGroup();
   readonly #paused = new Set<HubWatcher>();
   #touched: HubWatcher[] = [];
-  /** Up to where synced watchers have been given what there was. */
+  /** The revision up to which synced watchers have been notified. */
   #delivered: number;
 
   constructor(source: WatchSource) {
@@ -156,10 +164,11 @@ export class WatchHub {
     watcher.pending = nothing;
   }
 
-  /** Nothing is delivered to `watcher` until it resumes; what it misses it catches up with from the backend then. */
+  /** Stops delivering to `watcher`. After it resumes, it catches up from the backend. */
   pause(watcher: HubWatcher): void {
     if (watcher.phase === 'ended' || watcher.phase === 'paused') return;
-    // A synced one has had everything up to now; what is pending for it is delivered before anything else happens.
+    // A synced watcher has received everything so far. Any pending events are delivered before anything else
+    // happens.
     if (watcher.phase === 'synced') watcher.next = Math.max(watcher.next, this.#delivered + 1);
     this.#leave(watcher);
     watcher.phase = 'paused';
@@ -181,8 +190,8 @@ export class WatchHub {
   }
 
   /**
-   * Lets the unsynced watcher that has waited longest, and all whose next revision is in the same window,
-   * catch up by at most `revisionsMax` revisions. Returns whether unsynced watchers remain.
+   * Advances the longest-waiting unsynced watcher by at most `revisionsMax` revisions, along with all others
+   * whose next revision is in the same window. Reports whether unsynced watchers remain.
    */
   sync(revisionsMax: number): boolean {
     assert(revisionsMax > 0, 'catching up must advance');
@@ -193,12 +202,12 @@ export class WatchHub {
     const end = Math.min(from + revisionsMax, this.#source.revision() + 1);
     this.#source.scan(from, end, (main, _sub, record) => {
       const { key, version } = decodeHead(record);
-      // The backend may use these bytes again.
+      // The record is marked volatile, because the backend may reuse its bytes.
       this.#offer(this.#unsynced, from, { key, main, record, tombstone: version === 0 }, true);
     });
     for (const watcher of this.#unsynced.members) {
       if (watcher.next < from || watcher.next >= end) continue;
-      // Leaving and joining again puts those that have not finished at the end of the line.
+      // Leaving and rejoining moves the watchers that are still unsynced to the back of the queue.
       this.#leave(watcher);
       watcher.next = end;
       this.#join(watcher);
@@ -207,7 +216,7 @@ export class WatchHub {
     return this.#unsynced.members.size > 0;
   }
 
-  /** Takes over every watcher of `other`, each to go on where it is. */
+  /** Takes over all watchers of `other`. Each resumes from its position. */
   adopt(other: WatchHub): void {
     for (const watchers of [other.#synced.members, other.#unsynced.members, other.#paused]) {
       for (const watcher of watchers) {
@@ -262,8 +271,8 @@ export class WatchHub {
   }
 
   /**
-   * Makes a change pending for everyone in `group` who wants it and whose next revision is at least `from`
-   * (those before the window have their own turn). The events are shared between watchers.
+   * Queues a change for each matching watcher in `group` whose next revision is at least `from`. Watchers
+   * before that window are served by another pass. The watchers share the events.
    */
   #offer(group: WatcherGroup, from: number, change: StoreChange, volatile = false): void {
     let plain: StoreEvent | undefined;
@@ -282,7 +291,7 @@ export class WatchHub {
     });
   }
 
-  /** A create has no previous kv, and one that is compacted is left out. */
+  /** Adds the previous kv, unless the event is a create or the previous revision is compacted. */
   #withPrevKv(event: StoreEvent): StoreEvent {
     const { kv } = event;
     if (kv.createRevision === kv.modRevision) return event;
@@ -290,7 +299,10 @@ export class WatchHub {
     return prevKv === undefined ? event : event.withPrevKv(prevKv);
   }
 
-  /** Hands out what is pending. The sinks run last, when the hub is consistent: they may come back to it. */
+  /**
+   * Delivers the pending events. Sinks run last, when the hub is consistent, because they may call back into
+   * it.
+   */
   #deliver(): void {
     const touched = this.#touched;
     this.#touched = [];
@@ -298,7 +310,7 @@ export class WatchHub {
     for (const watcher of touched) {
       const { items } = watcher.pending;
       watcher.pending = nothing;
-      // Empty when an earlier sink has cancelled this watcher.
+      // The list is empty if an earlier sink has cancelled this watcher.
       if (items.length > 0) watcher.sink.events(items, items[items.length - 1]!.modRevision as Revision);
     }
   }

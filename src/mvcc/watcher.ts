@@ -2,30 +2,38 @@ import type { StoreEvent } from './store-event.ts';
 import type { KeyRange, Revision } from './types.ts';
 
 export interface StoreWatchRequest extends KeyRange {
-  /** 0 or absent: from the next change. At or before the current revision: catches up (syncWatchers). */
+  /**
+   * The first revision to deliver. 0 or absent means the next change. `syncWatchers` delivers past revisions.
+   */
   readonly startRevision?: number;
   readonly prevKv?: boolean;
   readonly filters?: readonly ('no-put' | 'no-delete')[];
 }
 
 /**
- * Where a watcher's events go. Called synchronously; it may start and cancel watches but must not write
- * to the store.
+ * Receives a watcher's events synchronously. It may start and cancel watches, but must not write to the
+ * store.
  */
 export interface WatchSink {
-  /** One or more whole revisions in (main, sub) order; never empty, and the same array for all who watch the same. `revision` is the newest. */
+  /**
+   * Delivers one or more whole revisions in (main, sub) order. `revision` is the newest of them. The array is
+   * never empty, and watchers that receive the same events share it.
+   */
   events(events: readonly StoreEvent[], revision: Revision): void;
-  /** The watcher's next revision has been compacted away. It has ended; nothing follows. */
+  /** Called last, if the watcher's next revision has been compacted. */
   compacted(compactRevision: Revision): void;
 }
 
 export interface Watcher {
-  /** Whether every change up to the store's revision has been delivered. False for good once it has ended. */
+  /**
+   * Whether every change up to the store's revision has been delivered. Always false once the watcher has
+   * ended.
+   */
   readonly synced: boolean;
-  /** Stops deliveries: what happens meanwhile is caught up with from the backend after `resume`, or is told as compacted. */
+  /** Suspends delivery. After `resume`, the watcher catches up from the backend or ends with `compacted`. */
   pause(): void;
-  /** Deliveries go on; the watcher may be behind now (syncWatchers). */
+  /** Resumes delivery. The watcher may now need `syncWatchers`. */
   resume(): void;
-  /** No call of the sink follows. Idempotent. */
+  /** Ends the watcher. The sink is not called again. Idempotent. */
   cancel(): void;
 }

@@ -2,8 +2,8 @@ import { DiskError } from '../platform/errors.ts';
 import type { Disk } from '../platform/disk.ts';
 
 /**
- * Makes a folder whose own name survives a power loss, and the names of all folders that it makes on the way:
- * a log that was synced to the last byte is gone all the same if the folder around it is.
+ * Creates a directory and any missing parents so that their entries survive a power loss. A fully synced log
+ * is still lost if its directory is.
  */
 export async function makeDurableDirectory(disk: Disk, directory: string): Promise<void> {
   const missing: string[] = [];
@@ -12,19 +12,22 @@ export async function makeDurableDirectory(disk: Disk, directory: string): Promi
     missing.push(existing);
   }
   if (!isTop(existing)) {
-    // Refuses a file of that name, with the disk's own sentence.
+    // Throws the disk's own error if the path is a file.
     await disk.makeDirectory(existing);
-    // An attempt that was killed may have left the last one there is without a durable name.
+    // An earlier attempt may have been killed before it synced the entry of the deepest existing directory.
     await syncIfReadable(disk, parentOf(existing));
   }
-  // From above, each durable before the next: so only the last one there is can be in doubt.
+  // Creates them top-down and syncs each before the next, so that only the deepest existing one can be
+  // unsynced.
   for (const path of missing.toReversed()) {
     await disk.makeDirectory(path);
     await disk.syncDirectory(parentOf(path));
   }
 }
 
-/** A folder that this process may not read is none that it made anything in. */
+/**
+ * Syncs a directory, ignoring EACCES: this process has created nothing in a directory that it cannot read.
+ */
 async function syncIfReadable(disk: Disk, directory: string): Promise<void> {
   try {
     await disk.syncDirectory(directory);
@@ -33,7 +36,7 @@ async function syncIfReadable(disk: Disk, directory: string): Promise<void> {
   }
 }
 
-/** Of a path without a trailing slash; a relative path ends at `.`, the folder it starts from. */
+/** Returns the parent of a path that has no trailing slash. The topmost parent of a relative path is `.`. */
 function parentOf(path: string): string {
   const slash = path.lastIndexOf('/');
   if (slash < 0) return '.';

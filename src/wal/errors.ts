@@ -1,15 +1,17 @@
 /**
- * `missing`: no log where one is opened. `exists`: one is there already where a new one is made.
- * `damaged`: acknowledged records cannot be read back. `broken`: a write or sync failed; the log takes
- * nothing more until it is opened again.
+ * The kinds of WAL error:
+ * - `missing`: there is no log to open.
+ * - `exists`: there is already a log where one is to be created.
+ * - `damaged`: acknowledged records cannot be read.
+ * - `broken`: a write or sync failed, and the log accepts nothing more until it is reopened.
  */
 export type WalErrorCode = 'missing' | 'exists' | 'damaged' | 'broken';
 
-/** The log, or a snapshot file, cannot be used. The message says where and what to do. */
+/** Reports that the log or a snapshot file cannot be used. The message gives the location and the remedy. */
 export class WalError extends Error {
   override readonly name = 'WalError';
   readonly code: WalErrorCode;
-  /** The file or folder it is about. */
+  /** The affected file or directory. */
   readonly path: string;
 
   constructor(code: WalErrorCode, path: string, message: string, options?: ErrorOptions) {

@@ -1,42 +1,41 @@
 import { assert } from '../base/assert.ts';
 import { crc32c } from '../base/crc32c.ts';
 
-/** One thing the owner wants to find again. `type` and `index` are the owner's. */
+/** A record in the log. The log's owner defines the meaning of `type` and `index`. */
 export interface WalRecord {
-  /** 0 .. recordTypeMax. */
+  /** From 0 to `recordTypeMax`. */
   readonly type: number;
-  /** Decides when the record may be released; a safe integer >= 0. */
+  /** A non-negative safe integer that determines when the record may be released. */
   readonly index: number;
-  /** Not to be changed once it is appended. */
+  /** Must not be modified after it is appended. */
   readonly payload: Uint8Array;
 }
 
-/** Types above it are the log's own. */
+/** Higher types are reserved for the log itself. */
 export const recordTypeMax = 0xffff;
 
 /**
- * The records of one sync, on disk. All integers are little-endian.
+ * The on-disk form of the records of one sync. All integers are little-endian.
+ * - frame: length u32, crc u32, previousCrc u32, offset u32, then `length` bytes of records
+ * - record: length u32, type u32, index u64, then the payload, zero-padded to a multiple of 8
  *
- *   frame:   length u32 | crc u32 | previousCrc u32 | offset u32 | records, `length` bytes
- *   record:  length u32 | type u32 | index u64 | payload, zeros to a multiple of 8
- *
- * `crc` covers all of the frame but itself. `previousCrc` is that of the frame before, so that no frame
- * can vanish or come back unnoticed; `offset` is the frame's own place in the file, so that a frame can
- * be recognised wherever one starts to look.
+ * `crc` covers the whole frame except itself. `previousCrc` is the previous frame's, so that a missing or
+ * stale frame is detected. `offset` is the frame's own position in the file, so that a search from any point
+ * can recognize it.
  */
 export interface Frame {
   readonly records: readonly WalRecord[];
   readonly previousCrc: number;
   readonly crc: number;
-  /** Where the next frame starts. */
+  /** The offset of the next frame. */
   readonly end: number;
 }
 
-/** A record on its way in. */
+/** A record to append. */
 export interface WalAppend extends WalRecord {
   /**
-   * Goes before the payload: read back, the two are one payload. Saves an owner that puts a few bytes before something
-   * large from copying that.
+   * A prefix for the payload, which is read back as part of it. It saves copying a large payload to prepend a
+   * few bytes.
    */
   readonly head?: Uint8Array;
 }
@@ -44,20 +43,20 @@ export interface WalAppend extends WalRecord {
 const frameHeaderBytes = 16;
 const recordHeaderBytes = 16;
 const two32 = 2 ** 32;
-/** Larger frames have a buffer of their own, which does not stay. */
+/** Larger frames get a temporary buffer of their own. */
 const keptBufferBytesMax = 4 * 1024 * 1024;
 
-/** Bytes of a record in a frame. */
+/** Returns the encoded size of a record. */
 export function recordBytes(record: WalAppend): number {
   return recordHeaderBytes + padded((record.head?.length ?? 0) + record.payload.length);
 }
 
-/** Writes frames, one after another, into one buffer. */
+/** Encodes frames into a reused buffer. */
 export class FrameEncoder {
   #buffer = new Uint8Array(64 * 1024);
   #view = new DataView(this.#buffer.buffer);
 
-  /** A frame for `offset` of a segment. Its bytes are good until the next call. */
+  /** Encodes a frame for position `offset` of a segment. The bytes are valid until the next call. */
   encode(
     records: readonly WalAppend[],
     offset: number,
@@ -81,7 +80,7 @@ export class FrameEncoder {
       if (head !== undefined) buffer.set(head, at);
       buffer.set(payload, at + headBytes);
       at += headBytes + payload.length;
-      // The buffer holds what earlier frames left.
+      // Clears the padding, because the buffer still holds earlier frames.
       for (; at % 8 !== 0; at++) buffer[at] = 0;
     }
     const bytes = buffer.subarray(0, frameBytes);
@@ -102,14 +101,14 @@ export class FrameEncoder {
   }
 }
 
-/** The frame that starts at `offset` of the file `bytes`; undefined when there is no intact one. */
+/** Decodes the frame at `offset` of the file `bytes`. Returns undefined if there is no intact frame there. */
 export function decodeFrame(bytes: Uint8Array, offset: number): Frame | undefined {
   if (bytes.length - offset < frameHeaderBytes) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (view.getUint32(offset + 12, true) !== offset) return undefined;
   const length = view.getUint32(offset, true);
   const end = offset + frameHeaderBytes + length;
-  // No frame is empty: a run of zeros, at offset 0 too, is none.
+  // Frames are never empty, so zeros are not a frame, even at offset 0.
   if (length === 0 || length % 8 !== 0 || end > bytes.length) return undefined;
   const crc = view.getUint32(offset + 4, true);
   if (checksum(bytes.subarray(offset, end)) !== crc) return undefined;
@@ -127,17 +126,17 @@ export function decodeFrame(bytes: Uint8Array, offset: number): Frame | undefine
   return { records, previousCrc: view.getUint32(offset + 8, true), crc, end };
 }
 
-/** Where the first intact frame at or after `offset` starts; undefined when there is none. */
+/** Returns the offset of the first intact frame at or after `offset`, or undefined if there is none. */
 export function findFrame(bytes: Uint8Array, offset: number): number | undefined {
   for (let at = padded(offset); at < bytes.length; at += 8) {
-    // Most of what follows a torn end is zeros, and no frame has a length of 0.
+    // Skips zeros quickly. They make up most of what follows a torn write, and no frame has length 0.
     if ((bytes[at]! | bytes[at + 1]! | bytes[at + 2]! | bytes[at + 3]!) === 0) continue;
     if (decodeFrame(bytes, at) !== undefined) return at;
   }
   return undefined;
 }
 
-/** Of a whole frame, without its own field. */
+/** Computes the checksum of a whole frame, skipping its `crc` field. */
 function checksum(frame: Uint8Array): number {
   return crc32c(frame, crc32c(frame, 0, 0, 4), 8);
 }

@@ -7,26 +7,31 @@ import { WalError } from './errors.ts';
 import { decodeFrame, findFrame, recordTypeMax } from './frame.ts';
 import type { WalRecord } from './frame.ts';
 
-/** Of the first record of each segment: the owner's metadata, with the segment's number as its index. */
+/**
+ * The type of each segment's first record. It holds the owner's metadata, and its index is the segment
+ * number.
+ */
 export const metadataType = recordTypeMax + 1;
 
-/** One file of the log, checked from its first byte to its last. */
+/** One file of the log, fully read and verified. */
 export interface Segment {
   readonly number: number;
   readonly path: string;
   readonly metadata: Uint8Array;
-  /** In the order appended, without the metadata. */
+  /** The records in append order, without the metadata record. */
   readonly records: readonly WalRecord[];
-  /** The largest index of its records; 0 when there is none. */
+  /** The highest record index, or 0 if there are no records. */
   readonly lastIndex: number;
-  /** The checksum that its first frame names as that of the frame before it. */
+  /** The `previousCrc` of the first frame. */
   readonly previousCrc: number;
-  /** The checksum of its last frame. */
+  /** The checksum of the last frame. */
   readonly crc: number;
-  /** Where the last frame starts and ends. */
+  /** The start and end offsets of the last frame. */
   readonly lastFrame: number;
   readonly end: number;
-  /** What follows is not just preallocated zeros: a write that was never acknowledged, half there. */
+  /**
+   * Whether the last frame is followed by a partial, unacknowledged write instead of only preallocated zeros.
+   */
   readonly torn: boolean;
 }
 
@@ -34,7 +39,7 @@ export function segmentPath(directory: string, number: number): string {
   return `${directory}/${number.toString(16).padStart(16, '0')}.wal`;
 }
 
-/** The numbers of the segments in a folder, ascending. */
+/** Returns the segment numbers among a directory's file names, in ascending order. */
 export function segmentNumbers(names: readonly string[]): number[] {
   return names
     .filter((name) => /^[0-9a-f]{16}\.wal$/.test(name))
@@ -43,11 +48,11 @@ export function segmentNumbers(names: readonly string[]): number[] {
 }
 
 /**
- * Reads and checks a segment.
- *
- * Where the frames end, one of three things is true. Only zeros follow: that is all. No intact frame
- * follows: a torn write, never acknowledged, for the sync of each frame precedes the write of the next.
- * An intact frame follows: what is unreadable before it had been acknowledged, and is lost.
+ * Reads and verifies a segment. After the last readable frame, there are three cases:
+ * - Only zeros follow. The segment is complete.
+ * - Other data follows, but no intact frame. This is a torn write. It was never acknowledged, because each
+ *   frame is synced before the next is written.
+ * - An intact frame follows. The unreadable data before it had been acknowledged, and is lost.
  *
  * Rejects with a WalError `damaged`, or a DiskError.
  */
@@ -55,7 +60,7 @@ export async function readSegment(disk: Disk, directory: string, number: number)
   const path = segmentPath(directory, number);
   const bytes = await readWhole(disk, path);
   const first = decodeFrame(bytes, 0);
-  // Made under another name, and synced before it got this one: its first frame is never torn.
+  // A segment is synced under a temporary name before it is renamed, so its first frame is never torn.
   if (first === undefined) throw damaged(path, 0, 'its first record is unreadable');
   const [metadata, ...records] = first.records;
   assert(metadata !== undefined, 'no frame is empty');
@@ -68,7 +73,8 @@ export async function readSegment(disk: Disk, directory: string, number: number)
     const frame = decodeFrame(bytes, end);
     if (frame === undefined) break;
     if (frame.previousCrc !== crc) throw damaged(path, end, 'this record does not follow the one before it');
-    // Not spread: a follower that catches up may sync more at once than a function takes arguments.
+    // Avoids a spread, because a follower that is catching up can sync more records than a call can take
+    // arguments.
     for (const record of frame.records) records.push(record);
     lastFrame = end;
     ({ crc, end } = frame);
@@ -93,7 +99,7 @@ export async function readSegment(disk: Disk, directory: string, number: number)
   };
 }
 
-/** Checks that `segments` are one log: every acknowledged record of every segment is there, in order. */
+/** Checks that `segments` form one log, with every acknowledged record present and in order. */
 export function checkChain(segments: readonly Segment[]): void {
   for (const [i, segment] of segments.entries()) {
     const before = segments[i - 1];
@@ -105,7 +111,7 @@ export function checkChain(segments: readonly Segment[]): void {
         `the segment before it is missing: the newest older one is ${before.path}`,
       );
     }
-    // A segment is begun only when all of the one before it is synced: that one has no torn end.
+    // A segment is started only after the previous one is fully synced, so that one cannot be torn.
     if (before.torn) throw damaged(before.path, before.end, 'unreadable, and it is not the newest segment');
     if (segment.previousCrc !== before.crc) {
       throw damaged(

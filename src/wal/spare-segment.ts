@@ -2,18 +2,18 @@ import type { Disk, DiskFile } from '../platform/disk.ts';
 import type { FaultPoints } from '../platform/fault-points.ts';
 import { segmentPath } from './segment.ts';
 
-/** A segment made ahead, under its temporary name: zeros, durable. */
+/** A zero-filled, synced segment that was preallocated under its temporary name. */
 export interface SpareSegment {
   readonly file: DiskFile;
   readonly path: string;
   readonly bytes: number;
 }
 
-/** One write of zeros. Others get at the disk between two of them. */
+/** The size of one write of zeros. Other disk operations can run between these writes. */
 const zerosBytes = 256 * 1024;
 const zeros = new Uint8Array(zerosBytes);
 
-/** Zeros from `start` to `end`. */
+/** Fills the range from `start` to `end` with zeros. */
 export async function writeZeros(file: DiskFile, start: number, end: number): Promise<void> {
   for (let at = start; at < end; at += zerosBytes) {
     await file.write(at, zeros.subarray(0, Math.min(zerosBytes, end - at)));
@@ -21,10 +21,11 @@ export async function writeZeros(file: DiskFile, start: number, end: number): Pr
 }
 
 /**
- * Makes the next segment ahead. Really written, not just reserved: a sync of what overwrites zeros has neither a size nor
- * blocks to make durable, whereas reserved blocks would each be noted as written.
+ * Preallocates the next segment. The zeros are written rather than just reserved, so that later syncs have no
+ * file size or block metadata to persist. Reserved blocks would each have to be marked as written.
  *
- * Resolves with undefined when the disk refuses: whoever needs the segment makes it then, and hears the reason.
+ * Resolves with undefined on a disk error. The segment is then created when it is needed, which reports the
+ * error.
  */
 export async function prepareSpare(
   disk: Disk,
@@ -40,23 +41,26 @@ export async function prepareSpare(
     await file.sync();
     return { file, path, bytes };
   } catch {
-    // What is there of it must not be used: its sync may have failed.
+    // The partial file must not be used, because its sync may have failed.
     if (file !== undefined) await discardSpare(disk, { file, path, bytes });
     return undefined;
   }
 }
 
-/** Never fails: what stays is removed when the log is opened, or another is begun. */
+/** Deletes a spare segment. Never fails. */
 export async function discardSpare(disk: Disk, spare: SpareSegment): Promise<void> {
   try {
     await spare.file.close();
     await disk.remove(spare.path);
   } catch {
-    // See above.
+    // A leftover file is removed when the log is next opened or the segment is created.
   }
 }
 
-/** Gives a segment its first frame under its temporary name, and its own name once that is durable (W6). */
+/**
+ * Writes a segment's first frame under its temporary name, and renames it once that is durable (W6 in
+ * wal.ts).
+ */
 export async function beginSegment(
   disk: Disk,
   directory: string,

@@ -1,23 +1,24 @@
 /**
- * wal/: a write-ahead log in segments, and snapshot files, over platform.Disk.
+ * A segmented write-ahead log on platform.Disk.
  *
- * Boundary: knows nothing of Raft. A record is a type, an index and bytes; what they mean is the owner's
- * business. Above it sits etcd/, which appends entries and hard state and takes them back after a crash.
+ * It knows nothing of Raft. A record is a type, an index and bytes, whose meaning is up to the log's owner.
+ * That owner is etcd/storage/, which appends entries and hard state and replays them after a crash.
  *
  * Invariants
- *   W1  When `sync` resolves, every record appended before the call survives a power loss.
- *   W2  The records of one sync are found again all or none, and in the order appended.
- *   W3  A sync is written only after the one before it is durable. Hence an unreadable frame with an
- *       intact one after it is damage, never a torn write.
- *   W4  Only what was never acknowledged is cut off. Damage to anything acknowledged that can be told from
- *       a torn write is refused, with the file, the offset and the remedy.
- *   W5  After a failed write or sync the log is broken for good: the kernel may have dropped the pages that
- *       a second fsync would report as written.
- *   W6  A segment gets its name only when it is durable from its first frame on, and that frame holds the
- *       metadata and the owner's header record: older segments can be removed without losing those.
- *   W7  Segments are removed oldest first, each removal durable before the next: the rest has no gap.
- *   W8  What `open` gives back is durable, whatever became of the process that wrote it: its reader will
- *       vouch for it.
+ * - W1: When `sync` resolves, every record appended before the call survives a power loss.
+ * - W2: The records of one sync are recovered all or none, and in append order.
+ * - W3: A frame is written only after the previous one is durable. An unreadable frame followed by an intact
+ *   one is therefore damage, never a torn write.
+ * - W4: Only unacknowledged data is truncated. Damage to acknowledged data that can be distinguished from a
+ *   torn write is reported with the file, the offset and the remedy.
+ * - W5: After a failed write or sync, the log is permanently broken. The kernel may have dropped pages that a
+ *   second fsync would report as written.
+ * - W6: A segment gets its final name only once its first frame is durable. That frame holds the metadata and
+ *   the owner's header record, so removing older segments does not lose them.
+ * - W7: Segments are removed oldest first, and each removal is durable before the next, so the rest has no
+ *   gap.
+ * - W8: Everything that `open` returns is durable, however the writing process ended, because the reader will
+ *   rely on it.
  */
 
 import { assert, must } from '../base/assert.ts';
@@ -36,49 +37,54 @@ export type { WalAppend, WalRecord } from './frame.ts';
 
 export interface WalOptions {
   /**
-   * Records of this type are state, of which the newest counts (Raft's hard state): each new segment starts
-   * with the newest durable one, so that releasing segments never loses it.
+   * The type of the records that hold state, of which only the newest matters (Raft's hard state). Each new
+   * segment starts with the newest durable one, so that releasing segments never loses it.
    */
   readonly headerType?: number;
   /**
-   * A segment that has reached this size is followed by a new one, which is made ahead, zeros and all, once the segment
-   * is half full. Default 64 000 000, as in etcd.
+   * The size at which a new segment is started. The next segment is preallocated once the current one is half
+   * full. Defaults to 64,000,000 bytes, as in etcd.
    */
   readonly segmentBytes?: number;
   /**
-   * A segment that was not made ahead (the first of a life) grows by this much at a time, with zeros, so that most syncs
-   * change neither the file's size nor its map of blocks, and skip the file system's journal. Default 1 MiB.
+   * The step by which a segment that was not preallocated, such as the first after a start, is extended with
+   * zeros. Most syncs then change neither the file's size nor its block map, and skip the file system's
+   * journal. Defaults to 1 MiB.
    */
   readonly preallocateBytes?: number;
-  /** Where a simulator steps in. */
+  /** The simulator's fault injection points. */
   readonly faults?: FaultPoints;
 }
 
 export interface OpenedWal {
   readonly wal: Wal;
-  /** What `create` was given. */
+  /** The metadata that was passed to `create`. */
   readonly metadata: Uint8Array;
   /**
-   * All records not released, in order. The newest record of `headerType` shows up once more at the start of
-   * each segment.
+   * All records that have not been released, in order. The newest record of `headerType` is repeated at the
+   * start of each segment.
    */
   readonly records: readonly WalRecord[];
-  /** Bytes at the end that a crash left half written, and that were cut off; they were never acknowledged. */
+  /**
+   * The number of bytes truncated from the end because a crash tore a write. They were never acknowledged.
+   */
   readonly cutBytes: number;
 }
 
-/** Records appended and not yet being written. More is a bug of the owner, who must sync. */
+/**
+ * The limit on appended records that are not yet being written. Exceeding it is a bug: the owner must sync.
+ */
 export const walPendingBytesMax = 256 * 1024 * 1024;
 
 const segmentBytesDefault = 64_000_000;
 const preallocateBytesDefault = 1024 * 1024;
 
-/** The end of the log: where the next frame goes. */
+/** The end of the log, where the next frame is written. */
 interface Tail {
   readonly file: DiskFile;
   readonly number: number;
   offset: number;
-  /** The file's size; zeros from `offset` on. */
+  /** The file's size. It holds zeros from `offset` on. */
   allocated: number;
   crc: number;
   lastIndex: number;
@@ -107,12 +113,15 @@ export class Wal {
   #header: WalAppend | undefined;
   #pending: WalAppend[] = [];
   #pendingBytes = 0;
-  /** The sync being written, and the one that everybody who asks meanwhile shares. */
+  /** The sync in progress, and the next one, which all callers share in the meantime. */
   #running: Promise<void> | undefined;
   #waiting: Promise<void> | undefined;
   #releasing: Promise<void> = Promise.resolve();
   readonly #encoder = new FrameEncoder();
-  /** The next segment, made ahead; `undefined` inside when that failed: then it is made when it is needed. */
+  /**
+   * The preallocated next segment. Resolves with undefined on failure, and the segment is then created on
+   * demand.
+   */
   #spare: Promise<SpareSegment | undefined> | undefined;
   #closed = false;
 
@@ -135,7 +144,7 @@ export class Wal {
     this.#faults = options.faults ?? noFaultPoints;
   }
 
-  /** Whether there is a log to open. An attempt to create one that a crash cut short is none. */
+  /** Reports whether there is a log to open. A creation that a crash interrupted does not count. */
   static async exists(disk: Disk, directory: string): Promise<boolean> {
     const isPresent = await disk.exists(directory).catch((error: unknown) => {
       // A parent is a file. Creating the log reports that, with the remedy.
@@ -146,7 +155,10 @@ export class Wal {
     return segmentNumbers(await disk.list(directory)).length > 0;
   }
 
-  /** What every segment begins with; undefined when there is no log. Rejects with a WalError `damaged`, or a DiskError. */
+  /**
+   * Reads the log's metadata, or returns undefined if there is no log. Rejects with a WalError `damaged`, or
+   * a DiskError.
+   */
   static async readMetadata(disk: Disk, directory: string): Promise<Uint8Array | undefined> {
     if (!(await Wal.exists(disk, directory))) return undefined;
     const [oldest] = segmentNumbers(await disk.list(directory));
@@ -154,7 +166,7 @@ export class Wal {
   }
 
   /**
-   * Makes an empty log whose every segment begins with `metadata`. When it resolves, the log is durable.
+   * Creates an empty log whose segments all start with `metadata`. The log is durable when this resolves.
    * Rejects with a WalError `exists`, or a DiskError.
    */
   static async create(
@@ -173,8 +185,8 @@ export class Wal {
   }
 
   /**
-   * Reads the log back, cuts off what a crash left half written, and goes on behind it.
-   * Rejects with a WalError `missing` or `damaged`, or a DiskError.
+   * Reads the log, truncates a torn write at its end, and opens it for appending. Rejects with a WalError
+   * `missing` or `damaged`, or a DiskError.
    */
   static async open(disk: Disk, directory: string, options: WalOptions = {}): Promise<OpenedWal> {
     if (!(await Wal.exists(disk, directory))) {
@@ -189,22 +201,24 @@ export class Wal {
     const newest = must(segments.pop());
     const file = await disk.open(newest.path, 'update');
     const size = await file.size();
-    // Durable before anything is written behind it: no later reader can mistake the remains for records.
+    // The truncation is synced before anything is appended, so that no later reader mistakes the remains for
+    // records.
     if (newest.torn) await file.truncate(newest.end);
-    // Who wrote the last frame may have been killed before its sync, or died of it: then the page cache shows
-    // what the disk does not hold, perhaps marked clean for ever (fsyncgate, 2018). Written once more, it is dirty.
+    // The previous process may have been killed before it synced the last frame, or that sync may have
+    // failed. The page cache then shows data that is not on disk, possibly in pages marked clean (fsyncgate,
+    // 2018). Rewriting the frame makes them dirty again.
     await file.write(newest.lastFrame, await file.read(newest.lastFrame, newest.end - newest.lastFrame));
     options.faults?.reach('wal.open.before-sync');
     await file.sync();
     await disk.syncDirectory(directory);
     const { metadata, number, crc, lastIndex, end } = newest;
     const tail = { file, number, offset: end, allocated: newest.torn ? end : size, crc, lastIndex };
-    // The contents go to the owner alone.
+    // Retains only the segments' numbers and indexes. Their records go to the caller.
     const older = segments.map((segment) => ({ number: segment.number, lastIndex: segment.lastIndex }));
     const records = [...segments, newest].flatMap((segment) => segment.records);
     const wal = new Wal(disk, directory, metadata, older, tail, options);
     const header = records.findLast(({ type }) => type === options.headerType);
-    // A copy, for the payload is a view of a whole segment.
+    // Copies the payload, because it is a view that would retain the whole segment.
     wal.#header = header && { ...header, payload: header.payload.slice() };
     return {
       wal,
@@ -229,8 +243,8 @@ export class Wal {
   }
 
   /**
-   * Resolves when all records appended before the call are durable. Concurrent callers share one write
-   * and one fdatasync. Rejects with a WalError `broken`, for ever, once a write or sync has failed.
+   * Resolves when all records appended before the call are durable. Concurrent callers share one write and
+   * one fdatasync. After a write or sync has failed, always rejects with a WalError `broken`.
    */
   sync(): Promise<void> {
     if (this.#waiting !== undefined) return this.#waiting;
@@ -240,17 +254,17 @@ export class Wal {
   }
 
   /**
-   * Removes the segments whose records all have an index <= `index`; never the newest segment.
-   * Rejects with a DiskError; the log stays usable and the next call tries again.
+   * Removes the segments whose records all have an index <= `index`, except the newest segment. Rejects with
+   * a DiskError, after which the log is still usable and the next call retries.
    */
   release(index: number): Promise<void> {
     const released = this.#releasing.then(() => this.#removeSegments(index));
-    // A failure is the caller's to handle; it must not stop those who come later.
+    // The caller handles a failure. It must not fail later calls.
     this.#releasing = released.catch(() => {});
     return released;
   }
 
-  /** Waits for the syncs under way, then closes the file. What was not synced is lost. Idempotent. */
+  /** Waits for syncs in progress, then closes the file. Unsynced records are lost. Idempotent. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -261,8 +275,8 @@ export class Wal {
   }
 
   async #writeAfter(before: Promise<void> | undefined): Promise<void> {
-    // One turn in any case, so that what is appended in this turn shares the write. When `before` failed, this
-    // fails with it, and so does every later one (W5).
+    // Always yields once, so that records appended in the meantime share the write. If `before` failed, this
+    // sync and every later one fail too (W5).
     await before;
     this.#running = this.#waiting;
     this.#waiting = undefined;
@@ -298,7 +312,8 @@ export class Wal {
     tail.crc = frame.crc;
     for (const record of records) {
       tail.lastIndex = Math.max(tail.lastIndex, record.index);
-      // Only now: a segment that began with state from a sync not yet written would speak of what is not there.
+      // Updated only after the sync. Otherwise a new segment could start with state that refers to unwritten
+      // records.
       if (record.type === this.#headerType) this.#header = record;
     }
     if (tail.offset >= this.#segmentBytes / 2 && !this.#closed && !this.#faults.rare('wal.no-spare')) {
@@ -306,7 +321,7 @@ export class Wal {
     }
   }
 
-  /** Begins a new segment. All of the old one is durable: this runs between two syncs. */
+  /** Starts a new segment. This runs between two syncs, so the old segment is fully durable. */
   async #cut(): Promise<void> {
     const old = this.#tail;
     const spare = await this.#spare;
@@ -331,7 +346,7 @@ export class Wal {
       const oldest = this.#older[0];
       if (oldest === undefined || oldest.lastIndex > index) return;
       const path = segmentPath(this.#directory, oldest.number);
-      // It is gone already when only the sync of the folder failed last time.
+      // The file is already gone if only the directory sync failed last time.
       if (await this.#disk.exists(path)) await this.#disk.remove(path);
       this.#faults.reach('wal.release.before-folder-sync');
       await this.#disk.syncDirectory(this.#directory);
@@ -368,7 +383,7 @@ function brokenError(path: string, cause: unknown): WalError {
   return new WalError('broken', path, message, { cause });
 }
 
-/** What a crash left of segments under construction. */
+/** Removes the temporary segment files that a crash left behind. */
 async function removeTemporaries(disk: Disk, directory: string): Promise<void> {
   for (const name of await disk.list(directory)) {
     if (name.endsWith('.wal.tmp')) await disk.remove(`${directory}/${name}`);
