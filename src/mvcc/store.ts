@@ -358,8 +358,11 @@ export class Store {
 
   /** Checks the invariants by reading the whole store, for tests and simulation. @throws AssertionError */
   checkInvariants(): void {
-    assert(this.#changes.length === 0, 'no transaction is under way');
-    assert(this.#compaction.revision <= this.#revision, 'the future is not compacted');
+    assert(this.#changes.length === 0, 'no transaction may be in progress');
+    assert(
+      this.#compaction.revision <= this.#revision,
+      'compacted revision must not exceed the current revision',
+    );
     this.#index.checkInvariants();
     this.#hub.checkInvariants();
     let records = 0;
@@ -374,32 +377,41 @@ export class Store {
         // Bypasses the cache, so that the check does not fill it.
         const main = history.mainAt(i);
         kv = decodeKeyValue(this.#stored(history, i), main);
-        assert(kv.key === key, 'M7: a record is of its key');
-        assert((kv.version === 0) === history.isTombstone(i), 'M7: a tombstone is a KeyValue of version 0');
-        assert(main <= this.#revision, 'M2: nothing is newer than the revision');
+        assert(kv.key === key, 'M7: record must have the key of its history');
+        assert(
+          (kv.version === 0) === history.isTombstone(i),
+          'M7: record must have version 0 exactly if it is a tombstone',
+        );
+        assert(main <= this.#revision, 'M2: record must not be newer than the current revision');
         const superseded = i + 1 < length && history.mainAt(i + 1) <= this.#compaction.scrubbedRevision;
-        assert(!superseded, 'M3: what is superseded is compacted');
+        assert(!superseded, 'M3: superseded record must have been scrubbed');
       }
       const last = history.mainAt(length - 1);
       assert(
         history.exists || last >= this.#compaction.scrubbedRevision,
-        'M3: a tombstone before the compaction is gone',
+        'M3: tombstone before the compaction must have been scrubbed',
       );
       if (!history.exists) continue;
       assert(
         kv?.version === history.version && kv.lease === history.lease,
-        'the index knows the newest record',
+        'index must match the version and lease of the newest record',
       );
-      assert(kv.createRevision === history.createRevision, 'the index knows the newest record');
+      assert(
+        kv.createRevision === history.createRevision,
+        'index must match the create revision of the newest record',
+      );
       if (kv.lease === noLease) continue;
       leased++;
-      assert(this.#lessor.holds(kv.lease, kv.key), 'M4: the lease lists the key');
+      assert(this.#lessor.holds(kv.lease, kv.key), 'M4: lease must list its key');
     }
-    assert(records === this.#backend.recordCount, 'M7: no record is without a change');
-    assert(this.#lessor.keyCount === leased, 'M4: a lease lists nothing else');
+    assert(
+      records === this.#backend.recordCount,
+      'M7: backend and index must have the same number of records',
+    );
+    assert(this.#lessor.keyCount === leased, 'M4: leases must list only their own keys');
     assert(
       this.#hashSum === undefined || this.#hashAt(this.#revision) === this.#hashSum,
-      'M6: the hash is that of the state',
+      'M6: incremental hash must match the state',
     );
   }
 
@@ -672,7 +684,7 @@ export class Store {
     record: Uint8Array,
     tombstone: boolean,
   ): void {
-    assert(!this.#notifying, 'a watch sink does not write');
+    assert(!this.#notifying, 'watch sink must not write to the store');
     this.#changes.push({ key: history.key, main, record, tombstone });
     this.#backend.put(main, sub, record);
     this.#cache.drop(history);
@@ -696,7 +708,7 @@ export class Store {
   }
 
   #startNotifying(): void {
-    assert(!this.#notifying, 'a watch sink does not deliver');
+    assert(!this.#notifying, 'watch sink must not trigger another delivery');
     this.#notifying = true;
   }
 
@@ -727,7 +739,10 @@ export class Store {
   readonly #readNewest = (history: KeyHistory): Uint8Array => this.#stored(history, history.length - 1);
 
   #stored(history: KeyHistory, at: number): Uint8Array {
-    return must(this.#backend.get(history.mainAt(at), history.subAt(at)), 'M7: a change has its record');
+    return must(
+      this.#backend.get(history.mainAt(at), history.subAt(at)),
+      'M7: indexed change must have a record',
+    );
   }
 
   /**

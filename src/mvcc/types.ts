@@ -5,7 +5,7 @@ import type { Brand } from '../base/brand.ts';
 export type Revision = Brand<number, 'Revision'>;
 
 export function revision(value: number): Revision {
-  assert(Number.isSafeInteger(value) && value >= 0, () => `not a revision: ${value}`);
+  assert(Number.isSafeInteger(value) && value >= 0, () => `invalid revision ${value}`);
   return value as Revision;
 }
 

@@ -194,7 +194,7 @@ export class WatchHub {
    * whose next revision is in the same window. Reports whether unsynced watchers remain.
    */
   sync(revisionsMax: number): boolean {
-    assert(revisionsMax > 0, 'catching up must advance');
+    assert(revisionsMax > 0, 'revisionsMax must be positive');
     this.#endCompacted();
     const [first] = this.#unsynced.members;
     if (first === undefined) return false;
@@ -232,15 +232,16 @@ export class WatchHub {
 
   checkInvariants(): void {
     for (const watcher of this.#synced.members) {
-      assert(watcher.phase === 'synced', 'a synced watcher knows it');
-      assert(watcher.pending.length === 0, 'nothing is pending between deliveries');
+      assert(watcher.phase === 'synced', 'watcher in the synced group must be synced');
+      assert(watcher.pending.length === 0, 'no events may be pending between deliveries');
     }
     for (const watcher of this.#unsynced.members) {
-      assert(watcher.phase === 'unsynced', 'an unsynced watcher knows it');
-      assert(watcher.next <= this.#source.revision(), 'an unsynced watcher has something to catch up with');
-      assert(watcher.pending.length === 0, 'nothing is pending between deliveries');
+      assert(watcher.phase === 'unsynced', 'watcher in the unsynced group must be unsynced');
+      assert(watcher.next <= this.#source.revision(), 'unsynced watcher must be behind the store');
+      assert(watcher.pending.length === 0, 'no events may be pending between deliveries');
     }
-    for (const watcher of this.#paused) assert(watcher.phase === 'paused', 'a paused watcher knows it');
+    for (const watcher of this.#paused)
+      assert(watcher.phase === 'paused', 'watcher in the paused set must be paused');
   }
 
   #join(watcher: HubWatcher): void {

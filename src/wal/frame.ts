@@ -64,7 +64,7 @@ export class FrameEncoder {
   ): { readonly bytes: Uint8Array; readonly crc: number; readonly end: number } {
     let frameBytes = frameHeaderBytes;
     for (const record of records) frameBytes += recordBytes(record);
-    assert(offset + frameBytes < two32, 'a segment stays below 4 GiB');
+    assert(offset + frameBytes < two32, 'segment must be smaller than 4 GiB');
     const { buffer, view } = this.#room(frameBytes);
     view.setUint32(0, frameBytes - frameHeaderBytes, true);
     view.setUint32(8, previousCrc, true);

@@ -63,9 +63,9 @@ export async function readSegment(disk: Disk, directory: string, number: number)
   // A segment is synced under a temporary name before it is renamed, so its first frame is never torn.
   if (first === undefined) throw damaged(path, 0, 'its first record is unreadable');
   const [metadata, ...records] = first.records;
-  assert(metadata !== undefined, 'no frame is empty');
+  assert(metadata !== undefined, 'frame must not be empty');
   if (metadata.type !== metadataType || metadata.index !== number) {
-    throw damaged(path, 0, 'it is not the segment that its name says');
+    throw damaged(path, 0, 'its segment number does not match its file name');
   }
   let { crc, end } = first;
   let lastFrame = 0;

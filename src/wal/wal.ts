@@ -190,7 +190,7 @@ export class Wal {
    */
   static async open(disk: Disk, directory: string, options: WalOptions = {}): Promise<OpenedWal> {
     if (!(await Wal.exists(disk, directory))) {
-      throw new WalError('missing', directory, `there is no log in ${directory}: check the data directory`);
+      throw new WalError('missing', directory, `no log found in ${directory}: check the data directory`);
     }
     await removeTemporaries(disk, directory);
     const segments = [];
@@ -230,16 +230,13 @@ export class Wal {
 
   /** Queues records for the next sync. @throws AssertionError above `walPendingBytesMax` */
   append(records: readonly WalAppend[]): void {
-    assert(!this.#closed, 'append to a closed log');
+    assert(!this.#closed, 'cannot append to a closed log');
     for (const record of records) {
       checkRecord(record);
       this.#pending.push(record);
       this.#pendingBytes += recordBytes(record);
     }
-    assert(
-      this.#pendingBytes <= walPendingBytesMax,
-      'more is appended than walPendingBytesMax without a sync',
-    );
+    assert(this.#pendingBytes <= walPendingBytesMax, 'unsynced records must not exceed walPendingBytesMax');
   }
 
   /**
@@ -373,13 +370,16 @@ async function beginTail(
 }
 
 function checkRecord(record: WalRecord): void {
-  assert(record.type >= 0 && record.type <= recordTypeMax, () => `not a record type: ${record.type}`);
-  assert(Number.isSafeInteger(record.index) && record.index >= 0, () => `not an index: ${record.index}`);
+  assert(record.type >= 0 && record.type <= recordTypeMax, () => `invalid record type ${record.type}`);
+  assert(
+    Number.isSafeInteger(record.index) && record.index >= 0,
+    () => `invalid record index ${record.index}`,
+  );
 }
 
 function brokenError(path: string, cause: unknown): WalError {
   const reason = cause instanceof Error ? cause.message : String(cause);
-  const message = `the log is broken and takes no more records: ${reason}; mend the disk and restart this member`;
+  const message = `the log is broken and accepts no more records: ${reason}; repair the disk and restart this member`;
   return new WalError('broken', path, message, { cause });
 }
 
