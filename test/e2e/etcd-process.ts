@@ -112,7 +112,7 @@ export class EtcdProcess {
   /** Starts the process and waits until it is ready. Throws with its output if it exits first. */
   async start(): Promise<void> {
     assert(!this.running, `${this.name} is already running`);
-    const { flavour, flags = [], initialCluster, initialClusterState } = this.#options;
+    const { flavour, program = drydock, flags = [], initialCluster, initialClusterState } = this.#options;
     const own = Object.entries({
       name: this.name,
       'data-dir': this.dataDirectory,
@@ -127,7 +127,7 @@ export class EtcdProcess {
     const [command, args] =
       flavour === 'etcd'
         ? [must(findTool('etcd'), 'etcd is not installed'), own]
-        : [process.execPath, [drydock, 'etcd', ...own]];
+        : [process.execPath, [program, 'etcd', ...own]];
     const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child = child;
     this.#output = '';

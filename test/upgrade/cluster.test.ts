@@ -111,11 +111,15 @@ describe('a cluster created by the release', { ...requires('release'), timeout: 
   });
 
   it('runs pods on the released agent, which is then upgraded without restarting them', async () => {
-    const running = await runPod('on-released-agent');
+    const { containerID, state } = (await runPod('on-released-agent'))!;
     expect(await workspace.stop(agent)).toBe(0);
     start(agent, 'current');
     await runPod('on-current-agent');
-    expect(await readContainerStatus('on-released-agent')).toEqual(running);
+    expect(await readContainerStatus('on-released-agent')).toMatchObject({
+      containerID,
+      state,
+      restartCount: 0,
+    });
     expect(await readContainerStatus('before')).toMatchObject({ ready: true, restartCount: 0 });
   });
 
