@@ -46,7 +46,7 @@ export class Compaction {
   /**
    * The next record to hash among those that the previous compaction retained. Undefined when all are hashed.
    */
-  #nextLeft: Change | undefined;
+  #nextRetained: Change | undefined;
   /** The revision of the previous compaction. */
   #previous = -1;
   #hashes: readonly KvHash[] = [];
@@ -80,7 +80,7 @@ export class Compaction {
       this.#backend.liveBytes <= hashedBytesMax
         ? new CompactionHash(this.#index, revision, this.#revision)
         : undefined;
-    this.#nextLeft = this.#revision < 0 ? undefined : startOf(0);
+    this.#nextRetained = this.#revision < 0 ? undefined : startOf(0);
     this.#previous = this.#revision;
     // Starts at the previous compaction's revision, because a tombstone at exactly that revision was
     // retained.
@@ -96,7 +96,7 @@ export class Compaction {
    */
   scrub(recordsMax: number): boolean {
     if (this.#next.main > this.#revision) return false;
-    if (this.#hashLeft(recordsMax)) return true;
+    if (this.#hashRetained(recordsMax)) return true;
     const hash = this.#hash;
     const changes: (readonly [key: Key, change: Change])[] = [];
     const next = scanSlice(this.#backend, this.#next, this.#revision + 1, recordsMax, (main, sub, record) => {
@@ -105,12 +105,12 @@ export class Compaction {
       hash.add(main, sub, record);
       return hashCost(record);
     });
-    const forgotten = changes.flatMap(([key, { main, sub }]) =>
-      this.#index.forgetBefore(key, main, this.#revision, sub),
+    const superseded = changes.flatMap(([key, { main, sub }]) =>
+      this.#index.compactBefore(key, main, this.#revision, sub),
     );
     // Deletes in the backend's order, so that it reads each block once instead of alternating between distant
     // ones.
-    for (const { main, sub } of forgotten.toSorted((a, b) => a.main - b.main || a.sub - b.sub))
+    for (const { main, sub } of superseded.toSorted((a, b) => a.main - b.main || a.sub - b.sub))
       this.#backend.delete(main, sub);
     this.#next = next ?? startOf(this.#revision + 1);
     if (next !== undefined) return true;
@@ -125,14 +125,20 @@ export class Compaction {
    * Hashes one batch of the records that the previous compaction retained, before any are deleted. Returns
    * false if that is already done.
    */
-  #hashLeft(recordsMax: number): boolean {
+  #hashRetained(recordsMax: number): boolean {
     const hash = this.#hash;
-    if (hash === undefined || this.#nextLeft === undefined) return false;
+    if (hash === undefined || this.#nextRetained === undefined) return false;
     const end = this.#previous + 1;
-    this.#nextLeft = scanSlice(this.#backend, this.#nextLeft, end, recordsMax, (main, sub, record) => {
-      hash.add(main, sub, record);
-      return hashCost(record);
-    });
+    this.#nextRetained = scanSlice(
+      this.#backend,
+      this.#nextRetained,
+      end,
+      recordsMax,
+      (main, sub, record) => {
+        hash.add(main, sub, record);
+        return hashCost(record);
+      },
+    );
     return true;
   }
 }

@@ -6,7 +6,7 @@ import type { Compare, CompareResult } from './types.ts';
  * Evaluates `compare` for one key. `history` is undefined if the key does not exist. Only a value comparison
  * reads the backend, because the index has the other fields.
  */
-export function holdsFor(
+export function evaluateCompare(
   compare: Compare,
   history: KeyHistory | undefined,
   valueOf: (history: KeyHistory) => Uint8Array,

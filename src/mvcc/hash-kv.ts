@@ -64,7 +64,7 @@ export class HashKvRun {
   readonly #view: BackendView;
   readonly #index: KeyIndex;
   /** A compacted record is hashed only if it is current at this revision. */
-  readonly #keptAt: number;
+  readonly #currentAt: number;
   readonly #sum = new RevisionSum();
   /** The next record to hash. Undefined when all are hashed. */
   #next: Change | undefined = startOf(0);
@@ -74,7 +74,7 @@ export class HashKvRun {
     this.#index = index;
     this.revision = revision;
     this.compactRevision = compactRevision;
-    this.#keptAt = existsAny(index, revision) ? revision : compactRevision;
+    this.#currentAt = existsAny(index, revision) ? revision : compactRevision;
   }
 
   /** Hashes about `recordsMax` more records, and reports whether any remain. */
@@ -82,7 +82,10 @@ export class HashKvRun {
     if (this.#next === undefined) return false;
     this.#next = scanSlice(this.#view, this.#next, this.revision + 1, recordsMax, (main, sub, record) => {
       const tombstone = isTombstone(record);
-      if (main > this.compactRevision || (!tombstone && inForce(this.#index, record, main, this.#keptAt))) {
+      if (
+        main > this.compactRevision ||
+        (!tombstone && isCurrentAt(this.#index, record, main, this.#currentAt))
+      ) {
         this.#sum.add(main, sub, tombstone, record);
       }
       return hashCost(record);
@@ -119,7 +122,7 @@ export class CompactionHash {
   /** Adds a record. All records up to the compaction must be added in order, before they are deleted. */
   add(main: number, sub: number, record: Uint8Array): void {
     const tombstone = isTombstone(record);
-    if (main > this.#previous || (!tombstone && inForce(this.#index, record, main, this.#revision))) {
+    if (main > this.#previous || (!tombstone && isCurrentAt(this.#index, record, main, this.#revision))) {
       this.#sum.add(main, sub, tombstone, record);
     }
   }
@@ -134,7 +137,7 @@ export class CompactionHash {
  * Reports whether the put at `main` is its key's current record at `revision`. A key is put at most once per
  * revision.
  */
-function inForce(index: KeyIndex, record: Uint8Array, main: number, revision: number): boolean {
+function isCurrentAt(index: KeyIndex, record: Uint8Array, main: number, revision: number): boolean {
   const history = index.get(decodeKey(record));
   const at = history === undefined ? -1 : history.at(revision);
   return at >= 0 && history!.mainAt(at) === main;

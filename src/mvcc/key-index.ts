@@ -31,7 +31,7 @@ export class KeyHistory {
    * The number of compacted changes still at the front of the arrays. Shifting the rest each time would be
    * too slow.
    */
-  #forgotten = 0;
+  #compactedCount = 0;
   /**
    * The fields of the newest change, so that a put need not read it. They are zero while the key does not
    * exist.
@@ -53,7 +53,7 @@ export class KeyHistory {
   }
 
   get length(): number {
-    return this.#mains.length - this.#forgotten;
+    return this.#mains.length - this.#compactedCount;
   }
 
   get exists(): boolean {
@@ -69,15 +69,15 @@ export class KeyHistory {
   }
 
   mainAt(at: number): number {
-    return Math.floor(this.#mains[this.#forgotten + at]! / 2);
+    return Math.floor(this.#mains[this.#compactedCount + at]! / 2);
   }
 
   subAt(at: number): number {
-    return this.#subs?.[this.#forgotten + at] ?? 0;
+    return this.#subs?.[this.#compactedCount + at] ?? 0;
   }
 
   isTombstone(at: number): boolean {
-    return this.#mains[this.#forgotten + at]! % 2 === 1;
+    return this.#mains[this.#compactedCount + at]! % 2 === 1;
   }
 
   add(main: number, sub: number, tombstone: boolean): void {
@@ -108,15 +108,15 @@ export class KeyHistory {
     const mains = this.#mains;
     const bound = main * 2 + 1;
     const last = mains.length - 1;
-    if (mains[last]! <= bound) return last - this.#forgotten;
-    let low = this.#forgotten;
+    if (mains[last]! <= bound) return last - this.#compactedCount;
+    let low = this.#compactedCount;
     let high = last;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (mains[middle]! <= bound) low = middle + 1;
       else high = middle;
     }
-    return low - 1 - this.#forgotten;
+    return low - 1 - this.#compactedCount;
   }
 
   /**
@@ -127,24 +127,24 @@ export class KeyHistory {
    * Removes nothing if the key changes again in `main` after `visitedSub`. A scan that has only come that far
    * has yet to hash the later record, and calls this again when it gets there.
    */
-  forgetBefore(main: number, compactRevision: number, visitedSub = Infinity): Change[] {
+  compactBefore(main: number, compactRevision: number, visitedSub = Infinity): Change[] {
     const at = this.#indexAt(main);
     if (at < 0 || (this.mainAt(at) === main && this.subAt(at) > visitedSub)) return [];
     const drop = this.isTombstone(at) && this.mainAt(at) < compactRevision ? at + 1 : at;
     if (drop === 0) return [];
     const dropped: Change[] = [];
     for (let i = 0; i < drop; i++) dropped.push(this.change(i));
-    this.#forget(drop);
+    this.#dropOldest(drop);
     return dropped;
   }
 
-  #forget(count: number): void {
-    this.#forgotten += count;
+  #dropOldest(count: number): void {
+    this.#compactedCount += count;
     // Copies the arrays only when half of them is waste, which keeps the amortized cost constant.
-    if (this.#forgotten * 2 < this.#mains.length) return;
-    this.#mains = this.#mains.slice(this.#forgotten);
-    this.#subs = this.#subs?.slice(this.#forgotten);
-    this.#forgotten = 0;
+    if (this.#compactedCount * 2 < this.#mains.length) return;
+    this.#mains = this.#mains.slice(this.#compactedCount);
+    this.#subs = this.#subs?.slice(this.#compactedCount);
+    this.#compactedCount = 0;
   }
 }
 
@@ -194,10 +194,10 @@ export class KeyIndex {
   /**
    * Calls `KeyHistory.compactBefore` and returns its result. Removes the key if its history is then empty.
    */
-  forgetBefore(key: Key, main: number, compactRevision: number, visitedSub = Infinity): readonly Change[] {
+  compactBefore(key: Key, main: number, compactRevision: number, visitedSub = Infinity): readonly Change[] {
     const history = this.#all.get(key);
     if (history === undefined) return [];
-    const dropped = history.forgetBefore(main, compactRevision, visitedSub);
+    const dropped = history.compactBefore(main, compactRevision, visitedSub);
     if (history.length === 0) this.#all.delete(key);
     return dropped;
   }

@@ -27,7 +27,7 @@ export interface Lease {
   readonly remainingTtlSeconds: number;
 }
 
-interface HeldLease {
+interface LeaseWithKeys {
   readonly id: LeaseId;
   readonly ttlSeconds: number;
   remainingTtlSeconds: number;
@@ -42,7 +42,7 @@ const writer = new ProtoWriter();
  */
 export class Lessor {
   readonly #backend: Backend;
-  readonly #leases = new Map<LeaseId, HeldLease>();
+  readonly #leases = new Map<LeaseId, LeaseWithKeys>();
 
   /** Loads the leases from `backend`. The store then attaches their keys. */
   constructor(backend: Backend) {
@@ -78,7 +78,7 @@ export class Lessor {
     assert(id !== noLease, 'lease ID must be chosen before the grant is proposed');
     if (ttlSeconds > leaseTtlSecondsMax) return err({ code: 'lease-ttl-too-large' });
     if (this.#leases.has(id)) return err({ code: 'lease-exists' });
-    const lease: HeldLease = { id, ttlSeconds, remainingTtlSeconds: 0, keys: new Set() };
+    const lease: LeaseWithKeys = { id, ttlSeconds, remainingTtlSeconds: 0, keys: new Set() };
     this.#leases.set(id, lease);
     this.#save(lease);
     return ok(withoutKeys(lease));
@@ -118,7 +118,7 @@ export class Lessor {
     return lease && [...lease.keys].toSorted(compareStrings);
   }
 
-  #save({ id, ttlSeconds, remainingTtlSeconds }: HeldLease): void {
+  #save({ id, ttlSeconds, remainingTtlSeconds }: LeaseWithKeys): void {
     writer.int(1, ttlSeconds);
     writer.int(2, remainingTtlSeconds);
     this.#backend.setValue(nameOf(id), writer.finish());
@@ -129,7 +129,7 @@ function nameOf(id: LeaseId): string {
   return leasePrefix + BigInt.asUintN(64, id).toString(16);
 }
 
-function withoutKeys({ id, ttlSeconds, remainingTtlSeconds }: HeldLease): Lease {
+function withoutKeys({ id, ttlSeconds, remainingTtlSeconds }: LeaseWithKeys): Lease {
   return { id, ttlSeconds, remainingTtlSeconds };
 }
 
@@ -144,7 +144,7 @@ function decodeTtl(value: Uint8Array): { ttlSeconds: number; remainingTtlSeconds
   return ttl;
 }
 
-interface Timed {
+interface TrackedLease {
   readonly id: LeaseId;
   readonly ttlSeconds: number;
   expiryMillis: number;
@@ -158,9 +158,9 @@ interface Timed {
  * A heap entry: when to check a lease next. It may be before the expiry, because a renewal does not update
  * the heap.
  */
-interface Wake {
+interface ExpiryCheck {
   readonly atMillis: number;
-  readonly lease: Timed;
+  readonly lease: TrackedLease;
 }
 
 /**
@@ -172,8 +172,8 @@ interface Wake {
  * `nowMillis` must come from the same monotonic clock in all calls.
  */
 export class LeaseExpiry {
-  readonly #leases = new Map<LeaseId, Timed>();
-  #wakes = new Heap<Wake>(wakesBefore);
+  readonly #leases = new Map<LeaseId, TrackedLease>();
+  #checks = new Heap<ExpiryCheck>(isEarlier);
 
   get size(): number {
     return this.#leases.size;
@@ -186,7 +186,7 @@ export class LeaseExpiry {
    */
   promote(leases: Iterable<Lease>, nowMillis: number, extendMillis: number): void {
     this.demote();
-    const timed = [...leases]
+    const tracked = [...leases]
       .map(({ id, ttlSeconds, remainingTtlSeconds }) => ({
         id,
         ttlSeconds,
@@ -195,8 +195,8 @@ export class LeaseExpiry {
         shortened: remainingTtlSeconds > 0,
       }))
       .toSorted((a, b) => a.expiryMillis - b.expiryMillis || compareIds(a.id, b.id));
-    for (const [i, lease] of timed.entries()) {
-      const aSecondBehind = timed[i - expiriesPerSecondMax];
+    for (const [i, lease] of tracked.entries()) {
+      const aSecondBehind = tracked[i - expiriesPerSecondMax];
       if (aSecondBehind !== undefined) {
         lease.expiryMillis = Math.max(lease.expiryMillis, aSecondBehind.expiryMillis + 1000);
       }
@@ -207,7 +207,7 @@ export class LeaseExpiry {
   /** Stops tracking all leases, after leadership is lost. */
   demote(): void {
     this.#leases.clear();
-    this.#wakes = new Heap(wakesBefore);
+    this.#checks = new Heap(isEarlier);
   }
 
   granted(id: LeaseId, ttlSeconds: number, nowMillis: number): void {
@@ -232,7 +232,7 @@ export class LeaseExpiry {
   }
 
   /** Restores the flag that `takeShortened` cleared, because the checkpoint of 0 may have failed. */
-  stillShortened(id: LeaseId): void {
+  restoreShortened(id: LeaseId): void {
     const lease = this.#leases.get(id);
     if (lease !== undefined) lease.shortened = true;
   }
@@ -275,9 +275,9 @@ export class LeaseExpiry {
   revoked(id: LeaseId): void {
     this.#leases.delete(id);
     // Heap entries of revoked leases are removed lazily. Rebuild the heap when they outnumber the live ones.
-    if (this.#wakes.size <= 2 * this.#leases.size + 64) return;
-    this.#wakes = new Heap(wakesBefore);
-    for (const lease of this.#leases.values()) this.#wakes.push({ atMillis: lease.expiryMillis, lease });
+    if (this.#checks.size <= 2 * this.#leases.size + 64) return;
+    this.#checks = new Heap(isEarlier);
+    for (const lease of this.#leases.values()) this.#checks.push({ atMillis: lease.expiryMillis, lease });
   }
 
   /**
@@ -286,17 +286,17 @@ export class LeaseExpiry {
    */
   expired(nowMillis: number, max: number): LeaseId[] {
     const ids: LeaseId[] = [];
-    const seen: Timed[] = [];
+    const seen: TrackedLease[] = [];
     while (ids.length < max) {
-      const wake = this.#wakes.peek();
-      if (wake === undefined || wake.atMillis > nowMillis) break;
-      this.#wakes.pop();
-      const lease = wake.lease;
+      const check = this.#checks.peek();
+      if (check === undefined || check.atMillis > nowMillis) break;
+      this.#checks.pop();
+      const lease = check.lease;
       if (this.#leases.get(lease.id) !== lease) continue;
       seen.push(lease);
       if (lease.expiryMillis <= nowMillis) ids.push(lease.id);
     }
-    for (const lease of seen) this.#wakes.push({ atMillis: lease.expiryMillis, lease });
+    for (const lease of seen) this.#checks.push({ atMillis: lease.expiryMillis, lease });
     return ids.toSorted(compareIds);
   }
 
@@ -320,13 +320,13 @@ export class LeaseExpiry {
     return leases.toSorted((a, b) => expiryOf(a) - expiryOf(b));
   }
 
-  #start(lease: Timed): void {
+  #start(lease: TrackedLease): void {
     this.#leases.set(lease.id, lease);
-    this.#wakes.push({ atMillis: lease.expiryMillis, lease });
+    this.#checks.push({ atMillis: lease.expiryMillis, lease });
   }
 }
 
-function wakesBefore(a: Wake, b: Wake): boolean {
+function isEarlier(a: ExpiryCheck, b: ExpiryCheck): boolean {
   return a.atMillis !== b.atMillis ? a.atMillis < b.atMillis : a.lease.id < b.lease.id;
 }
 

@@ -55,7 +55,7 @@ export class RecordCache {
     }
     if (run === undefined) return undefined;
     run.isUsed = true;
-    return run.record(run.placeOf(history, 0));
+    return run.record(run.indexOf(history, 0));
   }
 
   /**
@@ -65,12 +65,12 @@ export class RecordCache {
   add(history: KeyHistory, record: Uint8Array): Uint8Array {
     const size = record.length + overheadBytes;
     if (size > this.#bytesMax / 4) return record;
-    const kept = record.slice();
-    history.record = kept;
+    const copy = record.slice();
+    history.record = copy;
     history.recordUsed = false;
     this.#recordBytes += size;
     if (this.bytes > this.#bytesMax) this.#evict();
-    return kept;
+    return copy;
   }
 
   /**
@@ -88,7 +88,7 @@ export class RecordCache {
       return note;
     }
     if (note === tooLong || (to - leaf.from) * runPartMin < leaf.values.length) return undefined;
-    const run = this.#makeRun(leaf.values, read);
+    const run = this.#buildRun(leaf.values, read);
     leaf.note = run ?? tooLong;
     return run;
   }
@@ -106,7 +106,7 @@ export class RecordCache {
     }
   }
 
-  #makeRun(
+  #buildRun(
     histories: readonly KeyHistory[],
     read: (history: KeyHistory) => Uint8Array,
   ): RecordRun | undefined {
@@ -115,27 +115,27 @@ export class RecordCache {
       const history = histories[i]!;
       const { run, record } = history;
       if (run === undefined) builder.addRecord(record ?? read(history));
-      else builder.addFrom(run, run.placeOf(history, i));
+      else builder.addFrom(run, run.indexOf(history, i));
       if (builder.length > Math.min(runBytesMax, this.#bytesMax / 4)) return undefined;
     }
-    const made = builder.finishRun(histories.slice());
+    const built = builder.finishRun(histories.slice());
     for (const history of histories) {
       this.drop(history);
-      history.run = made;
+      history.run = built;
     }
-    this.#runs.add(made);
-    this.#runBytes += sizeOf(made);
+    this.#runs.add(built);
+    this.#runBytes += sizeOf(built);
     if (this.bytes > this.#bytesMax) this.#evict();
-    return made;
+    return built;
   }
 
   #leaveRun(history: KeyHistory, run: RecordRun): void {
     history.run = undefined;
     run.referrers--;
-    if (run.referrers === 0) this.#forgetRun(run);
+    if (run.referrers === 0) this.#removeRun(run);
   }
 
-  #forgetRun(run: RecordRun): void {
+  #removeRun(run: RecordRun): void {
     this.#runs.delete(run);
     this.#runBytes -= sizeOf(run);
     run.release();
@@ -158,7 +158,7 @@ export class RecordCache {
         continue;
       }
       for (const history of run.histories) if (history.run === run) history.run = undefined;
-      this.#forgetRun(run);
+      this.#removeRun(run);
     }
   }
 

@@ -57,7 +57,7 @@ export class RecordRun {
   }
 
   /** Returns the index of a history's record, trying `guess` first. */
-  placeOf(history: KeyHistory, guess: number): number {
+  indexOf(history: KeyHistory, guess: number): number {
     return this.histories[guess] === history ? guess : this.histories.indexOf(history);
   }
 }

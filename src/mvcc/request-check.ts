@@ -59,8 +59,8 @@ function checkOps(txn: TxnRequest, opsMax: number): MvccErrorCode | undefined {
   }
   for (const branch of [txn.success, txn.failure]) {
     for (const op of branch) {
-      const refusal = checkOp(op, opsMax - ops);
-      if (refusal !== undefined) return refusal;
+      const invalid = checkOp(op, opsMax - ops);
+      if (invalid !== undefined) return invalid;
     }
   }
   return undefined;

@@ -2,7 +2,7 @@ import { assert, must } from '../base/assert.ts';
 import { emptyBytes } from '../base/bytes.ts';
 import { err, ok, type Result } from '../base/result.ts';
 import type { Backend, BackendView } from './backend.ts';
-import { holdsFor } from './compare.ts';
+import { evaluateCompare } from './compare.ts';
 import { Compaction } from './compaction.ts';
 import { HashKvRun, type KvHash } from './hash-kv.ts';
 import { type KeyHistory, KeyIndex } from './key-index.ts';
@@ -460,12 +460,12 @@ export class Store {
   #compare(compare: Compare): boolean {
     if (isSingleKey(compare)) {
       const history = this.#index.get(compare.key);
-      return holdsFor(compare, history?.exists === true ? history : undefined, this.#valueOf);
+      return evaluateCompare(compare, history?.exists === true ? history : undefined, this.#valueOf);
     }
     const cursor = this.#index.existing(compare.key, endOf(compare));
-    if (!cursor.next()) return holdsFor(compare, undefined, this.#valueOf);
+    if (!cursor.next()) return evaluateCompare(compare, undefined, this.#valueOf);
     do {
-      if (!holdsFor(compare, cursor.value, this.#valueOf)) return false;
+      if (!evaluateCompare(compare, cursor.value, this.#valueOf)) return false;
     } while (cursor.next());
     return true;
   }

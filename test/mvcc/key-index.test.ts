@@ -31,7 +31,7 @@ it('knows its changes, however many of the oldest are forgotten', () => {
           const last = changes.findLastIndex((change) => change.main === main);
           const gone = changes.slice(0, changes[last]!.tombstone ? last + 1 : last);
           changes = changes.filter((change) => !gone.includes(change));
-          expect(history.forgetBefore(main, main + 1)).toEqual(gone.map(({ main, sub }) => ({ main, sub })));
+          expect(history.compactBefore(main, main + 1)).toEqual(gone.map(({ main, sub }) => ({ main, sub })));
         }
         expect(history.length).toBe(changes.length);
         for (const [i, { main, sub, tombstone }] of changes.entries()) {

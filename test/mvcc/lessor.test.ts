@@ -82,7 +82,7 @@ describe('LeaseExpiry', () => {
     expiry.checkpointsDue(300_000);
     expect(expiry.takeShortened(id(1))).toBe(true);
     expect(expiry.takeShortened(id(1))).toBe(false);
-    expiry.stillShortened(id(1));
+    expiry.restoreShortened(id(1));
     expect(expiry.takeShortened(id(1))).toBe(true);
     expiry.promote([{ id: id(2), ttlSeconds: 600, remainingTtlSeconds: 5 }], 0, 0);
     expect(expiry.takeShortened(id(2))).toBe(true);

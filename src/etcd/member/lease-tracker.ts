@@ -106,7 +106,7 @@ export class LeaseTracker {
       try {
         await this.#options.checkpoint([{ id, remainingTtlSeconds: 0 }]);
       } catch (error) {
-        this.#expiry.stillShortened(id);
+        this.#expiry.restoreShortened(id);
         throw error;
       }
       if (!this.#leading) throw noLeaderError();

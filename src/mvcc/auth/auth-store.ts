@@ -67,8 +67,8 @@ export class AuthStore {
   readonly #backend: Backend;
   readonly #users = new Map<string, User>();
   readonly #roles = new Map<string, Role>();
-  readonly #userNumbers = new Numbers();
-  readonly #roleNumbers = new Numbers();
+  readonly #userNumbers = new NameNumbers();
+  readonly #roleNumbers = new NameNumbers();
   /** A cache of merged permissions by user. Entries are dropped when the user or a role changes. */
   readonly #merged = new Map<string, MergedPermissions>();
   #enabled = false;
@@ -83,12 +83,12 @@ export class AuthStore {
     for (const [name, value] of backend.values(userPrefix)) {
       const user = decodeUser(value);
       this.#users.set(user.name, user);
-      this.#userNumbers.taken(user.name, Number(name.slice(userPrefix.length)));
+      this.#userNumbers.restore(user.name, Number(name.slice(userPrefix.length)));
     }
     for (const [name, value] of backend.values(rolePrefix)) {
       const role = decodeRole(value);
       this.#roles.set(role.name, role);
-      this.#roleNumbers.taken(role.name, Number(name.slice(rolePrefix.length)));
+      this.#roleNumbers.restore(role.name, Number(name.slice(rolePrefix.length)));
     }
     const state = backend.value(stateName);
     if (state !== undefined) this.#readState(state);
@@ -133,8 +133,8 @@ export class AuthStore {
   /** Applies the request of the committed log entry at `index`. */
   apply(request: AuthRequest, index: number): Result<AuthResponse, AuthErrorCode> {
     if (request.type === 'authenticate') return this.#authenticate(request.name, request.tokenPrefix, index);
-    const refusal = this.#change(request);
-    return refusal === undefined ? ok(noToken) : err(refusal);
+    const denied = this.#change(request);
+    return denied === undefined ? ok(noToken) : err(denied);
   }
 
   /**
@@ -163,8 +163,8 @@ export class AuthStore {
   checkLeaseKeys(id: LeaseId, info: AuthInfo | undefined, leases: LeaseKeys): AuthErrorCode | undefined {
     if (!this.#enabled) return undefined;
     for (const key of leases.leaseKeys(id) ?? []) {
-      const refusal = this.checkRead({ key }, info);
-      if (refusal !== undefined) return refusal;
+      const denied = this.checkRead({ key }, info);
+      if (denied !== undefined) return denied;
     }
     return undefined;
   }
@@ -181,15 +181,15 @@ export class AuthStore {
 
   /** Checks that the caller may read a user. Every user may read itself. */
   checkUserGet(name: string, info: AuthInfo | undefined): AuthErrorCode | undefined {
-    const refusal = this.checkAdmin(info);
-    return refusal !== undefined && name === info?.username ? undefined : refusal;
+    const denied = this.checkAdmin(info);
+    return denied !== undefined && name === info?.username ? undefined : denied;
   }
 
   /** Checks that the caller may read a role. Every user may read its own roles. */
   checkRoleGet(name: string, info: AuthInfo | undefined): AuthErrorCode | undefined {
-    const refusal = this.checkAdmin(info);
+    const denied = this.checkAdmin(info);
     const roles = info === undefined ? undefined : this.#users.get(info.username)?.roles;
-    return refusal !== undefined && roles?.includes(name) === true ? undefined : refusal;
+    return denied !== undefined && roles?.includes(name) === true ? undefined : denied;
   }
 
   /** Returns the caller's permissions, for checking the parts of a request one by one. */
@@ -201,13 +201,17 @@ export class AuthStore {
     };
   }
 
-  #checkRange(range: KeyRange, info: AuthInfo | undefined, way: 'read' | 'write'): AuthErrorCode | undefined {
+  #checkRange(
+    range: KeyRange,
+    info: AuthInfo | undefined,
+    access: 'read' | 'write',
+  ): AuthErrorCode | undefined {
     if (info === undefined || info.authRevision === 0) return 'user-name-empty';
     if (info.authRevision < this.#revision) return 'auth-revision-old';
     const user = this.#users.get(info.username);
     if (user === undefined) return 'permission-denied';
     if (user.roles.includes(rootName)) return undefined;
-    return this.#mergedOf(user)[way].covers(range) ? undefined : 'permission-denied';
+    return this.#mergedOf(user)[access].covers(range) ? undefined : 'permission-denied';
   }
 
   #checkAdmin(info: AuthInfo | undefined): AuthErrorCode | undefined {
@@ -359,7 +363,7 @@ export class AuthStore {
     if (permission.key === '' || endOf(permission) <= permission.key) return 'auth-management-invalid';
     const role = this.#roles.get(name);
     if (role === undefined) return 'role-not-found';
-    this.#putRole({ name, permissions: granted(role.permissions, permission) });
+    this.#putRole({ name, permissions: withPermission(role.permissions, permission) });
     this.#merged.clear();
     this.#changed();
     return undefined;
@@ -426,10 +430,10 @@ const writer = new ProtoWriter();
  * Assigns small numbers to user or role names. Backend keys use the numbers, because names can be any text of
  * any length.
  */
-class Numbers {
+class NameNumbers {
   readonly #numbers = new Map<string, number>();
 
-  taken(name: string, number: number): void {
+  restore(name: string, number: number): void {
     this.#numbers.set(name, number);
   }
 
@@ -456,7 +460,7 @@ class Numbers {
  * Returns `permissions` with `added`. As in etcd, it replaces an entry with the same range only if that is
  * the first entry for its key. The same range can therefore appear twice, and revoking it removes both.
  */
-function granted(permissions: readonly Permission[], added: Permission): Permission[] {
+function withPermission(permissions: readonly Permission[], added: Permission): Permission[] {
   const at = permissions.findIndex(({ key }) => key >= added.key);
   const found = permissions[at];
   if (found !== undefined && found.key === added.key && found.rangeEnd === added.rangeEnd) {

@@ -54,72 +54,84 @@ export type GuardedRequest =
  */
 export function checkPermissions(
   request: GuardedRequest,
-  may: Permissions,
+  permissions: Permissions,
   leases: LeaseKeys,
 ): AuthErrorCode | undefined {
   switch (request.type) {
     case 'put':
-      return checkPut(request.request, may, leases);
+      return checkPut(request.request, permissions, leases);
     case 'delete-range':
-      return checkDeleteRange(request.request, may);
+      return checkDeleteRange(request.request, permissions);
     case 'txn':
-      return checkTxn(request.request, may, leases);
+      return checkTxn(request.request, permissions, leases);
     case 'lease-revoke':
-      return checkLease(request.id, may, leases);
+      return checkLease(request.id, permissions, leases);
     case 'auth':
       // The caller of Authenticate has no identity yet.
-      return request.request.type === 'authenticate' ? undefined : may.admin();
+      return request.request.type === 'authenticate' ? undefined : permissions.admin();
     default:
       return undefined;
   }
 }
 
 /** Authorizes the compares and the operations of both branches, before a branch is chosen. */
-export function checkTxn(txn: TxnRequest, may: Permissions, leases: LeaseKeys): AuthErrorCode | undefined {
+export function checkTxn(
+  txn: TxnRequest,
+  permissions: Permissions,
+  leases: LeaseKeys,
+): AuthErrorCode | undefined {
   for (const compare of txn.compare) {
-    const refusal = may.read(compare);
-    if (refusal !== undefined) return refusal;
+    const denied = permissions.read(compare);
+    if (denied !== undefined) return denied;
   }
   for (const op of [...txn.success, ...txn.failure]) {
-    const refusal = checkOp(op, may, leases);
-    if (refusal !== undefined) return refusal;
+    const denied = checkOp(op, permissions, leases);
+    if (denied !== undefined) return denied;
   }
   return undefined;
 }
 
 /** Revoking a lease, or attaching a key to it, requires write permission for all of its keys. */
-export function checkLease(id: LeaseId, may: Permissions, leases: LeaseKeys): AuthErrorCode | undefined {
+export function checkLease(
+  id: LeaseId,
+  permissions: Permissions,
+  leases: LeaseKeys,
+): AuthErrorCode | undefined {
   const keys = id === noLease ? undefined : leases.leaseKeys(id);
-  if (keys === undefined || may.admin() === undefined) return undefined;
+  if (keys === undefined || permissions.admin() === undefined) return undefined;
   for (const key of keys) {
-    const refusal = may.write({ key });
-    if (refusal !== undefined) return refusal;
+    const denied = permissions.write({ key });
+    if (denied !== undefined) return denied;
   }
   return undefined;
 }
 
-function checkOp(op: RequestOp, may: Permissions, leases: LeaseKeys): AuthErrorCode | undefined {
+function checkOp(op: RequestOp, permissions: Permissions, leases: LeaseKeys): AuthErrorCode | undefined {
   switch (op.type) {
     case 'range':
-      return may.read(op.request);
+      return permissions.read(op.request);
     case 'put':
-      return checkPut(op.request, may, leases);
+      return checkPut(op.request, permissions, leases);
     case 'delete-range':
-      return checkDeleteRange(op.request, may);
+      return checkDeleteRange(op.request, permissions);
     case 'txn':
-      return checkTxn(op.request, may, leases);
+      return checkTxn(op.request, permissions, leases);
   }
 }
 
-function checkPut(request: PutRequest, may: Permissions, leases: LeaseKeys): AuthErrorCode | undefined {
+function checkPut(
+  request: PutRequest,
+  permissions: Permissions,
+  leases: LeaseKeys,
+): AuthErrorCode | undefined {
   return (
-    may.write({ key: request.key }) ??
-    checkLease(request.lease ?? noLease, may, leases) ??
-    (request.prevKv === true ? may.read({ key: request.key }) : undefined)
+    permissions.write({ key: request.key }) ??
+    checkLease(request.lease ?? noLease, permissions, leases) ??
+    (request.prevKv === true ? permissions.read({ key: request.key }) : undefined)
   );
 }
 
-function checkDeleteRange(request: DeleteRangeRequest, may: Permissions): AuthErrorCode | undefined {
+function checkDeleteRange(request: DeleteRangeRequest, permissions: Permissions): AuthErrorCode | undefined {
   const range = isSingleKey(request) ? { key: request.key } : request;
-  return may.write(range) ?? (request.prevKv === true ? may.read(range) : undefined);
+  return permissions.write(range) ?? (request.prevKv === true ? permissions.read(range) : undefined);
 }
