@@ -177,28 +177,28 @@ export class Store {
    * Reads a range, in key order unless `sort` is set. Errors: key-not-provided, compacted, future-revision.
    */
   range(request: RangeRequest): Result<RangeResponse, MvccError> {
-    const refusal = checkRange(request) ?? this.#checkRevision(request.revision ?? 0);
-    return refusal === undefined ? ok(this.#range(request)) : err({ code: refusal });
+    const errorCode = checkRange(request) ?? this.#checkRevision(request.revision ?? 0);
+    return errorCode === undefined ? ok(this.#range(request)) : err({ code: errorCode });
   }
 
   /** Like `range`, but returns the encoded KeyValues without decoding them. Callers must not modify them. */
   rangeRecords(request: RangeRequest): Result<RangeRecords, MvccError> {
-    const refusal = checkRange(request) ?? this.#checkRevision(request.revision ?? 0);
-    return refusal === undefined ? ok(this.#rangeRecords(request)) : err({ code: refusal });
+    const errorCode = checkRange(request) ?? this.#checkRevision(request.revision ?? 0);
+    return errorCode === undefined ? ok(this.#rangeRecords(request)) : err({ code: errorCode });
   }
 
   /**
    * Like `rangeRecords`, for large results. Returns runs of records that can be sent with no work per key.
    */
   rangeRuns(request: RangeRequest): Result<RangeRuns, MvccError> {
-    const refusal = checkRange(request) ?? this.#checkRevision(request.revision ?? 0);
-    return refusal === undefined ? ok(this.#rangeRuns(request)) : err({ code: refusal });
+    const errorCode = checkRange(request) ?? this.#checkRevision(request.revision ?? 0);
+    return errorCode === undefined ? ok(this.#rangeRuns(request)) : err({ code: errorCode });
   }
 
   /** Puts a key. Errors: key-not-provided, value-provided, lease-provided, key-not-found, lease-not-found. */
   put(request: PutRequest): Result<PutResponse, MvccError> {
-    const refusal = checkPut(request) ?? this.#checkPutLease(request) ?? this.#checkPutKey(request);
-    if (refusal !== undefined) return err({ code: refusal });
+    const errorCode = checkPut(request) ?? this.#checkPutLease(request) ?? this.#checkPutKey(request);
+    if (errorCode !== undefined) return err({ code: errorCode });
     const response = this.#put(request);
     this.#end();
     return ok(response);
@@ -206,8 +206,8 @@ export class Store {
 
   /** Deletes the keys in a range, in one revision. Errors: key-not-provided. */
   deleteRange(request: DeleteRangeRequest): Result<DeleteRangeResponse, MvccError> {
-    const refusal = checkDeleteRange(request);
-    if (refusal !== undefined) return err({ code: refusal });
+    const errorCode = checkDeleteRange(request);
+    if (errorCode !== undefined) return err({ code: errorCode });
     const response = this.#deleteRange(request);
     this.#end();
     return ok(response);
@@ -222,12 +222,12 @@ export class Store {
   txn(request: TxnRequest): Result<TxnResponse, MvccError> {
     // The operation limit is enforced before proposing. Members may have different limits, but must agree
     // here.
-    let refusal = checkTxn(request, Infinity);
-    if (refusal !== undefined) return err({ code: refusal });
+    let errorCode = checkTxn(request, Infinity);
+    if (errorCode !== undefined) return err({ code: errorCode });
     const path: boolean[] = [];
     this.#choosePath(request, path);
-    refusal = this.#checkRun(request, path);
-    if (refusal !== undefined) return err({ code: refusal });
+    errorCode = this.#checkOperations(request, path);
+    if (errorCode !== undefined) return err({ code: errorCode });
     this.#totals.txns++;
     const response = this.#txn(request, path.values());
     this.#end();
@@ -299,10 +299,10 @@ export class Store {
    * future-revision.
    */
   hash(atRevision = 0): Result<string, MvccError> {
-    const refusal = this.#checkRevision(atRevision);
-    if (refusal !== undefined) return err({ code: refusal });
+    const errorCode = this.#checkRevision(atRevision);
+    if (errorCode !== undefined) return err({ code: errorCode });
     if (atRevision <= 0 || atRevision === this.#revision)
-      return ok(formatHash(this.#keepHash(), this.#revision));
+      return ok(formatHash(this.#currentHashSum(), this.#revision));
     return ok(formatHash(this.#hashAt(atRevision), atRevision));
   }
 
@@ -311,10 +311,10 @@ export class Store {
    * nothing. The caller steps the run to its end and closes it. Errors: compacted, future-revision.
    */
   hashKv(atRevision = 0, view: BackendView = this.#backend.view()): Result<HashKvRun, MvccError> {
-    const refusal = this.#checkRevision(atRevision);
-    if (refusal !== undefined) {
+    const errorCode = this.#checkRevision(atRevision);
+    if (errorCode !== undefined) {
       view.close();
-      return err({ code: refusal });
+      return err({ code: errorCode });
     }
     const hashed = atRevision === 0 ? this.#revision : atRevision;
     return ok(new HashKvRun(view, this.#index, hashed, this.#compaction.revision));
@@ -419,7 +419,7 @@ export class Store {
    * The revision that a current read sees. Inside a transaction that has changed something, it is the
    * transaction's own.
    */
-  get #now(): number {
+  get #readRevision(): number {
     return this.#changes.length > 0 ? this.#revision + 1 : this.#revision;
   }
 
@@ -471,15 +471,15 @@ export class Store {
   }
 
   /** Validates the operations that will run: first all puts and then all reads, as etcd does. */
-  #checkRun(txn: TxnRequest, path: readonly boolean[]): MvccErrorCode | undefined {
+  #checkOperations(txn: TxnRequest, path: readonly boolean[]): MvccErrorCode | undefined {
     const deleted: DeleteRangeRequest[] = [];
-    const refusal = this.#firstRefusal(txn, path.values(), (op) => {
+    const errorCode = this.#firstError(txn, path.values(), (op) => {
       if (op.type === 'delete-range') deleted.push(op.request);
       if (op.type !== 'put') return undefined;
       return this.#checkPutKey(op.request, deleted) ?? this.#checkPutLease(op.request);
     });
-    if (refusal !== undefined) return refusal;
-    return this.#firstRefusal(txn, path.values(), (op) => {
+    if (errorCode !== undefined) return errorCode;
+    return this.#firstError(txn, path.values(), (op) => {
       if (op.type !== 'range') return undefined;
       const at = op.request.revision ?? 0;
       // Only inside a transaction, etcd takes a negative revision literally. It is compacted, except for -1
@@ -488,15 +488,15 @@ export class Store {
     });
   }
 
-  #firstRefusal(
+  #firstError(
     txn: TxnRequest,
     path: IterableIterator<boolean>,
     check: (op: RequestOp) => MvccErrorCode | undefined,
   ): MvccErrorCode | undefined {
     const succeeded = path.next().value as boolean;
     for (const op of succeeded ? txn.success : txn.failure) {
-      const refusal = op.type === 'txn' ? this.#firstRefusal(op.request, path, check) : check(op);
-      if (refusal !== undefined) return refusal;
+      const errorCode = op.type === 'txn' ? this.#firstError(op.request, path, check) : check(op);
+      if (errorCode !== undefined) return errorCode;
     }
     return undefined;
   }
@@ -568,8 +568,8 @@ export class Store {
   }
 
   #rangeRuns(request: RangeRequest): RangeRuns {
-    const main = (request.revision ?? 0) > 0 ? request.revision! : this.#now;
-    const isNewest = main === this.#now && !isSingleKey(request);
+    const main = (request.revision ?? 0) > 0 ? request.revision! : this.#readRevision;
+    const isNewest = main === this.#readRevision && !isSingleKey(request);
     if (!isNewest || !isPlain(request) || request.keysOnly === true || request.countOnly === true) {
       return asRuns(this.#rangeRecords(request));
     }
@@ -585,7 +585,7 @@ export class Store {
       const { values, from } = leaf;
       const to = Math.min(leaf.to, from + limit - kvCount);
       const bytes =
-        this.#cache.run(leaf, to, this.#readNewest)?.part(from, to) ?? this.#joined(values, from, to);
+        this.#cache.run(leaf, to, this.#readNewest)?.part(from, to) ?? this.#joinRecords(values, from, to);
       runs.push(bytes);
       length += bytes.length;
       kvCount += to - from;
@@ -596,7 +596,7 @@ export class Store {
   }
 
   /** Joins records [from, to) of a leaf without caching the result. */
-  #joined(histories: readonly KeyHistory[], from: number, to: number): Uint8Array {
+  #joinRecords(histories: readonly KeyHistory[], from: number, to: number): Uint8Array {
     const builder = new RunBuilder();
     for (let i = from; i < to; i++) builder.addRecord(this.#record(histories[i]!, histories[i]!.length - 1));
     return builder.finish();
@@ -604,7 +604,7 @@ export class Store {
 
   /** Visits the first `wanted` kvs of the range in key order, and returns the total number in the range. */
   #visit(request: RangeRequest, wanted: number, visit: (history: KeyHistory, at: number) => void): number {
-    const main = (request.revision ?? 0) > 0 ? request.revision! : this.#now;
+    const main = (request.revision ?? 0) > 0 ? request.revision! : this.#readRevision;
     if (isSingleKey(request)) {
       const history = this.#index.get(request.key);
       const at = history === undefined ? -1 : history.at(main);
@@ -614,7 +614,7 @@ export class Store {
     }
     const end = endOf(request);
     let count = 0;
-    if (main === this.#now) {
+    if (main === this.#readRevision) {
       const cursor = this.#index.existing(request.key, end);
       while (count < wanted && cursor.next()) {
         const history = cursor.value;
@@ -749,7 +749,7 @@ export class Store {
    * Returns the current hash sum, and maintains it from now on. It is computed lazily, because few stores
    * need it and a large one takes seconds to read.
    */
-  #keepHash(): number {
+  #currentHashSum(): number {
     if (this.#hashSum !== undefined) return this.#hashSum;
     let sum = 0;
     const cursor = this.#index.existing('', unboundedEnd);

@@ -68,7 +68,7 @@ export interface RangeRequest extends KeyRange {
   readonly minCreateRevision?: number;
   readonly maxCreateRevision?: number;
   /** An error found while decoding. Validation reports it later, so that errors keep etcd's precedence. */
-  readonly flaw?: MvccErrorCode;
+  readonly decodeError?: MvccErrorCode;
 }
 
 export interface RangeResponse {

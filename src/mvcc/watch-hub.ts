@@ -34,7 +34,7 @@ type Phase = 'synced' | 'unsynced' | 'paused' | 'ended';
 /**
  * The empty list from which all pending lists start, so that watchers with the same events share one list.
  */
-const nothing = new SharedList<StoreEvent>();
+const noEvents = new SharedList<StoreEvent>();
 
 class HubWatcher implements Watcher {
   readonly from: Key;
@@ -52,7 +52,7 @@ class HubWatcher implements Watcher {
    */
   next: number;
   /** The events of the delivery in progress. */
-  pending: SharedList<StoreEvent> = nothing;
+  pending: SharedList<StoreEvent> = noEvents;
 
   constructor(hub: WatchHub, request: StoreWatchRequest, sink: WatchSink, next: number) {
     // etcd treats an empty key as the smallest key.
@@ -161,7 +161,7 @@ export class WatchHub {
   remove(watcher: HubWatcher): void {
     this.#leave(watcher);
     watcher.phase = 'ended';
-    watcher.pending = nothing;
+    watcher.pending = noEvents;
   }
 
   /** Stops delivering to `watcher`. After it resumes, it catches up from the backend. */
@@ -281,7 +281,7 @@ export class WatchHub {
     group.visit(change.key, (watcher) => {
       if (watcher.next < from || change.main < watcher.next) return;
       if (change.tombstone ? watcher.noDelete : watcher.noPut) return;
-      if (watcher.pending === nothing) this.#touched.push(watcher);
+      if (watcher.pending === noEvents) this.#touched.push(watcher);
       plain ??= new StoreEvent(
         change.main,
         volatile ? change.record.slice() : change.record,
@@ -307,10 +307,10 @@ export class WatchHub {
   #deliver(): void {
     const touched = this.#touched;
     this.#touched = [];
-    nothing.forgetContinuations();
+    noEvents.forgetContinuations();
     for (const watcher of touched) {
       const { items } = watcher.pending;
-      watcher.pending = nothing;
+      watcher.pending = noEvents;
       // The list is empty if an earlier sink has cancelled this watcher.
       if (items.length > 0) watcher.sink.events(items, items[items.length - 1]!.modRevision as Revision);
     }

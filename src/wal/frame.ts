@@ -44,7 +44,7 @@ const frameHeaderBytes = 16;
 const recordHeaderBytes = 16;
 const two32 = 2 ** 32;
 /** Larger frames get a temporary buffer of their own. */
-const keptBufferBytesMax = 4 * 1024 * 1024;
+const reusedBufferBytesMax = 4 * 1024 * 1024;
 
 /** Returns the encoded size of a record. */
 export function recordBytes(record: WalAppend): number {
@@ -65,7 +65,7 @@ export class FrameEncoder {
     let frameBytes = frameHeaderBytes;
     for (const record of records) frameBytes += recordBytes(record);
     assert(offset + frameBytes < two32, 'segment must be smaller than 4 GiB');
-    const { buffer, view } = this.#room(frameBytes);
+    const { buffer, view } = this.#bufferFor(frameBytes);
     view.setUint32(0, frameBytes - frameHeaderBytes, true);
     view.setUint32(8, previousCrc, true);
     view.setUint32(12, offset, true);
@@ -89,11 +89,11 @@ export class FrameEncoder {
     return { bytes, crc, end: offset + frameBytes };
   }
 
-  #room(bytes: number): { readonly buffer: Uint8Array; readonly view: DataView } {
+  #bufferFor(bytes: number): { readonly buffer: Uint8Array; readonly view: DataView } {
     if (bytes > this.#buffer.length) {
-      const buffer = new Uint8Array(Math.max(bytes, Math.min(2 * bytes, keptBufferBytesMax)));
+      const buffer = new Uint8Array(Math.max(bytes, Math.min(2 * bytes, reusedBufferBytesMax)));
       const view = new DataView(buffer.buffer);
-      if (bytes > keptBufferBytesMax) return { buffer, view };
+      if (bytes > reusedBufferBytesMax) return { buffer, view };
       this.#buffer = buffer;
       this.#view = view;
     }

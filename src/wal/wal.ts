@@ -287,7 +287,7 @@ export class Wal {
       const frame = this.#encoder.encode(records, tail.offset, tail.crc);
       this.#faults.reach('wal.append.before-write');
       await tail.file.write(tail.offset, frame.bytes);
-      if (frame.end >= tail.allocated) await this.#allocateBehind(frame.end);
+      if (frame.end >= tail.allocated) await this.#allocateAfter(frame.end);
       this.#faults.reach('wal.append.before-sync');
       await tail.file.sync();
       this.#faults.reach('wal.append.after-sync');
@@ -297,7 +297,7 @@ export class Wal {
     }
   }
 
-  async #allocateBehind(end: number): Promise<void> {
+  async #allocateAfter(end: number): Promise<void> {
     const allocated = Math.max(end, Math.min(end + this.#preallocateBytes, this.#segmentBytes));
     await writeZeros(this.#tail.file, end, allocated);
     this.#tail.allocated = allocated;

@@ -33,7 +33,7 @@ export type RangeCall = RangeRequest & {
 };
 
 /** Substitutes for an empty or unknown operation, so that it fails with the same error as in etcd. */
-const emptyOp: RequestOp = { type: 'range', request: { key: '', flaw: 'key-not-found' } };
+const emptyOp: RequestOp = { type: 'range', request: { key: '', decodeError: 'key-not-found' } };
 
 const sortOrders = ['none', 'ascend', 'descend'] as const;
 const sortTargets = ['key', 'version', 'create', 'mod', 'value'] as const;
@@ -117,7 +117,7 @@ function readRange(reader: ProtoReader): RangeCall {
     maxModRevision,
     minCreateRevision,
     maxCreateRevision,
-    ...(invalidSort && key !== '' && { flaw: 'invalid-sort' }),
+    ...(invalidSort && key !== '' && { decodeError: 'invalid-sort' }),
     ...(sorted &&
       !invalidSort && {
         sort: { target: sortTarget, order: sortOrders[order]! },

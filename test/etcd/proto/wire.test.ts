@@ -59,7 +59,9 @@ function holdsFor<T extends object>(type: MessageType<T>, through: (bytes: Uint8
 
 function holdsEmptyOp({ success, failure }: TxnRequest): boolean {
   return [...success, ...failure].some((op) =>
-    op.type === 'txn' ? holdsEmptyOp(op.request) : op.type === 'range' && op.request.flaw === 'key-not-found',
+    op.type === 'txn'
+      ? holdsEmptyOp(op.request)
+      : op.type === 'range' && op.request.decodeError === 'key-not-found',
   );
 }
 
