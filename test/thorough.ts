@@ -1,7 +1,7 @@
-/** Of suites that would take long `npm test` plays a share, always the same; `npm run test:thorough` plays all. */
+/** `npm test` runs a fixed sample of the slow suites. `npm run test:thorough` runs all their cases. */
 export const isThorough = process.env['DRYDOCK_THOROUGH'] !== undefined;
 
-/** All of them, or one of every `stride`. */
+/** Returns every `stride`-th case, or all cases in thorough mode. */
 export function shareOf<T>(cases: readonly T[], stride: number): readonly T[] {
   return isThorough ? cases : cases.filter((_, index) => index % stride === 0);
 }

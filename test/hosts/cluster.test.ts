@@ -22,7 +22,7 @@ import type { Output, TestHost } from '../../sim/live/test-hosts/test-host.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 
 const greeter = `require('node:http').createServer((_, answer) => answer.end('welcome')).listen(8080)`;
-/** Asks for a Service by its name, each time anew, and prints as JSON what it hears. */
+/** Requests a Service by name over a new connection every 100 ms, and prints each result as JSON. */
 const knocker = `
   const { get } = require('node:http');
   const knock = () => {
@@ -33,10 +33,13 @@ const knocker = `
   };
   knock();`;
 
-/** What is promised is 3 s, and printed; of a machine that is busy with other tests less is asked. */
+/**
+ * The documented bound is 3 s. The test prints the actual gap, and allows more because other tests load the
+ * machine.
+ */
 const gapMillisMax = 10_000;
 
-/** Five machines, `drydock server` on three and `drydock agent` on two: what docs/hosts.md promises, done to them. */
+/** Runs three servers and two agents on five hosts. The tests are consecutive steps on one cluster. */
 describe('a cluster of five hosts', requires('test-hosts'), () => {
   let hosts: TestHosts;
   let cluster: TestCluster;
@@ -99,7 +102,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
       client.read(`/api/v1/namespaces/${namespace}/pods/${name}/log?tailLines=1`);
     const hear = (guest: string, stranger: string): Promise<number> =>
       eventually(`guest hears ${guest}, stranger ${stranger}`, 15_000, async () => {
-        // The guest last: what it hears is no older than the stranger's silence.
+        // Read the guest's log last, so that its result is no older than the stranger's.
         return (await heardBy('stranger')) === stranger && (await heardBy('guest')) === guest;
       });
     await client.resource(services).create(
@@ -217,7 +220,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     });
     const own = a1.pathOf('/var/lib/drydock/agent/pki/host');
     await cluster.processOf(a1).stop();
-    // As a crash leaves them that came between the two.
+    // Simulate a crash between writing the new key and installing its certificate.
     writeFileSync(`${own}.key`, key);
     writeFileSync(`${own}.crt.next`, old);
     await cluster.startAgent(a1, false);

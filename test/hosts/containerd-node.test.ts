@@ -21,7 +21,7 @@ const image = 'drydock.test/shell:1';
 const namespace = 'default';
 const millisMax = 60_000;
 
-/** docs/containerd.md, done on a host. */
+/** Follows the documented containerd setup on a test host. */
 describe(what, { ...requires('test-hosts', 'containerd'), timeout: 3 * millisMax }, () => {
   let hosts: TestHosts;
   let node: TestHost;
@@ -49,7 +49,7 @@ describe(what, { ...requires('test-hosts', 'containerd'), timeout: 3 * millisMax
         volumes: [{ name: 'site', configMap: { name: 'site' } }],
       },
     });
-  /** What a new pod hears when it asks the Service by its name. */
+  /** Requests the Service by name from a new pod, and returns the response body. */
   const visit = async (name: string): Promise<string | undefined> => {
     await run(name, 'until busybox wget -qO /dev/termination-log http://web/; do sleep 1; done');
     await eventually(

@@ -19,16 +19,19 @@ import { drydock, eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { isThorough } from '../thorough.ts';
 
-/** What a real machine refuses and a simulated one takes: test/sim/any-object.test.ts cannot see these. As a hostPath one is made: /run is the host’s own. */
+/**
+ * Strings that a real kernel rejects and the simulator accepts, so test/sim/any-object.test.ts cannot cover
+ * them. One of them may be created as a hostPath, so it is below /run, which is private to the test host.
+ */
 const oddWords = ['a\0b', `/run/€ \ud800%\n'"$(false)\\`, 'x'.repeat(140_000)];
-/** Where words go straight to a system call; `npm run test:thorough` tries all. */
+/** Fields whose values go directly to a system call. `npm run test:thorough` tries all fields. */
 const usualPlaces = /env\.0\.value|readinessProbe|livenessProbe|postStart\.exec\.command\.1/;
 const podsAtOnce = 8;
-/** In which a pod starts and is probed, unless it is refused. */
+/** Enough time for a valid pod to start and be probed. */
 const lifeMillis = 4000;
 const usualSpec: unknown = parse(readFileSync(new URL('odd-pod.yaml', import.meta.url), 'utf8'));
 
-/** `value` with each of its texts in turn replaced by each odd word. */
+/** Returns copies of `value` in which one string at a time is replaced by each odd string. */
 function variantsOf(value: unknown, place: string): readonly unknown[] {
   if (typeof value === 'string') return isThorough || usualPlaces.test(place) ? oddWords : [];
   if (typeof value !== 'object' || value === null) return [];

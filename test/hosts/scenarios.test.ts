@@ -15,7 +15,9 @@ function scenario(name: string): Scenario {
   return parsed.value;
 }
 
-/** [scenario, what must have been done]: `npm run soak -- scenarios --real` plays them all. */
+/**
+ * Scenarios with the steps and faults that must occur. `npm run soak -- scenarios --real` runs all scenarios.
+ */
 const stories = [
   ['leader-partition', { steps: { cut: 1, scale: 1, heal: 1 } }],
   ['host-reboot', { steps: { crash: 2, restart: 2 }, faults: { crash: 1, 'crash-silent': 1 } }],

@@ -12,20 +12,26 @@ import { findTool } from '../tools.ts';
 const what = 'streams into a pod, with people who are slow or leave';
 const binary = findTool('kubectl');
 
-/** 80 and, for the pod alone, 81 echo; 82 reads nothing and hangs up. */
+/**
+ * Ports 80 and 81 echo, and 81 listens only on the pod's loopback. Port 82 reads nothing and closes the
+ * connection.
+ */
 const servers = `
 const serve = (port, host, talk) => net.createServer({ allowHalfOpen: true }, (s) => talk(s.on('error', () => {}))).listen(port, host);
 serve(80, '0.0.0.0', (s) => s.pipe(s));
 serve(81, '127.0.0.1', (s) => s.pipe(s));
 serve(82, '0.0.0.0', (s) => setTimeout(() => s.destroy(), 700));`;
 
-/** Sends so many bytes to a port, and says how many came back. */
+/** Sends a number of bytes to a port, and prints how many came back. */
 const visitor = `
 const [port, length] = process.argv.slice(1).map(Number);
 let heard = 0;
 net.connect(port, '127.0.0.1').on('data', (b) => (heard += b.length)).on('error', () => {}).on('close', () => console.log(heard)).end(Buffer.alloc(length));`;
 
-/** Writes until nothing has been taken for a while, so that every buffer on the way is full when it ends; notes how much that was. */
+/**
+ * Writes until its output has blocked for 300 ms, so that every buffer on the path is full when it exits.
+ * Records the number of bytes in /tmp/sent.
+ */
 const filler = `
 process.stdout;
 let sent = 0;
@@ -45,7 +51,7 @@ describe(what, { ...requires('test-hosts', 'kubectl'), timeout: 90_000 }, () => 
   const visit = async (port: number, length: number): Promise<number> =>
     Number((await server.run('timeout', ['20', 'node', '-e', visitor, `${port}`, `${length}`])).stdout);
 
-  /** Connections that a process of the host still holds, with this port at either end. */
+  /** Returns the connections with this port at either end that a process on the host still has open. */
   async function held(host: TestHost, port: number): Promise<readonly string[]> {
     const { stdout } = await host.run('ss', ['-Htnp', `sport = ${port} or dport = ${port}`]);
     return stdout.split('\n').filter((line) => line.includes('users:'));

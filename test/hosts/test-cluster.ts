@@ -5,7 +5,7 @@ import type { ApiClient } from '../../src/client/api-client.ts';
 import { configMaps } from '../../src/client/resources.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 
-/** The cluster of this checkout's build on test hosts, with a door to each of its servers. */
+/** A cluster on test hosts, with a forwarded local port for the API of each server. */
 export class TestCluster extends HostedCluster {
   readonly #doors = new Map<TestHost, number>();
 
@@ -14,24 +14,24 @@ export class TestCluster extends HostedCluster {
     super({ first, drydock: program });
   }
 
-  /** Starts the first server, or one more; resolves when it serves. Again on a host where it was: starts it as after a reboot. */
+  /** Starts or joins a server and waits until it is ready. On a host that already had one, restarts it. */
   async startServer(host: TestHost): Promise<void> {
     await this.launchServer(host).ready;
     if (!this.#doors.has(host)) this.#doors.set(host, await host.door(apiPort));
   }
 
-  /** Resolves when its node has registered. */
+  /** Starts an agent and waits until its node has registered. */
   async startAgent(host: TestHost, isNew = true): Promise<void> {
     await this.launchAgent(host, isNew).ready;
   }
 
-  /** The administrator's, through the doors of these servers. */
+  /** Returns an administrator's client that connects to these servers. */
   client(...servers: readonly TestHost[]): ApiClient {
     return this.clientAt(servers.map((host) => ({ host: '127.0.0.1', port: must(this.#doors.get(host)) })));
   }
 }
 
-/** Somebody who writes all the time, each object once, and remembers what was acknowledged. */
+/** A client that creates ConfigMaps continuously, and records which ones were acknowledged. */
 export class Writer {
   readonly acknowledged: string[] = [];
   readonly #client: ApiClient;
@@ -54,7 +54,10 @@ export class Writer {
     }
   }
 
-  /** Ends it; resolves with the longest time without an acknowledged write, and what of them is lost. */
+  /**
+   * Stops writing. Returns the longest gap between acknowledged writes, and the acknowledged writes that are
+   * missing.
+   */
   async stop(): Promise<{ readonly gapMillis: number; readonly lost: readonly string[] }> {
     this.#stopped = true;
     await this.#done;
@@ -78,7 +81,7 @@ export class Writer {
         this.#gapMillis = Math.max(this.#gapMillis, performance.now() - lastMillis);
         lastMillis = performance.now();
       } catch {
-        // Whether it was done is not known: the next one has another name.
+        // The outcome is unknown, so the next write uses another name.
       }
       await new Promise((resume) => setTimeout(resume, 5));
     }

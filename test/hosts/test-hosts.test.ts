@@ -10,7 +10,7 @@ import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { requires } from '../requirements.ts';
 
-/** Prints every datagram that reaches port 7000, and answers who connects to it. */
+/** Prints every datagram that reaches port 7000, and responds to TCP connections on it. */
 const ear = `
   const socket = require('node:dgram').createSocket('udp4');
   socket.on('message', (message) => console.log(String(message)));
@@ -34,7 +34,7 @@ describe('test hosts', requires('test-hosts'), () => {
     await program.says('listens');
     ears.set(host, program);
   };
-  /** How many of `count` datagrams arrive. */
+  /** Sends `count` datagrams and returns how many arrive. */
   const hears = async (to: TestHost, from: TestHost, count = 1): Promise<number> => {
     const word = `word-${++words}.`;
     await from.run('bash', [
@@ -85,7 +85,7 @@ describe('test hosts', requires('test-hosts'), () => {
     await hosts.partition(h3);
     expect([await hears(h3, h1), await hears(h2, h3), await hears(h2, h1)]).toEqual([0, 0, 1]);
     await hosts.heal();
-    // Who looked for a neighbour in vain looks again only a second later.
+    // The kernel retries a failed neighbour lookup only after a second.
     await eventually(
       'both to hear again',
       10_000,

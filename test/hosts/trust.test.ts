@@ -53,7 +53,7 @@ describe('trust between hosts', { ...requires('test-hosts'), timeout: 3 * millis
   };
   const podNamed = (name: string) => client.resource(pods).get(name, namespace);
   const podCidrOf = async (name: string) => (await client.resource(nodes).get(name)).spec.podCIDR!;
-  /** The server's host reaches the pod at an address of the node's pod CIDR. */
+  /** Waits until the server's host reaches the pod at an address in the node's pod CIDR. */
   const expectReachable = (pod: string, node: string) =>
     eventually(`${pod} is reachable`, millisMax, async () => {
       const prefix = (await podCidrOf(node)).replace(/0\/24$/, '');
