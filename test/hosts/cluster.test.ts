@@ -72,7 +72,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
 
   afterAll(() => hosts.close(), 30_000);
 
-  it('grows host by host, each with one command', async () => {
+  it('grows host by host, with one command on each', async () => {
     await measured('first server serves', () => cluster.startServer(h1));
     await measured('second server joins', () => cluster.startServer(h2));
     await measured('third server joins', () => cluster.startServer(h3));
@@ -86,7 +86,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     expect(items.map(({ spec }) => spec.podCIDR).toSorted()).toEqual(['10.244.0.0/24', '10.244.1.0/24']);
   }, 90_000);
 
-  it('leads pods to each other from host to host, through a Service, as far as a NetworkPolicy lets them', async () => {
+  it('routes pod traffic between hosts through a Service, and enforces a NetworkPolicy', async () => {
     const namespace = 'default';
     const programs = { host: greeter, guest: knocker, stranger: knocker };
     const policy = {
@@ -101,7 +101,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     const heardBy = (name: string): Promise<unknown> =>
       client.read(`/api/v1/namespaces/${namespace}/pods/${name}/log?tailLines=1`);
     const hear = (guest: string, stranger: string): Promise<number> =>
-      eventually(`guest hears ${guest}, stranger ${stranger}`, 15_000, async () => {
+      eventually(`the guest gets ${guest} and the stranger ${stranger}`, 15_000, async () => {
         // Read the guest's log last, so that its result is no older than the stranger's.
         return (await heardBy('stranger')) === stranger && (await heardBy('guest')) === guest;
       });
@@ -126,9 +126,9 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
         namespace,
       );
     }
-    await measured('pods of two hosts talk', () => hear('welcome', 'welcome'));
+    await measured('pods on two hosts communicate', () => hear('welcome', 'welcome'));
     await client.resource(networkPolicies).create(policy, namespace);
-    await measured('a NetworkPolicy counts', () => hear('welcome', 'silence'));
+    await measured('a NetworkPolicy takes effect', () => hear('welcome', 'silence'));
     await client.resource(networkPolicies).delete(policy.metadata.name, { namespace });
     await hear('welcome', 'welcome');
     for (const name of Object.keys(programs))
@@ -137,7 +137,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
 
   const kubectl = findTool('kubectl');
   it(
-    'reaches a node behind a firewall by the tunnel that its agent holds open',
+    'reaches a node behind a firewall through its agent’s tunnel',
     requires('kubectl'),
     async () => {
       const flags = ['--kubeconfig', '/var/lib/drydock/server/kubeconfig'];
@@ -179,7 +179,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     60_000,
   );
 
-  it('applies what is put into the manifests of a server', async () => {
+  it('applies a file added to a server’s manifests directory', async () => {
     const input = '{apiVersion: v1, kind: ConfigMap, metadata: {name: dropped-in}}';
     await h2.run('tee', ['/var/lib/drydock/server/manifests/dropped-in.yaml'], { input });
     await eventually('it is applied', 20_000, async () => {
@@ -188,7 +188,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     });
   });
 
-  it('makes a token, and takes it back', async () => {
+  it('creates and deletes a token', async () => {
     const { stdout } = await cluster.run(h3, 'token', 'create');
     const [, token = '', id = ''] = /--token ((\w+)\.\S+)/.exec(stdout) ?? [];
     expect((await cluster.run(h1, 'token', 'list')).stdout).toContain(id);
@@ -205,7 +205,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     expect(stdout).toMatch(/^ok +clock of /m);
   });
 
-  it('renews the certificate of a node that is near its end', async () => {
+  it('renews a node certificate that is about to expire', async () => {
     const sign = certificateSignerOf(await loadAuthority(h1.pathOf('/var/lib/drydock/server/pki')));
     const { request, key } = await requestCertificate({
       commonName: `system:node:${a1.name}`,
@@ -228,7 +228,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     expect(readFileSync(`${own}.crt`, 'utf8')).not.toBe(old);
   });
 
-  it('starts a server that crashed between a new key and its certificate', async () => {
+  it('starts a server that crashed between writing a new key and installing its certificate', async () => {
     const own = h1.pathOf('/var/lib/drydock/server/pki/kube-scheduler/host.crt');
     await cluster.processOf(h1).stop();
     renameSync(own, `${own}.next`);
@@ -236,7 +236,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     expect(readFileSync(own, 'utf8')).toContain('CERTIFICATE');
   });
 
-  it('lets nobody in without the right token, and says why', async () => {
+  it('rejects a join with an invalid token, and reports the reason', async () => {
     const join = (token: string, ...args: readonly string[]): Promise<Output> =>
       cluster.run(a1, ...args, '--data-dir', '/var/lib/other', '--token', token);
     const [id, secret, pin] = cluster.token('agent').split('.') as [string, string, string];
@@ -255,7 +255,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     ]);
   }, 30_000);
 
-  it('goes on when a server loses power, loses nothing, and takes it back', async () => {
+  it('loses no write when a server loses power, and lets it rejoin', async () => {
     const writer = new Writer(cluster.client(h1, h2, h3), 'crash');
     await writer.progress(20);
     await h1.crash();
@@ -269,7 +269,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     expect(gapMillis).toBeLessThan(gapMillisMax);
   }, 40_000);
 
-  it('goes on when a server is cut off, wholly or one way', async () => {
+  it('keeps accepting writes during full and one-way partitions', async () => {
     const writer = new Writer(cluster.client(h2, h3), 'cut');
     await writer.progress(20);
     await hosts.partition(h1);
@@ -283,7 +283,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     expect(lost).toEqual([]);
   }, 60_000);
 
-  it('is upgraded server by server, with new certificates, while clients write', async () => {
+  it('restarts its servers one at a time with new certificates, under writes', async () => {
     const writer = new Writer(cluster.client(h1, h2, h3), 'upgrade');
     await writer.progress(20);
     for (const host of [h1, h2, h3]) {
@@ -300,7 +300,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     expect(servers.map(({ role }) => role).toSorted()).toEqual(['follower', 'follower', 'leader']);
   }, 60_000);
 
-  it('runs the pods of a lost host elsewhere', async () => {
+  it('reschedules the pods of a lost host', async () => {
     const labels = { app: 'sleeper' };
     const containers = [{ name: 'sleeper', image: 'host', command: ['sleep', '3600'] }];
     await client.resource(replicationControllers).create(
@@ -323,7 +323,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     expect(millis).toBeLessThan(20_000);
   }, 60_000);
 
-  it('leaves a host as it was', async () => {
+  it('uninstalls an agent without leaving anything on its host', async () => {
     const state = async (): Promise<string> => {
       const found = await a1.run('sh', [
         '-c',
@@ -337,7 +337,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     expect(await state()).toBe('eth0\nlo\n10.77.0.0/24 dev eth0 proto kernel scope link src 10.77.0.14 \n');
   }, 30_000);
 
-  it('loses servers for good, and begins anew from a snapshot', async () => {
+  it('removes a server permanently, and restores from a snapshot', async () => {
     const snapshot = '/var/lib/monday.snapshot';
     expect(await cluster.run(h1, 'snapshot', 'save', snapshot)).toMatchObject({ code: 0, stderr: '' });
     expect(await cluster.run(h1, 'server', 'remove', 'h3')).toMatchObject({ code: 0, stderr: '' });

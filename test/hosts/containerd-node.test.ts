@@ -53,7 +53,7 @@ describe(what, { ...requires('test-hosts', 'containerd'), timeout: 3 * millisMax
   const visit = async (name: string): Promise<string | undefined> => {
     await run(name, 'until busybox wget -qO /dev/termination-log http://web/; do sleep 1; done');
     await eventually(
-      `${name} has ended`,
+      `${name} has succeeded`,
       millisMax,
       async () => (await podNamed(name)).status?.phase === 'Succeeded',
     );
@@ -81,7 +81,7 @@ describe(what, { ...requires('test-hosts', 'containerd'), timeout: 3 * millisMax
     await containerd?.stop();
   }, millisMax);
 
-  it('gives them volumes, probes, names and Services', async () => {
+  it('provides volumes, probes, DNS and Services', async () => {
     await client.resource(configMaps).create({
       apiVersion: 'v1',
       kind: 'ConfigMap',
@@ -113,7 +113,7 @@ describe(what, { ...requires('test-hosts', 'containerd'), timeout: 3 * millisMax
     await forward.stop();
   });
 
-  it('resizes one as far as the node has room', async () => {
+  it('resizes a pod if the node has capacity', async () => {
     const resize = (cpu: string) => {
       const containers = [{ name: 'main', resources: { requests: { cpu }, limits: { cpu } } }];
       return client
@@ -123,15 +123,15 @@ describe(what, { ...requires('test-hosts', 'containerd'), timeout: 3 * millisMax
     const isPending = async () =>
       (await podNamed('web')).status!.conditions!.some(({ type }) => type === 'PodResizePending');
     await resize('4096');
-    await eventually('it cannot be', millisMax, isPending);
+    await eventually('the resize is pending', millisMax, isPending);
     await resize('700m');
-    await eventually('it is done', millisMax, async () => !(await isPending()));
+    await eventually('the resize is complete', millisMax, async () => !(await isPending()));
     expect((await podNamed('web')).status?.containerStatuses).toMatchObject([
       { resources: { limits: { cpu: '700m' } } },
     ]);
   });
 
-  it('finds them again after kill -9', async () => {
+  it('adopts its containers after kill -9', async () => {
     const containerID = (await podNamed('web')).status?.containerStatuses?.[0]?.containerID;
     expect(containerID).toMatch(/^containerd:/);
     await cluster.processOf(node).stop('SIGKILL');
@@ -150,7 +150,7 @@ describe(what, { ...requires('test-hosts', 'containerd'), timeout: 3 * millisMax
     expect(stdout).toMatch(/^ExecStart=.* "--runtime" "containerd"/m);
   });
 
-  it('leaves none at the bridge when they are deleted', async () => {
+  it('removes the bridge ports of deleted pods', async () => {
     const atBridge = async () => (await node.run('bridge', ['link'])).stdout;
     expect(await atBridge()).not.toBe('');
     for (const name of ['web', 'first', 'second']) await client.resource(pods).delete(name, { namespace });

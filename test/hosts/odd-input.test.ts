@@ -42,7 +42,7 @@ function variantsOf(value: unknown, place: string): readonly unknown[] {
   );
 }
 
-describe('neither server nor agent ends for', requires('test-hosts'), () => {
+describe('the server and the agent survive', requires('test-hosts'), () => {
   let hosts: TestHosts;
   let server: TestHost;
   let agent: TestHost;
@@ -75,7 +75,7 @@ describe('neither server nor agent ends for', requires('test-hosts'), () => {
     await cluster.launchAgent(agent).ready;
     door = { host: '127.0.0.1', port: await server.door(apiPort) };
     client = cluster.clientAt([door], 20_000).resource(pods);
-    await eventually('a pod is taken', 30_000, () => create('usual', usualSpec).then(() => true));
+    await eventually('a pod is accepted', 30_000, () => create('usual', usualSpec).then(() => true));
     await eventually(
       'it runs',
       60_000,
@@ -101,18 +101,18 @@ describe('neither server nor agent ends for', requires('test-hosts'), () => {
     expect((await ask(method, path.replace('NODE', agent.name))).status).toBe(status);
   });
 
-  it('a warning that is not ASCII, or long', async () => {
+  it('a warning that is long or not ASCII', async () => {
     const body = JSON.stringify({ metadata: { name: 'a' }, '€\x7f': 1, ['x'.repeat(20_000)]: 1 });
     const { headers } = await ask('POST', '/api/v1/namespaces/default/configmaps', body);
     expect(Buffer.from(headers['warning'] ?? '', 'latin1').toString()).toContain('unknown field \\"€');
   });
 
-  it('a folder among the manifests', async () => {
+  it('a directory in the manifests directory', async () => {
     mkdirSync(server.pathOf('/var/lib/drydock/server/manifests/a.yaml'));
     await cluster.processOf(server).says('a.yaml: it is a folder');
   });
 
-  it('odd words in a pod', { timeout: 600_000 }, async () => {
+  it('odd strings in a pod', { timeout: 600_000 }, async () => {
     await inParallel([...variantsOf(usualSpec, 'spec').entries()], podsAtOnce, async ([index, spec]) => {
       try {
         await create(`odd-${index}`, spec);
@@ -124,7 +124,7 @@ describe('neither server nor agent ends for', requires('test-hosts'), () => {
       await client.delete(`odd-${index}`, { namespace: 'default' });
     });
     await eventually(
-      'the agent has ended them all',
+      'the agent has terminated all of them',
       90_000,
       async () => (await client.list()).items.length === 1,
     );

@@ -25,7 +25,7 @@ const stories = [
 
 describe('a scenario on test hosts', requires('test-hosts'), () => {
   for (const [name, done] of shareOf(stories, 2)) {
-    it(`${name} keeps every promise`, async () => {
+    it(`${name} passes every checker`, async () => {
       const said: string[] = [];
       const report = await playForReal(scenario(name), {
         seed: 1,

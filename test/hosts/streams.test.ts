@@ -9,7 +9,7 @@ import { drydock, eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 
-const what = 'streams into a pod, with people who are slow or leave';
+const what = 'streams to a pod with slow or disconnecting clients';
 const binary = findTool('kubectl');
 
 /**
@@ -73,7 +73,7 @@ describe(what, { ...requires('test-hosts', 'kubectl'), timeout: 90_000 }, () => 
       metadata,
       spec: { nodeName: agent.name, containers },
     } as const;
-    await eventually('a pod is taken', 30_000, () =>
+    await eventually('a pod is accepted', 30_000, () =>
       client
         .resource(pods)
         .create(pod)
@@ -109,7 +109,7 @@ describe(what, { ...requires('test-hosts', 'kubectl'), timeout: 90_000 }, () => 
         });
     }, 60_000);
 
-    it('loses nothing of what a program wrote before its end', async () => {
+    it('delivers all output that a program wrote before it exited', async () => {
       const hasEnded = `${kubectl} exec it -- sh -c 'until [ -s /tmp/sent ]; do sleep 0.1; done; cat /tmp/sent; rm /tmp/sent' </dev/null`;
       const said = await shell(
         `${kubectl} exec it -- node -e '${filler}' | { ${hasEnded}; echo; sleep 1; wc -c; }`,
@@ -119,20 +119,20 @@ describe(what, { ...requires('test-hosts', 'kubectl'), timeout: 90_000 }, () => 
       expect(heard).toBe(sent);
     });
 
-    it('ends a program whose reader is behind, and leaves', async () => {
+    it('terminates a program whose slow reader disconnects', async () => {
       expect(await shell(`${kubectl} exec it -- yes | { read word; echo $word; sleep 1; }`)).toBe('y');
       const names = `${kubectl} exec it -- sh -c 'cat /proc/[0-9]*/comm'`;
       await vi.waitFor(async () => expect(await shell(names)).not.toContain('yes'), 10_000);
     });
 
-    it('tells the end of a program that has not read its input', async () => {
+    it('reports the exit of a program that has not read its input', async () => {
       expect(await shell(`${kubectl} exec -i it -- sh -c 'sleep 1; exit 7' </dev/zero; echo $?`)).toBe('7');
     });
 
     it('forwards a port that only the pod itself can reach', () =>
       forwarding(async () => expect(await visit(9081, 1_000_000)).toBe(1_000_000)));
 
-    it('goes on forwarding after a server has hung up on an upload', () =>
+    it('keeps forwarding after a server has closed the connection during an upload', () =>
       forwarding(async () => {
         await visit(9082, 30_000_000);
         expect(await visit(9080, 1_000_000)).toBe(1_000_000);

@@ -49,7 +49,8 @@ export class Writer {
     const goal = this.acknowledged.length + count;
     const until = performance.now() + millisMax;
     while (this.acknowledged.length < goal) {
-      if (performance.now() > until) throw new Error(`no ${count} writes within ${millisMax} ms`);
+      if (performance.now() > until)
+        throw new Error(`${count} writes were not acknowledged within ${millisMax} ms`);
       await new Promise((resume) => setTimeout(resume, 10));
     }
   }

@@ -63,7 +63,7 @@ describe('test hosts', requires('test-hosts'), () => {
     expect([group, disk].filter((path) => existsSync(path))).toEqual([]);
   });
 
-  it('has a name, processes, cgroups and a disk of its own', async () => {
+  it('have their own hostname, processes, cgroups and disk', async () => {
     const script =
       'hostname; ps -e -o pid= | head -1; cat /proc/self/cgroup | grep -vc ":/$"; echo kept > /var/lib/note';
     const { stdout } = await h2.run('bash', ['-c', script]);
@@ -72,12 +72,12 @@ describe('test hosts', requires('test-hosts'), () => {
     expect(existsSync(h1.pathOf('/var/lib/note'))).toBe(false);
   });
 
-  it('has its own /dev/shm', async () => {
+  it('have their own /dev/shm', async () => {
     expect((await h2.run('sh', ['-c', 'touch /dev/shm/note; ls /dev/shm'])).stdout).toBe('note\n');
     expect((await h1.run('ls', ['/dev/shm'])).stdout).toBe('');
   });
 
-  it('cuts one way, and both', async () => {
+  it('can be partitioned in one direction or both', async () => {
     expect(await hears(h2, h1)).toBe(1);
     await hosts.cutOneWay(h1, h2);
     expect([await hears(h2, h1), await hears(h1, h2), await hears(h3, h1)]).toEqual([0, 1, 1]);
@@ -87,13 +87,13 @@ describe('test hosts', requires('test-hosts'), () => {
     await hosts.heal();
     // The kernel retries a failed neighbour lookup only after a second.
     await eventually(
-      'both to hear again',
+      'both links to recover',
       10_000,
       async () => (await hears(h3, h1)) + (await hears(h2, h3)) === 2,
     );
   });
 
-  it('loses some of what is sent', async () => {
+  it('can lose a share of their packets', async () => {
     await hosts.lose(hosts.waysOf([h3]), 50);
     const arrived = await hears(h3, h1, 100);
     await hosts.heal();
@@ -101,7 +101,7 @@ describe('test hosts', requires('test-hosts'), () => {
     expect(arrived).toBeLessThan(80);
   });
 
-  it('loses its processes in a crash and keeps its disk', async () => {
+  it('lose their processes in a crash and keep their disks', async () => {
     writeFileSync(h3.pathOf('/var/lib/note'), 'before');
     const read = async (): Promise<string[]> =>
       (
@@ -120,7 +120,7 @@ describe('test hosts', requires('test-hosts'), () => {
     expect((await h3.run('ls', ['/run'])).stdout).toBe('');
   });
 
-  it('has a door from outside, which no fault of the network shuts', async () => {
+  it('have forwarded ports that network faults do not affect', async () => {
     const port = await h1.door(7000);
     await hosts.partition(h1);
     const said = await new Promise((resolve) => {
