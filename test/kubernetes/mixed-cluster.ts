@@ -22,9 +22,9 @@ export type Part =
   | 'kube-proxy';
 
 export interface Mixture {
-  /** The others are Kubernetes' own. */
+  /** The components that drydock provides. The others are upstream's. */
   readonly ours: readonly Part[];
-  /** In which the parts speak to the API server. */
+  /** The content type that the components use with the API server. */
   readonly contentType: string;
 }
 
@@ -32,7 +32,10 @@ export const shellImage = 'drydock.test/shell:1';
 const podCidr = '10.244.0.0/24';
 const startMillisMax = 90_000;
 
-/** A kubelet sets these for the whole kernel, which test hosts share with the machine: it is shown files that say what it wants. */
+/**
+ * A kubelet sets these sysctls for the whole kernel, which test hosts share with the machine. Files with the
+ * expected values are mounted over them, so that it changes nothing.
+ */
 const kernelSettings = {
   'vm/overcommit_memory': 1,
   'vm/panic_on_oom': 0,
@@ -42,7 +45,10 @@ const kernelSettings = {
   'kernel/keys/root_maxbytes': 25_000_000,
 };
 
-/** A cluster on one test host, part by part drydock's or Kubernetes'. Each part has the name and the rights that kubeadm gives it. */
+/**
+ * A cluster on one test host that mixes drydock and upstream components. Each has the identity and
+ * permissions that kubeadm gives it.
+ */
 export class MixedCluster {
   readonly #directory = mkdtempSync(join(tmpdir(), 'drydock-mixed-'));
   readonly #host: TestHost;
@@ -55,7 +61,7 @@ export class MixedCluster {
     this.#mixture = mixture;
   }
 
-  /** Resolves when its node is Ready, and pods can be made. */
+  /** Starts the cluster, and waits until its node is Ready and pods can be created. */
   async start(): Promise<void> {
     await this.#writeIdentities();
     await this.#startControlPlane();
@@ -64,17 +70,20 @@ export class MixedCluster {
     await this.says(/default/, 'get', 'serviceaccounts');
   }
 
-  /** The end of what each part has printed. */
+  /** The end of each component's output. */
   get logs(): string {
     return [...this.#processes].map(([part, { output }]) => `── ${part}\n${output.slice(-4000)}`).join('\n');
   }
 
-  /** What kubectl prints. @throws its complaint */
+  /** Runs kubectl and returns its standard output. Throws with its standard error if it fails. */
   kubectl(...args: readonly string[]): Promise<string> {
     return this.#run(must(findTool('kubectl')), this.#asAdmin(args));
   }
 
-  /** What a script prints that has client-node as `k8s`, and the administrator's `config`. @throws its complaint */
+  /**
+   * Runs a script that has client-node as `k8s` and the administrator's `config`, and returns its standard
+   * output. Throws if it fails.
+   */
   withClientNode(script: string): Promise<string> {
     const library = JSON.stringify(createRequire(import.meta.url).resolve('@kubernetes/client-node'));
     const begin = `import * as k8s from ${library}; const config = new k8s.KubeConfig(); config.loadFromFile(process.argv[1]);`;
@@ -86,12 +95,12 @@ export class MixedCluster {
     ]);
   }
 
-  /** A kubectl that goes on. */
+  /** Starts a long-running kubectl command. */
   startKubectl(...args: readonly string[]): HostProcess {
     return this.#host.start(must(findTool('kubectl')), this.#asAdmin(args));
   }
 
-  /** Asks until kubectl prints that. */
+  /** Repeats a kubectl command until its output matches. */
   async says(wanted: RegExp, ...args: readonly string[]): Promise<void> {
     await eventually(`kubectl ${args.join(' ')} says ${wanted}`, startMillisMax, async () => {
       const said = await this.kubectl(...args);
@@ -100,7 +109,7 @@ export class MixedCluster {
     });
   }
 
-  /** After its host has ended. */
+  /** Cleans up. The host must have been stopped. */
   async close(): Promise<void> {
     await this.#containerd?.stop();
     rmSync(this.#directory, { recursive: true, force: true });
@@ -164,7 +173,7 @@ export class MixedCluster {
       const file = this.#write(setting.replaceAll('/', '.'), `${value}\n`);
       await this.#run('mount', ['--bind', file, `/proc/sys/${setting}`]);
     }
-    // Without a route to a Service's address no packet gets as far as the rules.
+    // Without a route to the Service addresses, no packet reaches the nftables rules.
     await this.#run('ip', ['route', 'add', '10.96.0.0/16', 'dev', 'eth0']);
     const containerd = (this.#containerd = await Containerd.start(this.#host));
     await containerd.importShell(shellImage);
@@ -186,7 +195,7 @@ export class MixedCluster {
       oomScoreAdj: 0,
       resolvConf: '',
       nodeStatusUpdateFrequency: '1s',
-      // The machine's disk may be as full as it likes.
+      // Disable disk-based eviction and image collection, because the machine's disk may be nearly full.
       evictionHard: { 'memory.available': '1Mi' },
       imageGCHighThresholdPercent: 100,
     };

@@ -1,12 +1,12 @@
 /**
- * test/kubernetes: Kubernetes' own programs, in the place of drydock's and beside them.
+ * test/kubernetes runs the upstream Kubernetes components in place of drydock's, and compares the two.
  *
- * They are those of `.ci/fetch-kubernetes` and never those of the PATH: what is expected of them holds for that release.
+ * The programs come from `.ci/fetch-kubernetes` and never from the PATH, because the expectations hold for
+ * that release.
  *
- * Invariants
- *   K1  Nothing of Kubernetes is patched or wrapped: each program gets flags and files, as on any host.
- *   K2  What changes a machine (kubelet, kube-proxy) runs on a test host.
- *   K3  A difference from drydock fails a test, unless it is written down with its reason.
+ * - No upstream program is patched or wrapped. Each gets only flags and files, as on any host.
+ * - Programs that modify a machine (kubelet, kube-proxy) run on a test host.
+ * - Any difference from drydock fails a test, unless it is listed with its reason.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -14,7 +14,10 @@ import { createInterface } from 'node:readline';
 
 import { commandOf, type ApiServerProcess, type Flavour } from '../e2e/apiserver-process.ts';
 
-/** Kubernetes' `kube-NAME` or `drydock NAME` as the only one of its kind before `server`, with all rights. */
+/**
+ * Starts the upstream `kube-NAME` or `drydock NAME` against `server`, as an administrator and without leader
+ * election.
+ */
 export function startComponent(
   flavour: Flavour,
   name: 'scheduler' | 'controller-manager',

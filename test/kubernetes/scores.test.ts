@@ -17,19 +17,22 @@ import { startComponent } from './programs.ts';
 const seeds = Array.from({ length: isThorough ? 30 : 1 }, (_, index) => index + 1);
 const nodeCount = 20;
 const podCount = 100;
-/** Older pods leave, so that the cluster never fills up. */
+/** Older pods are deleted, so that the cluster never fills up. */
 const placedMax = 15;
 
-/** 1.34 scores how even a node is with the pod; 1.36, how much more even than without. */
+/**
+ * This plugin is not compared: 1.34 scores a node's balance with the pod, and 1.36 scores the improvement in
+ * balance.
+ */
 const ofAnotherFormula = 'NodeResourcesBalancedAllocation';
 
-/** What a scheduler found for a pod: the nodes that suit it, and `node plugin score` wherever that is more than 0. */
+/** A scheduler's results for a pod: the feasible nodes, and `node plugin score` for each score above 0. */
 interface Findings {
   readonly nodes: Set<string>;
   readonly scores: Set<string>;
 }
 
-/** A line of kube-scheduler's log, as far as it is read. */
+/** The relevant fields of a line in kube-scheduler's log. */
 interface Line {
   readonly pod?: { readonly name: string };
   readonly node?: string | { readonly name: string };
@@ -91,14 +94,17 @@ describe('the real kube-scheduler', requires('kubernetes'), () => {
   );
 });
 
-/** Nodes, a second namespace and a Service: on the server, and in the cache that is returned. */
+/**
+ * Creates nodes, a second namespace and a Service on the server, and returns a scheduler cache with the same
+ * objects.
+ */
 async function furnish(server: ApiServerProcess, seed: number): Promise<SchedulerCache> {
   const cache = new SchedulerCache();
   for (const [index, make] of fc
     .sample(unnamedNode, { seed, numRuns: nodeCount, unbiased: true })
     .entries()) {
     const { metadata, spec, status } = make(`node-${index}`);
-    // Of an image kube-scheduler keeps the size that it heard first, from whichever node.
+    // All images get one size, because kube-scheduler uses the first size that any node reports for an image.
     const images = status?.images?.map((image) => ({ ...image, sizeBytes: 700_000_000 }));
     const node = {
       metadata: { ...metadata, resourceVersion: '' },
@@ -119,7 +125,7 @@ async function furnish(server: ApiServerProcess, seed: number): Promise<Schedule
   return cache;
 }
 
-/** Makes random pods one after the other; what is no valid pod is drawn anew. */
+/** Creates random pods one at a time, and skips those that the server rejects as invalid. */
 async function* validPods(server: ApiServerProcess, seed: number): AsyncGenerator<Pod> {
   const complete = (prefix: string) => (container: Container, index: number) => {
     const requests = container.resources?.requests;
@@ -159,7 +165,7 @@ function findingsIn(lines: readonly Line[]): Findings {
 function findingsOf(decision: Decision): Findings {
   const { scores = [], parts = [] } = decision.type === 'scheduled' ? (decision.explanation ?? {}) : {};
   const lines = scores.flatMap(({ node }, index) =>
-    // Where there is no choice kube-scheduler does not score.
+    // kube-scheduler does not score if only one node is feasible.
     parts.map(({ plugin, weight, scores: given }) => ({
       node,
       plugin,

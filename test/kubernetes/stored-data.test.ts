@@ -87,7 +87,7 @@ describe('one store, two API servers', requires('kubernetes'), () => {
   );
 });
 
-/** Servers look after the status of some kinds themselves. */
+/** Drops the status of kinds whose status the API server maintains itself. */
 function lastingPart(object: JsonMap): unknown {
   return /^(APIService|FlowSchema|CustomResourceDefinition)$/.test(String(object['kind']))
     ? [object['apiVersion'], object['spec']]

@@ -7,7 +7,7 @@ import { requires } from '../../requirements.ts';
 import { compare, type Difference } from './comparison.ts';
 import { unexplained } from './known-differences.ts';
 
-/** Off in 1.34, and how drydock always is. */
+/** Feature gates that are off in 1.34 and always on in drydock. */
 const features =
   `ContainerRestartRules DRAConsumableCapacity DRADeviceBindingConditions DRADeviceTaints DRAExtendedResource
   DRAPartitionableDevices DeploymentReplicaSetTerminatingReplicas EnvFiles HPAConfigurableTolerance HostnameOverride ImageVolume
@@ -23,7 +23,7 @@ describe('a real kube-apiserver answers the same', requires('kubernetes'), () =>
   const counts = { asked: 0, equal: 0, opposite: 0 };
 
   beforeAll(async () => {
-    // With these plugins an answer would depend on when a cache hears of an earlier specimen.
+    // With these plugins, a response would depend on when a cache observes an earlier specimen.
     const flags = ['--disable-admission-plugins=ServiceAccount,ResourceQuota,LimitRanger'];
     const gates = `--feature-gates=${features.map((name) => `${name}=true`).join(',')}`;
     ours = await ApiServerProcess.start({ flags });

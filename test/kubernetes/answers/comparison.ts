@@ -15,7 +15,9 @@ export interface Difference {
   readonly ours: readonly string[];
 }
 
-/** Servers write the status of these themselves, a moment after they are made: what it says in the end. */
+/**
+ * The servers set the status of these kinds shortly after creation. Each pattern matches the final status.
+ */
 const settled: Readonly<Record<string, RegExp>> = {
   APIService: /"Available"/,
   CustomResourceDefinition: /InitialNamesAccepted/,
@@ -77,7 +79,7 @@ export async function* compare(
   await both((server) => server.demand('DELETE', `${path}?propagationPolicy=Background`));
 }
 
-/** A handler of the real server that panics hangs up. */
+/** kube-apiserver resets the connection when a handler panics. */
 function asPanic(error: NodeJS.ErrnoException): ApiResponse {
   if (error.code !== 'ECONNRESET') throw error;
   return { status: 500, warnings: [], body: { message: 'panic' } };

@@ -1,7 +1,7 @@
 import { isMap, listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import type { ApiResponse } from '../../e2e/apiserver-process.ts';
 
-/** What two servers draw, count or read off their clocks. */
+/** Values that a server generates randomly, counts or takes from its clock, with their placeholders. */
 const chance: readonly (readonly [RegExp, string])[] = [
   [/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, 'UID'],
   [/20(?!0)\d\d-\d\d-\d\dT[\d:.]+Z/g, 'NOW'],
@@ -15,9 +15,10 @@ const chance: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * An answer as lines that can be compared one by one: its warnings, and either each cause of a refusal or each value of the object.
- * Their order says nothing, and neither does what is said twice: the real server goes through Go's maps. Of a cause the first line counts:
- * below it the real server prints a diff of its own structs.
+ * Converts a response to lines that can be compared individually: its warnings, and either each cause of a
+ * rejection or each value of the object. Order and duplicates are ignored, because kube-apiserver iterates
+ * over Go maps. Only the first line of a cause is used, because kube-apiserver follows it with a diff of its
+ * internal structs.
  */
 export function statementsOf({ status, warnings, body }: ApiResponse): ReadonlySet<string> {
   const causes = listOf(mapOf(body['details'])['causes']).map(mapOf);
@@ -36,13 +37,13 @@ export function withoutChance(line: string): string {
   return chance.reduce((text, [pattern, name]) => text.replace(pattern, name), line);
 }
 
-/** `.spec.ports.0.port = 80` for each leaf, after `path`. */
+/** Returns a line such as `.spec.ports.0.port = 80` for each leaf of `value`, prefixed with `path`. */
 export function valuesOf(value: unknown, path: string): readonly string[] {
-  // Columns are described in our own words.
+  // drydock has its own column descriptions.
   if (path.startsWith('.columnDefinitions.') && path.endsWith('.description')) return [];
   const entries = isMap(value) || Array.isArray(value) ? Object.entries(value) : [];
   if (entries.length === 0) return [`${path} = ${JSON.stringify(value)}`];
-  // Managers are in the order of their times.
+  // Managed fields entries are sorted by time, so they are identified by manager instead of index.
   const nameOf = (key: string, item: unknown): string =>
     path.endsWith('.managedFields')
       ? ['manager', 'operation', 'subresource'].map((name) => textOf(mapOf(item)[name])).join('')

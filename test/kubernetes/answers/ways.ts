@@ -1,14 +1,14 @@
 import type { Mutation } from '../../api/specimens/mutations.ts';
 
-/** How a stored object is asked to become a mutation of itself. */
+/** A kind of request that changes a stored object into one of its mutations. */
 interface Way {
-  /** Default PUT. */
+  /** Defaults to PUT. */
   readonly method?: 'PATCH';
-  /** Kinds without it are not asked. */
+  /** Kinds without this subresource are skipped. */
   readonly subresource?: string;
   readonly query?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Whether what is changed and sent is the specimen as its author wrote it, and not what the server has made of it. */
+  /** Whether the mutation is applied to the original specimen instead of the stored object. */
   readonly isOfSpecimen?: boolean;
   readonly takes: (mutation: Mutation, index: number) => boolean;
 }
@@ -21,7 +21,7 @@ const below =
   ({ path }) =>
     place.test(path.join('.'));
 
-/** Ways that end in the rules of an update share the mutations among them. */
+/** Requests that go through update validation each take a quarter of the mutations. */
 const fourth =
   (which: number): Way['takes'] =>
   (mutation, index) =>

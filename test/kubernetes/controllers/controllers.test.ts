@@ -14,7 +14,7 @@ import { Stage, type Step } from './stage.ts';
 const text = readFileSync(new URL('stories.yaml', import.meta.url), 'utf8');
 const stories = parse(text, { merge: true, maxAliasCount: -1 }) as Readonly<Record<string, readonly Step[]>>;
 
-/** What controllers make, beside what a story does. */
+/** The kinds that controllers create, which are compared in addition to those that a scenario applies. */
 const dependentTypes = [
   { apiVersion: 'v1', kind: 'Pod' },
   { apiVersion: 'v1', kind: 'PersistentVolumeClaim' },
@@ -25,7 +25,7 @@ const dependentTypes = [
 ];
 
 const lookMillis = 300;
-/** Longer than the second for which the real controller of Jobs gathers news. */
+/** The stable period must exceed the second for which the upstream Job controller batches events. */
 const quietLooks = 5;
 const looksMax = 200;
 
@@ -43,7 +43,7 @@ describe('the real controllers and ours leave the same objects', requires('kuber
 
   afterAll(() => onBoth((stage) => stage.close()));
 
-  /** The pictures of both when they are the same and stay so, or as they are after a long time. */
+  /** Returns snapshots of both control planes once they are equal and stable, or after the last poll. */
   async function settled(
     types: readonly JsonMap[],
     namespace: string,

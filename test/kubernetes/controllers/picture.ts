@@ -2,15 +2,20 @@ import { mapOf, textOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { valuesOf, withoutChance } from '../answers/statements.ts';
 
-/** What depends on who wrote, and in how many steps. */
+/** Fields that depend on which client wrote the object, and in how many steps. */
 const incidental = /\.(managedFields|generation|observedGeneration)\b/;
 
-/** What only the real ones write: a time for the metrics of proxies, and the revision of a claim that nobody reads. */
+/**
+ * Fields that only the upstream controllers write: a timestamp for proxy metrics, and an unused claim
+ * revision.
+ */
 const unwritten = /last-change-trigger-time|claimRef\.resourceVersion/;
 
-/** Every value of the objects, as sorted lines in which nothing is left that two controller managers draw or hash. */
+/**
+ * Returns every value of the objects as sorted lines, with random and hashed values replaced by placeholders.
+ */
 export function pictureOf(objects: readonly ApiObject[]): readonly string[] {
-  // A template is known by its image instead.
+  // A template hash is replaced by the template's image.
   const images = objects.flatMap((object) => {
     const { labels = {} } = object.metadata;
     const hash =
@@ -34,7 +39,7 @@ export function pictureOf(objects: readonly ApiObject[]): readonly string[] {
     .toSorted();
 }
 
-/** Their order is that of their last changes. */
+/** Keys conditions by type, because their order depends on when they last changed. */
 function withConditionsByType(object: ApiObject): object {
   const status = mapOf(mapOf(object)['status']);
   if (!Array.isArray(status['conditions'])) return object;
@@ -44,7 +49,7 @@ function withConditionsByType(object: ApiObject): object {
   return { ...object, status: { ...status, conditions } };
 }
 
-/** A slice that has lost its last endpoint keeps its ports here, and not there. */
+/** An EndpointSlice that has lost its last endpoint keeps its ports in drydock, but not upstream. */
 function withoutIdlePorts(object: ApiObject): ApiObject {
   return mapOf(object)['endpoints'] === null ? ({ ...object, ports: null } as ApiObject) : object;
 }

@@ -9,7 +9,7 @@ import { specimenOf } from '../../api/specimens/specimens.ts';
 import { ApiServerProcess, type Flavour } from '../../e2e/apiserver-process.ts';
 import { startComponent } from '../programs.ts';
 
-/** As `stories.yaml` explains it. */
+/** A step of a scenario. scenarios.yaml documents the format. */
 export type Step =
   | { readonly apply: JsonMap }
   | { readonly delete: JsonMap; readonly propagationPolicy?: string }
@@ -17,7 +17,7 @@ export type Step =
 
 const mergePatch = { 'content-type': 'application/merge-patch+json' };
 
-/** A controller manager before an API server of its own. The stage itself plays scheduler and kubelets. */
+/** A controller manager with its own API server. This class acts as the scheduler and the kubelets. */
 export class Stage {
   readonly #server: ApiServerProcess;
   readonly #manager: ChildProcess;
@@ -38,7 +38,7 @@ export class Stage {
   private constructor(flavour: Flavour, server: ApiServerProcess) {
     this.#server = server;
     const flags = [
-      // No node here has a heartbeat.
+      // The nodes send no heartbeats.
       '--controllers=-node-lifecycle-controller,*',
       '--feature-gates=DeploymentReplicaSetTerminatingReplicas=true',
       '--use-service-account-credentials',
@@ -71,7 +71,10 @@ export class Stage {
     else await this.#server.demand('PATCH', `${collection}/a`, object, mergePatch);
   }
 
-  /** New pods run, deleted ones end and go. A pod may be gone at any moment, so no answer is looked at. */
+  /**
+   * Starts pending pods, and terminates and removes deleted ones. Responses are ignored, because a pod may be
+   * deleted at any time.
+   */
   async tendPods(namespace: string): Promise<void> {
     for (const pod of await this.#pods(namespace)) {
       const { name, uid, deletionTimestamp } = pod.metadata;
@@ -91,7 +94,7 @@ export class Stage {
     }
   }
 
-  /** All objects of the kind that `type` names. */
+  /** Lists the objects of the apiVersion and kind in `type`. */
   async list(type: JsonMap, namespace: string): Promise<readonly ApiObject[]> {
     const { items } = await this.#server.demand('GET', specimenOf(type, '', namespace).collection);
     return (items as readonly ApiObject[]).map((item) => ({ ...item, kind: String(type['kind']) }));

@@ -27,7 +27,10 @@ function isExplained({ question, real, ours }: Difference): boolean {
   return [...real, ...ours].every((line) => rules.some(([, says]) => says.test(line)));
 }
 
-/** Since 1.35 a broken rule shows the value, and no longer its type. */
+/**
+ * Removes the value from the message of a failed rule. Since 1.35 the message shows the value instead of its
+ * type.
+ */
 function withoutValuesOfRules(answer: ApiResponse): ApiResponse {
   const body = JSON.stringify(answer.body).replaceAll(/: (\\"\w+\\"|\d+)(?=: (failed rule|was ))/g, '');
   return { ...answer, body: JSON.parse(body) as ApiResponse['body'] };

@@ -13,7 +13,7 @@ const rule = (source: string, more: JsonMap = {}): JsonMap => ({
 });
 const pair = { a: integer, b: { ...integer, default: 2 } };
 
-/** A field for each thing that a schema can say. */
+/** One field for each schema feature. */
 export const fields: Readonly<Record<string, JsonMap>> = {
   text: { ...text, minLength: 1, maxLength: 3, pattern: '^a' },
   choice: { ...text, nullable: true, enum: ['a'] },
@@ -42,7 +42,7 @@ export const fields: Readonly<Record<string, JsonMap>> = {
 
 const pod = (metadata: unknown): JsonMap => ({ apiVersion: 'v1', kind: 'Pod', metadata });
 
-/** Each field is given each of them. */
+/** The values that every field is tested with. */
 export const values: readonly unknown[] = [
   [null, true, 0, 1, 5, '', 'a', 'my-host', 'a.example.com'],
   [[], [1], [2, 1], [1, 1], [null], [{ a: 1 }], [{ a: 2 }, { a: 1 }], [{ a: 1 }, { a: 1, b: 2 }]],

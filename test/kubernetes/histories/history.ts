@@ -6,16 +6,16 @@ import type { ApiResponse, ApiServerProcess } from '../../e2e/apiserver-process.
 import { statementsOf, valuesOf, withoutChance } from '../answers/statements.ts';
 import { merge, stepOf, type Step } from './steps.ts';
 
-/** A step, and what came of it. */
+/** A step and its result. */
 export interface Chapter {
   /** `Service PATCH /status?fieldManager=a {…}` */
   readonly question: string;
   readonly answer: readonly string[];
-  /** What is stored after it. */
+  /** The stored object after the step. */
   readonly state: readonly string[];
 }
 
-/** What a server makes of the steps of which the name of `wish` is the seed. */
+/** Runs random steps on a server and yields their results. The name of `template` seeds the steps. */
 export async function* historyOf(server: ApiServerProcess, wish: Specimen): AsyncGenerator<Chapter, never> {
   const path = `${wish.collection}/${wish.name}`;
   const send = ({ method, suffix, type, body }: Step): Promise<ApiResponse> =>
@@ -41,8 +41,9 @@ export async function* historyOf(server: ApiServerProcess, wish: Specimen): Asyn
 }
 
 /**
- * Moves the managers' new times to a second of 2001: so it shows which of them the next step renews, and nothing depends on when a
- * clock ticks. A write of nothing but times would be ignored, so the managers are forgotten first.
+ * Returns the steps that move new managed fields timestamps to a fixed second in 2001. That shows which
+ * timestamps the next step renews, independently of the clock. The server ignores a write that changes only
+ * timestamps, so the first step clears the managed fields.
  */
 function ageing(object: JsonMap, second: number): readonly Step[] {
   const isNew = ({ time }: JsonMap): boolean => textOf(time) > '2002';

@@ -4,10 +4,10 @@ import { applyMergePatch } from '../../../src/api/patch/merge-patch.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';
 import { drawn } from './wishes.ts';
 
-/** One request about the object. */
+/** One request to the object. */
 export interface Step {
   readonly method: 'PUT' | 'PATCH' | 'DELETE';
-  /** What follows the object's path: `/status?fieldManager=a`. */
+  /** The suffix of the object's path, such as `/status?fieldManager=a`. */
   readonly suffix: string;
   readonly type: string;
   readonly body: unknown;
@@ -15,9 +15,9 @@ export interface Step {
 
 interface Situation {
   readonly random: RandomStream;
-  /** Empty while there is none. */
+  /** The stored object, or an empty map if it does not exist. */
   readonly stored: JsonMap;
-  /** `/status?fieldManager=a` */
+  /** The suffix of the object's path. */
   readonly suffix: string;
   wished(extent: 'whole' | 'part'): JsonMap;
 }
@@ -45,7 +45,7 @@ const moves: readonly Move[] = [
   ({ suffix, stored, wished }) => put(suffix, applyMergePatch(stored, wished('part'))),
   ({ random, suffix, stored }) =>
     patch('json-patch+json', suffix, [{ op: 'remove', path: random.pick(['/none', ...pointersOf(stored)]) }]),
-  // As kubectl applies on the client.
+  // A client-side apply, as kubectl does it.
   ({ suffix, wished }) => {
     const object = wished('whole');
     const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': JSON.stringify(object) };
@@ -87,7 +87,10 @@ const policies = ['Orphan', 'Foreground', 'Background'].map((propagationPolicy) 
 
 const scale = { 'apiVersion!': 'autoscaling/v1', 'kind!': 'Scale', spec: { replicas: ['or', 0, 1, 2] } };
 
-/** What somebody does next. The same draws make the same step of objects that differ only in what servers choose. */
+/**
+ * Generates the next step. The same random stream yields the same step for objects that differ only in
+ * server-generated values.
+ */
 export function stepOf(
   { name, resource, object: wish }: Specimen,
   stored: JsonMap,
@@ -111,7 +114,7 @@ export function stepOf(
   });
 }
 
-/** JSON pointers to what is in a value, but for its kind and its managers. */
+/** Returns JSON pointers to everything in a value except its apiVersion, kind and managed fields. */
 function pointersOf(value: unknown): readonly string[] {
   if (!isMap(value) && !Array.isArray(value)) return [];
   return Object.entries(value)

@@ -8,13 +8,13 @@ import { specimenOf, type Specimen } from '../../api/specimens/specimens.ts';
 
 const text = readFileSync(new URL('wishes.yaml', import.meta.url), 'utf8');
 
-/** One for each kind; its `object` is to be drawn from. */
+/** One template for each kind. Objects are generated from its `object`. */
 export const wishes = (parse(text, { maxAliasCount: -1 }) as readonly JsonMap[]).map((object): Specimen => {
   const { 'apiVersion!': apiVersion, 'kind!': kind } = object;
   return { ...specimenOf({ apiVersion, kind }, textOf(kind).toLowerCase()), object };
 });
 
-/** An object that may stand by itself, or a part of one, in which some values are null or empty. */
+/** Generates a complete object from a template, or a partial one in which some values are null or empty. */
 export function drawn(wish: JsonMap, extent: 'whole' | 'part', random: RandomStream): JsonMap {
   const chanceOf = (mark: string): number =>
     mark === '!' ? 1 : mark === '?' ? 0.4 : extent === 'whole' ? 1 : 0.7;
