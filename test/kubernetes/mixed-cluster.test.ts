@@ -18,7 +18,7 @@ const mixtures: readonly Mixture[] = [
 ];
 
 describe.each(isThorough ? mixtures : mixtures.slice(0, 1))(
-  'Kubernetes with our $ours, in $contentType',
+  'a Kubernetes cluster with drydock’s $ours, using $contentType',
   { ...requires('test-hosts', 'containerd', 'kubernetes', 'kubectl'), timeout: 180_000 },
   (mixture) => {
     let hosts: TestHosts;
@@ -28,7 +28,7 @@ describe.each(isThorough ? mixtures : mixtures.slice(0, 1))(
     const kubectl = (...args: readonly string[]): Promise<string> =>
       cluster.kubectl('--namespace=shop', ...args);
     const answers = (url: string): Promise<number> =>
-      eventually(`${url} answers`, 60_000, async () => {
+      eventually(`${url} responds`, 60_000, async () => {
         const script = `fetch('${url}', { signal: AbortSignal.timeout(2000) }).then((answer) => answer.text()).then(console.log)`;
         return (await host.run(process.execPath, ['-e', script])).stdout === 'ahoy\n';
       });
@@ -46,7 +46,7 @@ describe.each(isThorough ? mixtures : mixtures.slice(0, 1))(
       await cluster.close();
     });
 
-    it('comes up', () => cluster.start());
+    it('starts', () => cluster.start());
 
     it('runs a Deployment, a StatefulSet with its volume, and a Job', async () => {
       await cluster.kubectl('apply', '--server-side', '-f', join(import.meta.dirname, 'shop.yaml'));
@@ -80,7 +80,7 @@ describe.each(isThorough ? mixtures : mixtures.slice(0, 1))(
       expect(await cluster.withClientNode(script)).toMatch(/200 OK[^]*ahoy/);
     });
 
-    it('gives a pod a token that says who it is', async () => {
+    it('gives a pod a token that identifies it', async () => {
       const token = await kubectl(
         'exec',
         'stock-0',
@@ -94,7 +94,7 @@ describe.each(isThorough ? mixtures : mixtures.slice(0, 1))(
       );
     });
 
-    it('rolls a Deployment, and evicts no pod that its budget needs', async () => {
+    it('rolls a Deployment, and rejects an eviction that violates its disruption budget', async () => {
       await kubectl('set', 'env', 'deployment/web', 'WORD=again');
       await kubectl('rollout', 'status', '--timeout=90s', 'deployment/web');
       await cluster.says(/^open again\n$/, 'logs', '--namespace=shop', '--selector=app=web');

@@ -102,7 +102,7 @@ export class MixedCluster {
 
   /** Repeats a kubectl command until its output matches. */
   async says(wanted: RegExp, ...args: readonly string[]): Promise<void> {
-    await eventually(`kubectl ${args.join(' ')} says ${wanted}`, startMillisMax, async () => {
+    await eventually(`kubectl ${args.join(' ')} prints ${wanted}`, startMillisMax, async () => {
       const said = await this.kubectl(...args);
       if (!wanted.test(said)) throw new Error(said);
       return true;

@@ -42,7 +42,7 @@ interface Line {
 
 describe('the real kube-scheduler', requires('kubernetes'), () => {
   it.each(seeds)(
-    'finds the same nodes and gives them the same scores, in cluster %i',
+    'finds the same feasible nodes and scores as drydock, in cluster %i',
     { timeout: 180_000 },
     async (seed) => {
       const flags = ['--disable-admission-plugins=ServiceAccount,TaintNodesByCondition,RuntimeClass'];

@@ -47,9 +47,9 @@ const gadgets = specimenOf(
 );
 const objects = [gadgets, serviceWith('holder', { ...address, ...port }), ...specimens];
 
-describe('one store, two API servers', requires('kubernetes'), () => {
+describe('one store shared by both API servers', requires('kubernetes'), () => {
   it.each(isThorough ? handovers : handovers.slice(0, 2))(
-    'what %s wrote, %s reads (%s)',
+    'data written by %s is read by %s (%s)',
     { timeout: 180_000 },
     async (writer, reader, mediaType) => {
       const optionsOf = (flavour: Flavour): ApiServerOptions => ({

@@ -29,7 +29,7 @@ const lookMillis = 300;
 const quietLooks = 5;
 const looksMax = 200;
 
-describe('the real controllers and ours leave the same objects', requires('kubernetes'), () => {
+describe('kube-controller-manager and drydock produce the same objects', requires('kubernetes'), () => {
   let stages: readonly Stage[] = [];
   const onBoth = <T>(work: (stage: Stage) => Promise<T>): Promise<T[]> => Promise.all(stages.map(work));
 

@@ -49,7 +49,7 @@ describe(
       for (const server of [real, ours]) {
         await server.demand('POST', definitions, definition([version(fields)]));
         const isServed = async (): Promise<boolean> => (await server.ask('GET', odds)).status === 200;
-        await eventually('odds are served', 60_000, isServed);
+        await eventually('the custom resource is served', 60_000, isServed);
       }
     }, 150_000);
 
