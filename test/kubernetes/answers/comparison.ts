@@ -5,7 +5,7 @@ import { shareOf } from '../../thorough.ts';
 import { mutated, type Mutation } from '../../api/specimens/mutations.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';
 import { statementsOf } from './statements.ts';
-import { isOutsideStatus, ways } from './ways.ts';
+import { isOutsideStatus, ways } from './operations.ts';
 
 /** What only one of the two said to a question. */
 export interface Difference {

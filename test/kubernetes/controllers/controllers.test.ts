@@ -8,8 +8,8 @@ import { equalJson, type JsonMap } from '../../../src/api/formats/json.ts';
 import { eventually } from '../../e2e/live-cluster.ts';
 import { requires } from '../../requirements.ts';
 import { shareOf } from '../../thorough.ts';
-import { pictureOf } from './picture.ts';
-import { Stage, type Step } from './stage.ts';
+import { pictureOf } from './snapshot.ts';
+import { Stage, type Step } from './control-plane.ts';
 
 const text = readFileSync(new URL('stories.yaml', import.meta.url), 'utf8');
 const stories = parse(text, { merge: true, maxAliasCount: -1 }) as Readonly<Record<string, readonly Step[]>>;

@@ -6,7 +6,7 @@ import { requires } from '../../requirements.ts';
 import { unexplained } from '../answers/known-differences.ts';
 import { historyOf, type Chapter } from './history.ts';
 import { known } from './known-differences.ts';
-import { wishes } from './wishes.ts';
+import { wishes } from './templates.ts';
 
 const historiesOfEachKind = 20;
 const stepsMax = 20;

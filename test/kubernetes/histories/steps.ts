@@ -2,7 +2,7 @@ import type { RandomStream } from '../../../sim/core/random-streams.ts';
 import { isMap, listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { applyMergePatch } from '../../../src/api/patch/merge-patch.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';
-import { drawn } from './wishes.ts';
+import { drawn } from './templates.ts';
 
 /** One request to the object. */
 export interface Step {
