@@ -23,7 +23,7 @@ import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 
 const greeter = `require('node:http').createServer((_, answer) => answer.end('welcome')).listen(8080)`;
 /** Requests a Service by name over a new connection every 100 ms, and prints each result as JSON. */
-const knocker = `
+const poller = `
   const { get } = require('node:http');
   const knock = () => {
     const hear = (what) => { console.log(JSON.stringify(String(what))); setTimeout(knock, 100); };
@@ -50,7 +50,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
   let a2: TestHost;
   let client: ApiClient;
 
-  const measured = async (what: string, work: () => Promise<unknown>): Promise<number> => {
+  const measure = async (what: string, work: () => Promise<unknown>): Promise<number> => {
     const startedAt = performance.now();
     await work();
     const millis = Math.round(performance.now() - startedAt);
@@ -73,11 +73,11 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
   afterAll(() => hosts.close(), 30_000);
 
   it('grows host by host, with one command on each', async () => {
-    await measured('first server serves', () => cluster.startServer(h1));
-    await measured('second server joins', () => cluster.startServer(h2));
-    await measured('third server joins', () => cluster.startServer(h3));
+    await measure('first server serves', () => cluster.startServer(h1));
+    await measure('second server joins', () => cluster.startServer(h2));
+    await measure('third server joins', () => cluster.startServer(h3));
     client = cluster.client(h1, h2, h3);
-    await measured('two agents join', () => Promise.all([cluster.startAgent(a1), cluster.startAgent(a2)]));
+    await measure('two agents join', () => Promise.all([cluster.startAgent(a1), cluster.startAgent(a2)]));
     await eventually('two ready nodes', 20_000, async () => {
       const { items } = await client.resource(nodes).list();
       return items.filter(isNodeUsable).length === 2;
@@ -88,7 +88,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
 
   it('routes pod traffic between hosts through a Service, and enforces a NetworkPolicy', async () => {
     const namespace = 'default';
-    const programs = { host: greeter, guest: knocker, stranger: knocker };
+    const programs = { host: greeter, guest: poller, stranger: poller };
     const policy = {
       apiVersion: 'networking.k8s.io/v1',
       kind: 'NetworkPolicy',
@@ -98,12 +98,12 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
         ingress: [{ from: [{ podSelector: { matchLabels: { app: 'guest' } } }] }],
       },
     };
-    const heardBy = (name: string): Promise<unknown> =>
+    const readLastResult = (name: string): Promise<unknown> =>
       client.read(`/api/v1/namespaces/${namespace}/pods/${name}/log?tailLines=1`);
-    const hear = (guest: string, stranger: string): Promise<number> =>
+    const waitForResults = (guest: string, stranger: string): Promise<number> =>
       eventually(`the guest gets ${guest} and the stranger ${stranger}`, 15_000, async () => {
         // Read the guest's log last, so that its result is no older than the stranger's.
-        return (await heardBy('stranger')) === stranger && (await heardBy('guest')) === guest;
+        return (await readLastResult('stranger')) === stranger && (await readLastResult('guest')) === guest;
       });
     await client.resource(services).create(
       {
@@ -126,11 +126,11 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
         namespace,
       );
     }
-    await measured('pods on two hosts communicate', () => hear('welcome', 'welcome'));
+    await measure('pods on two hosts communicate', () => waitForResults('welcome', 'welcome'));
     await client.resource(networkPolicies).create(policy, namespace);
-    await measured('a NetworkPolicy takes effect', () => hear('welcome', 'silence'));
+    await measure('a NetworkPolicy takes effect', () => waitForResults('welcome', 'silence'));
     await client.resource(networkPolicies).delete(policy.metadata.name, { namespace });
-    await hear('welcome', 'welcome');
+    await waitForResults('welcome', 'welcome');
     for (const name of Object.keys(programs))
       await client.resource(pods).delete(name, { namespace, gracePeriodSeconds: 0 });
   }, 60_000);
@@ -143,11 +143,11 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
       const flags = ['--kubeconfig', '/var/lib/drydock/server/kubeconfig'];
       const run = (args: readonly string[], input = ''): Promise<Output> =>
         h1.run(kubectl!, [...flags, ...args], { input });
-      const wall =
+      const firewall =
         'table inet wall { chain in { type filter hook input priority 0; tcp dport 10250 iif != lo drop; }; }';
-      expect(await a1.run('nft', ['-f', '-'], { input: wall })).toMatchObject({ code: 0 });
-      const talker = `${greeter}; let i = 0; setInterval(() => console.log('word', ++i), 50);`;
-      const containers = [{ name: 'talker', image: 'host', command: ['node', '-e', talker] }];
+      expect(await a1.run('nft', ['-f', '-'], { input: firewall })).toMatchObject({ code: 0 });
+      const loggingServer = `${greeter}; let i = 0; setInterval(() => console.log('word', ++i), 50);`;
+      const containers = [{ name: 'talker', image: 'host', command: ['node', '-e', loggingServer] }];
       await client.resource(pods).create(
         {
           apiVersion: 'v1',
@@ -167,8 +167,8 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
       expect(await run(command, 'said and done')).toMatchObject({ code: 7, stdout: 'said and done' });
       const forward = h1.start(kubectl!, [...flags, 'port-forward', 'talker', '9080:8080']);
       await forward.says('Forwarding from 127.0.0.1:9080');
-      const ask = `fetch('http://127.0.0.1:9080').then((answer) => answer.text()).then(console.log)`;
-      expect(await h1.run('node', ['-e', ask])).toMatchObject({ stdout: 'welcome\n' });
+      const fetchScript = `fetch('http://127.0.0.1:9080').then((answer) => answer.text()).then(console.log)`;
+      expect(await h1.run('node', ['-e', fetchScript])).toMatchObject({ stdout: 'welcome\n' });
       const { stdout } = await cluster.run(h2, 'status');
       expect(stdout).toMatch(/tunnels.*: h4$/m);
 
@@ -241,13 +241,13 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
       cluster.run(a1, ...args, '--data-dir', '/var/lib/other', '--token', token);
     const [id, secret, pin] = cluster.token('agent').split('.') as [string, string, string];
     const url = `https://${h1.address}:6443`;
-    const refusals = await Promise.all([
+    const failures = await Promise.all([
       join(`${id}.${secret}`, 'agent', '--server', url),
       join(`${id}.${secret}.${pin.replaceAll(/./g, '0')}`, 'agent', '--server', url),
       join(`${id}.aaaaaaaaaaaaaaaa.${pin}`, 'agent', '--server', url),
       join(`${id}.${secret}.${pin}`, 'server', '--join', url),
     ]);
-    expect(refusals.map(({ code, stderr }) => [code, stderr.split('\n').at(-2)])).toEqual([
+    expect(failures.map(({ code, stderr }) => [code, stderr.split('\n').at(-2)])).toEqual([
       [2, expect.stringContaining('lacks its third part')],
       [1, expect.stringContaining('is not of the cluster that the token is for')],
       [1, expect.stringContaining('does not know the token')],
@@ -261,7 +261,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     await h1.crash();
     await writer.progress(50);
     await h1.boot();
-    await measured('a server is back after its host has started', () => cluster.startServer(h1));
+    await measure('a server is back after its host has started', () => cluster.startServer(h1));
     await writer.progress(20);
     const { gapMillis, lost } = await writer.stop();
     console.log(`longest time without a write when the leader's host lost power: ${gapMillis} ms`);
@@ -289,7 +289,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     for (const host of [h1, h2, h3]) {
       expect(await cluster.run(host, 'certs', 'rotate')).toMatchObject({ code: 0 });
       expect(await cluster.processOf(host).stop()).toBe(0);
-      await measured(`${host.name} is back`, () => cluster.startServer(host));
+      await measure(`${host.name} is back`, () => cluster.startServer(host));
     }
     await writer.progress(20);
     const { gapMillis, lost } = await writer.stop();
@@ -317,7 +317,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
       return Math.min(...counts) > 0 && Math.max(...counts) < 4;
     });
     await a2.crash();
-    const millis = await measured("a lost host's pods run elsewhere", () =>
+    const millis = await measure("a lost host's pods run elsewhere", () =>
       eventually('all pods on the other', 30_000, async () => (await readyOn('h4')).length === 4),
     );
     expect(millis).toBeLessThan(20_000);

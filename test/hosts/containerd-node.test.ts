@@ -13,7 +13,7 @@ import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 import { TestCluster } from './test-cluster.ts';
 
-const what = 'an agent whose pods run in containerd';
+const suiteName = 'an agent whose pods run in containerd';
 
 const units = '/etc/systemd/system';
 
@@ -22,7 +22,7 @@ const namespace = 'default';
 const millisMax = 60_000;
 
 /** Follows the documented containerd setup on a test host. */
-describe(what, { ...requires('test-hosts', 'containerd'), timeout: 3 * millisMax }, () => {
+describe(suiteName, { ...requires('test-hosts', 'containerd'), timeout: 3 * millisMax }, () => {
   let hosts: TestHosts;
   let node: TestHost;
   let containerd: Containerd;
@@ -71,8 +71,8 @@ describe(what, { ...requires('test-hosts', 'containerd'), timeout: 3 * millisMax
     await containerd.importShell(image);
     await startAgent(true);
     const { spec } = await client.resource(nodes).get(node.name);
-    const folder = join(containerd.directory, 'cni');
-    const flags = ['--pod-cidr', spec.podCIDR!, '--bin-dir', folder, '--conf-dir', folder];
+    const cniDirectory = join(containerd.directory, 'cni');
+    const flags = ['--pod-cidr', spec.podCIDR!, '--bin-dir', cniDirectory, '--conf-dir', cniDirectory];
     expect(await cluster.run(node, 'cni', ...flags)).toMatchObject({ code: 0 });
   }, 3 * millisMax);
 
@@ -108,8 +108,8 @@ describe(what, { ...requires('test-hosts', 'containerd'), timeout: 3 * millisMax
     const flags = ['--kubeconfig', '/var/lib/drydock/server/kubeconfig'];
     const forward = server.start(findTool('kubectl')!, [...flags, 'port-forward', 'web', '8081']);
     await forward.says('Forwarding from 127.0.0.1');
-    const ask = `fetch('http://127.0.0.1:8081').then((answer) => answer.text()).then(console.log)`;
-    expect(await server.run('node', ['-e', ask])).toMatchObject({ stdout: 'ahoy\n' });
+    const fetchScript = `fetch('http://127.0.0.1:8081').then((answer) => answer.text()).then(console.log)`;
+    expect(await server.run('node', ['-e', fetchScript])).toMatchObject({ stdout: 'ahoy\n' });
     await forward.stop();
   });
 

@@ -23,22 +23,22 @@ import { isThorough } from '../thorough.ts';
  * Strings that a real kernel rejects and the simulator accepts, so test/sim/any-object.test.ts cannot cover
  * them. One of them may be created as a hostPath, so it is below /run, which is private to the test host.
  */
-const oddWords = ['a\0b', `/run/€ \ud800%\n'"$(false)\\`, 'x'.repeat(140_000)];
+const oddStrings = ['a\0b', `/run/€ \ud800%\n'"$(false)\\`, 'x'.repeat(140_000)];
 /** Fields whose values go directly to a system call. `npm run test:thorough` tries all fields. */
-const usualPlaces = /env\.0\.value|readinessProbe|livenessProbe|postStart\.exec\.command\.1/;
+const sampledFields = /env\.0\.value|readinessProbe|livenessProbe|postStart\.exec\.command\.1/;
 const podsAtOnce = 8;
 /** Enough time for a valid pod to start and be probed. */
-const lifeMillis = 4000;
+const podLifetimeMillis = 4000;
 const usualSpec: unknown = parse(readFileSync(new URL('odd-pod.yaml', import.meta.url), 'utf8'));
 
 /** Returns copies of `value` in which one string at a time is replaced by each odd string. */
-function variantsOf(value: unknown, place: string): readonly unknown[] {
-  if (typeof value === 'string') return isThorough || usualPlaces.test(place) ? oddWords : [];
+function variantsOf(value: unknown, path: string): readonly unknown[] {
+  if (typeof value === 'string') return isThorough || sampledFields.test(path) ? oddStrings : [];
   if (typeof value !== 'object' || value === null) return [];
   const replaced = (key: string, odd: unknown): unknown =>
     Array.isArray(value) ? value.with(Number(key), odd) : { ...value, [key]: odd };
   return Object.entries(value).flatMap(([key, inner]) =>
-    variantsOf(inner, `${place}.${key}`).map((odd) => replaced(key, odd)),
+    variantsOf(inner, `${path}.${key}`).map((odd) => replaced(key, odd)),
   );
 }
 
@@ -47,7 +47,7 @@ describe('the server and the agent survive', requires('test-hosts'), () => {
   let server: TestHost;
   let agent: TestHost;
   let cluster: HostedCluster;
-  let door: Address;
+  let apiAddress: Address;
   let client: ResourceClient<Pod>;
 
   const create = (name: string, spec: unknown): Promise<Pod> =>
@@ -58,13 +58,13 @@ describe('the server and the agent survive', requires('test-hosts'), () => {
       spec: { ...(spec as Pod['spec']), nodeName: agent.name },
     });
 
-  function ask(method: string, path: string, body = ''): Promise<HttpResponse> {
+  function sendRequest(method: string, path: string, body = ''): Promise<HttpResponse> {
     const { ca, client: own } = readKubeconfig(
       'kubeconfig',
       server.pathOf('/var/lib/drydock/server/kubeconfig'),
     );
     const { http } = createOsPlatform({ hostname: 'people', tls: { ca, ...own } }).network;
-    return http.request(door, { method, path, headers: {}, body: encodeUtf8(body) }, { tls: 'mutual' });
+    return http.request(apiAddress, { method, path, headers: {}, body: encodeUtf8(body) }, { tls: 'mutual' });
   }
 
   beforeAll(async () => {
@@ -73,8 +73,8 @@ describe('the server and the agent survive', requires('test-hosts'), () => {
     cluster = new HostedCluster({ drydock: [process.execPath, drydock], first: server, failover: 'default' });
     await cluster.launchServer(server).ready;
     await cluster.launchAgent(agent).ready;
-    door = { host: '127.0.0.1', port: await server.door(apiPort) };
-    client = cluster.clientAt([door], 20_000).resource(pods);
+    apiAddress = { host: '127.0.0.1', port: await server.door(apiPort) };
+    client = cluster.clientAt([apiAddress], 20_000).resource(pods);
     await eventually('a pod is accepted', 30_000, () => create('usual', usualSpec).then(() => true));
     await eventually(
       'it runs',
@@ -98,12 +98,12 @@ describe('the server and the agent survive', requires('test-hosts'), () => {
     ['GET', '/api/v1/nodes/NODE:-1/proxy/', 503],
     ['POST', '/api/v1/nodes/NODE/proxy/run/default/usual/main?cmd=%00', 500],
   ])('%s %s', async (method, path, status) => {
-    expect((await ask(method, path.replace('NODE', agent.name))).status).toBe(status);
+    expect((await sendRequest(method, path.replace('NODE', agent.name))).status).toBe(status);
   });
 
   it('a warning that is long or not ASCII', async () => {
     const body = JSON.stringify({ metadata: { name: 'a' }, '€\x7f': 1, ['x'.repeat(20_000)]: 1 });
-    const { headers } = await ask('POST', '/api/v1/namespaces/default/configmaps', body);
+    const { headers } = await sendRequest('POST', '/api/v1/namespaces/default/configmaps', body);
     expect(Buffer.from(headers['warning'] ?? '', 'latin1').toString()).toContain('unknown field \\"€');
   });
 
@@ -120,7 +120,7 @@ describe('the server and the agent survive', requires('test-hosts'), () => {
         if (isApiError(error, 'Invalid')) return;
         throw error;
       }
-      await new Promise((resume) => setTimeout(resume, lifeMillis));
+      await new Promise((resume) => setTimeout(resume, podLifetimeMillis));
       await client.delete(`odd-${index}`, { namespace: 'default' });
     });
     await eventually(

@@ -18,22 +18,22 @@ function scenario(name: string): Scenario {
 /**
  * Scenarios with the steps and faults that must occur. `npm run soak -- scenarios --real` runs all scenarios.
  */
-const stories = [
+const scenarios = [
   ['leader-partition', { steps: { cut: 1, scale: 1, heal: 1 } }],
   ['host-reboot', { steps: { crash: 2, restart: 2 }, faults: { crash: 1, 'crash-silent': 1 } }],
 ] as const;
 
 describe('a scenario on test hosts', requires('test-hosts'), () => {
-  for (const [name, done] of shareOf(stories, 2)) {
+  for (const [name, expected] of shareOf(scenarios, 2)) {
     it(`${name} passes every checker`, async () => {
-      const said: string[] = [];
+      const progress: string[] = [];
       const report = await playForReal(scenario(name), {
         seed: 1,
         drydock: [process.execPath, drydock],
-        onProgress: (line) => said.push(line),
+        onProgress: (line) => progress.push(line),
       });
-      expect(report.violations, said.join('\n')).toEqual([]);
-      expect(report).toMatchObject({ verdict: 'passed', ...done });
+      expect(report.violations, progress.join('\n')).toEqual([]);
+      expect(report).toMatchObject({ verdict: 'passed', ...expected });
       expect(report.events).toBeGreaterThan(200);
       if (report.folder !== undefined) rmSync(report.folder, { recursive: true });
     }, 120_000);

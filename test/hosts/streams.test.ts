@@ -9,7 +9,7 @@ import { drydock, eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 
-const what = 'streams to a pod with slow or disconnecting clients';
+const suiteName = 'streams to a pod with slow or disconnecting clients';
 const binary = findTool('kubectl');
 
 /**
@@ -40,7 +40,7 @@ for (let takenAt = Date.now(); Date.now() - takenAt < 300; ) {
 }
 fs.writeFileSync("/tmp/sent", String(sent));`;
 
-describe(what, { ...requires('test-hosts', 'kubectl'), timeout: 90_000 }, () => {
+describe(suiteName, { ...requires('test-hosts', 'kubectl'), timeout: 90_000 }, () => {
   let hosts: TestHosts;
   let server: TestHost;
   let agent: TestHost;
@@ -52,7 +52,7 @@ describe(what, { ...requires('test-hosts', 'kubectl'), timeout: 90_000 }, () => 
     Number((await server.run('timeout', ['20', 'node', '-e', visitor, `${port}`, `${length}`])).stdout);
 
   /** Returns the connections with this port at either end that a process on the host still has open. */
-  async function held(host: TestHost, port: number): Promise<readonly string[]> {
+  async function listOpenConnections(host: TestHost, port: number): Promise<readonly string[]> {
     const { stdout } = await host.run('ss', ['-Htnp', `sport = ${port} or dport = ${port}`]);
     return stdout.split('\n').filter((line) => line.includes('users:'));
   }
@@ -103,7 +103,7 @@ describe(what, { ...requires('test-hosts', 'kubectl'), timeout: 90_000 }, () => 
 
     afterEach(async () => {
       for (const host of hosts.all)
-        await vi.waitFor(async () => expect(await held(host, 10_250)).toEqual([]), {
+        await vi.waitFor(async () => expect(await listOpenConnections(host, 10_250)).toEqual([]), {
           timeout: 20_000,
           interval: 200,
         });
@@ -111,12 +111,12 @@ describe(what, { ...requires('test-hosts', 'kubectl'), timeout: 90_000 }, () => 
 
     it('delivers all output that a program wrote before it exited', async () => {
       const hasEnded = `${kubectl} exec it -- sh -c 'until [ -s /tmp/sent ]; do sleep 0.1; done; cat /tmp/sent; rm /tmp/sent' </dev/null`;
-      const said = await shell(
+      const output = await shell(
         `${kubectl} exec it -- node -e '${filler}' | { ${hasEnded}; echo; sleep 1; wc -c; }`,
       );
-      const [sent, heard] = said.split('\n').map(Number);
+      const [sent, received] = output.split('\n').map(Number);
       expect(sent).toBeGreaterThan(100_000);
-      expect(heard).toBe(sent);
+      expect(received).toBe(sent);
     });
 
     it('terminates a program whose slow reader disconnects', async () => {

@@ -7,7 +7,7 @@ import { drydock } from '../e2e/live-cluster.ts';
 
 /** A cluster on test hosts, with a forwarded local port for the API of each server. */
 export class TestCluster extends HostedCluster {
-  readonly #doors = new Map<TestHost, number>();
+  readonly #apiPorts = new Map<TestHost, number>();
 
   /** `first` bootstraps the cluster. `program` defaults to this checkout's build. */
   constructor(first: TestHost, program: readonly string[] = [process.execPath, drydock]) {
@@ -17,7 +17,7 @@ export class TestCluster extends HostedCluster {
   /** Starts or joins a server and waits until it is ready. On a host that already had one, restarts it. */
   async startServer(host: TestHost): Promise<void> {
     await this.launchServer(host).ready;
-    if (!this.#doors.has(host)) this.#doors.set(host, await host.door(apiPort));
+    if (!this.#apiPorts.has(host)) this.#apiPorts.set(host, await host.door(apiPort));
   }
 
   /** Starts an agent and waits until its node has registered. */
@@ -27,7 +27,9 @@ export class TestCluster extends HostedCluster {
 
   /** Returns an administrator's client that connects to these servers. */
   client(...servers: readonly TestHost[]): ApiClient {
-    return this.clientAt(servers.map((host) => ({ host: '127.0.0.1', port: must(this.#doors.get(host)) })));
+    return this.clientAt(
+      servers.map((host) => ({ host: '127.0.0.1', port: must(this.#apiPorts.get(host)) })),
+    );
   }
 }
 

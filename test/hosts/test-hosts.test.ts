@@ -11,41 +11,41 @@ import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { requires } from '../requirements.ts';
 
 /** Prints every datagram that reaches port 7000, and responds to TCP connections on it. */
-const ear = `
+const receiver = `
   const socket = require('node:dgram').createSocket('udp4');
   socket.on('message', (message) => console.log(String(message)));
   socket.bind(7000, () => console.log('listens'));
   require('node:net').createServer((stream) => stream.end('hello')).listen(7000);`;
 const deliveryMillisMax = 300;
-let words = 0;
+let messageCount = 0;
 
-const networkOf = (): string => execFileSync('ip', ['-brief', 'link']).toString();
+const listLinks = (): string => execFileSync('ip', ['-brief', 'link']).toString();
 
 describe('test hosts', requires('test-hosts'), () => {
-  const before = networkOf();
-  const ears = new Map<TestHost, HostProcess>();
+  const before = listLinks();
+  const receivers = new Map<TestHost, HostProcess>();
   let hosts: TestHosts;
   let h1: TestHost;
   let h2: TestHost;
   let h3: TestHost;
 
   const listen = async (host: TestHost): Promise<void> => {
-    const program = host.start(process.execPath, ['-e', ear]);
+    const program = host.start(process.execPath, ['-e', receiver]);
     await program.says('listens');
-    ears.set(host, program);
+    receivers.set(host, program);
   };
   /** Sends `count` datagrams and returns how many arrive. */
-  const hears = async (to: TestHost, from: TestHost, count = 1): Promise<number> => {
-    const word = `word-${++words}.`;
+  const countDelivered = async (to: TestHost, from: TestHost, count = 1): Promise<number> => {
+    const message = `word-${++messageCount}.`;
     await from.run('bash', [
       '-c',
-      `for i in {1..${count}}; do echo ${word} >/dev/udp/${to.address}/7000; done`,
+      `for i in {1..${count}}; do echo ${message} >/dev/udp/${to.address}/7000; done`,
     ]);
-    const heard = (): number => must(ears.get(to)).output.split(word).length - 1;
+    const countReceived = (): number => must(receivers.get(to)).output.split(message).length - 1;
     const until = performance.now() + deliveryMillisMax;
-    while (heard() < count && performance.now() < until)
+    while (countReceived() < count && performance.now() < until)
       await new Promise((resume) => setTimeout(resume, 10));
-    return heard();
+    return countReceived();
   };
 
   beforeAll(async () => {
@@ -59,7 +59,7 @@ describe('test hosts', requires('test-hosts'), () => {
     expect(existsSync(group)).toBe(true);
     const disk = h1.pathOf('/var/lib');
     await hosts.close();
-    expect(networkOf()).toBe(before);
+    expect(listLinks()).toBe(before);
     expect([group, disk].filter((path) => existsSync(path))).toEqual([]);
   });
 
@@ -78,24 +78,32 @@ describe('test hosts', requires('test-hosts'), () => {
   });
 
   it('can be partitioned in one direction or both', async () => {
-    expect(await hears(h2, h1)).toBe(1);
+    expect(await countDelivered(h2, h1)).toBe(1);
     await hosts.cutOneWay(h1, h2);
-    expect([await hears(h2, h1), await hears(h1, h2), await hears(h3, h1)]).toEqual([0, 1, 1]);
+    expect([
+      await countDelivered(h2, h1),
+      await countDelivered(h1, h2),
+      await countDelivered(h3, h1),
+    ]).toEqual([0, 1, 1]);
     await hosts.heal();
     await hosts.partition(h3);
-    expect([await hears(h3, h1), await hears(h2, h3), await hears(h2, h1)]).toEqual([0, 0, 1]);
+    expect([
+      await countDelivered(h3, h1),
+      await countDelivered(h2, h3),
+      await countDelivered(h2, h1),
+    ]).toEqual([0, 0, 1]);
     await hosts.heal();
     // The kernel retries a failed neighbour lookup only after a second.
     await eventually(
       'both links to recover',
       10_000,
-      async () => (await hears(h3, h1)) + (await hears(h2, h3)) === 2,
+      async () => (await countDelivered(h3, h1)) + (await countDelivered(h2, h3)) === 2,
     );
   });
 
   it('can lose a share of their packets', async () => {
     await hosts.lose(hosts.waysOf([h3]), 50);
-    const arrived = await hears(h3, h1, 100);
+    const arrived = await countDelivered(h3, h1, 100);
     await hosts.heal();
     expect(arrived).toBeGreaterThan(20);
     expect(arrived).toBeLessThan(80);
@@ -110,10 +118,10 @@ describe('test hosts', requires('test-hosts'), () => {
     const [boot, machine] = await read();
     await h3.run('touch', ['/run/here']);
     await h3.crash();
-    expect(await must(ears.get(h3)).exited).not.toBe(0);
+    expect(await must(receivers.get(h3)).exited).not.toBe(0);
     await h3.boot();
     await listen(h3);
-    expect(await hears(h3, h1)).toBe(1);
+    expect(await countDelivered(h3, h1)).toBe(1);
     const [nextBoot, sameMachine, note] = await read();
     expect(nextBoot).not.toBe(boot);
     expect([sameMachine, note]).toEqual([machine, 'before']);
@@ -123,10 +131,10 @@ describe('test hosts', requires('test-hosts'), () => {
   it('have forwarded ports that network faults do not affect', async () => {
     const port = await h1.door(7000);
     await hosts.partition(h1);
-    const said = await new Promise((resolve) => {
+    const response = await new Promise((resolve) => {
       connect(port, '127.0.0.1').on('data', (data) => resolve(data.toString()));
     });
     await hosts.heal();
-    expect(said).toBe('hello');
+    expect(response).toBe('hello');
   });
 });
