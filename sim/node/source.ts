@@ -1,5 +1,5 @@
 import { existsSync, statSync } from 'node:fs';
-import { dirname, relative, resolve } from 'node:path';
+import { dirname, isAbsolute, relative, resolve } from 'node:path';
 
 import { parse as parseYaml } from 'yaml';
 
@@ -95,6 +95,17 @@ export function checkMode({ file, modes }: Scenario, mode: 'sim' | 'real'): void
       : `${file} runs only on real processes: use --real, or add sim to its \`modes\``,
     { exitCode: 2 },
   );
+}
+
+/** Rewrites relative manifest paths, so that the scenario also runs from the directory `to`. */
+export function rebaseManifests(scenario: RawScenario, from: string, to: string): RawScenario {
+  if (scenario.objects === undefined) return scenario;
+  const objects = scenario.objects.map((object) =>
+    'file' in object && !isAbsolute(object.file)
+      ? { file: relative(to, resolve(from, object.file)) }
+      : object,
+  );
+  return { ...scenario, objects };
 }
 
 function textOf(path: string): string {

@@ -59,7 +59,7 @@ function fishScript(program: Command): string {
   const quote = (text: string): string => text.replaceAll("'", "\\'");
   return program.commands
     .flatMap((command) => [
-      `complete -c drydock -n __fish_use_subcommand -a ${command.name()} -d '${quote(command.description())}'`,
+      `complete -c drydock -n __fish_use_subcommand -a ${command.name()} -d '${quote(command.summary() || command.description())}'`,
       ...command.options.map(
         (option) =>
           `complete -c drydock -n '__fish_seen_subcommand_from ${command.name()}' -l ${option.name()} -d '${quote(option.description)}'`,

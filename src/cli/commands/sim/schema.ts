@@ -2,17 +2,17 @@ import type { Command } from 'commander';
 
 import { scenarioSchema } from '../../../../sim/scenario/scenario-schema.ts';
 
-/** `drydock sim schema`: the vocabulary of scenarios, for editors. */
+/** Adds `drydock sim schema`. */
 export function addSchemaCommand(sim: Command): void {
   sim
     .command('schema')
-    .description('print the JSON Schema of scenario files: an editor completes and checks them with it')
+    .description('print the JSON Schema of scenario files, for completion and validation in editors')
     .addHelpText(
       'after',
       `
 Example:
   drydock sim schema > scenario.schema.json
-and in a scenario's first line, for editors that know YAML's language server:
+For editors that use the YAML language server, then start a scenario with:
   # yaml-language-server: $schema=scenario.schema.json`,
     )
     .action(() => {

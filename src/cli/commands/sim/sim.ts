@@ -13,11 +13,16 @@ import { addReplayCommand } from './replay.ts';
 import { playForReal } from '../../../../sim/live/play-for-real.ts';
 import { missedProbes, renderReal, renderRun, renderSweep } from '../../../../sim/node/report-text.ts';
 import { timedSimulation } from '../../../../sim/node/scenario-run.ts';
+import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
+import { renamedOption } from '../../flags/renamed-option.ts';
 import { addSchemaCommand } from './schema.ts';
 import { parseSeeds } from '../../../../sim/node/seeds.ts';
 import { addShrinkCommand } from './shrink.ts';
 import {
+  baseDirectoryOf,
   checkMode,
+  locateScenario,
+  rebaseManifests,
   rawScenarioOf,
   scenarioOf,
   sourceOf,
@@ -33,7 +38,7 @@ interface SimOptions {
   readonly minutes?: string;
   readonly jobs?: string;
   readonly shard?: string;
-  readonly twice?: boolean;
+  readonly checkDeterminism?: boolean;
   readonly json?: boolean;
   readonly log?: boolean;
   readonly print?: boolean;
@@ -41,57 +46,65 @@ interface SimOptions {
   readonly real?: boolean;
 }
 
-/** `drydock sim`: the same cluster on a simulated network, disk and clock; one seed reproduces everything. */
+/** Adds `drydock sim` and its subcommands. */
 export function addSimCommand(program: Command): void {
-  const sim = program
-    .command('sim')
-    // What follows `shrink` or `replay` is theirs.
+  const sim = addScenarioArguments(program.command('sim'))
+    // Flags that follow a subcommand belong to the subcommand.
     .enablePositionalOptions()
-    .description('run a scenario on a simulated network, disk and clock: one seed reproduces everything')
-    .argument('[scenario]', 'a YAML file, such as scenarios/leader-crash.yaml')
-    .option('--swarm', 'let each seed draw a scenario of its own: faults, sizes and clients of a store')
-    .option('--seed <n>', 'the seed of one run (default: 1)')
-    .option('--seeds <from..to>', 'run every seed of a range')
-    .option('--minutes <m>', 'run seeds until so many minutes are over')
-    .option('--jobs <n>', 'threads of a sweep (default: one per core)')
-    .option('--shard <i/n>', 'of the seeds, run every nth, beginning with the ith (from 0)')
-    .option(
-      '--twice',
-      'play every seed twice: two histories of one seed are a failure, told with the event where they part',
+    .description(
+      'run a failure scenario with a simulated network, disks and clocks; the seed determines the run',
     )
-    .option('--log', "print the cluster's own log, each line with its virtual time")
+    .option('--seed <n>', 'seed of a single run (default: 1)')
+    .option('--seeds <from..to>', 'sweep: run every seed in this range')
+    .option('--minutes <m>', 'sweep: start new seeds until this many minutes have passed')
+    .option('--jobs <n>', 'number of threads for a sweep (default: one per core)')
+    .option(
+      '--shard <i/n>',
+      'run only shard i of n of a sweep: every nth seed, starting at offset i (from 0)',
+    )
+    .addOption(
+      renamedOption(
+        '--check-determinism',
+        '--twice',
+        'run each seed twice and fail at the first event that differs',
+      ),
+    )
+    .option('--log', "print the cluster's log with simulated timestamps")
     .option(
       '--decisions <file>',
-      'write what schedulers decide there, for `drydock explain pod NAME --log FILE`',
+      'write scheduling decisions to this file, for `drydock explain pod NAME --log FILE`',
     )
     .option('--print', 'print the scenario instead of running it')
     .option(
       '--real',
-      'play it on this machine in real time, with the same judges: a store as processes, servers and agents on test hosts (needs root and nft)',
+      'run on real processes in real time, with the same checkers; scenarios with servers and agents use test hosts, which require root and nft',
     )
     .option('--json', 'print the report as JSON')
     .addHelpText(
       'after',
       `
 Examples:
-  drydock sim scenarios/leader-crash.yaml --seed 7
-  drydock sim scenarios/leader-crash.yaml --seeds 1..100
-  drydock sim scenarios/byzantine-switch.yaml --real
-  sudo drydock sim scenarios/host-reboot.yaml --real
+  drydock sim list
+  drydock sim leader-crash --seed 7
+  drydock sim ./my-scenario.yaml --seeds 1..100
+  drydock sim byzantine-switch --real
+  sudo drydock sim host-reboot --real
   drydock sim --swarm --minutes 10
-  drydock sim --swarm --seeds 1..20 --twice
+  drydock sim --swarm --seeds 1..20 --check-determinism
   drydock sim --swarm --seed 4711 --print
   drydock sim shrink --swarm --seed 4711
   drydock sim replay --swarm --seed 4711 --from 8s
   drydock sim view --swarm --seed 4711
   drydock sim history --swarm --seed 4711 --format edn
 
-Exit codes: 0 everything held; 1 an invariant was broken, and it is named with its virtual time, or a sweep of the
-swarm missed what it must come to see; 2 the scenario or a flag is wrong.`,
+Exit codes:
+  0  all checks passed
+  1  a checker reported a violation, or a swarm sweep never reached a situation that it must cover
+  2  the scenario or a flag is invalid`,
     )
     .action(async (file: string | undefined, options: SimOptions) => {
       const source = sourceOf(file, options.swarm);
-      if (options.seeds !== undefined || options.minutes !== undefined) await runMany(source, options);
+      if (options.seeds !== undefined || options.minutes !== undefined) await runSweep(source, options);
       else await runOne(source, options);
     });
   addListCommand(sim);
@@ -103,17 +116,20 @@ swarm missed what it must come to see; 2 the scenario or a flag is wrong.`,
 }
 
 async function runOne(source: ScenarioSource, options: SimOptions): Promise<void> {
-  const seed = integerOption('--seed', options.seed ?? '1', 0, Number.MAX_SAFE_INTEGER);
+  const seed = parseSeed(options.seed ?? '1');
   if (options.print === true) {
-    process.stdout.write(scenarioText(rawScenarioOf(source, seed)));
+    const raw = rawScenarioOf(source, seed);
+    // The printed copy of a shipped scenario must find its manifests when it is saved in this directory.
+    const isShipped = source.type === 'file' && locateScenario(source.file).isShipped;
+    process.stdout.write(scenarioText(isShipped ? rebaseManifests(raw, baseDirectoryOf(source), '.') : raw));
     return;
   }
   const scenario = scenarioOf(source, seed);
   const mode = options.real === true ? 'real' : 'sim';
   checkMode(scenario, mode);
-  if (mode === 'real' && options.twice === true) {
+  if (mode === 'real' && options.checkDeterminism === true) {
     throw new UserError(
-      '--twice is for the simulator: real time never runs twice the same; leave it or --real out',
+      '--check-determinism cannot be combined with --real, because real runs are not deterministic',
       {
         exitCode: 2,
       },
@@ -127,7 +143,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
   const onDecision = options.decisions === undefined ? undefined : writeDecisions(options.decisions);
   const report = await timedSimulation(scenario, {
     seed,
-    twice: options.twice === true,
+    twice: options.checkDeterminism === true,
     ...(onLog === undefined ? {} : { onLog }),
     ...(onDecision === undefined ? {} : { onDecision }),
   });
@@ -138,37 +154,40 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
 }
 
 async function runReal(scenario: Scenario, seed: number, options: SimOptions): Promise<void> {
-  const say = (line: string): void => void process.stderr.write(`${line}\n`);
+  const printLine = (line: string): void => void process.stderr.write(`${line}\n`);
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
   const report = await playForReal(scenario, {
     seed,
-    onProgress: say,
-    ...(options.log === true ? { onLog: say } : {}),
+    onProgress: printLine,
+    ...(options.log === true ? { onLog: printLine } : {}),
   });
   process.stdout.write(
     options.json === true ? `${JSON.stringify(report, null, 2)}\n` : `${renderReal(scenario, report)}\n`,
   );
-  // Connections of the run that are under way end with the process.
+  // Exit explicitly, because the run's open connections would keep the process alive.
   process.exit(report.verdict === 'failed' ? 1 : 0);
 }
 
-async function runMany(source: ScenarioSource, options: SimOptions): Promise<void> {
+async function runSweep(source: ScenarioSource, options: SimOptions): Promise<void> {
   for (const flag of ['seed', 'print', 'log', 'real'] as const) {
     if (options[flag] !== undefined)
-      throw new UserError(`--${flag} is for one run: leave it out, or --seeds and --minutes`, {
-        exitCode: 2,
-      });
+      throw new UserError(
+        `--${flag} applies to a single run and cannot be combined with --seeds or --minutes`,
+        {
+          exitCode: 2,
+        },
+      );
   }
   const seeds = parseSeeds(options.seeds, options.shard);
-  const minutes = options.minutes === undefined ? undefined : minutesOption(options.minutes);
+  const minutes = options.minutes === undefined ? undefined : parseMinutes(options.minutes);
   const jobs = integerOption('--jobs', options.jobs ?? String(availableParallelism()), 1, 1024);
-  // A mistake in the file is told before any thread begins.
+  // Report an invalid scenario before any thread starts.
   scenarioOf(source, seeds.from);
   const report = await sweep({
     source,
     seeds,
     jobs,
-    twice: options.twice === true,
+    twice: options.checkDeterminism === true,
     millisMax: minutes && minutes * 60_000,
   });
   process.stdout.write(
@@ -177,8 +196,11 @@ async function runMany(source: ScenarioSource, options: SimOptions): Promise<voi
   if (report.failed.length > 0 || missedProbes(source, report).length > 0) process.exitCode = 1;
 }
 
-function minutesOption(text: string): number {
+function parseMinutes(text: string): number {
   const minutes = /^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
   if (minutes > 0) return minutes;
-  throw new UserError(`--minutes ${text} is no time: write 10 or 0.5, for example`, { exitCode: 2 });
+  throw new UserError(
+    `invalid --minutes ${JSON.stringify(text)}: expected a positive number such as 10 or 0.5`,
+    { exitCode: 2 },
+  );
 }

@@ -1,0 +1,87 @@
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { join, resolve } from 'node:path';
+
+import { stringify } from 'yaml';
+
+import { UserError } from '../../src/base/user-error.ts';
+import { readInput } from '../../src/host/files/input-file.ts';
+import { packageFolder } from '../../src/host/program.ts';
+import type { PageData, Recording } from '../recording/recording.ts';
+import { recordSimulation } from '../scenario/simulation.ts';
+import { scenarioText } from '../swarm/draw-scenario.ts';
+import { style } from '../view/style.ts';
+import { nodeEngine } from './node-engine.ts';
+import { baseDirectoryOf, rawScenarioOf, readScenario, type ScenarioSource } from './source.ts';
+
+/** Simulates one seed and returns the recording that the viewer displays. @throws UserError */
+export async function recordRun(source: ScenarioSource, seed: number): Promise<Recording> {
+  const text = scenarioText(rawScenarioOf(source, seed));
+  const scenario = readScenario(text, 'scenario.yaml', baseDirectoryOf(source));
+  return await recordSimulation(scenario, text, { seed, engine: nodeEngine });
+}
+
+/** Renders a recording as a self-contained HTML page, which can also rerun the scenario. */
+export function renderViewPage(source: ScenarioSource, recording: Recording): string {
+  const raw = rawScenarioOf(source, recording.report.seed);
+  const directory = baseDirectoryOf(source);
+  const files = Object.fromEntries(
+    (raw.objects ?? []).flatMap((object) => {
+      const { file: name } = object as { readonly file?: string };
+      const found = name === undefined ? undefined : readInput(resolve(directory, name));
+      return name === undefined || found === undefined ? [] : [[name, found]];
+    }),
+  );
+  const steps = (raw.timeline ?? []).map((step) =>
+    stringify(step, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim(),
+  );
+  return htmlOf({ recording, files, steps, worker: readScript('worker') });
+}
+
+function htmlOf(data: PageData): string {
+  // A `</script>` inside a string would close the element that contains the data.
+  const json = JSON.stringify(data).replaceAll('<', '\\u003c');
+  return `<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline' 'unsafe-eval' blob:; worker-src blob:; img-src data:">
+<link rel="icon" href="data:,">
+<title>${data.recording.report.scenario}, seed ${data.recording.report.seed}</title>
+<style>${style}</style>
+</head>
+<body>
+<script type="application/json" id="data">${json}</script>
+<script>${readScript('page')}</script>
+</body>
+</html>
+`;
+}
+
+/** Reads a browser script that the build bundled from sim/view. */
+function readScript(name: 'page' | 'worker'): string {
+  const path = join(packageFolder, 'dist/view', `${name}.js`);
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    throw new UserError(`${path} is missing: run npm run build`, { cause: error });
+  }
+}
+
+/** Serves a page on 127.0.0.1 until the process exits, and returns its URL. @throws UserError */
+export async function servePage(html: string, port: number): Promise<string> {
+  const server = createServer((request, response) => {
+    if (request.url !== '/') response.writeHead(404).end();
+    else response.writeHead(200, { 'content-type': 'text/html; charset=utf-8' }).end(html);
+  });
+  await new Promise<void>((listening, failed) => {
+    server.once('error', (error: NodeJS.ErrnoException) => {
+      const remedy = error.code === 'EADDRINUSE' ? ': choose another with --port' : '';
+      failed(new UserError(`cannot listen on port ${port}: ${error.message}${remedy}`));
+    });
+    server.listen(port, '127.0.0.1', listening);
+  });
+  const { port: bound } = server.address() as { readonly port: number };
+  return `http://127.0.0.1:${bound}/`;
+}

@@ -1,0 +1,15 @@
+import type { Command } from 'commander';
+
+import { integerOption } from '../../../host/options.ts';
+
+/** Adds the argument and the flag that select a scenario. */
+export function addScenarioArguments(command: Command): Command {
+  return command
+    .argument('[scenario]', 'path of a YAML file, or the name of a shipped scenario (see `drydock sim list`)')
+    .option('--swarm', 'generate the scenario from the seed: store size, clients and faults');
+}
+
+/** @throws UserError (exit code 2) */
+export function parseSeed(text: string): number {
+  return integerOption('--seed', text, 0, Number.MAX_SAFE_INTEGER);
+}

@@ -1,0 +1,180 @@
+/** Starts, verifies and stops the cluster of `drydock up`. */
+
+import { basename, join, resolve } from 'node:path';
+
+import type { Pod } from '../../api/types/pod.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { createApiClient } from '../../client/http-api-client.ts';
+import * as resources from '../../client/resources.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { Children } from './children.ts';
+import {
+  savePlan,
+  loadOrPlan,
+  prepareCertificates,
+  readSavedPlan,
+  type PlanOptions,
+} from './cluster-files.ts';
+import { loopbackBlocksPerCluster, type ClusterPlan } from './cluster-plan.ts';
+import { DirectoryInUseError, withDirectoryLocked } from '../component.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
+import { Deadline } from './deadline.ts';
+import { kubeconfig } from '../files/kubeconfig.ts';
+import { openNodeRuntime } from '../runtime/node-runtime.ts';
+import { checkPortsFree, reserveLoopbackBlocks } from '../ports.ts';
+import { stopPods } from '../runtime/node-cleanup.ts';
+import { applyAll, isNodeUsable, isReady, readManifest, waitForPods, waitForServices } from './verify.ts';
+
+/** The termination grace period of pods when the cluster stops. */
+const podGraceMillis = 2000;
+
+/** Displays the steps of the startup. */
+interface Progress {
+  readonly elapsedMillis: number;
+  run<T>(title: string, work: (detail: (text: string) => void) => Promise<T>): Promise<T>;
+}
+
+interface LocalClusterOptions extends PlanOptions {
+  /** An absolute path. */
+  readonly dataDirectory: string;
+  /** The path of the manifest that is applied to verify the cluster. */
+  readonly manifest: string;
+  readonly timeoutMillis: number;
+  readonly steps: Progress;
+}
+
+/** The state that the startup steps share. */
+interface Launch {
+  readonly steps: Progress;
+  readonly dataDirectory: string;
+  readonly plan: ClusterPlan;
+  readonly children: Children;
+  readonly platform: Platform;
+  readonly client: ApiClient;
+  readonly deadline: Deadline;
+}
+
+/** A running cluster whose pods and Services have been verified. */
+export interface LocalCluster extends Omit<Launch, 'steps' | 'deadline'> {
+  readonly kubeconfigPath: string;
+  /** The time until all nodes were Ready. */
+  readonly readyMillis: number;
+  /** The pods of the manifest. */
+  readonly pods: readonly Pod[];
+}
+
+/** Starts a cluster, calls `use`, and then stops every process and pod, also after a failure. @throws UserError */
+export async function withLocalCluster(
+  options: LocalClusterOptions,
+  signal: AbortSignal,
+  use: (cluster: LocalCluster) => Promise<void>,
+): Promise<void> {
+  const { dataDirectory, timeoutMillis, steps } = options;
+  const objects = readManifest(resolve(options.manifest));
+  const plan = loadOrPlan(dataDirectory, options);
+  // An existing cluster's ports and addresses are fixed, so changing them requires another directory.
+  const remedySuffix = readSavedPlan(dataDirectory) === undefined ? '' : ' and another --data-dir';
+  await checkPortsFree(
+    [
+      ...plan.servers.flatMap(({ apiListen, members }, i) => [apiListen, members[i]!.peerAddress]),
+      ...plan.agents.map(({ kubeletListen }) => kubeletListen),
+    ],
+    `choose other ports with --base-port${remedySuffix}`,
+  );
+  const releaseBlocks = await reserveLoopbackBlocks(
+    plan.loopbackBlock,
+    loopbackBlocksPerCluster,
+    `choose others with --loopback-block${remedySuffix}`,
+  );
+  savePlan(dataDirectory, plan);
+  const children = new Children(join(dataDirectory, 'logs'));
+  try {
+    const admin = await steps.run('certificates', () => prepareCertificates(dataDirectory, plan));
+    const platform = createOsPlatform({ hostname: 'drydock-up', tls: admin });
+    const client = createApiClient(platform, {
+      servers: plan.servers.map((server) => server.apiListen),
+      tls: 'mutual',
+      userAgent: 'drydock-up',
+      requestTimeoutMillis: 2000,
+    });
+    const deadline = new Deadline(timeoutMillis, children, signal);
+    const launch: Launch = { steps, dataDirectory, plan, children, platform, client, deadline };
+    await startServers(launch);
+    await startAgents(launch);
+    const readyMillis = steps.elapsedMillis;
+    await steps.run(`apply ${basename(options.manifest)}`, (detail) =>
+      deadline.until('the manifest to be accepted', detail, () => applyAll(client, objects)),
+    );
+    const pods = await steps.run('pods run', (detail) => waitForPods(client, objects, deadline, detail));
+    await steps.run('Services respond through every agent', (detail) =>
+      waitForServices(platform, client, objects, plan, deadline, detail),
+    );
+    const kubeconfigPath = join(dataDirectory, 'kubeconfig');
+    writeFileAtomically(kubeconfigPath, kubeconfig(plan.servers, admin));
+    await use({ ...launch, kubeconfigPath, readyMillis, pods });
+  } finally {
+    await steps.run('stop every process', async () => {
+      await children.stopAll();
+      const started = plan.agents.filter(({ nodeName }) =>
+        children.all.some(({ name }) => name === nodeName),
+      );
+      await stopAgentPods(started, dataDirectory);
+      releaseBlocks();
+    });
+  }
+}
+
+async function startServers(launch: Launch): Promise<void> {
+  const { steps, dataDirectory, plan, children, platform, deadline } = launch;
+  await steps.run(`${plan.servers.length} servers elect a leader and serve the API`, async (detail) => {
+    for (const { name } of plan.servers) {
+      children.start(name, ['server', '--data-dir', join(dataDirectory, name)]);
+    }
+    await deadline.until('the API servers to be ready', detail, async () => {
+      const ready = await Promise.all(plan.servers.map((server) => isReady(platform, server.apiListen)));
+      detail(`${ready.filter(Boolean).length} of ${ready.length} ready`);
+      return ready.every(Boolean);
+    });
+  });
+}
+
+async function startAgents(launch: Launch): Promise<void> {
+  const { steps, dataDirectory, plan, children, client, deadline } = launch;
+  await steps.run(`${plan.agents.length} nodes register and become Ready`, async (detail) => {
+    for (const { nodeName } of plan.agents) {
+      children.start(nodeName, ['agent', '--data-dir', join(dataDirectory, nodeName)]);
+    }
+    await deadline.until('the nodes to be Ready', detail, async () => {
+      const nodes = (await client.resource(resources.nodes).list()).items;
+      const ready = plan.agents.filter((agent) =>
+        nodes.some((node) => node.metadata.name === agent.nodeName && isNodeUsable(node)),
+      );
+      detail(`${ready.length} of ${plan.agents.length} Ready`);
+      return ready.length === plan.agents.length;
+    });
+  });
+}
+
+/**
+ * Stops the pods of the given agents, because pods outlive their agent. If the user has restarted an agent by
+ * hand, it holds the directory lock and its pods are left running.
+ */
+async function stopAgentPods(agents: ClusterPlan['agents'], dataDirectory: string): Promise<void> {
+  await Promise.all(
+    agents.map(async ({ nodeName, podCidr }) => {
+      const directory = join(dataDirectory, nodeName);
+      const platform = createOsPlatform({ hostname: nodeName });
+      try {
+        await withDirectoryLocked(platform, directory, async () => {
+          const { runtime } = await openNodeRuntime(platform, { directory, podCidr, choice: 'auto' });
+          const containers = await runtime.listContainers();
+          await Promise.all(containers.map(({ id }) => runtime.stopContainer(id, podGraceMillis)));
+          await stopPods(runtime);
+        });
+      } catch (error) {
+        if (!(error instanceof DirectoryInUseError)) throw error;
+      }
+    }),
+  );
+}
