@@ -34,7 +34,7 @@ class HandClock implements Clock {
   }
 }
 
-/** A member that applies what it is told, and catches up when it is read linearizably. */
+/** A member that applies requests directly, and applies the `behind` ones on a linearizable read. */
 class FakeMember {
   auth = new AuthStore(new MemoryBackend());
   applied = 0 as Index;
@@ -177,7 +177,7 @@ describe('signed tokens', () => {
     });
     const token = await new SignedTokens(signer, clock, 300).issue('alice', 7);
     expect(await new SignedTokens(other, clock, 300).identify(token)).toBeUndefined();
-    // A public key taken for a secret: the classic confusion.
+    // Algorithm confusion: the public key is used as an HMAC secret.
     const confused = await openTokenSigner({
       signMethod: 'HS256',
       publicKey: undefined,
@@ -357,7 +357,8 @@ describe('who calls', () => {
     await new Promise((resolve) => setTimeout(resolve, 5));
     expect(heard).toEqual(['root 3', 'root 1', 'root 2', 'end', 'etcdserver: invalid auth token 4']);
 
-    // Nobody can find out: that is said, and of a failure that nobody hears of the process would end.
+    // Without a quorum the lookup fails. The call reports that, and no unhandled rejection crashes the
+    // process.
     behind.quorum = false;
     heard.length = 0;
     unaryMethod.handle(new Uint8Array(5), call('madeup.999'));

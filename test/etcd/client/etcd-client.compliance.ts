@@ -12,7 +12,7 @@ import {
 } from '../../../src/etcd/client/client.ts';
 import type { LeaseId, RequestOp } from '../../../src/mvcc/types.ts';
 
-/** What a watch has told, in order, and a way to wait for more. */
+/** Records the callbacks of a watch in order. */
 export class WatchLog {
   readonly calls: string[] = [];
   readonly events: Event[] = [];
@@ -49,7 +49,7 @@ export class WatchLog {
     return log;
   }
 
-  /** Starts, and resolves when the watch stands. */
+  /** Starts a watch and resolves once it is created. */
   static async stand(client: EtcdClient, request: WatchRequest): Promise<WatchLog> {
     const log = WatchLog.start(client, request);
     await eventually('the watch stands', () => log.created !== undefined);
@@ -69,7 +69,7 @@ export async function eventually(what: string, condition: () => boolean, millisM
   }
 }
 
-/** Long enough for what should not come to come. */
+/** How long to wait before asserting that something did not arrive. */
 const quietMillis = 150;
 const quiet = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, quietMillis));
 const bytes = encodeUtf8;
@@ -80,7 +80,10 @@ const put = (key: string, value: string): RequestOp => ({
 
 let cases = 0;
 
-/** What every EtcdClient promises, whatever stands behind it. Cases share a store; each has keys of its own. */
+/**
+ * Tests the guarantees of every EtcdClient implementation. The cases share a store, and each uses its own
+ * keys.
+ */
 export function describeEtcdClient(name: string, client: () => EtcdClient): void {
   describe(name, () => {
     const own = (): { etcd: EtcdClient; at: string; all: { key: string; rangeEnd: string } } => {
@@ -277,7 +280,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       ]);
       const prior = log.events.map(({ prevKv }) => prevKv && decodeUtf8(prevKv.value));
       expect(prior).toEqual([undefined, '1', undefined, undefined, '2', undefined, '3']);
-      // No revision is in two batches.
+      // No revision is split across batches.
       const first = new Set<number>();
       for (const batch of log.batches) {
         for (const each of new Set(batch)) {
@@ -390,7 +393,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
         }));
       const log = await WatchLog.stand(etcd, { ...all, prevKv: true });
       await etcd.txn({ compare: [], success: success(1), failure: [] });
-      // With what was there before it is more than fits into one message of etcd's.
+      // With the previous values, this revision exceeds etcd's message size limit.
       await etcd.txn({ compare: [], success: success(2), failure: [] });
       await etcd.put({ key: `${at}end`, value: bytes('end') });
       await eventually('all', () => log.events.length === 57);

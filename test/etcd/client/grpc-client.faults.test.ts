@@ -4,11 +4,11 @@ import { isThorough } from '../../thorough.ts';
 import { expectSeedsToPass, seedsOf } from '../fault-harness.ts';
 import { ClientFaultRun } from './grpc-client.faults.ts';
 
-/** How many seeds; a soak asks for more with SEEDS=500, and goes on from another with FIRST_SEED. */
+/** The number of seeds. For a soak run, set SEEDS=500, and FIRST_SEED to start at another seed. */
 const count = Number(process.env['SEEDS'] ?? (isThorough ? 6 : 2));
 /**
- * Seeds that find it when a put or a transaction that may have been done is said again (24, 10), and old bugs when they are
- * put back: a good token called invalid by a member without a quorum (1048), two streams at once (1252).
+ * Seeds that detect specific bugs: retrying a put or transaction that may have taken effect (24, 10), a
+ * member without a quorum reporting a valid token as invalid (1048), and two concurrent streams (1252).
  */
 const regressionSeeds: readonly number[] = [10, 24, 1048, 1252];
 

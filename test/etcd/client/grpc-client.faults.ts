@@ -35,7 +35,7 @@ const faultKinds = [
 ] as const;
 type FaultKind = (typeof faultKinds)[number];
 
-/** Three members behind gRPC, two machines with a client each, and a nemesis that leaves nobody alone: one seed, one history. */
+/** One seeded run with three members behind gRPC, two client hosts, and a nemesis that targets both. */
 export class ClientFaultRun {
   readonly #world: World;
   readonly #cluster: ServedCluster;
@@ -50,7 +50,7 @@ export class ClientFaultRun {
   readonly faultLog: string[] = [];
   #phase: 'begun' | 'faults' | 'over' = 'begun';
   #running = 0;
-  /** How often the run came to what it is about: one that never gets there proves nothing. */
+  /** How often the run reached each situation of interest. */
   readonly coverage = {
     acknowledged: 0,
     unknown: 0,
@@ -99,7 +99,10 @@ export class ClientFaultRun {
     this.#clients = ['x', 'y'].map((name) => world.addHost(name));
   }
 
-  /** Faults for so long, then none, and the verdict. @throws when a promise was broken */
+  /**
+   * Injects faults for `forMillis`, clears them, and runs the final checks. @throws if a guarantee was
+   * violated
+   */
   async run(forMillis: number): Promise<void> {
     const world = this.#world;
     await this.#until('a first leader', () => this.#cluster.whole, 10_000);
@@ -163,7 +166,7 @@ export class ClientFaultRun {
         if (host.isUp) host.pause(random.between(300, 4000));
         return;
       case 'partition':
-        // From the others, not from the clients.
+        // Isolates the host from the other members, but not from the clients.
         for (const each of this.#servers) if (each !== host) world.cut(host, each);
         return;
       case 'cut between members':
@@ -189,7 +192,7 @@ export class ClientFaultRun {
 
   // ── Clients ─────────────────────────────────────────────────────────────────────────────────────
 
-  /** What runs on a client's machine. */
+  /** Runs the workload of one client host. */
   async #client(host: Host, platform: Platform): Promise<void> {
     const first = host === this.#clients[0];
     if (this.#withAuth && first) await enableAuth(platform, must(this.#cluster.endpoints[0]), credentials);
@@ -240,7 +243,10 @@ export class ClientFaultRun {
     this.#running--;
   }
 
-  /** One watch for the whole run, which finds its way; at the end it must have told of everything. */
+  /**
+   * Runs one watch for the whole run, restarting it only after a compaction. It must reach the last write at
+   * the end.
+   */
   async #longWatch(name: string, etcd: GrpcEtcdClient, { clock }: Platform): Promise<void> {
     this.#running++;
     let watch = this.#watch(name, etcd, undefined);
@@ -263,7 +269,7 @@ export class ClientFaultRun {
     let asked: RunWatch | undefined;
     while (watch.revision < last) {
       goOn();
-      // Once: it is an answer that is promised, not that an answer may come.
+      // Requests progress only once, because every request is guaranteed a response.
       if (asked !== watch) watch.handle.requestProgress();
       asked = watch;
       if (clock.monotonicMillis() > until) {
@@ -278,7 +284,7 @@ export class ClientFaultRun {
     this.#running--;
   }
 
-  /** Watches that come and go, start in the past, pause and ask for progress. */
+  /** Runs short-lived watches that start in the past, pause and request progress. */
   async #shortWatches(name: string, etcd: GrpcEtcdClient, { clock }: Platform): Promise<void> {
     this.#running++;
     const random = this.#random;
@@ -374,7 +380,7 @@ export class ClientFaultRun {
 
 interface RunWatch {
   handle: Watch;
-  /** Told of up to here. */
+  /** The last revision delivered. */
   revision: number;
   created: boolean;
   closed: { readonly compactRevision?: number; readonly reason: string } | undefined;
@@ -390,7 +396,7 @@ async function outcomeOf(call: Promise<KvOutcome>): Promise<KvOutcome> {
   }
 }
 
-/** undefined: it failed, or nobody knows. */
+/** Resolves with the call's result, or undefined if it failed or its outcome is unknown. */
 async function attempt<T>(call: Promise<T>): Promise<T | undefined> {
   try {
     return await call;
@@ -400,7 +406,7 @@ async function attempt<T>(call: Promise<T>): Promise<T | undefined> {
   }
 }
 
-/** Writes until it is acknowledged; its revision. */
+/** Writes until a write is acknowledged, and returns its revision. */
 async function lastWrite(etcd: GrpcEtcdClient, clock: Platform['clock']): Promise<number> {
   for (;;) {
     const done = await attempt(etcd.put({ key: 'last', value: encodeUtf8('x') }));

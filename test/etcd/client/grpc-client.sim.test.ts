@@ -13,7 +13,7 @@ import { ServedCluster } from '../served-cluster.ts';
 const keepalive = { intervalMillis: 1000, timeoutMillis: 500 };
 const value = encodeUtf8('1');
 
-/** Three members, and one machine that uses them. */
+/** Three members and one client host. */
 class Scene {
   readonly world = new World({
     seed: 1,
@@ -25,7 +25,7 @@ class Scene {
   });
   readonly cluster = new ServedCluster(this.world);
   readonly user = this.world.addHost('user');
-  /** Whereto the client turned. */
+  /** The hosts that the client failed over to, in order. */
   readonly moves: string[] = [];
 
   static async begin(): Promise<Scene> {
@@ -35,7 +35,7 @@ class Scene {
     return scene;
   }
 
-  /** A client that begins with `host`. */
+  /** Returns a client whose first endpoint is `host`. */
   connect(host: Host, options: Partial<GrpcEtcdClientOptions> = {}): GrpcEtcdClient {
     const { platform } = this.user;
     const first = this.cluster.hosts.indexOf(host);
@@ -51,7 +51,7 @@ class Scene {
     return must(this.cluster.hosts.find((host) => host !== this.cluster.leader));
   }
 
-  /** A watch of everything, and what it tells. */
+  /** Watches all keys and records the callbacks. */
   watch(etcd: GrpcEtcdClient): { readonly told: string[]; readonly events: Event[] } {
     const log = { told: [] as string[], events: [] as Event[] };
     const watch = (): unknown =>
@@ -104,7 +104,7 @@ describe('a gRPC client of a simulated cluster', () => {
     for (const other of scene.cluster.hosts) if (other !== cutOff) scene.world.cut(cutOff, other);
     const elsewhere = scene.connect(must(scene.cluster.hosts.find((host) => host !== cutOff)));
     await scene.settle('a write that the member cannot know', () => elsewhere.put({ key: 'a', value }));
-    // Three election timeouts without a leader, and not the next call, are what tells.
+    // The stream ends after three election timeouts without a leader, with no further call needed.
     await scene.until('the watch is told elsewhere', () => log.events.length === 1, 3000);
     expect(log.told).toEqual(['created', 'a']);
     expect(scene.moves).toHaveLength(1);
@@ -138,7 +138,7 @@ describe('a gRPC client of a simulated cluster', () => {
     const refused = scene.connect(dead);
     expect((await scene.settle('a write', () => refused.put({ key: 'a', value }))).header.revision).toBe(2);
 
-    // Packets get there, and none comes back: without a connection nothing is sent.
+    // Packets arrive but none return, so no connection is established and the write is never sent.
     answers.cut(scene.world.now);
     const unconnected = scene.connect(alive);
     const moved = await scene.settle('a write', () => unconnected.put({ key: 'a', value }));
@@ -153,7 +153,7 @@ describe('a gRPC client of a simulated cluster', () => {
       name: 'EtcdError',
       outcomeUnknown: true,
     });
-    // A read is another matter: it is answered elsewhere.
+    // A read, unlike a write, is retried on another member.
     const { kvs } = await scene.settle('a read', () => etcd.range({ key: 'b' }));
     expect(kvs.map(({ version }) => version)).toEqual([1]);
   });
@@ -165,7 +165,7 @@ describe('a gRPC client of a simulated cluster', () => {
     await scene.until('the watch stands', () => log.told.length > 0);
     for (const host of scene.cluster.hosts) scene.world.cut(host, scene.user);
     await scene.world.run({ forMillis: 60_000 });
-    // Up to three seconds of rest, and half a second for connecting.
+    // Each attempt takes up to 3 s of backoff and 0.5 s for the connection timeout.
     expect(scene.moves.length).toBeGreaterThan(20);
     expect(scene.moves.length).toBeLessThan(100);
     const before = scene.moves.length;

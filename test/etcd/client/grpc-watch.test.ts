@@ -9,7 +9,7 @@ import type { ServerCall } from '../../../src/grpc/service.ts';
 import { eventually, WatchLog } from './etcd-client.compliance.ts';
 import { osPlatform } from '../etcd-member.ts';
 
-/** What servers may do to a watch, and do seldom: a server that does as it is told. */
+/** These tests use a scripted server to produce responses that real servers send only rarely. */
 
 const platform = osPlatform();
 const closing: (() => unknown)[] = [];
@@ -19,10 +19,10 @@ afterEach(async () => {
 
 type Response = Parameters<typeof pb.WatchResponse.encode>[0];
 
-/** The client counts its watches in small numbers. */
+/** A request as the client sends it. The client's watch IDs are small numbers. */
 type Asked<T> = WatchCall & { readonly type: T; readonly watchId: T extends 'progress' ? never : number };
 
-/** A Watch service whose answers are the test's. */
+/** A Watch service that sends the responses that the test specifies. */
 class Puppet {
   readonly requests: WatchCall[] = [];
   #call: ServerCall | undefined;
@@ -63,7 +63,7 @@ class Puppet {
     return { puppet, etcd };
   }
 
-  /** Waits for a request that follows all that were waited for, and takes it. */
+  /** Waits for the next request of a type, and removes it from the list. */
   async next<T extends WatchCall['type']>(type: T): Promise<Asked<T>> {
     await eventually(`a request: ${type}`, () => this.requests.some((each) => each.type === type));
     const at = this.requests.findIndex((each) => each.type === type);
@@ -75,12 +75,12 @@ class Puppet {
     this.#call!.send(pb.WatchResponse.encode({ header, ...response }));
   }
 
-  /** A length that is none. */
+  /** Sends a message with an invalid length. */
   nonsense(): void {
     this.#call!.send(Uint8Array.of(0x0a, 0xff, 0xff));
   }
 
-  /** Ends the stream as a member on its way down does. */
+  /** Ends the stream as a stopping member does. */
   break(): void {
     this.requests.length = 0;
     this.#call!.end({ code: 14, message: 'etcdserver: server stopped' });
@@ -151,7 +151,7 @@ it('is not taken back in time by a member that is behind', async () => {
   await eventually('what is new', () => log.events.length === 3);
   expect(told(log)).toEqual(['a@6', 'b@7', 'c@8']);
   expect(log.progress).toEqual([]);
-  // It was not told, so the member is asked until it was.
+  // No progress was delivered, so the client repeats its request.
   await puppet.next('progress');
   puppet.say(9, { watchId: -1 });
   await eventually('progress', () => log.progress.length === 1);
@@ -170,7 +170,7 @@ it('tells no watch of progress that was asked for before it was made', async () 
   younger.watch.requestProgress();
   const b = await puppet.next('create');
   await puppet.next('progress');
-  // The newer response overtakes the older, which knows nothing of the younger watch: it has to catch up.
+  // The creation response overtakes the progress response, which does not cover the younger, unsynced watch.
   puppet.say(10, { watchId: b.watchId, created: true });
   puppet.say(10, { watchId: -1 });
   await eventually('progress of the older', () => older.progress.length === 1);

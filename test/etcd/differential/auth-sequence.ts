@@ -2,7 +2,10 @@ import { Choices } from './random.ts';
 import type { Step, UnaryStep } from './step.ts';
 import type { Fields } from './wire.ts';
 
-/** Random sequences of users, roles and permissions, and of what is asked under them: few of each, so that they meet. */
+/**
+ * Random sequences of changes to users, roles and permissions, and of requests under them. The sets are
+ * small, so that steps often interact.
+ */
 
 const users = ['root', 'u1', 'u2', 'u3'];
 const roles = ['root', 'r1', 'r2', 'r3'];
@@ -10,7 +13,7 @@ const keys = ['a', 'a\0', 'ab', 'b', 'c', 'd', '\0', '\xff'];
 const ends = ['a\0', 'b', 'c', 'd', '\0', '\xff'];
 const leases = [1, 2];
 
-/** The sequence of a seed: `length` times a step or a few that belong together. */
+/** Generates the sequence for a seed: `length` groups of one or more related steps. */
 export function authSequence(seed: number, length: number): Step[] {
   const choices = new Choices(seed);
   return Array.from({ length }, () => turn(choices)).flat();
@@ -91,7 +94,7 @@ function logIn(name: string, password: string): Step {
   return { call: 'Auth.Authenticate', request: { name, password }, login: name };
 }
 
-/** Some users have none: they come by certificate only. */
+/** Some users have no password, and can authenticate only by certificate. */
 function noPassword(choices: Choices): Fields {
   return choices.chance(0.1) ? { options: { no_password: true } } : {};
 }

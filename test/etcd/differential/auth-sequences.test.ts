@@ -6,7 +6,7 @@ import { authSequence } from './auth-sequence.ts';
 import { Pair } from './pair.ts';
 
 const length = 300;
-/** DRYDOCK_DIFFERENTIAL_SEEDS=FIRST-LAST plays others, or one of them again. */
+/** Set DRYDOCK_DIFFERENTIAL_SEEDS=FIRST-LAST to run other seeds, or to repeat one. */
 const [first = 1, last = first] = (process.env['DRYDOCK_DIFFERENTIAL_SEEDS'] ?? (isThorough ? '1-3' : '1'))
   .split('-')
   .map(Number);

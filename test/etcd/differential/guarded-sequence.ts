@@ -4,9 +4,10 @@ import type { Step, UnaryStep } from './step.ts';
 import type { Fields, Value } from './wire.ts';
 
 /**
- * Random sequences of data while auth is on: a few users and roles that come, go and change under data that they read, write and watch.
- * Root does most of the administration, and everybody tries. Where 3.5.16 lets through what later ones do not, only root goes
- * (known-differences.ts): the two states would part.
+ * Random sequences with auth enabled. A few users and roles are created, changed and deleted while they read,
+ * write and watch data. Root does most of the administration, but every user attempts it. Only root makes the
+ * requests that 3.5.16 allows and later releases reject (known-differences.ts), because the two states would
+ * diverge.
  */
 
 const passwords = { root: 'r', alice: 'a', bob: 'b' } as const;
@@ -38,7 +39,7 @@ const enabled: readonly Step[] = [
   ...logins,
 ];
 
-/** At the end root looks at everything. */
+/** Finally, root reads the whole state. */
 const lastLook: readonly Step[] = [
   login('root', 'r'),
   call('Auth.AuthStatus', {}, 'root'),
@@ -65,7 +66,7 @@ export function guardedSequence(seed: number, length: number): Step[] {
         [2, () => logins],
         [0.6, () => [call('Auth.AuthDisable', {}, anybody(choices)), call('Auth.AuthStatus', {}, 'root')]],
         [1.5, () => [call('Auth.AuthEnable', {}, choices.chance(0.5) ? 'root' : undefined), ...logins]],
-        // Tokens do not outlive their member.
+        // A restart invalidates all tokens.
         [0.2, () => [{ settle: true }, { restart: 'SIGKILL' }, ...logins, ...opened]],
       ]),
     );
@@ -95,7 +96,7 @@ function anyData(choices: Choices, as: string | undefined): UnaryStep {
     [10, () => call('KV.Put', putRequest(choices), as)],
     [8, () => call('KV.Range', rangeRequest(choices), as)],
     [5, () => call('KV.DeleteRange', deleteRequest(choices), as)],
-    // Nested ones, leases and previous values in them are not asked about in 3.5.16.
+    // 3.5.16 does not authorize nested transactions, or leases and previous values inside transactions.
     [6, () => call('KV.Txn', survivable(txnRequest(choices, 3)), 'root')],
     [4, () => call('KV.Txn', flatTxn(choices), as)],
     [2, () => call('Lease.LeaseGrant', { TTL: 1000, ID: choices.one(leases) }, choices.one(somebodies))],
@@ -118,8 +119,8 @@ function anyData(choices: Choices, as: string | undefined): UnaryStep {
 }
 
 /**
- * May one read a range that ends before it begins, and so holds no key? What etcd's interval tree says depends on how it has
- * grown. Such a range becomes a key.
+ * Replaces each range that ends before it starts with a single key. Whether etcd permits reading such a range
+ * depends on the shape of its interval tree.
  */
 function withProperRanges(value: Value): Value {
   if (Array.isArray(value)) return value.map((one: Value) => withProperRanges(one));
@@ -183,7 +184,7 @@ function authentication(choices: Choices): Step {
   return call('Auth.Authenticate', { name, password });
 }
 
-/** Commoners ask for no range without an end: 3.5.16 checks its first key only (GHSA-xg4h-6gfc-h4m8). */
+/** Only root watches unbounded ranges, because 3.5.16 checks just their first key (GHSA-xg4h-6gfc-h4m8). */
 function watch(choices: Choices): Step[] {
   const who = choices.one(somebodies);
   const { range_end, ...one } = withProperRanges(span(choices)) as Fields;

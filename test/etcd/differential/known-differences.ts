@@ -2,9 +2,9 @@ import { show } from './normalize.ts';
 import type { Step, UnaryStep } from './step.ts';
 
 /**
- * Where drydock, which answers as etcd 3.6 does with its security fixes, differs from the etcd 3.5 that the tests can have.
- * Nothing that is not here is excused. `align` changes etcd's answer into the expected one and leaves the rest of it to be
- * compared; it sees every step and returns what is not its business as it is.
+ * One way in which drydock, which follows etcd 3.6 with its security fixes, differs from the etcd 3.5
+ * available to the tests. Any difference that is not listed fails. `align` is called for every step. It
+ * converts etcd's response to the expected one, and leaves everything else unchanged for comparison.
  */
 export interface KnownDifference {
   readonly reason: string;
@@ -172,7 +172,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
 ];
 
-/** Changes what a method answers when it goes well. */
+/** Adjusts a method's successful response. */
 function onAnswer(
   method: string,
   change: (answer: Answered, drydock: Answered) => Answered,
@@ -183,7 +183,7 @@ function onAnswer(
       : etcd;
 }
 
-/** What is refused, although the etcd at hand does not refuse it. */
+/** Expects a rejection that the installed etcd does not make. */
 function onRefusal(refusal: Answered, applies: (step: UnaryStep) => boolean): KnownDifference['align'] {
   return (step, etcd, drydock) =>
     'call' in step && applies(step) && same(drydock, refusal) ? refusal : etcd;
