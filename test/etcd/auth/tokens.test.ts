@@ -27,10 +27,10 @@ class HandClock implements Clock {
     return this.millis;
   }
   setTimer(): never {
-    throw new Error('no timers here');
+    throw new Error('timers are not supported');
   }
   sleep(): never {
-    throw new Error('no sleep here');
+    throw new Error('sleep is not supported');
   }
 }
 
@@ -77,7 +77,7 @@ function setUp(ttlSeconds = 300): {
 }
 
 describe('simple tokens', () => {
-  test('have etcd’s form and live 300 s after their last use', async () => {
+  test('have etcd’s format and expire 300 s after their last use', async () => {
     const { clock, member, tokens, get } = setUp();
     const token = get();
     expect(token).toMatch(/^[a-zA-Z]{16}\.4$/);
@@ -91,21 +91,18 @@ describe('simple tokens', () => {
     expect(tokens.size).toBe(0);
   });
 
-  test('another member’s token is good as soon as its entry is applied here; a made-up one is not', async () => {
+  test('accept another member’s token once its entry is applied, and reject an invented one', async () => {
     const { member, tokens } = setUp();
     expect(tokens.identify('nonsense')).toBeUndefined();
     expect(tokens.identify('made.up.5')).toBeUndefined();
-    expect(
-      tokens.identify('madeup.1'),
-      'its entry was applied here and gave out something else',
-    ).toBeUndefined();
+    expect(tokens.identify('madeup.1'), 'the entry at that index issued no such token').toBeUndefined();
     expect(member.reads).toBe(0);
     member.behind.push(() => member.apply({ type: 'authenticate', name: 'root', tokenPrefix: 'elsewhere' }));
     expect(await tokens.identify('elsewhere.4')).toMatchObject({ username: 'root' });
     expect(await tokens.identify('madeup.999')).toBeUndefined();
   });
 
-  test('end with the user’s password, with auth, and with another state', () => {
+  test('are invalidated by a password change, by disabling auth, and by a snapshot', () => {
     const { member, tokens, get } = setUp();
     const ended = [get()];
     member.apply({ type: 'user-change-password', name: 'root', passwordHash: '' });
@@ -140,26 +137,29 @@ describe('signed tokens', () => {
     ['ES256', ec],
     ['EdDSA', ed],
     ['HS256', { publicKey: undefined, privateKey: 'a secret of thirty-two bytes, at least' }],
-  ])('%s: sign, verify, carry user and revision', async (signMethod, { publicKey, privateKey }) => {
-    const clock = new HandClock();
-    clock.millis = Date.now();
-    const signer = await openTokenSigner({ signMethod, publicKey, privateKey });
-    const tokens = new SignedTokens(signer, clock, 300);
-    const token = await tokens.issue('alice', 7);
-    expect(await tokens.identify(token)).toMatchObject({ username: 'alice', authRevision: 7 });
-    expect(tokens.identify(token), 'remembered').toMatchObject({ username: 'alice' });
-    expect(await tokens.identify(`${token}x`)).toBeUndefined();
-    expect(await tokens.identify('no.token.atall')).toBeUndefined();
-    const [header, , signature] = token.split('.');
-    const forged = btoa(JSON.stringify({ username: 'root', revision: 7, exp: 9_999_999_999 })).replaceAll(
-      '=',
-      '',
-    );
-    expect(await tokens.identify(`${header}.${forged}.${signature}`)).toBeUndefined();
-    expect(JSON.parse(atob(header!))).toEqual({ alg: signMethod, typ: 'JWT' });
-  });
+  ])(
+    '%s: signs and verifies a token with the user and revision',
+    async (signMethod, { publicKey, privateKey }) => {
+      const clock = new HandClock();
+      clock.millis = Date.now();
+      const signer = await openTokenSigner({ signMethod, publicKey, privateKey });
+      const tokens = new SignedTokens(signer, clock, 300);
+      const token = await tokens.issue('alice', 7);
+      expect(await tokens.identify(token)).toMatchObject({ username: 'alice', authRevision: 7 });
+      expect(tokens.identify(token), 'remembered').toMatchObject({ username: 'alice' });
+      expect(await tokens.identify(`${token}x`)).toBeUndefined();
+      expect(await tokens.identify('no.token.atall')).toBeUndefined();
+      const [header, , signature] = token.split('.');
+      const forged = btoa(JSON.stringify({ username: 'root', revision: 7, exp: 9_999_999_999 })).replaceAll(
+        '=',
+        '',
+      );
+      expect(await tokens.identify(`${header}.${forged}.${signature}`)).toBeUndefined();
+      expect(JSON.parse(atob(header!))).toEqual({ alg: signMethod, typ: 'JWT' });
+    },
+  );
 
-  test('an expired token, and one of another algorithm, stand for nobody', async () => {
+  test('reject an expired token, and one signed with another algorithm', async () => {
     const clock = new HandClock();
     clock.millis = Date.now() - 600_000;
     const signer = await openTokenSigner({
@@ -187,7 +187,7 @@ describe('signed tokens', () => {
     expect(await new SignedTokens(signer, clock, 300).identify(forged)).toBeUndefined();
   });
 
-  test('what is wrong with the keys is said at the start', async () => {
+  test('report invalid keys at startup', async () => {
     const none = undefined;
     await expect(openTokenSigner({ signMethod: 'XX', publicKey: none, privateKey: none })).rejects.toThrow(
       'invalid auth signature method: XX',
@@ -231,7 +231,7 @@ describe('signed tokens', () => {
     await expect(open('jwt,pub-key')).rejects.toThrow('"pub-key" in jwt,pub-key: expected NAME=VALUE');
     await expect(open('jwt,ttl=1m,ttl=2m')).rejects.toThrow('ttl is given twice');
     await expect(open('jwt,priv-key=k,sign-method=RS256,ttl=soon')).rejects.toThrow(
-      'ttl=soon is no duration',
+      'ttl=soon: expected a duration',
     );
     await expect(open('magic')).rejects.toThrow('unknown token type "magic"');
   });
@@ -240,7 +240,7 @@ describe('signed tokens', () => {
 describe('passwords', () => {
   const passwords = new Passwords(inlineBcrypt, new OsRandom(), 4);
 
-  test('a hash fits its password only, and no two hashes are the same', async () => {
+  test('a hash matches only its password, and is salted', async () => {
     const hash = await passwords.hash('geheim é');
     expect(hash).toMatch(/^\$2a\$04\$[./A-Za-z0-9]{53}$/);
     expect(await passwords.hash('geheim é')).not.toBe(hash);
@@ -250,13 +250,13 @@ describe('passwords', () => {
     expect(await passwords.matches('', await passwords.hash(''))).toBe(true);
   });
 
-  test('a hash of Go’s fits', async () => {
+  test('match a hash created by Go', async () => {
     // From golang.org/x/crypto/bcrypt's tests: the password is "allmine".
     const hash = '$2a$10$XajjQvNhvvRt5GSeFk1xFeyqRrsxkhBkUiQeg0dt.wU1qD4aFDcga';
     expect(await passwords.matches('allmine', hash)).toBe(true);
   });
 
-  test('72 bytes and no more', async () => {
+  test('are limited to 72 bytes', async () => {
     await passwords.hash('x'.repeat(72));
     await expect(passwords.hash('é'.repeat(37))).rejects.toMatchObject({
       code: 'unknown',
@@ -264,7 +264,7 @@ describe('passwords', () => {
     } satisfies Partial<EtcdError>);
   });
 
-  test('the host’s bcrypt is the same, on a thread that leaves this one free', async () => {
+  test('the host’s bcrypt gives the same hash without blocking the event loop', async () => {
     const bcrypt = createBcrypt();
     const salt = '$2a$08$XajjQvNhvvRt5GSeFk1xFe';
     expect(await bcrypt('allmine', salt)).toBe(await inlineBcrypt('allmine', salt));
@@ -277,7 +277,7 @@ describe('passwords', () => {
   });
 });
 
-describe('who calls', () => {
+describe('identifying the caller', () => {
   const { member, tokens, get } = setUp();
   const ask = (
     metadata: Readonly<Record<string, string>>,
@@ -295,7 +295,7 @@ describe('who calls', () => {
     }
   };
 
-  test('by token, else by certificate where clients must have one, and at the gateway never by that', () => {
+  test('uses the token, then a required client certificate, but never a certificate at the gateway', () => {
     const root = { username: 'root', authRevision: member.auth.revision };
     const cn = { username: 'cn', authRevision: member.auth.revision };
     expect(ask({ token: get() }, 'cn')).toEqual(root);
@@ -306,10 +306,10 @@ describe('who calls', () => {
     expect(ask({ 'grpcgateway-accept': '*/*' }, 'cn')).toBeUndefined();
     expect(ask({}, undefined)).toBeUndefined();
     member.apply({ type: 'disable' });
-    expect(ask({ token: 'bad' }, 'cn'), 'nobody is asked while auth is off').toBeUndefined();
+    expect(ask({ token: 'bad' }, 'cn'), 'credentials are ignored while auth is disabled').toBeUndefined();
   });
 
-  test('a call waits until its token is known here, with all that it brings', async () => {
+  test('holds a call and its messages until its token has been looked up', async () => {
     const { member: behind, tokens: its } = setUp();
     const callers = new Authenticator(behind, its, false);
     const heard: string[] = [];

@@ -52,7 +52,7 @@ export class WatchLog {
   /** Starts a watch and resolves once it is created. */
   static async stand(client: EtcdClient, request: WatchRequest): Promise<WatchLog> {
     const log = WatchLog.start(client, request);
-    await eventually('the watch stands', () => log.created !== undefined);
+    await eventually('the watch is created', () => log.created !== undefined);
     return log;
   }
 
@@ -91,7 +91,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       return { etcd: client(), at, all: { key: at, rangeEnd: prefixEnd(at) } };
     };
 
-    it('writes, reads and deletes, and tells revisions', async () => {
+    it('writes, reads and deletes keys, and returns their revisions', async () => {
       const { etcd, at } = own();
       const first = await etcd.put({ key: `${at}a`, value: bytes('1') });
       const second = await etcd.put({ key: `${at}a`, value: bytes('2'), prevKv: true });
@@ -116,7 +116,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       expect([nothing.deleted, nothing.header.revision]).toEqual([0, deleted.header.revision]);
     });
 
-    it('keeps every byte of keys and values', async () => {
+    it('preserves every byte of keys and values', async () => {
       const { etcd, at } = own();
       const key = `${at}\0\x7f\x80\xff`;
       const value = Uint8Array.from({ length: 256 }, (_, i) => i);
@@ -126,7 +126,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       expect([...must(kvs[0]).value]).toEqual([...value]);
     });
 
-    it('reads ranges: limits, orders, filters, the past', async () => {
+    it('reads ranges with limits, sorting, filters and past revisions', async () => {
       const { etcd, at, all } = own();
       const revisions: number[] = [];
       for (const key of ['c', 'a', 'b']) {
@@ -149,7 +149,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       expect(bare.kvs.map((kv) => kv.value.length)).toEqual([0, 0, 0]);
     });
 
-    it('runs transactions, one within the other', async () => {
+    it('runs nested transactions', async () => {
       const { etcd, at } = own();
       const key = `${at}a`;
       const created = await etcd.txn({
@@ -159,7 +159,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       });
       expect(created.succeeded).toBe(true);
       const [, read] = created.responses;
-      assert(read?.type === 'range', 'the second is a range');
+      assert(read?.type === 'range', 'second response must be a range');
       expect(read.response.kvs[0]).toMatchObject({ version: 1, modRevision: created.header.revision });
       const failed = await etcd.txn({
         compare: [{ key, target: 'mod', result: 'equal', modRevision: created.header.revision - 1 }],
@@ -177,9 +177,9 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       });
       expect(failed.succeeded).toBe(false);
       const [inner] = failed.responses;
-      assert(inner?.type === 'txn', 'the first is a txn');
+      assert(inner?.type === 'txn', 'first response must be a txn');
       const [deletion] = inner.response.responses;
-      assert(deletion?.type === 'delete-range', 'which deletes');
+      assert(deletion?.type === 'delete-range', 'nested response must be a delete');
       expect([inner.response.succeeded, deletion.response.deleted]).toEqual([true, 1]);
       const onlyRead = await etcd.txn({
         compare: [],
@@ -189,7 +189,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       expect(onlyRead.header.revision).toBe(failed.header.revision);
     });
 
-    it('refuses with etcd’s codes and sentences', async () => {
+    it('rejects with etcd’s codes and messages', async () => {
       const { etcd, at } = own();
       const value = bytes('1');
       const { revision } = (await etcd.put({ key: `${at}a`, value })).header;
@@ -229,7 +229,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       expect((await etcd.range({ key: `${at}a` })).header.revision).toBe(revision);
     });
 
-    it('grants, renews and ends leases', async () => {
+    it('grants, renews and revokes leases', async () => {
       const { etcd, at } = own();
       const { id, ttlSeconds } = await etcd.leaseGrant(60);
       expect(ttlSeconds).toBe(60);
@@ -250,12 +250,12 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       expect(await etcd.leaseKeepAlive(id)).toBe(0);
     });
 
-    it('watches from the past into the present, whole revisions in order, each once', async () => {
+    it('delivers past and new events once each, in order and in whole revisions', async () => {
       const { etcd, at, all } = own();
       const { revision } = (await etcd.put({ key: `${at}a`, value: bytes('1') })).header;
       await etcd.txn({ compare: [], success: [put(`${at}a`, '2'), put(`${at}b`, '2')], failure: [] });
       const log = WatchLog.start(etcd, { ...all, startRevision: revision, prevKv: true });
-      await eventually('the past', () => log.events.length === 3);
+      await eventually('the past events', () => log.events.length === 3);
       await etcd.txn({
         compare: [],
         success: [
@@ -267,7 +267,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       });
       await etcd.put({ key: 'elsewhere', value: bytes('x') });
       await etcd.put({ key: `${at}d`, value: bytes('4') });
-      await eventually('the present', () => log.events.length === 7);
+      await eventually('the new events', () => log.events.length === 7);
       await quiet();
       expect(log.changes).toEqual([
         `put ${at}a=1`,
@@ -293,7 +293,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       log.watch.cancel();
     });
 
-    it('watches from now on, with filters, until cancelled', async () => {
+    it('watches from the current revision, with filters, until cancelled', async () => {
       const { etcd, at, all } = own();
       await etcd.put({ key: `${at}a`, value: bytes('before') });
       const [everything, puts, deletes] = await Promise.all([
@@ -318,21 +318,21 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       deletes.watch.cancel();
     });
 
-    it('is silent about a watch in the future until it comes', async () => {
+    it('delivers nothing to a watch on a future revision until that revision', async () => {
       const { etcd, at, all } = own();
       const { revision } = (await etcd.put({ key: `${at}a`, value: bytes('0') })).header;
       const log = await WatchLog.stand(etcd, { ...all, startRevision: revision + 3 });
       for (const value of ['1', '2', '3', '4']) await etcd.put({ key: `${at}a`, value: bytes(value) });
-      await eventually('the future', () => log.events.length === 2);
+      await eventually('the events from the start revision', () => log.events.length === 2);
       expect(log.changes).toEqual([`put ${at}a=3`, `put ${at}a=4`]);
       log.watch.cancel();
     });
 
-    it('tells progress to who asks, up to all that happened before', async () => {
+    it('sends progress up to the current revision, only to the watch that requested it', async () => {
       const { etcd, at, all } = own();
       const log = WatchLog.start(etcd, all);
       const other = await WatchLog.stand(etcd, all);
-      await eventually('both stand', () => log.created !== undefined);
+      await eventually('both watches are created', () => log.created !== undefined);
       const { revision } = (await etcd.put({ key: `elsewhere ${at}`, value: bytes('1') })).header;
       log.watch.requestProgress();
       await eventually('progress', () => (log.progress.at(-1) ?? 0) >= revision);
@@ -344,7 +344,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       other.watch.cancel();
     });
 
-    it('tells the progress of a watch in the past only after its events', async () => {
+    it('sends progress to a watch on a past revision only after its events', async () => {
       const { etcd, at, all } = own();
       const { revision } = (await etcd.put({ key: `${at}a`, value: bytes('0') })).header;
       for (let i = 1; i < 50; i++) await etcd.put({ key: `${at}a`, value: bytes(String(i)) });
@@ -360,23 +360,23 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       busy.watch.cancel();
     });
 
-    it('holds nothing for a watch that is paused, and delivers all of it later', async () => {
+    it('delivers nothing to a paused watch, and everything it missed after it resumes', async () => {
       const { etcd, at, all } = own();
       const log = await WatchLog.stand(etcd, all);
       const other = await WatchLog.stand(etcd, all);
       const write = (value: string): Promise<unknown> => etcd.put({ key: `${at}a`, value: bytes(value) });
       await write('1');
-      await eventually('the first', () => log.events.length === 1);
+      await eventually('the first event', () => log.events.length === 1);
       log.watch.pause();
       log.watch.pause();
       await write('2');
       await write('3');
-      await eventually('the other hears', () => other.events.length === 3);
+      await eventually('the other watch receives all events', () => other.events.length === 3);
       await quiet();
       expect(log.events).toHaveLength(1);
       log.watch.resume();
       await write('4');
-      await eventually('what it missed', () => log.events.length === 4);
+      await eventually('the missed events', () => log.events.length === 4);
       await quiet();
       expect(log.changes).toEqual(['1', '2', '3', '4'].map((value) => `put ${at}a=${value}`));
       expect(log.calls.filter((call) => call === 'created')).toHaveLength(1);
@@ -384,7 +384,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       other.watch.cancel();
     });
 
-    it('delivers a large revision whole', async () => {
+    it('delivers a large revision in one batch', async () => {
       const { etcd, at, all } = own();
       const success = (fill: number): RequestOp[] =>
         Array.from({ length: 28 }, (_, i) => ({
@@ -413,7 +413,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
         Array.from({ length: 300 }, (_, i) => WatchLog.stand(etcd, { key: `${at}${i}` })),
       );
       await Promise.all(logs.map((_, i) => etcd.put({ key: `${at}${i}`, value: bytes(String(i)) })));
-      await eventually('each its own', () => logs.every(({ events }) => events.length > 0));
+      await eventually('every watch receives its event', () => logs.every(({ events }) => events.length > 0));
       await quiet();
       for (const [i, log] of logs.entries()) {
         expect(log.changes).toEqual([`put ${at}${i}=${i}`]);
@@ -421,7 +421,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       }
     });
 
-    it('closes a watch whose start was compacted, and only that one', async () => {
+    it('closes only the watches whose position was compacted', async () => {
       const { etcd, at, all } = own();
       const write = async (value: string): Promise<number> =>
         (await etcd.put({ key: `${at}a`, value: bytes(value) })).header.revision;
@@ -451,16 +451,19 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       expect(paused.closed?.compactRevision).toBe(compacted);
       expect(paused.events).toEqual([]);
       const at3 = await WatchLog.stand(etcd, { ...all, startRevision: compacted });
-      await eventually('the revision compacted to is there', () => at3.events.length === 1);
+      await eventually('the event at the compacted revision', () => at3.events.length === 1);
       const last = await write('4');
-      await eventually('the others go on', () => running.events.length === 3 && at3.events.length === 2);
+      await eventually(
+        'the other watches continue',
+        () => running.events.length === 3 && at3.events.length === 2,
+      );
       running.watch.requestProgress();
       await eventually('progress', () => (running.progress.at(-1) ?? 0) >= last);
       running.watch.cancel();
       at3.watch.cancel();
     });
 
-    it('knows its member', async () => {
+    it('reports the status of its member', async () => {
       const { etcd, at } = own();
       const { revision } = (await etcd.put({ key: `${at}a`, value: bytes('1') })).header;
       const status = await etcd.status();

@@ -16,7 +16,7 @@ const seeds = seedsOf(count, regressionSeeds);
 
 describe('gRPC clients of a store under faults', () => {
   it(
-    `see a store that keeps its promises, with ${seeds.length} seeds`,
+    `observe no violation of the store's guarantees, with ${seeds.length} seeds`,
     async () => {
       const coverage = await expectSeedsToPass(seeds, (seed) => new ClientFaultRun(seed), 'compacted');
       if (count !== 6) console.log(coverage);

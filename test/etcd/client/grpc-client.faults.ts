@@ -107,7 +107,7 @@ export class ClientFaultRun {
     const world = this.#world;
     await this.#until('a first leader', () => this.#cluster.whole, 10_000);
     for (const host of this.#clients) host.boot((platform) => this.#client(host, platform));
-    await this.#until('clients have begun', () => this.#phase === 'faults', 10_000);
+    await this.#until('the clients have started', () => this.#phase === 'faults', 10_000);
     const kinds = faultKinds.filter(() => this.#faults.chance(0.7));
     const pauseMillisMax = this.#faults.pick([300, 1000, 3000]);
     const end = world.now + forMillis;
@@ -118,9 +118,9 @@ export class ClientFaultRun {
       await this.#pass(this.#faults.between(50, pauseMillisMax));
     }
     this.#healAll();
-    await this.#until('everyone is up again', () => this.#cluster.whole, 15_000);
+    await this.#until('all members are up again', () => this.#cluster.whole, 15_000);
     this.#phase = 'over';
-    await this.#until('all clients end', () => this.#running === 0, 30_000);
+    await this.#until('all clients have finished', () => this.#running === 0, 30_000);
     this.#violations.finish(this.#bus);
   }
 
@@ -273,9 +273,7 @@ export class ClientFaultRun {
       if (asked !== watch) watch.handle.requestProgress();
       asked = watch;
       if (clock.monotonicMillis() > until) {
-        this.#violations.add(
-          `${name} has not told of revision ${last} within 10 s, but of ${watch.revision}`,
-        );
+        this.#violations.add(`${name} did not reach revision ${last} within 10 s, only ${watch.revision}`);
         break;
       }
       await clock.sleep(50);
@@ -301,7 +299,7 @@ export class ClientFaultRun {
           watch.handle.pause();
           const before = watch.revision;
           await clock.sleep(random.between(0, 500));
-          if (stood && watch.revision !== before) this.#violations.add(`${name} speaks while paused`);
+          if (stood && watch.revision !== before) this.#violations.add(`${name} delivered while paused`);
           watch.handle.resume();
         } else if (draw === 1) watch.handle.requestProgress();
       }
@@ -328,19 +326,19 @@ export class ClientFaultRun {
       { ...request, progressNotify: this.#random.chance(0.5) },
       {
         created: (revision) => {
-          if (state.created) this.#violations.add(`${name} is created twice`);
+          if (state.created) this.#violations.add(`${name} was created twice`);
           state.created = true;
           state.revision = start === undefined ? revision : start - 1;
           this.#bus.emit({ type: 'watch-started', watch: name, range: all, afterRevision: state.revision });
         },
         events: (events, revision) => {
-          if (!state.created) this.#violations.add(`${name} speaks before it is created`);
+          if (!state.created) this.#violations.add(`${name} delivered events before it was created`);
           this.coverage.watchEvents += events.length;
           this.#bus.emit({ type: 'watch-events', watch: name, events, revision });
           state.revision = revision;
         },
         progress: (revision) => {
-          if (!state.created) this.#violations.add(`${name} speaks before it is created`);
+          if (!state.created) this.#violations.add(`${name} delivered progress before it was created`);
           if (revision < state.revision) {
             this.#violations.add(`${name} went back from ${state.revision} to ${revision}`);
           }

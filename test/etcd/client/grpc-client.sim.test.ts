@@ -31,7 +31,7 @@ class Scene {
   static async begin(): Promise<Scene> {
     const scene = new Scene();
     scene.user.boot();
-    await scene.until('the cluster serves', () => scene.cluster.whole);
+    await scene.until('the cluster is serving', () => scene.cluster.whole);
     return scene;
   }
 
@@ -92,35 +92,37 @@ class Scene {
 }
 
 describe('a gRPC client of a simulated cluster', () => {
-  it('leaves a member that is cut off from the others, also with its watches and renewals', async () => {
+  it('moves its watches and renewals away from a member that is partitioned from the others', async () => {
     const scene = await Scene.begin();
     const cutOff = scene.follower();
     const etcd = scene.connect(cutOff);
     const { id } = await scene.settle('a lease', () => etcd.leaseGrant(60));
     await scene.settle('a renewal', () => etcd.leaseKeepAlive(id));
     const log = scene.watch(etcd);
-    await scene.until('the watch stands', () => log.told.length > 0);
+    await scene.until('the watch is created', () => log.told.length > 0);
     expect(scene.moves).toEqual([]);
     for (const other of scene.cluster.hosts) if (other !== cutOff) scene.world.cut(cutOff, other);
     const elsewhere = scene.connect(must(scene.cluster.hosts.find((host) => host !== cutOff)));
-    await scene.settle('a write that the member cannot know', () => elsewhere.put({ key: 'a', value }));
+    await scene.settle('a write that the partitioned member cannot see', () =>
+      elsewhere.put({ key: 'a', value }),
+    );
     // The stream ends after three election timeouts without a leader, with no further call needed.
-    await scene.until('the watch is told elsewhere', () => log.events.length === 1, 3000);
+    await scene.until('the watch resumes on another member', () => log.events.length === 1, 3000);
     expect(log.told).toEqual(['created', 'a']);
     expect(scene.moves).toHaveLength(1);
     expect(await scene.settle('a renewal', () => etcd.leaseKeepAlive(id), 3000)).toBe(60);
   });
 
-  it('finds out that a member fell silent by pings, or by the time a call takes', async () => {
+  it('detects an unresponsive member by keepalive pings or by a call timeout', async () => {
     const scene = await Scene.begin();
     const silent = scene.follower();
     const etcd = scene.connect(silent);
     const log = scene.watch(etcd);
-    await scene.until('the watch stands', () => log.told.length > 0);
+    await scene.until('the watch is created', () => log.told.length > 0);
     silent.pause(60_000);
     const elsewhere = scene.connect(must(scene.cluster.hosts.find((host) => host !== silent)));
     await scene.settle('a write', () => elsewhere.put({ key: 'a', value }));
-    await scene.until('the watch is told elsewhere', () => log.events.length === 1, 3000);
+    await scene.until('the watch resumes on another member', () => log.events.length === 1, 3000);
     const range = await scene.settle('a read', () => etcd.range({ key: 'a' }), 3000);
     expect(range.count).toBe(1);
 
@@ -129,7 +131,7 @@ describe('a gRPC client of a simulated cluster', () => {
     expect(await ttl).toBe(0);
   });
 
-  it('repeats a write that was not sent, and never one that was', async () => {
+  it('retries a write that was not sent, but never one that was', async () => {
     const scene = await Scene.begin();
     const dead = scene.follower();
     const alive = must(scene.cluster.hosts.find((host) => host !== dead));
@@ -158,11 +160,11 @@ describe('a gRPC client of a simulated cluster', () => {
     expect(kvs.map(({ version }) => version)).toEqual([1]);
   });
 
-  it('tries a member again after its rest, and does not hurry', async () => {
+  it('retries failed members with backoff', async () => {
     const scene = await Scene.begin();
     const etcd = scene.connect(must(scene.cluster.hosts[0]));
     const log = scene.watch(etcd);
-    await scene.until('the watch stands', () => log.told.length > 0);
+    await scene.until('the watch is created', () => log.told.length > 0);
     for (const host of scene.cluster.hosts) scene.world.cut(host, scene.user);
     await scene.world.run({ forMillis: 60_000 });
     // Each attempt takes up to 3 s of backoff and 0.5 s for the connection timeout.
@@ -171,21 +173,25 @@ describe('a gRPC client of a simulated cluster', () => {
     const before = scene.moves.length;
     scene.world.healAll();
     await scene.settle('a write', () => scene.connect(must(scene.cluster.hosts[0])).put({ key: 'a', value }));
-    await scene.until('the watch goes on', () => log.events.length === 1, 4000);
+    await scene.until('the watch resumes', () => log.events.length === 1, 4000);
     expect(log.told).toEqual(['created', 'a']);
     expect(scene.moves.length).toBeLessThan(before + 3);
   });
 
-  it('holds every watch that a member on its way down lets go', async () => {
+  it('resumes every watch when its member shuts down', async () => {
     const scene = await Scene.begin();
     const going = scene.follower();
     const etcd = scene.connect(going);
     const logs = Array.from({ length: 50 }, () => scene.watch(etcd));
-    await scene.until('they stand', () => logs.every(({ told }) => told.length > 0));
+    await scene.until('the watches are created', () => logs.every(({ told }) => told.length > 0));
     scene.cluster.stop(going);
     const writer = scene.connect(must(scene.cluster.hosts.find((host) => host !== going)));
     for (let i = 0; i < 5; i++) await scene.settle('a write', () => writer.put({ key: `${i}`, value }));
-    await scene.until('all are told', () => logs.every(({ events }) => events.length === 5), 3000);
+    await scene.until(
+      'all watches receive the events',
+      () => logs.every(({ events }) => events.length === 5),
+      3000,
+    );
     for (const { told } of logs) expect(told).toEqual(['created', '0', '1', '2', '3', '4']);
   });
 });

@@ -104,7 +104,7 @@ const events = (...all: readonly (readonly [key: string, revision: number])[]): 
 const told = (log: WatchLog): string[] => log.events.map(({ kv }) => `${kv.key}@${kv.modRevision}`);
 const quiet = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 50));
 
-it('puts fragments together, tells of whole revisions, and begins a broken one anew', async () => {
+it('reassembles fragments into whole revisions, and restarts an interrupted revision', async () => {
   const { puppet, etcd } = await Puppet.start();
   const log = WatchLog.start(etcd, { key: 'a', rangeEnd: 'z', startRevision: 5 });
   const { watchId, fragment, startRevision } = await puppet.next('create');
@@ -114,7 +114,7 @@ it('puts fragments together, tells of whole revisions, and begins a broken one a
   await eventually('the first revision', () => log.events.length === 1);
   puppet.say(9, { watchId, fragment: true, ...events(['c', 6]) });
   puppet.say(9, { watchId, ...events(['d', 6], ['e', 7]) });
-  await eventually('the others', () => log.events.length === 5);
+  await eventually('the remaining revisions', () => log.events.length === 5);
   expect(log.batches).toEqual([[5], [6, 6, 6, 7]]);
   puppet.say(9, { watchId, fragment: true, ...events(['f', 8]) });
   await quiet();
@@ -124,12 +124,12 @@ it('puts fragments together, tells of whole revisions, and begins a broken one a
   expect(again.startRevision).toBe(8);
   puppet.say(8, { watchId: again.watchId, created: true });
   puppet.say(8, { watchId: again.watchId, ...events(['f', 8], ['g', 8]) });
-  await eventually('the revision, whole', () => log.events.length === 7);
+  await eventually('the whole revision', () => log.events.length === 7);
   expect(told(log).slice(5)).toEqual(['f@8', 'g@8']);
   expect(log.calls.filter((call) => call !== 'events')).toEqual(['created']);
 });
 
-it('is not taken back in time by a member that is behind', async () => {
+it('ignores old events and progress from a lagging member', async () => {
   const { puppet, etcd } = await Puppet.start();
   const log = WatchLog.start(etcd, { key: 'a', rangeEnd: 'z' });
   const first = await puppet.next('create');
@@ -148,7 +148,7 @@ it('is not taken back in time by a member that is behind', async () => {
   puppet.say(6, { watchId });
   puppet.say(6, { watchId, ...events(['a', 6]) });
   puppet.say(8, { watchId, ...events(['b', 7], ['c', 8]) });
-  await eventually('what is new', () => log.events.length === 3);
+  await eventually('the new event', () => log.events.length === 3);
   expect(told(log)).toEqual(['a@6', 'b@7', 'c@8']);
   expect(log.progress).toEqual([]);
   // No progress was delivered, so the client repeats its request.
@@ -158,12 +158,12 @@ it('is not taken back in time by a member that is behind', async () => {
   expect(log.progress).toEqual([9]);
 });
 
-it('tells no watch of progress that was asked for before it was made', async () => {
+it('does not give a watch the progress that was requested before its creation', async () => {
   const { puppet, etcd } = await Puppet.start();
   const older = WatchLog.start(etcd, { key: 'a' });
   const a = await puppet.next('create');
   puppet.say(10, { watchId: a.watchId, created: true });
-  await eventually('the older stands', () => older.created !== undefined);
+  await eventually('the older watch is created', () => older.created !== undefined);
   older.watch.requestProgress();
   await puppet.next('progress');
   const younger = WatchLog.start(etcd, { key: 'b', startRevision: 5 });
@@ -173,16 +173,16 @@ it('tells no watch of progress that was asked for before it was made', async () 
   // The creation response overtakes the progress response, which does not cover the younger, unsynced watch.
   puppet.say(10, { watchId: b.watchId, created: true });
   puppet.say(10, { watchId: -1 });
-  await eventually('progress of the older', () => older.progress.length === 1);
+  await eventually('progress of the older watch', () => older.progress.length === 1);
   await quiet();
   expect(younger.progress).toEqual([]);
   puppet.say(10, { watchId: b.watchId, ...events(['b', 9]) });
   puppet.say(10, { watchId: -1 });
-  await eventually('progress of the younger', () => younger.progress.length === 1);
+  await eventually('progress of the younger watch', () => younger.progress.length === 1);
   expect(younger.calls).toEqual(['created', 'events', 'progress']);
 });
 
-it('cancels a watch that the server says is compacted: etcd gives its stream no progress else', async () => {
+it('cancels a compacted watch, because etcd otherwise sends no progress on the stream', async () => {
   const { puppet, etcd } = await Puppet.start();
   const log = WatchLog.start(etcd, { key: 'a', startRevision: 2 });
   const other = WatchLog.start(etcd, { key: 'b' });
@@ -201,7 +201,7 @@ it('cancels a watch that the server says is compacted: etcd gives its stream no 
   expect(other.calls).toEqual([]);
 });
 
-it('knows whom a refusal is for, with the id of the watch and without', async () => {
+it('matches a rejection to its watch, with or without a watch ID', async () => {
   const { puppet, etcd } = await Puppet.start();
   const logs = ['a', 'b', 'c', 'd'].map((key) => WatchLog.start(etcd, { key }));
   const ids: number[] = [];
@@ -211,18 +211,18 @@ it('knows whom a refusal is for, with the id of the watch and without', async ()
   puppet.say(1, { watchId: -1, ...refusal, cancelReason: 'no b' });
   puppet.say(1, { watchId: ids[3]!, ...refusal, cancelReason: 'no d' });
   puppet.say(1, { watchId: ids[2]!, created: true });
-  await eventually('c stands', () => logs[2]?.created !== undefined);
+  await eventually('watch c is created', () => logs[2]?.created !== undefined);
   expect(logs.map(({ closed, created }) => closed?.reason ?? created)).toEqual([1, 'no b', 1, 'no d']);
   expect(puppet.streams).toBe(1);
 });
 
-it('leaves a server that talks nonsense, and holds its watches', async () => {
+it('reopens the stream after a malformed response, and resumes its watches', async () => {
   const { puppet, etcd } = await Puppet.start();
   const log = WatchLog.start(etcd, { key: 'a' });
   const { watchId } = await puppet.next('create');
   puppet.say(4, { watchId, created: true });
   puppet.say(5, { watchId, cancelReason: 'x', ...events(['a', 5]) });
-  await eventually('the first', () => log.events.length === 1);
+  await eventually('the first event', () => log.events.length === 1);
   puppet.requests.length = 0;
   puppet.nonsense();
   const again = await puppet.next('create');

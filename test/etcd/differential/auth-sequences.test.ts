@@ -12,7 +12,7 @@ const [first = 1, last = first] = (process.env['DRYDOCK_DIFFERENTIAL_SEEDS'] ?? 
   .map(Number);
 const seeds = Array.from({ length: last - first + 1 }, (_, i) => first + i);
 
-describe('users, roles and permissions are answered for as a real etcd does it', requires('etcd'), () => {
+describe('users, roles and permissions behave as in a real etcd', requires('etcd'), () => {
   it.each(seeds)(
     'seed %i',
     async (seed) => {

@@ -22,7 +22,7 @@ const denied = { code: 7, message: 'etcdserver: permission denied' };
 
 export const knownDifferences: readonly KnownDifference[] = [
   {
-    reason: '3.6 tells its storage version, its quota and whether it is being downgraded',
+    reason: '3.6 reports its storage version, quota and downgrade status',
     align: onAnswer('Maintenance.Status', (answer, drydock) => ({
       ...answer,
       storageVersion: drydock['storageVersion'],
@@ -31,7 +31,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     })),
   },
   {
-    reason: 'so it does at the gateway, where its own version is not masked',
+    reason: '3.6 reports the same at the gateway, where its version is not masked',
     align: (step, etcd, drydock) => {
       if (!('http' in step) || step.path !== '/v3/maintenance/status') return etcd;
       if (!hasStatus(etcd, 200) || !hasStatus(drydock, 200)) return etcd;
@@ -41,7 +41,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     },
   },
   {
-    reason: '3.6 tells which revision it hashed',
+    reason: '3.6 reports the revision that it hashed',
     align: onAnswer('Maintenance.HashKV', (answer, drydock) => ({
       ...answer,
       hash_revision: drydock['hash_revision'],
@@ -57,19 +57,20 @@ export const knownDifferences: readonly KnownDifference[] = [
         : etcd,
   },
   {
-    reason: 'the versions themselves',
+    reason: 'the version numbers differ',
     align: (step, etcd, drydock) =>
       'http' in step && step.path.startsWith('/version') && hasStatus(etcd, 200) && hasStatus(drydock, 200)
         ? { ...etcd, body: drydock['body'] }
         : etcd,
   },
   {
-    reason: '3.6 refuses a sort that it does not know; 3.5 takes it for none',
+    reason: '3.6 rejects an unknown sort option, and 3.5 ignores it',
     align: (step, etcd, drydock) =>
       'call' in step && step.call.startsWith('KV.') && same(drydock, invalidSort) ? invalidSort : etcd,
   },
   {
-    reason: 'nobody may call these while auth is on, from 3.5.28 and 3.6.9 on (GHSA-q8m4-xhhv-38mg)',
+    reason:
+      'anonymous callers may not call these while auth is enabled, since 3.5.28 and 3.6.9 (GHSA-q8m4-xhhv-38mg)',
     align: onRefusal(
       nobody,
       ({ call, as }) =>
@@ -81,7 +82,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     reason:
-      'only root may: from 3.6 on (etcd#14663), of compactions and alarms from 3.6.9 on (GHSA-q8m4-xhhv-38mg)',
+      'only root may call these since 3.6 (etcd#14663), and compactions and alarms since 3.6.9 (GHSA-q8m4-xhhv-38mg)',
     align: onRefusal(
       denied,
       ({ call, as }) =>
@@ -89,15 +90,14 @@ export const knownDifferences: readonly KnownDifference[] = [
     ),
   },
   {
-    reason: 'a token that is none is refused also where 3.5 asks for none',
+    reason: 'an invalid token is rejected even where 3.5 requires no token',
     align: onRefusal(
       badToken,
       ({ call, as }) => as === 'stranger' && /^(Maintenance|Cluster|Lease)\./.test(call),
     ),
   },
   {
-    reason:
-      '3.6 words the refusals of Maintenance as all others; 3.5 lets the sentence of its inside through',
+    reason: '3.6 returns the standard auth errors from Maintenance, and 3.5 returns its internal messages',
     align: (step, etcd) => {
       if (!('call' in step) || !step.call.startsWith('Maintenance.')) return etcd;
       if (same(etcd, { code: 2, message: 'auth: user name is empty' })) return nobody;
@@ -107,7 +107,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     reason:
-      'permissions hold in transactions within transactions (GHSA-rfx7-8w68-q57q), and for leases and previous values of their puts (GHSA-x35m-3gp4-4fh5)',
+      'permissions apply to nested transactions (GHSA-rfx7-8w68-q57q), and to the leases and previous values of puts in transactions (GHSA-x35m-3gp4-4fh5)',
     align: onRefusal(
       denied,
       ({ call, as, request }) =>
@@ -117,14 +117,15 @@ export const knownDifferences: readonly KnownDifference[] = [
     ),
   },
   {
-    reason: '3.6 tells what the role root may do, which is everything (etcd#13006)',
+    reason: '3.6 reports that the root role has all permissions (etcd#13006)',
     align: (step, etcd) =>
       'call' in step && step.call === 'Auth.RoleGet' && step.request?.['role'] === 'root' && isAnswer(etcd)
         ? { ...etcd, perm: [{ permType: 2, range_end: '\0' }] }
         : etcd,
   },
   {
-    reason: 'a learner stays one when its URLs are changed (etcd#21694, in 3.5 and 3.6 from May 2026 on)',
+    reason:
+      'a learner remains a learner when its URLs are updated (etcd#21694, in 3.5 and 3.6 since May 2026)',
     align: (step, etcd, drydock) => {
       if (!('call' in step) || !step.call.startsWith('Cluster.')) return etcd;
       const forgotten = show(drydock).replaceAll(',"isLearner":true', '');
@@ -133,7 +134,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     reason:
-      'a watch that begins before the first revision is refused at once (etcd#20693); 3.5.16 makes it, and ends it later or never',
+      'a watch with a negative start revision is rejected immediately (etcd#20693); 3.5.16 creates it and cancels it later or never',
     align: (step, etcd, drydock) => {
       if (!('settle' in step)) return etcd;
       const [told, here] = [etcd, drydock].map((streams) => (streams as Answered)['before time'] as Answered);
@@ -153,7 +154,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     },
   },
   {
-    reason: '3.5.19 has a check of /readyz more (etcd#19280): a learner is not ready',
+    reason: '3.5.19 added a /readyz check that fails on a learner (etcd#19280)',
     align: (step, etcd, drydock) => {
       if (!('http' in step) || (!hasStatus(drydock, 200) && !hasStatus(drydock, 503))) return etcd;
       if (step.path.startsWith('/readyz/non_learner') && hasStatus(etcd, 404)) {
