@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { requires } from '../../requirements.ts';
 import { isThorough } from '../../thorough.ts';
-import { guardedSequence } from './guarded-sequence.ts';
+import { guardedSequence } from './auth-enabled-sequence.ts';
 import { Pair } from './pair.ts';
 import { dataSequence } from './sequence.ts';
 
