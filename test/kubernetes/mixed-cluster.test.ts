@@ -27,7 +27,7 @@ describe.each(isThorough ? mixtures : mixtures.slice(0, 1))(
 
     const kubectl = (...args: readonly string[]): Promise<string> =>
       cluster.kubectl('--namespace=shop', ...args);
-    const answers = (url: string): Promise<number> =>
+    const waitForResponse = (url: string): Promise<number> =>
       eventually(`${url} responds`, 60_000, async () => {
         const script = `fetch('${url}', { signal: AbortSignal.timeout(2000) }).then((answer) => answer.text()).then(console.log)`;
         return (await host.run(process.execPath, ['-e', script])).stdout === 'ahoy\n';
@@ -56,13 +56,13 @@ describe.each(isThorough ? mixtures : mixtures.slice(0, 1))(
       expect(await kubectl('events')).toMatch(/Scheduled +Pod\/stock-0 +Successfully assigned/);
     });
 
-    it('routes a Service', () => answers('http://10.96.0.80'));
+    it('routes a Service', () => waitForResponse('http://10.96.0.80'));
 
     it('shows logs, runs commands and forwards ports', async () => {
       expect(await kubectl('logs', 'deployment/web')).toBe('open sesame\n');
       await expect(kubectl('exec', 'stock-0', '--', 'sh', '-c', 'exit 3')).rejects.toThrow('exit code 3');
       const forward = cluster.startKubectl('port-forward', '--namespace=shop', 'service/web', '8080:80');
-      await answers('http://127.0.0.1:8080');
+      await waitForResponse('http://127.0.0.1:8080');
       await forward.stop();
     });
 
@@ -97,7 +97,7 @@ describe.each(isThorough ? mixtures : mixtures.slice(0, 1))(
     it('rolls a Deployment, and rejects an eviction that violates its disruption budget', async () => {
       await kubectl('set', 'env', 'deployment/web', 'WORD=again');
       await kubectl('rollout', 'status', '--timeout=90s', 'deployment/web');
-      await cluster.says(/^open again\n$/, 'logs', '--namespace=shop', '--selector=app=web');
+      await cluster.waitForOutput(/^open again\n$/, 'logs', '--namespace=shop', '--selector=app=web');
       const drain = kubectl('drain', host.name, '--pod-selector=app=web', '--timeout=3s');
       await expect(drain).rejects.toThrow("violate the pod's disruption budget");
     });
@@ -107,7 +107,7 @@ describe.each(isThorough ? mixtures : mixtures.slice(0, 1))(
       expect(await kubectl('get', 'pods')).not.toContain('count');
       await cluster.kubectl('apply', '-f', join(import.meta.dirname, 'voucher.yaml'));
       await cluster.kubectl('delete', 'namespace/shop', '--wait=false');
-      await cluster.says(
+      await cluster.waitForOutput(
         /vouchers.shop.test has 1 resource instances[^]*shop.test\/redeem in 1 resource instances/,
         'get',
         'namespace/shop',
@@ -115,7 +115,7 @@ describe.each(isThorough ? mixtures : mixtures.slice(0, 1))(
       );
       await kubectl('patch', 'voucher/gift', '--type=merge', '--patch={"metadata":{"finalizers":null}}');
       await cluster.kubectl('wait', 'namespace/shop', '--for=delete', '--timeout=120s');
-      await cluster.says(/Released/, 'get', 'persistentvolumes');
+      await cluster.waitForOutput(/Released/, 'get', 'persistentvolumes');
     });
   },
 );

@@ -13,7 +13,7 @@ import { drydock, eventually } from '../e2e/live-cluster.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
 import { findCachedTool, findTool } from '../tools.ts';
 
-export type Part =
+export type Component =
   | 'etcd'
   | 'kube-apiserver'
   | 'kube-controller-manager'
@@ -23,7 +23,7 @@ export type Part =
 
 export interface Mixture {
   /** The components that drydock provides. The others are upstream's. */
-  readonly ours: readonly Part[];
+  readonly ours: readonly Component[];
   /** The content type that the components use with the API server. */
   readonly contentType: string;
 }
@@ -53,7 +53,7 @@ export class MixedCluster {
   readonly #directory = mkdtempSync(join(tmpdir(), 'drydock-mixed-'));
   readonly #host: TestHost;
   readonly #mixture: Mixture;
-  readonly #processes = new Map<Part, HostProcess>();
+  readonly #processes = new Map<Component, HostProcess>();
   #containerd: Containerd | undefined;
 
   constructor(host: TestHost, mixture: Mixture) {
@@ -66,13 +66,15 @@ export class MixedCluster {
     await this.#writeIdentities();
     await this.#startControlPlane();
     await this.#startNode();
-    await this.says(/ Ready /, 'get', 'nodes');
-    await this.says(/default/, 'get', 'serviceaccounts');
+    await this.waitForOutput(/ Ready /, 'get', 'nodes');
+    await this.waitForOutput(/default/, 'get', 'serviceaccounts');
   }
 
   /** The end of each component's output. */
   get logs(): string {
-    return [...this.#processes].map(([part, { output }]) => `── ${part}\n${output.slice(-4000)}`).join('\n');
+    return [...this.#processes]
+      .map(([component, { output }]) => `── ${component}\n${output.slice(-4000)}`)
+      .join('\n');
   }
 
   /** Runs kubectl and returns its standard output. Throws with its standard error if it fails. */
@@ -101,10 +103,10 @@ export class MixedCluster {
   }
 
   /** Repeats a kubectl command until its output matches. */
-  async says(wanted: RegExp, ...args: readonly string[]): Promise<void> {
+  async waitForOutput(wanted: RegExp, ...args: readonly string[]): Promise<void> {
     await eventually(`kubectl ${args.join(' ')} prints ${wanted}`, startMillisMax, async () => {
-      const said = await this.kubectl(...args);
-      if (!wanted.test(said)) throw new Error(said);
+      const output = await this.kubectl(...args);
+      if (!wanted.test(output)) throw new Error(output);
       return true;
     });
   }
@@ -157,7 +159,7 @@ export class MixedCluster {
       'authorization-mode': 'Node,RBAC',
       'enable-admission-plugins': 'NodeRestriction',
     });
-    await this.says(/^ok$/, 'get', '--raw=/readyz');
+    await this.waitForOutput(/^ok$/, 'get', '--raw=/readyz');
     this.#launchClient('kube-controller-manager', {
       'use-service-account-credentials': true,
       'service-account-private-key-file': this.#path('accounts.key'),
@@ -201,7 +203,7 @@ export class MixedCluster {
     };
     const config = this.#write('kubelet.json', JSON.stringify(configuration));
     this.#launchClient('kubelet', { config, 'node-ip': this.#host.address });
-    await this.says(/Ready/, 'get', 'nodes');
+    await this.waitForOutput(/Ready/, 'get', 'nodes');
     this.#launchClient('kube-proxy', {
       'proxy-mode': 'nftables',
       'cluster-cidr': podCidr,
@@ -209,17 +211,17 @@ export class MixedCluster {
     });
   }
 
-  #launchClient(part: Part, flags: object): void {
-    const kubeconfig = this.#path(`${part}.conf`);
-    this.#launch(part, { kubeconfig, 'kube-api-content-type': this.#mixture.contentType, ...flags });
+  #launchClient(component: Component, flags: object): void {
+    const kubeconfig = this.#path(`${component}.conf`);
+    this.#launch(component, { kubeconfig, 'kube-api-content-type': this.#mixture.contentType, ...flags });
   }
 
-  #launch(part: Part, flags: object): void {
+  #launch(component: Component, flags: object): void {
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${String(value)}`);
-    const started = this.#mixture.ours.includes(part)
-      ? this.#host.start(process.execPath, [drydock, part.replace('kube-', ''), ...args])
-      : this.#host.start(must(findCachedTool(part)), args);
-    this.#processes.set(part, started);
+    const started = this.#mixture.ours.includes(component)
+      ? this.#host.start(process.execPath, [drydock, component.replace('kube-', ''), ...args])
+      : this.#host.start(must(findCachedTool(component)), args);
+    this.#processes.set(component, started);
   }
 
   #asAdmin(args: readonly string[]): readonly string[] {

@@ -24,7 +24,7 @@ const placedMax = 15;
  * This plugin is not compared: 1.34 scores a node's balance with the pod, and 1.36 scores the improvement in
  * balance.
  */
-const ofAnotherFormula = 'NodeResourcesBalancedAllocation';
+const incomparablePlugin = 'NodeResourcesBalancedAllocation';
 
 /** A scheduler's results for a pod: the feasible nodes, and `node plugin score` for each score above 0. */
 interface Findings {
@@ -48,7 +48,7 @@ describe('the real kube-scheduler', requires('kubernetes'), () => {
       const flags = ['--disable-admission-plugins=ServiceAccount,TaintNodesByCondition,RuntimeClass'];
       const server = await ApiServerProcess.start({ flags });
       onTestFinished(() => server.close());
-      const cache = await furnish(server, seed);
+      const cache = await populateCluster(server, seed);
       const lines: Line[] = [];
       const real = startComponent(
         'kubernetes',
@@ -75,12 +75,13 @@ describe('the real kube-scheduler', requires('kubernetes'), () => {
       };
       let scoreCount = 0;
       for await (const pod of validPods(server, seed)) {
-        const said = (): readonly Line[] => lines.filter((line) => line.pod?.name === pod.metadata.name);
+        const linesOfPod = (): readonly Line[] =>
+          lines.filter((line) => line.pod?.name === pod.metadata.name);
         await eventually('kube-scheduler decides', 60_000, () =>
-          said().some(({ plugin }) => plugin === undefined),
+          linesOfPod().some(({ plugin }) => plugin === undefined),
         );
         const findings = findingsOf(cycle.decide(views.of(pod), cache.snapshot(), { explains: true }));
-        expect(findings, JSON.stringify(pod.spec)).toEqual(findingsIn(said()));
+        expect(findings, JSON.stringify(pod.spec)).toEqual(findingsIn(linesOfPod()));
         scoreCount += findings.scores.size;
         if (findings.nodes.size === 0) {
           await remove(pod);
@@ -98,7 +99,7 @@ describe('the real kube-scheduler', requires('kubernetes'), () => {
  * Creates nodes, a second namespace and a Service on the server, and returns a scheduler cache with the same
  * objects.
  */
-async function furnish(server: ApiServerProcess, seed: number): Promise<SchedulerCache> {
+async function populateCluster(server: ApiServerProcess, seed: number): Promise<SchedulerCache> {
   const cache = new SchedulerCache();
   for (const [index, make] of fc
     .sample(unnamedNode, { seed, numRuns: nodeCount, unbiased: true })
@@ -155,7 +156,7 @@ function pathOf({ metadata }: Pod): string {
 
 function findingsIn(lines: readonly Line[]): Findings {
   const nodes = lines.flatMap(({ node }) => (typeof node === 'object' ? node.name : (node ?? [])));
-  const scores = lines.filter(({ plugin, score = 0 }) => score > 0 && plugin !== ofAnotherFormula);
+  const scores = lines.filter(({ plugin, score = 0 }) => score > 0 && plugin !== incomparablePlugin);
   return {
     nodes: new Set(nodes),
     scores: new Set(scores.map(({ node, plugin, score }) => `${node as string} ${plugin} ${score}`)),

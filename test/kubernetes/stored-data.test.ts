@@ -61,9 +61,9 @@ describe('one store shared by both API servers', requires('kubernetes'), () => {
       });
       const server = await ApiServerProcess.start(optionsOf(writer));
       onTestFinished(() => server.close());
-      const make = ({ collection, object }: Specimen): Promise<JsonMap> =>
+      const create = ({ collection, object }: Specimen): Promise<JsonMap> =>
         server.demand('POST', collection, object);
-      for (const specimen of objects) await make(specimen);
+      for (const specimen of objects) await create(specimen);
       const widget = { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name: 'w' }, b: [1] };
       await eventually(
         'widgets are served',
@@ -79,10 +79,10 @@ describe('one store shared by both API servers', requires('kubernetes'), () => {
           .soft(lastingPart(await server.demand('GET', path)), path)
           .toEqual(lastingPart(written[index]!));
       }
-      await expect.soft(make(serviceWith('same-address', address))).rejects.toThrow('already allocated');
-      await expect.soft(make(serviceWith('same-port', port))).rejects.toThrow('already allocated');
+      await expect.soft(create(serviceWith('same-address', address))).rejects.toThrow('already allocated');
+      await expect.soft(create(serviceWith('same-port', port))).rejects.toThrow('already allocated');
       await server.demand('DELETE', '/api/v1/namespaces/default/services/holder');
-      await make(serviceWith('heir', { ...address, ...port }));
+      await create(serviceWith('heir', { ...address, ...port }));
     },
   );
 });

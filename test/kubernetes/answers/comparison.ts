@@ -5,7 +5,7 @@ import { shareOf } from '../../thorough.ts';
 import { mutated, type Mutation } from '../../api/specimens/mutations.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';
 import { statementsOf } from './statements.ts';
-import { isOutsideStatus, ways } from './operations.ts';
+import { isOutsideStatus, operations } from './operations.ts';
 
 /** What only one of the two said to a question. */
 export interface Difference {
@@ -68,8 +68,8 @@ export async function* compare(
   const stored = new Map<Server, JsonMap>(
     await both(async (server) => [server, await server.demand('GET', path)] as const),
   );
-  for (const [verb, way] of Object.entries(ways)) {
-    const { method = 'PUT', subresource, query = '', headers, isOfSpecimen = false, takes } = way;
+  for (const [verb, way] of Object.entries(operations)) {
+    const { method = 'PUT', subresource, query = '', headers, isOfSpecimen = false, accepts: takes } = way;
     if (subresource !== undefined && !resource.subresources.some((one) => one.name === subresource)) continue;
     const url = `${path}${subresource === undefined ? '' : `/${subresource}`}?dryRun=All&fieldManager=other${query}`;
     yield* each(verb, all.filter(takes), (server, mutation) =>

@@ -2,7 +2,7 @@ import { isMap, listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import type { ApiResponse } from '../../e2e/apiserver-process.ts';
 
 /** Values that a server generates randomly, counts or takes from its clock, with their placeholders. */
-const chance: readonly (readonly [RegExp, string])[] = [
+const volatileValues: readonly (readonly [RegExp, string])[] = [
   [/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, 'UID'],
   [/20(?!0)\d\d-\d\d-\d\dT[\d:.]+Z/g, 'NOW'],
   [/10\.96\.\d+\.\d+/g, 'CLUSTER-IP'],
@@ -22,19 +22,19 @@ const chance: readonly (readonly [RegExp, string])[] = [
  */
 export function statementsOf({ status, warnings, body }: ApiResponse): ReadonlySet<string> {
   const causes = listOf(mapOf(body['details'])['causes']).map(mapOf);
-  const refusal =
+  const rejection =
     causes.length === 0
       ? [`${status} ${textOf(body['message'])}`]
       : causes.map(({ field, message }) => `${status} ${textOf(field)}: ${textOf(message)}`);
   const lines = [
-    ...(status < 300 ? valuesOf(body, '') : refusal),
+    ...(status < 300 ? valuesOf(body, '') : rejection),
     ...warnings.flatMap((each) => each.split(/, (?=299 - )/)),
   ];
-  return new Set(lines.map((line) => withoutChance(line.split('\n')[0]!)));
+  return new Set(lines.map((line) => maskVolatile(line.split('\n')[0]!)));
 }
 
-export function withoutChance(line: string): string {
-  return chance.reduce((text, [pattern, name]) => text.replace(pattern, name), line);
+export function maskVolatile(line: string): string {
+  return volatileValues.reduce((text, [pattern, name]) => text.replace(pattern, name), line);
 }
 
 /** Returns a line such as `.spec.ports.0.port = 80` for each leaf of `value`, prefixed with `path`. */

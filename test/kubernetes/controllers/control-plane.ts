@@ -18,11 +18,11 @@ export type Step =
 const mergePatch = { 'content-type': 'application/merge-patch+json' };
 
 /** A controller manager with its own API server. This class acts as the scheduler and the kubelets. */
-export class Stage {
+export class ControlPlane {
   readonly #server: ApiServerProcess;
   readonly #manager: ChildProcess;
 
-  static async open(flavour: Flavour): Promise<Stage> {
+  static async open(flavour: Flavour): Promise<ControlPlane> {
     const server = await ApiServerProcess.start({
       flags: ['--disable-admission-plugins=ServiceAccount,TaintNodesByCondition'],
     });
@@ -32,7 +32,7 @@ export class Stage {
         status: { conditions: [{ type: 'Ready', status: 'True' }] },
       });
     }
-    return new Stage(flavour, server);
+    return new ControlPlane(flavour, server);
   }
 
   private constructor(flavour: Flavour, server: ApiServerProcess) {
@@ -51,15 +51,15 @@ export class Stage {
     });
   }
 
-  async begin(namespace: string): Promise<void> {
+  async createNamespace(namespace: string): Promise<void> {
     await this.#server.demand('POST', '/api/v1/namespaces', { metadata: { name: namespace } });
   }
 
-  async play(step: Step, namespace: string): Promise<void> {
+  async runStep(step: Step, namespace: string): Promise<void> {
     if ('end' in step) {
       for (const pod of await this.#pods(namespace)) {
         if (pod.status?.phase === 'Running' && new RegExp(step.only ?? '').test(pod.metadata.name))
-          await this.#end(pod, step.end);
+          await this.#terminate(pod, step.end);
       }
       return;
     }
@@ -75,11 +75,11 @@ export class Stage {
    * Starts pending pods, and terminates and removes deleted ones. Responses are ignored, because a pod may be
    * deleted at any time.
    */
-  async tendPods(namespace: string): Promise<void> {
+  async syncPods(namespace: string): Promise<void> {
     for (const pod of await this.#pods(namespace)) {
       const { name, uid, deletionTimestamp } = pod.metadata;
       if (deletionTimestamp !== undefined) {
-        if (pod.status?.phase === 'Running') await this.#end(pod, 137);
+        if (pod.status?.phase === 'Running') await this.#terminate(pod, 137);
         await this.#server.ask('DELETE', pathOf(pod), { gracePeriodSeconds: 0, preconditions: { uid } });
       } else if (pod.status?.phase === 'Pending') {
         await this.#server.ask('POST', `${pathOf(pod)}/binding`, {
@@ -109,7 +109,7 @@ export class Stage {
     return this.list({ apiVersion: 'v1', kind: 'Pod' }, namespace) as Promise<readonly Pod[]>;
   }
 
-  #end(pod: Pod, exitCode: number): Promise<void> {
+  #terminate(pod: Pod, exitCode: number): Promise<void> {
     const containerStatuses = [
       { name: 'a', state: { terminated: { exitCode, finishedAt: formatTime(Date.now()) } } },
     ];

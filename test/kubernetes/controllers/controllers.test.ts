@@ -8,11 +8,13 @@ import { equalJson, type JsonMap } from '../../../src/api/formats/json.ts';
 import { eventually } from '../../e2e/live-cluster.ts';
 import { requires } from '../../requirements.ts';
 import { shareOf } from '../../thorough.ts';
-import { pictureOf } from './snapshot.ts';
-import { Stage, type Step } from './control-plane.ts';
+import { snapshotObjects } from './snapshot.ts';
+import { ControlPlane, type Step } from './control-plane.ts';
 
 const text = readFileSync(new URL('stories.yaml', import.meta.url), 'utf8');
-const stories = parse(text, { merge: true, maxAliasCount: -1 }) as Readonly<Record<string, readonly Step[]>>;
+const scenarios = parse(text, { merge: true, maxAliasCount: -1 }) as Readonly<
+  Record<string, readonly Step[]>
+>;
 
 /** The kinds that controllers create, which are compared in addition to those that a scenario applies. */
 const dependentTypes = [
@@ -24,44 +26,51 @@ const dependentTypes = [
   { apiVersion: 'discovery.k8s.io/v1', kind: 'EndpointSlice' },
 ];
 
-const lookMillis = 300;
+const pollMillis = 300;
 /** The stable period must exceed the second for which the upstream Job controller batches events. */
-const quietLooks = 5;
-const looksMax = 200;
+const stablePolls = 5;
+const pollsMax = 200;
 
 describe('kube-controller-manager and drydock produce the same objects', requires('kubernetes'), () => {
-  let stages: readonly Stage[] = [];
-  const onBoth = <T>(work: (stage: Stage) => Promise<T>): Promise<T[]> => Promise.all(stages.map(work));
+  let controlPlanes: readonly ControlPlane[] = [];
+  const onBoth = <T>(work: (controlPlane: ControlPlane) => Promise<T>): Promise<T[]> =>
+    Promise.all(controlPlanes.map(work));
 
   beforeAll(async () => {
-    stages = await Promise.all([Stage.open('kubernetes'), Stage.open('drydock')]);
+    controlPlanes = await Promise.all([ControlPlane.open('kubernetes'), ControlPlane.open('drydock')]);
     const accounts = { apiVersion: 'v1', kind: 'ServiceAccount' };
-    await onBoth((stage) =>
-      eventually('controllers run', 60_000, async () => (await stage.list(accounts, 'default')).length > 0),
+    await onBoth((controlPlane) =>
+      eventually(
+        'controllers run',
+        60_000,
+        async () => (await controlPlane.list(accounts, 'default')).length > 0,
+      ),
     );
   }, 120_000);
 
-  afterAll(() => onBoth((stage) => stage.close()));
+  afterAll(() => onBoth((controlPlane) => controlPlane.close()));
 
   /** Returns snapshots of both control planes once they are equal and stable, or after the last poll. */
-  async function settled(
+  async function waitUntilSettled(
     types: readonly JsonMap[],
     namespace: string,
   ): Promise<readonly (readonly string[])[]> {
-    let pictures: readonly (readonly string[])[] = [];
-    for (let look = 0, quiet = 0; look < looksMax && quiet < quietLooks; look++) {
-      await sleep(lookMillis);
-      const [before] = pictures;
-      pictures = await onBoth(async (stage) => {
-        await stage.tendPods(namespace);
-        return pictureOf((await Promise.all(types.map((type) => stage.list(type, namespace)))).flat());
+    let snapshots: readonly (readonly string[])[] = [];
+    for (let poll = 0, stable = 0; poll < pollsMax && stable < stablePolls; poll++) {
+      await sleep(pollMillis);
+      const [before] = snapshots;
+      snapshots = await onBoth(async (controlPlane) => {
+        await controlPlane.syncPods(namespace);
+        return snapshotObjects(
+          (await Promise.all(types.map((type) => controlPlane.list(type, namespace)))).flat(),
+        );
       });
-      quiet = pictures.every((picture) => equalJson(picture, before)) ? quiet + 1 : 0;
+      stable = snapshots.every((snapshot) => equalJson(snapshot, before)) ? stable + 1 : 0;
     }
-    return pictures;
+    return snapshots;
   }
 
-  it.concurrent.each(shareOf(Object.entries(stories), 3))(
+  it.concurrent.each(shareOf(Object.entries(scenarios), 3))(
     '%s',
     { timeout: 300_000 },
     async (namespace, steps) => {
@@ -70,10 +79,10 @@ describe('kube-controller-manager and drydock produce the same objects', require
         ...steps.flatMap((step) => ('apply' in step ? [step.apply] : [])),
       ];
       const types = [...new Map(named.map((type) => [type['kind'], type])).values()];
-      await onBoth((stage) => stage.begin(namespace));
+      await onBoth((controlPlane) => controlPlane.createNamespace(namespace));
       for (const [index, step] of steps.entries()) {
-        await onBoth((stage) => stage.play(step, namespace));
-        const [real, ours] = await settled(types, namespace);
+        await onBoth((controlPlane) => controlPlane.runStep(step, namespace));
+        const [real, ours] = await waitUntilSettled(types, namespace);
         expect(ours, `after step ${index + 1}`).toEqual(real);
       }
     },

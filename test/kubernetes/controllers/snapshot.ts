@@ -1,6 +1,6 @@
 import { mapOf, textOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
-import { valuesOf, withoutChance } from '../answers/statements.ts';
+import { valuesOf, maskVolatile } from '../answers/statements.ts';
 
 /** Fields that depend on which client wrote the object, and in how many steps. */
 const incidental = /\.(managedFields|generation|observedGeneration)\b/;
@@ -14,7 +14,7 @@ const unwritten = /last-change-trigger-time|claimRef\.resourceVersion/;
 /**
  * Returns every value of the objects as sorted lines, with random and hashed values replaced by placeholders.
  */
-export function pictureOf(objects: readonly ApiObject[]): readonly string[] {
+export function snapshotObjects(objects: readonly ApiObject[]): readonly string[] {
   // A template hash is replaced by the template's image.
   const images = objects.flatMap((object) => {
     const { labels = {} } = object.metadata;
@@ -27,7 +27,7 @@ export function pictureOf(objects: readonly ApiObject[]): readonly string[] {
   });
   const plain = (line: string): string =>
     images
-      .reduce((text, [hash, image]) => text.replaceAll(hash, image), withoutChance(line))
+      .reduce((text, [hash, image]) => text.replaceAll(hash, image), maskVolatile(line))
       .replaceAll(/-([bcdfghj-np-tv-xz24-9]{5}|NODE-PORT)\b/g, '-*')
       .replace(/"[\w+/=]{200,}"/, 'KEY');
   return objects

@@ -4,15 +4,15 @@ import { equalJson } from '../../../src/api/formats/json.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { requires } from '../../requirements.ts';
 import { unexplained } from '../answers/known-differences.ts';
-import { historyOf, type Chapter } from './history.ts';
+import { runHistory, type StepResult } from './history.ts';
 import { known } from './known-differences.ts';
-import { wishes } from './templates.ts';
+import { templates } from './templates.ts';
 
 const historiesOfEachKind = 20;
 const stepsMax = 20;
 
-function saidOnlyIn({ answer, state }: Chapter, other: Chapter): readonly string[] {
-  const shared = new Set([...other.answer, ...other.state]);
+function saidOnlyIn({ response: answer, state }: StepResult, other: StepResult): readonly string[] {
+  const shared = new Set([...other.response, ...other.state]);
   return [...answer, ...state].filter((line) => !shared.has(line));
 }
 
@@ -38,13 +38,13 @@ describe(
       await Promise.all([real?.close(), ours?.close()]);
     }, 90_000);
 
-    it.for(wishes)('if it is a $resource.kind', { timeout: 300_000 }, async (wish) => {
+    it.for(templates)('if it is a $resource.kind', { timeout: 300_000 }, async (wish) => {
       for (let seed = 0; seed < historiesOfEachKind; seed++) {
         const name = `${wish.name}-${seed}`;
-        const [theirs, mine] = [historyOf(real, { ...wish, name }), historyOf(ours, { ...wish, name })];
+        const [theirs, mine] = [runHistory(real, { ...wish, name }), runHistory(ours, { ...wish, name })];
         for (let step = 0; step < stepsMax; step++) {
           const [{ value: one }, { value: other }] = await Promise.all([theirs.next(), mine.next()]);
-          const { question } = one;
+          const { request: question } = one;
           const difference = { question, real: saidOnlyIn(one, other), ours: saidOnlyIn(other, one) };
           expect(unexplained(difference, known), `${name}, step ${step}`).toEqual({
             question,

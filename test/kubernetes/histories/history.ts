@@ -3,40 +3,43 @@ import { listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/js
 import { formatTime } from '../../../src/api/formats/time.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';
 import type { ApiResponse, ApiServerProcess } from '../../e2e/apiserver-process.ts';
-import { statementsOf, valuesOf, withoutChance } from '../answers/statements.ts';
-import { merge, stepOf, type Step } from './steps.ts';
+import { statementsOf, valuesOf, maskVolatile } from '../answers/statements.ts';
+import { merge, generateStep, type Step } from './steps.ts';
 
 /** A step and its result. */
-export interface Chapter {
+export interface StepResult {
   /** `Service PATCH /status?fieldManager=a {…}` */
-  readonly question: string;
-  readonly answer: readonly string[];
+  readonly request: string;
+  readonly response: readonly string[];
   /** The stored object after the step. */
   readonly state: readonly string[];
 }
 
 /** Runs random steps on a server and yields their results. The name of `template` seeds the steps. */
-export async function* historyOf(server: ApiServerProcess, wish: Specimen): AsyncGenerator<Chapter, never> {
-  const path = `${wish.collection}/${wish.name}`;
+export async function* runHistory(
+  server: ApiServerProcess,
+  template: Specimen,
+): AsyncGenerator<StepResult, never> {
+  const path = `${template.collection}/${template.name}`;
   const send = ({ method, suffix, type, body }: Step): Promise<ApiResponse> =>
     server.ask(method, path + suffix, body, { 'content-type': `application/${type}` });
   let before: JsonMap = {};
   for (let second = 0; ; second++) {
-    const step = stepOf(wish, before, new RandomStream(`${wish.name}/${second}`));
-    const answer = await send(step);
+    const step = generateStep(template, before, new RandomStream(`${template.name}/${second}`));
+    const response = await send(step);
     const { status, body } = await server.ask('GET', path);
     const after = status === 404 ? {} : body;
     yield {
-      question: `${wish.resource.kind} ${step.method} ${step.suffix} ${JSON.stringify(step.body)}${status === 404 ? ' gone' : ''}`,
-      answer: [String(answer.status), ...statementsOf(answer)],
+      request: `${template.resource.kind} ${step.method} ${step.suffix} ${JSON.stringify(step.body)}${status === 404 ? ' gone' : ''}`,
+      response: [String(response.status), ...statementsOf(response)],
       state: [
-        ...valuesOf(after, 'stored').map(withoutChance),
+        ...valuesOf(after, 'stored').map(maskVolatile),
         `managers: ${entriesOf(after).length}`,
         `written: ${versionOf(after) !== versionOf(before)}`,
       ],
     };
     before = after;
-    for (const one of ageing(after, second)) before = (await send(one)).body;
+    for (const one of planBackdating(after, second)) before = (await send(one)).body;
   }
 }
 
@@ -45,7 +48,7 @@ export async function* historyOf(server: ApiServerProcess, wish: Specimen): Asyn
  * timestamps the next step renews, independently of the clock. The server ignores a write that changes only
  * timestamps, so the first step clears the managed fields.
  */
-function ageing(object: JsonMap, second: number): readonly Step[] {
+function planBackdating(object: JsonMap, second: number): readonly Step[] {
   const isNew = ({ time }: JsonMap): boolean => textOf(time) > '2002';
   if (!entriesOf(object).some(isNew)) return [];
   const time = formatTime(Date.UTC(2001, 0, 1, 0, 0, second));

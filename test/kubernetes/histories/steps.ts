@@ -2,7 +2,7 @@ import type { RandomStream } from '../../../sim/core/random-streams.ts';
 import { isMap, listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { applyMergePatch } from '../../../src/api/patch/merge-patch.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';
-import { drawn } from './templates.ts';
+import { generateObject } from './templates.ts';
 
 /** One request to the object. */
 export interface Step {
@@ -13,7 +13,7 @@ export interface Step {
   readonly body: unknown;
 }
 
-interface Situation {
+interface StepContext {
   readonly random: RandomStream;
   /** The stored object, or an empty map if it does not exist. */
   readonly stored: JsonMap;
@@ -22,7 +22,7 @@ interface Situation {
   wished(extent: 'whole' | 'part'): JsonMap;
 }
 
-type Move = (situation: Situation) => Step;
+type StepGenerator = (context: StepContext) => Step;
 
 const put = (suffix: string, body: unknown): Step => ({ method: 'PUT', suffix, type: 'json', body });
 const patch = (type: string, suffix: string, body: unknown): Step => ({
@@ -33,11 +33,11 @@ const patch = (type: string, suffix: string, body: unknown): Step => ({
 });
 export const merge = (suffix: string, body: unknown): Step => patch('merge-patch+json', suffix, body);
 
-const apply: Move = ({ random, suffix, wished }) =>
+const apply: StepGenerator = ({ random, suffix, wished }) =>
   patch('apply-patch+yaml', `${suffix}&force=${random.chance(0.6)}`, wished(random.pick(['whole', 'part'])));
 
 /** Half of all steps are applies. */
-const moves: readonly Move[] = [
+const generators: readonly StepGenerator[] = [
   ...Array.from({ length: 8 }, () => apply),
   ({ suffix, wished }) => merge(suffix, wished('part')),
   ({ suffix, wished }) => patch('strategic-merge-patch+json', suffix, wished('part')),
@@ -91,22 +91,22 @@ const scale = { 'apiVersion!': 'autoscaling/v1', 'kind!': 'Scale', spec: { repli
  * Generates the next step. The same random stream yields the same step for objects that differ only in
  * server-generated values.
  */
-export function stepOf(
-  { name, resource, object: wish }: Specimen,
+export function generateStep(
+  { name, resource, object: template }: Specimen,
   stored: JsonMap,
   random: RandomStream,
 ): Step {
-  const isThere = stored['kind'] !== undefined;
+  const exists = stored['kind'] !== undefined;
   const parts = resource.subresources
     .map((one) => one.name)
     .filter((one) => /^(status|scale|finalize|resize)$/.test(one));
-  const part = isThere ? random.pick(['', '', '', ...parts]) : '';
+  const part = exists ? random.pick(['', '', '', ...parts]) : '';
   const suffix = `${part && `/${part}`}?fieldManager=${random.pick(['a', 'b', 'kubectl'])}`;
   const wished = (extent: 'whole' | 'part'): JsonMap => {
-    const object = drawn(part === 'scale' ? scale : wish, isThere ? extent : 'whole', random);
+    const object = generateObject(part === 'scale' ? scale : template, exists ? extent : 'whole', random);
     return { ...object, metadata: { ...mapOf(object['metadata']), name } };
   };
-  return (isThere ? random.pick(moves) : apply)({
+  return (exists ? random.pick(generators) : apply)({
     random,
     stored: part === 'scale' ? {} : stored,
     suffix,
