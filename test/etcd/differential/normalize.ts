@@ -3,8 +3,8 @@ import type { Step } from './step.ts';
 import type { Fields, Value } from './wire.ts';
 
 /**
- * What two servers cannot have in common is masked: that it is there is compared, not what it is. `about` is for seconds
- * that tick between the two calls.
+ * Fields whose values cannot match between two servers. Only their presence is compared. `about` is for
+ * second counts, which advance between the two calls.
  */
 const masks: Readonly<Record<string, 'any' | 'about'>> = {
   cluster_id: 'any',
@@ -21,7 +21,7 @@ const masks: Readonly<Record<string, 'any' | 'about'>> = {
   remaining_bytes: 'any',
   blob: 'any',
 };
-/** Masked in answers of one type only. */
+/** Fields that are masked only in one message type. */
 const masksOfType: Readonly<Record<string, readonly string[]>> = {
   Member: ['ID', 'peerURLs', 'clientURLs'],
   HashResponse: ['hash'],
@@ -32,21 +32,21 @@ const timedOut = 'context deadline exceeded';
 const transferTimedOut = 'etcdserver: request timed out, leader transfer took too long';
 const secondsThatTick: ReadonlySet<string> = new Set(['LeaseTimeToLiveResponse', 'LeaseKeepAliveResponse']);
 
-/** A number that may differ from the other side's by what it takes one of them to start again on a busy machine. */
+/** A number that may differ between the sides by the time that a restart takes on a busy machine. */
 export interface About {
   readonly about: number;
 }
 
-/** The answer as it is compared. */
+/** Returns a response in the form in which it is compared. */
 export function normalizeAnswer(step: Step, answer: Answer): unknown {
   if ('status' in answer) {
     const { status, headers, body } = answer;
     return { status, headers, body: normalizeBody(body) };
   }
-  // Google's protobuf begins its sentences with either kind of space, by a hash of the binary that it is in.
+  // Go's protobuf follows "proto:" with a normal or a non-breaking space, depending on a hash of the binary.
   if ('code' in answer && answer.message.includes('proto:\u00A0'))
     return { ...answer, message: answer.message.replaceAll('proto:\u00A0', 'proto: ') };
-  // Whether the client or the server notices first that time is up is a matter of luck.
+  // Either the client or the server may notice the deadline first.
   if ('code' in answer)
     return answer.message.startsWith('Deadline exceeded') || answer.message === transferTimedOut
       ? { code: 4, message: timedOut }
@@ -58,9 +58,9 @@ export function normalizeAnswer(step: Step, answer: Answer): unknown {
 }
 
 /**
- * A stream's messages as they are compared. What a watcher was told is compared watcher by watcher, because servers promise
- * no order between watchers and pack events into responses as they like; the order of one watcher's events, and where
- * among them it was created, told of progress and cancelled, is promised.
+ * Returns a stream's messages in the form in which they are compared. Watch streams are compared per watcher,
+ * because servers do not order messages across watchers and may batch events freely. Only the order of one
+ * watcher's events, creation, progress and cancellation is guaranteed.
  */
 export function normalizeStream(log: StreamLog): unknown {
   const ended = log.ended === undefined ? {} : { ended: log.ended };
@@ -78,7 +78,9 @@ export function normalizeStream(log: StreamLog): unknown {
   return { ...watchers, ...ended };
 }
 
-/** What is wrong with a watch stream by itself, whatever the other server did: the promises of etcd's API. */
+/**
+ * Returns how a watch stream violates etcd's API guarantees, regardless of the other server, or undefined.
+ */
 export function watchFault(log: StreamLog): string | undefined {
   const newest = new Map<Value, number>();
   for (const message of log.messages) {
@@ -109,10 +111,10 @@ function maskValue(type: string, value: unknown): unknown {
 
 function maskField(type: string, name: string, value: unknown): unknown {
   if (masks[name] === 'any' || masksOfType[type]?.includes(name) === true) return '#';
-  // Where etcd keeps a map, it has no order.
+  // etcd stores these in maps, so their order is undefined.
   if (type === 'LeaseTimeToLiveResponse' && name === 'keys') return (value as string[]).toSorted();
   if (name === 'alarms' || name === 'errors') return sorted(maskValue(type, value));
-  // Members come by their ids, which only one server has.
+  // Members are ordered by ID, and the IDs differ between the servers.
   if (name === 'members') return sorted(maskValue('Member', value));
   if (name === 'TTL' && secondsThatTick.has(type)) return { about: Number(value) } satisfies About;
   return maskValue(name === 'member' ? 'Member' : type, value);
@@ -122,7 +124,10 @@ function sorted(values: unknown): unknown {
   return (values as unknown[]).toSorted((a, b) => (show(a) < show(b) ? -1 : 1));
 }
 
-/** Go's sort is not stable: keys that tie by version, revision or value may come in any order. */
+/**
+ * Orders ties by key. Go's sort is not stable, so keys that tie by version, revision or value come in any
+ * order.
+ */
 function orderTies(request: Fields, response: Record<string, unknown>): unknown {
   const target = [undefined, 'version', 'create_revision', 'mod_revision', 'value'][
     Number(request['sort_target'] ?? 0)
@@ -130,7 +135,7 @@ function orderTies(request: Fields, response: Record<string, unknown>): unknown 
   const kvs = response['kvs'] as Fields[] | undefined;
   if (target === undefined || kvs === undefined) return response;
   if (Number(request['limit'] ?? 0) > 0) {
-    // Which of those that tie is within the limit is open too.
+    // Which of the tied keys fall within the limit is undefined too.
     return { ...response, kvs: kvs.map((kv) => kv[target] ?? 0) };
   }
   const runs: Fields[][] = [];
@@ -145,18 +150,19 @@ function orderTies(request: Fields, response: Record<string, unknown>): unknown 
   };
 }
 
-/** JSON as data, numbers and names that only one server can know masked; a streamed answer line by line. */
+/** Parses a JSON body and masks server-specific values. A streamed body is parsed line by line. */
 function normalizeBody(body: string): unknown {
   const read = (text: string): unknown => {
     try {
-      // Google's protobuf begins its sentences with either kind of space, by a hash of the binary that it is in.
+      // Go's protobuf follows "proto:" with a normal or a non-breaking space, depending on a hash of the
+      // binary.
       return maskJson('', JSON.parse(text.replaceAll('proto:\u00A0', 'proto: ')) as unknown);
     } catch {
       return text;
     }
   };
   const lines = body.split('\n').filter((line) => line !== '');
-  // The checks behind /readyz?verbose run in a map's order.
+  // The checks of /readyz?verbose run in map order.
   if (/^\[[+-]\]/.test(body)) return lines.toSorted();
   return lines.length > 1 && lines.every((line) => line.startsWith('{')) ? lines.map(read) : read(body);
 }
@@ -174,7 +180,10 @@ function maskJson(type: string, value: unknown): unknown {
   );
 }
 
-/** Puts names for ids that the server chose itself, wherever they stand, also as hex in keys of locks and elections. */
+/**
+ * Replaces server-chosen IDs with their bound names everywhere, including the hex form in lock and election
+ * keys.
+ */
 export function nameBound(value: unknown, bindings: ReadonlyMap<string, Value>): unknown {
   if (typeof value === 'bigint' || typeof value === 'number') {
     if (value < 2 ** 32) return value;
@@ -197,7 +206,9 @@ export function nameBound(value: unknown, bindings: ReadonlyMap<string, Value>):
   return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, nameBound(one, bindings)]));
 }
 
-/** Where two normalised answers differ first, as a path with both values; undefined when they do not. */
+/**
+ * Returns the first difference between two normalized responses, as a path with both values, or undefined.
+ */
 export function firstDifference(left: unknown, right: unknown, path = ''): string | undefined {
   if (Object.is(left, right)) return undefined;
   if (isAbout(left) && isAbout(right) && Math.abs(left.about - right.about) <= aboutMax) return undefined;
@@ -220,7 +231,7 @@ function isAbout(value: unknown): value is About {
   return typeof value === 'object' && value !== null && 'about' in value;
 }
 
-/** For people: one line, bytes visible. */
+/** Formats a value on one line, with bytes escaped. */
 export function show(value: unknown): string {
   return JSON.stringify(value, (_, one: unknown) => (typeof one === 'bigint' ? `${one}n` : one)) ?? 'nothing';
 }

@@ -14,26 +14,26 @@ import {
 import { Side, type Answer } from './side.ts';
 import type { Step } from './step.ts';
 
-/** Two servers that answered one step differently. */
+/** Reports that the two servers responded differently to a step. */
 export class DifferenceError extends Error {
   override readonly name = 'DifferenceError';
 }
 
-/** Answers as a test may look at them: normalised, and the same on both sides. */
+/** A normalized response on which both sides agree. */
 export type Agreed = unknown;
 
-/** Elections in a tenth of the time; the shortest lease then lives a second, not two. */
+/** Makes elections ten times faster, which also lowers the minimum lease TTL from two seconds to one. */
 const flags = ['--heartbeat-interval', '10', '--election-timeout', '100'];
-/** How long the streams of both servers may take until they have brought the same. */
+/** How long the streams of the two servers may take to deliver the same messages. */
 const agreeMillisMax = 8_000;
 const agreeRoundsMin = 15;
 const quietMillisDefault = 30;
 
-/** Two servers, a real etcd and the one under test, that are asked the same. */
+/** A real etcd and the server under test, which receive the same requests. */
 export class Pair {
   readonly #sides: readonly [Side, Side];
   readonly #label: string;
-  /** What has been compared: a suite that compares nothing must not look like one that finds nothing. */
+  /** The number of comparisons made, so that a test can tell finding no difference from comparing nothing. */
   comparisons = 0;
 
   private constructor(sides: readonly [Side, Side], label: string) {
@@ -41,7 +41,10 @@ export class Pair {
     this.#label = label;
   }
 
-  /** `label` is printed with a difference: the seed that makes the sequence again. */
+  /**
+   * Starts both servers. `label` is printed with any difference, and should include the seed that reproduces
+   * it.
+   */
   static async start(
     label: string,
     {
@@ -66,8 +69,10 @@ export class Pair {
   }
 
   /**
-   * Plays all steps and compares every answer. @throws DifferenceError at the first that differs; with `goOn` at the end,
-   * with all that differ, which suits steps that do not build on each other
+   * Runs all steps and compares every response.
+   *
+   * @throws DifferenceError at the first difference. With `continueOnDifference`, which suits independent
+   * steps, it throws at the end with all differences.
    */
   async play(steps: readonly Step[], { goOn = false } = {}): Promise<void> {
     const found: DifferenceError[] = [];
@@ -86,7 +91,9 @@ export class Pair {
     }
   }
 
-  /** One step on both servers. Resolves with their common answer, normalised. @throws DifferenceError */
+  /**
+   * Runs one step on both servers. Resolves with their normalized common response. @throws DifferenceError
+   */
   async step(step: Step, index = this.comparisons): Promise<Agreed> {
     if ('settle' in step) return this.#settle(step, index);
     const [left, right] = await Promise.all(
@@ -99,10 +106,10 @@ export class Pair {
     return left;
   }
 
-  /** The last word of a sequence: all revisions, byte for byte. */
+  /** Ends a sequence by comparing the hashes of all revisions. */
   async compareHashes(): Promise<void> {
     await this.step({ settle: true, quietMillis: 150 });
-    // By its number: for "the newest" a compaction at 0 has left its own hash.
+    // Uses an explicit revision, because after a compaction at 0, revision 0 returns that compaction's hash.
     await this.step({ call: 'Maintenance.HashKV', request: { revision: { ref: 'revision' } } });
   }
 
@@ -116,7 +123,7 @@ export class Pair {
       const before = this.#messageCount();
       await sleep(step.quietMillis ?? quietMillisDefault);
       if (this.#messageCount() !== before) continue;
-      // On a busy machine, time alone does not say that the servers had their turn.
+      // On a busy machine, elapsed time alone does not show that the servers have run.
       const late = performance.now() - startedAt >= agreeMillisMax && round >= agreeRoundsMin;
       if (!late && this.#sides.some((side) => !side.answered)) continue;
       const [left, right] = this.#sides.map((side) =>
@@ -181,7 +188,10 @@ async function perform(side: Side, step: Exclude<Step, { settle: true }>): Promi
   return undefined;
 }
 
-/** DRYDOCK_DIFFERENTIAL_SIDES=etcd,etcd puts a real etcd on both sides: the suite must then find nothing. */
+/**
+ * DRYDOCK_DIFFERENTIAL_SIDES=etcd,etcd runs a real etcd on both sides. The suite must then find no
+ * difference.
+ */
 function flavoursUnderTest(): [Flavour, Flavour] {
   const [left = 'etcd', right = 'drydock'] = (process.env['DRYDOCK_DIFFERENTIAL_SIDES'] ?? '')
     .split(',')

@@ -1,4 +1,4 @@
-/** A seeded stream of choices (mulberry32): the same seed, the same sequence, on every machine. */
+/** A seeded random generator (mulberry32). A seed gives the same sequence on every machine. */
 export class Choices {
   #state: number;
 
@@ -6,7 +6,7 @@ export class Choices {
     this.#state = seed >>> 0;
   }
 
-  /** In [0, 1). */
+  /** Returns a number in [0, 1). */
   next(): number {
     this.#state = (this.#state + 0x6d2b79f5) >>> 0;
     let mixed = this.#state;
@@ -15,7 +15,7 @@ export class Choices {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
   }
 
-  /** An integer in [0, below). */
+  /** Returns an integer in [0, below). */
   below(below: number): number {
     return Math.floor(this.next() * below);
   }
@@ -28,7 +28,7 @@ export class Choices {
     return list[this.below(list.length)]!;
   }
 
-  /** One of the makers, as often as its weight says. */
+  /** Calls one of the generators, chosen with a probability proportional to its weight. */
   weighted<T>(makers: readonly (readonly [weight: number, make: () => T])[]): T {
     let at = this.next() * makers.reduce((sum, [weight]) => sum + weight, 0);
     for (const [weight, make] of makers) {

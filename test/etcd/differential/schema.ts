@@ -1,11 +1,11 @@
 import { must } from '../../../src/base/assert.ts';
 
 /**
- * etcd's messages as this suite sees them. Written apart from src/etcd/proto on purpose: the suite speaks to a real etcd
- * with these tables, so a wrong number or a forgotten field in the product's own tables cannot hide behind itself.
+ * etcd's messages for this suite. They are deliberately independent of src/etcd/proto and are used against a
+ * real etcd, so that a wrong number or a missing field in the product's tables is detected.
  *
- * One line per message: `Name: number field type, …`; `*type` repeats. `bytes` are byte strings (one unit per byte), enums
- * are their numbers, so that values outside the enum can be sent.
+ * Each line is one message: `Name: number field type, …`. `*type` is repeated. `bytes` are byte strings with
+ * one code unit per byte. Enums are numbers, so that values outside the enum can be sent.
  */
 const text = `
 ResponseHeader: 1 cluster_id uint64, 2 member_id uint64, 3 revision int64, 4 raft_term uint64
@@ -167,7 +167,7 @@ grpc.health.v1.Health Check: HealthCheckRequest HealthCheckResponse
 export interface Field {
   readonly number: number;
   readonly name: string;
-  /** A scalar's name, or the name of another message. */
+  /** The name of a scalar type or of another message. */
   readonly type: string;
   readonly repeated: boolean;
 }
@@ -183,7 +183,7 @@ export const messages: ReadonlyMap<string, readonly Field[]> = new Map(
   lines(text).map(([name, rest]) => [name, rest === '' ? [] : rest.split(', ').map(readField)]),
 );
 
-/** By `Service.Method` without the package: `KV.Put`. */
+/** The methods, keyed by `Service.Method` without the package, such as `KV.Put`. */
 export const methods: ReadonlyMap<string, Method> = new Map(
   lines(methodText).map(([name, rest]): [string, Method] => {
     const [service, method] = name.split(' ') as [string, string];

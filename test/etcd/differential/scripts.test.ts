@@ -37,7 +37,7 @@ const scripts = {
 };
 
 describe('every edge of the API is answered as a real etcd answers it', requires('etcd'), () => {
-  // Several at a time, for they wait most of it.
+  // The scripts run concurrently, because they spend most of their time waiting.
   it.concurrent.each(Object.entries(scripts))(
     '%s',
     async (name, steps) => {

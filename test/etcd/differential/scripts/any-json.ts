@@ -8,7 +8,7 @@ const leaves =
 const names =
   'key range_end rangeEnd limit revision sort_order sortOrder sort_target serializable keys_only unknown KEY compare success ' +
   'failure value lease prev_kv ignore_value ID keys name password options perm role target result request_put requestRange physical';
-/** None that answers otherwise each time, or decides what the next ones are answered. */
+/** Excludes the paths whose responses vary, or that affect later responses. */
 const paths =
   'kv/range kv/put kv/txn kv/deleterange kv/compaction lease/timetolive auth/user/add auth/role/grant cluster/member/list';
 
@@ -26,7 +26,7 @@ function object(depth: number): string {
   return `{${several(() => `"${anyOf(names)}"${slip(':')}${value()}`)}${slip('}')}${choices.chance(0.03) ? 'x' : ''}`;
 }
 
-/** JSON by chance at the gateway: names and values that fit together now and then, and a slip of the pen here and there. */
+/** Random JSON for the gateway. Names and values sometimes match, and the syntax is occasionally broken. */
 export const anyJson: readonly Step[] = Array.from({ length: 600 }, (): Step => ({
   http: 'POST',
   path: `/v3/${anyOf(paths)}`,

@@ -18,7 +18,7 @@ const permission = (permType: number, key: string, range_end?: string): Fields =
 const grantPermission = (name: string, perm?: Fields, as?: string): Step =>
   call('Auth.RoleGrantPermission', { name, perm }, as);
 
-/** Before auth is on: users, roles and all that can be wrong with them. */
+/** With auth disabled: manages users and roles, including every invalid request. */
 export const setup: readonly Step[] = [
   call('Auth.AuthStatus'),
   call('Auth.AuthDisable'),
@@ -118,7 +118,7 @@ const spans: readonly Fields[] = [
   {},
 ];
 
-/** Auth on: who may do what, over every way to write a range. */
+/** With auth enabled: checks each user's access, for every form of range. */
 export const permissions: readonly Step[] = [
   ...setup,
   ...['a', 'b', 'b1', 'c', 'w1', 'rw1', 'y'].map((key): Step => call('KV.Put', { key, value: key })),
@@ -129,7 +129,7 @@ export const permissions: readonly Step[] = [
   call('Auth.AuthEnable'),
   call('Auth.AuthStatus'),
   call('Auth.AuthEnable'),
-  // No token, a wrong one, a wrong password.
+  // No token, an invalid token, and a wrong password.
   call('KV.Range', { key: 'a' }),
   call('KV.Put', { key: 'a' }),
   call('KV.Txn', { success: [{ request_range: { key: 'a' } }] }),
@@ -191,9 +191,9 @@ export const permissions: readonly Step[] = [
       { success: [{ request_put: { key: 'w1', value: '' } }, { request_put: { key: 'a', value: '' } }] },
       as,
     ),
-    // Of the future, so that whoever may compact changes nothing.
+    // Uses a future revision, so that a permitted compaction changes nothing.
     call('KV.Compact', { revision: 1_000_000 }, as),
-    // Never run: what may be asked for, not what it does.
+    // The branch never runs. These steps test only its authorization.
     ...[{ lease: 5 }, { prev_kv: true }, { lease: 5, prev_kv: true }].map((more) =>
       call(
         'KV.Txn',
@@ -251,7 +251,7 @@ export const permissions: readonly Step[] = [
   { open: 'x', method: 'Watch.Watch', as: 'stranger' },
   { send: 'x', request: { create_request: { key: 'a' } } },
   { settle: true },
-  // Root stays root while auth is on.
+  // Root cannot be deleted or lose its role while auth is enabled.
   call('Auth.UserDelete', { name: 'root' }, 'root'),
   call('Auth.RoleDelete', { role: 'root' }, 'root'),
   call('Auth.UserRevokeRole', { name: 'root', role: 'root' }, 'root'),

@@ -7,9 +7,9 @@ const big = (length: number): string => 'x'.repeat(length);
 const mebibyte = 1024 * 1024;
 
 /**
- * What a real etcd 3.5 dies of: an unknown sort target, an unknown alarm or alarm action, a member without URLs; a key that
- * is deleted and put in one transaction, when its value is to stay, or when just that revision is compacted. Nothing to
- * compare; drydock has to live.
+ * Requests that crash etcd 3.5: an unknown sort target, an unknown alarm or alarm action, a member without
+ * URLs, and a key deleted and put in one transaction, either with `ignore_value` or followed by a compaction
+ * at exactly that revision. There is nothing to compare, but drydock must survive them.
  */
 export const deadly: readonly Step[] = [
   { call: 'Cluster.MemberList', bind: { self: 'members.0.ID' } },
@@ -45,7 +45,7 @@ export const deadly: readonly Step[] = [
 
 /** Requests that no well-behaved client makes. */
 export const badInput: readonly Step[] = [
-  // Unknown fields of every wire type are passed over, in requests and inside of them.
+  // Unknown fields of every wire type are ignored, in requests and in nested messages.
   { call: 'KV.Put', request: { key: 'a', value: '1' }, raw: '\xf8\x07\x05' },
   { call: 'KV.Range', request: { key: 'a' }, raw: '\xfa\x07\x03abc' },
   { call: 'KV.Range', request: { key: 'a' }, raw: '\xf9\x0712345678' },
@@ -53,14 +53,14 @@ export const badInput: readonly Step[] = [
   { call: 'KV.Range', request: { key: 'a' }, raw: '\xfb\x07\x08\x01\xfc\x07' },
   { call: 'KV.Txn', request: { success: [Uint8Array.from([0xf8, 0x07, 1])] as Value[] } },
   { call: 'KV.Txn', request: { compare: [Uint8Array.from([0xf8, 0x07, 1])] as Value[] } },
-  // The last of a field that comes twice counts; bools and numbers may be longer than they need be.
+  // The last occurrence of a repeated scalar field wins. Varints may be longer than necessary.
   { call: 'KV.Range', request: { key: 'nothing' }, raw: '\x0a\x01a' },
   { call: 'KV.Range', request: { key: 'a' }, raw: '\x48\x02' },
   { call: 'KV.Range', request: { key: 'a' }, raw: '\x48\x80\x00' },
   { call: 'KV.Range', request: { key: 'a' }, raw: '\x18\x81\x80\x80\x80\x00' },
   { call: 'KV.Range', request: { key: 'a' }, raw: '\x18\xff\xff\xff\xff\xff\xff\xff\xff\xff\x7f' },
   { call: 'KV.Range', request: { key: 'a' }, raw: '\x28\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01' },
-  // Bytes that are no message.
+  // Bytes that are not a valid message.
   ...[
     '\x0a',
     '\x0a\x05a',
@@ -80,21 +80,22 @@ export const badInput: readonly Step[] = [
   raw('KV.Txn', '\x12\x01\x0a'),
   raw('KV.Txn', '\x12\x03\x0a\x05a'),
   raw('KV.Txn', '\x12\xff\xff\xff\xff\x0f'),
-  // Text that is none.
+  // Strings that are not valid UTF-8.
   { call: 'Auth.UserAdd', request: { name: invalidUtf8, password: 'x' } },
   { call: 'Auth.UserGet', request: { name: invalidUtf8 } },
   { call: 'Auth.RoleAdd', request: { name: invalidUtf8 } },
   { call: 'Cluster.MemberAdd', request: { peerURLs: [invalidUtf8] } },
   { call: 'Maintenance.Downgrade', request: { version: invalidUtf8 } },
   { call: 'Health.Check', request: { service: invalidUtf8 } },
-  // Limits, revisions and times at the ends of 64 bits.
+  // Limits, revisions and TTLs at the extremes of 64 bits.
   ...[-1, -(2n ** 63n), 2n ** 63n - 1n].flatMap((edge, i): Step[] => [
     { call: 'KV.Range', request: { key: 'a', limit: edge } },
     { call: 'KV.Range', request: { key: 'a', revision: edge } },
     { call: 'KV.Range', request: { key: 'a', min_create_revision: edge } },
     { call: 'KV.Put', request: { key: 'a', lease: edge } },
     { call: 'KV.Compact', request: { revision: edge } },
-    // They live for a second, too short to meet the next.
+    // Each lease gets its own ID, because it lives for only a second and may or may not exist at the next
+    // grant.
     { call: 'Lease.LeaseGrant', request: { TTL: edge, ID: 5 + i } },
     { call: 'Lease.LeaseRevoke', request: { ID: edge } },
     { call: 'Lease.LeaseTimeToLive', request: { ID: edge } },
@@ -104,7 +105,7 @@ export const badInput: readonly Step[] = [
     { call: 'Cluster.MemberRemove', request: { ID: edge } },
     { call: 'Maintenance.MoveLeader', request: { targetID: edge } },
   ]),
-  // Enums beyond their ends.
+  // Enum values out of range.
   ...[-1, 5, 99, 2 ** 31 - 1].flatMap((edge): Step[] => [
     { call: 'KV.Range', request: { key: 'a', sort_order: edge } },
     { call: 'KV.Range', request: { key: 'a', sort_order: edge, sort_target: 1 } },
@@ -112,7 +113,7 @@ export const badInput: readonly Step[] = [
     { call: 'KV.Txn', request: { compare: [{ key: 'a', target: 0, result: edge }] } },
     { call: 'Auth.RoleGrantPermission', request: { name: 'r', perm: { permType: edge, key: 'a' } } },
   ]),
-  // Sizes around the limits: 1.5 MiB of request, half a MiB more of message.
+  // Sizes around the limits: 1.5 MiB per request, and 0.5 MiB more per gRPC message.
   ...[
     1.5 * mebibyte - 200,
     1.5 * mebibyte - 1,

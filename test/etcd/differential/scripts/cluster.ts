@@ -3,7 +3,7 @@ import type { Fields } from '../wire.ts';
 
 const call = (method: string, request: Fields = {}): UnaryStep => ({ call: method, request });
 
-/** Members, as far as one of them alone can tell. */
+/** The membership operations that a single-member cluster can test. */
 export const members: readonly Step[] = [
   { call: 'Cluster.MemberList', bind: { self: 'members.0.ID' } },
   call('Cluster.MemberList', { linearizable: true }),
@@ -20,7 +20,8 @@ export const members: readonly Step[] = [
     ...call('Cluster.MemberAdd', { peerURLs: ['http://127.0.0.1:11'], isLearner: true }),
     bind: { learner: 'member.ID' },
   },
-  // An id is a hash of the URLs and the second: within the same second it is the id that is taken.
+  // etcd derives an ID from the URLs and the current second. Within the same second, the error would be a
+  // duplicate ID.
   { sleepMillis: 1100 },
   call('Cluster.MemberAdd', { peerURLs: ['http://127.0.0.1:11'], isLearner: true }),
   call('Cluster.MemberAdd', { peerURLs: ['http://127.0.0.1:12'], isLearner: true }),
@@ -42,7 +43,7 @@ export const members: readonly Step[] = [
   call('Maintenance.MoveLeader', { targetID: { ref: 'self' } }),
   call('Maintenance.MoveLeader'),
   call('KV.Put', { key: 'a', value: '2' }),
-  // A voter that never starts: nothing that takes a quorum goes on.
+  // Adds a voter that never starts, which blocks everything that needs a quorum.
   {
     ...call('Cluster.MemberAdd', { peerURLs: ['http://127.0.0.1:15'] }),
     bind: { second: 'member.ID' },
@@ -54,12 +55,12 @@ export const members: readonly Step[] = [
   call('Cluster.MemberRemove', { ID: { ref: 'self' } }),
   call('KV.Range', { key: 'a', serializable: true }),
   call('Maintenance.HashKV'),
-  // By now neither leads: it has not heard of a quorum for ten election timeouts.
+  // After ten election timeouts without a quorum, neither server is the leader.
   { sleepMillis: 1000 },
   { ...call('Maintenance.MoveLeader', { targetID: { ref: 'second' } }), timeoutMillis: 1000 },
 ];
 
-/** The server's own state. */
+/** Status, alarms, hashes, defragmentation, downgrades and health. */
 export const maintenance: readonly Step[] = [
   call('Maintenance.Status'),
   call('Maintenance.Alarm'),
@@ -120,7 +121,7 @@ export const maintenance: readonly Step[] = [
   { call: '/etcdserverpb.KV', raw: '' },
 ];
 
-/** The corruption alarm stops all but reads of the alarm itself. */
+/** The effect of the CORRUPT alarm on each kind of request. */
 export const corruption: readonly Step[] = [
   call('KV.Put', { key: 'a', value: '1' }),
   call('Maintenance.Alarm', { action: 1, alarm: 2 }),
@@ -153,7 +154,7 @@ export const corruption: readonly Step[] = [
 const grant = (ID: number): Step => call('Lease.LeaseGrant', { TTL: 1000, ID });
 const leader = (name: string): Step => call('Election.Leader', { name });
 
-/** Locks and elections: who waits for whom, and what is left behind. */
+/** Locks and elections: the order of waiters, and the keys that remain. */
 export const concurrency: readonly Step[] = [
   grant(100),
   grant(101),

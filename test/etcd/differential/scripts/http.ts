@@ -34,7 +34,7 @@ const bindings = [
   ...['proclaim', 'leader', 'resign'].map((name) => `election/${name}`),
 ];
 
-/** The JSON gateway: every binding, what JSON may look like, and what it may not. */
+/** The JSON gateway: every route, and valid and invalid forms of JSON. */
 export const gateway: readonly Step[] = [
   ...bindings.map((path) => post(`/v3/${path}`)),
   post('/v3/kv/put', { key: base64('a'), value: base64('1') }),
@@ -129,14 +129,14 @@ export const gateway: readonly Step[] = [
   { call: 'Auth.Authenticate', request: { name: 'root', password: 'p' }, login: 'root' },
   post('/v3/kv/range', { key: base64('a') }, 'root'),
   post('/v3/auth/disable', {}, 'root'),
-  // As much time as is said, if it is said well.
+  // Valid and invalid values of the grpc-timeout header.
   ...['1', 'S', '1x', '-1S', '', '1n', '1H', '99999999H'].map((timeout): Step => ({
     http: 'POST',
     path: '/v3/kv/range',
     body: { key: base64('a') },
     headers: { 'grpc-timeout': timeout },
   })),
-  // What browsers ask and are told.
+  // CORS requests.
   ...(['OPTIONS', 'POST'] as const).flatMap((http) =>
     ['/v3/kv/range', '/health', '/nothing'].map((path): Step => ({
       http,
@@ -146,7 +146,7 @@ export const gateway: readonly Step[] = [
     })),
   ),
   get('/v3?a=1&b="2"'),
-  // Paths and methods that are not bound.
+  // Paths and methods without a route.
   ...[
     '/v3',
     '/v3/',
@@ -161,7 +161,7 @@ export const gateway: readonly Step[] = [
   ...(['GET', 'PUT', 'DELETE', 'OPTIONS'] as const).map((http): Step => ({ http, path: '/v3/kv/range' })),
 ];
 
-/** What probes and people ask over plain HTTP. */
+/** The version and health endpoints. */
 export const endpoints: readonly Step[] = [
   ...['/version', '/health', '/livez', '/readyz'].flatMap((path): Step[] => [
     get(path),

@@ -4,9 +4,9 @@ const put = (key: string, value = ''): Step => ({ call: 'KV.Put', request: { key
 const all = { key: '\0', range_end: '\0' };
 const rangeAll: Step = { call: 'KV.Range', request: all };
 
-/** Ranges at every edge of their bounds, limits, revisions and sorts. */
+/** Ranges with edge cases of bounds, limits, revisions and sorting. */
 export const ranges: readonly Step[] = [
-  // Nothing written yet: revision 1 is legal and empty.
+  // Before any write, revision 1 is valid and empty.
   ...[0, 1, 2, -1].map((revision): Step => ({ call: 'KV.Range', request: { ...all, revision } })),
   ...[undefined, '', '\0', 'a'].flatMap((key) =>
     [undefined, '', '\0', 'a'].map((range_end): Step => ({ call: 'KV.Range', request: { key, range_end } })),
@@ -51,7 +51,7 @@ export const ranges: readonly Step[] = [
   ]),
 ];
 
-/** Puts with every combination of what may be ignored, kept or wanted back. */
+/** Puts with every combination of value, lease, `ignore_value` and `ignore_lease`. */
 export const puts: readonly Step[] = [
   { call: 'Lease.LeaseGrant', request: { TTL: 1000, ID: 7 } },
   { call: 'KV.Put' },
@@ -68,7 +68,7 @@ export const puts: readonly Step[] = [
       ),
     ),
   ),
-  // A put without a lease takes the old one away; a deletion begins the versions anew.
+  // A put without a lease detaches the old lease. A delete resets the version.
   { call: 'KV.Put', request: { key: 'k', value: 'v', lease: 7 } },
   put('k', 'w'),
   { call: 'Lease.LeaseTimeToLive', request: { ID: 7, keys: true } },
@@ -98,7 +98,7 @@ const txn = (success: object[], failure: object[] = [], compare: object[] = []):
 const times = (count: number, make: (i: number) => object): object[] =>
   Array.from({ length: count }, (_, i) => make(i));
 
-/** Transactions: order, atomicity, duplicates across nesting, the limit of operations, every comparison. */
+/** Transactions: order, atomicity, duplicates across nesting, the operation limit, and every comparison. */
 export const txns: readonly Step[] = [
   { call: 'KV.Txn' },
   txn([op.put('a'), op.get('a'), op.put('b'), op.get('', { range_end: '\0' })]),
@@ -125,14 +125,15 @@ export const txns: readonly Step[] = [
   txn([op.txn([op.txn([op.put('deep'), op.get('deep')])]), op.get('deep')]),
   txn([op.txn([op.txn([op.txn([op.put('deeper')])])])]),
   txn([op.txn([op.put('x1')], [op.put('x2')], [never]), op.get('x2')]),
-  // A read that must fail leaves nothing behind.
+  // A transaction with a failing operation changes nothing.
   txn([op.put('lost'), op.get('a', { revision: 1_000_000 })]),
   txn([op.put('lost'), { request_put: { key: 'lost2', lease: 4711 } }]),
   txn([op.put('lost'), { request_put: { key: 'never', ignore_value: true } }]),
   txn([op.put('lost'), { request_put: { key: 'a', value: 'v', ignore_value: true } }]),
   txn([op.put('lost'), { request_put: { key: 'a', lease: 1, ignore_lease: true } }]),
   txn([op.put('made'), { request_put: { key: 'made', ignore_value: true } }]),
-  // Whose fault counts: the door goes through all ops before it looks for duplicates; then come puts, key and lease, then reads.
+  // Error precedence: every operation is validated, then duplicates are checked, then each put's key and
+  // lease, then reads.
   txn([op.put('a'), op.put('a'), {}]),
   txn([op.txn([{}]), op.put('a'), op.put('')]),
   txn([op.put('a'), op.put('a'), { request_put: { key: 'a', value: 'v', ignore_value: true } }]),
@@ -142,7 +143,7 @@ export const txns: readonly Step[] = [
   txn([{ request_put: { key: 'never', ignore_value: true } }, { request_put: { key: 'b', lease: 4711 } }]),
   txn([{ request_put: { key: 'b', lease: 4711 } }, { request_put: { key: 'never', ignore_value: true } }]),
   { call: 'KV.Put', request: { key: 'never', lease: 4711, ignore_value: true } },
-  // A transaction takes a revision before 0 at its word.
+  // A transaction takes a negative revision literally.
   ...[-1, -2, -(2n ** 63n)].flatMap((revision) => [
     txn([op.get('a', { revision })]),
     txn([op.get('a', { revision }), op.put('b')]),
@@ -153,10 +154,10 @@ export const txns: readonly Step[] = [
   { call: 'KV.Range', request: { key: 'lost' } },
   txn([op.get('a'), op.get('b', { serializable: true })]),
   txn([op.get('a', { sort_order: 9 })]),
-  // Reads only, nothing deleted, nothing at all: no revision.
+  // A transaction that changes nothing consumes no revision.
   txn([op.del('nothing'), op.get('a')]),
   txn([op.del('a'), op.get('a'), op.put('b')]),
-  // The limit is 128, of whichever list is longest; what is nested counts towards it.
+  // The limit of 128 applies to the longest list. Nested operations count towards it.
   txn(times(128, (i) => op.put(`k${i}`))),
   txn(times(129, (i) => op.put(`k${i}`))),
   txn(
@@ -178,7 +179,7 @@ export const txns: readonly Step[] = [
   txn([op.txn(times(64, (i) => op.put(`k${i}`))), op.txn(times(64, (i) => op.put(`l${i}`)))]),
   txn([op.txn([op.txn(times(126, (i) => op.put(`k${i}`)))])]),
   txn([op.txn([op.txn(times(127, (i) => op.put(`k${i}`)))])]),
-  // Comparisons: every target and result, on a key that is there, one that is not, and spans of both.
+  // Comparisons with every target and result, on an existing key, a missing key, and ranges of both.
   put('cmp', 'm'),
   put('cmp2', 'm'),
   ...[0, 1, 2, 3, 4, 5, 9].flatMap((target) =>
@@ -215,7 +216,7 @@ const beyond = '\0';
 const read = (key: string): Step => ({ call: 'KV.Range', request: { key } });
 const compact = (request: object): Step => ({ call: 'KV.Compact', request: request as never });
 const current = { ref: 'revision' };
-/** A key changed more than once in a revision: put and deleted, deleted and put, in one list and over siblings. */
+/** Transactions that change a key more than once, in either order, within one list or across siblings. */
 const repetitions: readonly object[][] = [
   [op.put('k', 'new'), op.del('a', beyond)],
   [op.del('a', beyond), op.put('k', 'new')],
@@ -246,7 +247,7 @@ const repetitions: readonly object[][] = [
   [op.put('\0', 'v'), op.del('\0')],
 ];
 
-/** What etcd lets through although it is not to be: a transaction that changes a key and changes it again. */
+/** Transactions that change a key twice, some of which etcd's duplicate check lets through. */
 export const repeatedChanges: readonly Step[] = [
   { call: 'Lease.LeaseGrant', request: { TTL: 1000, ID: 7 } },
   { open: 'w', method: 'Watch.Watch' },
@@ -267,7 +268,7 @@ export const repeatedChanges: readonly Step[] = [
   ]),
   { send: 'w', request: { create_request: { ...all, start_revision: 2, prev_kv: true } } },
   { settle: true },
-  // Now and then the past is forgotten, right behind a deletion, too.
+  // Compactions, including one immediately after a delete.
   txn([op.put('k', 'new'), op.del('a', beyond)]),
   compact({ revision: current, physical: true }),
   { call: 'Maintenance.HashKV' },
@@ -291,7 +292,7 @@ export const repeatedChanges: readonly Step[] = [
   { call: 'Maintenance.HashKV' },
 ];
 
-/** Compaction at every edge, and what can be read, watched and hashed after it. */
+/** Edge cases of compaction, and what can be read, watched and hashed afterwards. */
 export const compaction: readonly Step[] = [
   { call: 'KV.Compact', request: { revision: 0 } },
   { call: 'Maintenance.HashKV', request: { revision: 0 } },
@@ -326,7 +327,7 @@ export const compaction: readonly Step[] = [
   { send: 'w', request: { create_request: { ...all, start_revision: 7 } } },
   { settle: true },
   compact({ revision: current, physical: true }),
-  // Compactions remember what they hashed; of the ten newest it can be asked for.
+  // The hashes of the ten most recent compactions can be requested.
   ...Array.from({ length: 15 }, (_, i): Step => ({
     call: 'Maintenance.HashKV',
     request: { revision: i - 1 },
@@ -340,7 +341,7 @@ export const compaction: readonly Step[] = [
   { restart: 'SIGKILL' },
   { call: 'Maintenance.HashKV' },
   rangeAll,
-  // The newest revision was a deletion and is compacted: it must not be given out again.
+  // The newest revision is a delete that was compacted. It must not be reused after a restart.
   { call: 'KV.DeleteRange', request: all },
   { call: 'KV.Compact', request: { revision: { ref: 'revision' } as never, physical: true } },
   { restart: 'SIGKILL' },

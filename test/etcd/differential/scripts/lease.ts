@@ -23,7 +23,7 @@ const inOrder = [
 ] as const;
 
 export const leases: readonly Step[] = [
-  // Listed by when they end.
+  // Leases are listed in order of expiry.
   ...inOrder.map(([TTL, ID]) => grant(TTL, ID)),
   { call: 'Lease.LeaseLeases' },
   ...inOrder.map(([, ID]): Step => ({ call: 'Lease.LeaseRevoke', request: { ID } })),
@@ -68,7 +68,7 @@ export const leases: readonly Step[] = [
   { call: 'KV.Range', request: all },
 ];
 
-/** Leases end by themselves: their keys go in one revision, in order, and no sooner than promised. */
+/** Lease expiry: the keys are deleted in one revision, in order, and not before the TTL. */
 export const expiry: readonly Step[] = [
   { open: 'w', method: 'Watch.Watch' },
   { send: 'w', request: { create_request: { ...all, prev_kv: true } } },
@@ -76,12 +76,13 @@ export const expiry: readonly Step[] = [
   // Long enough for four puts on a busy machine.
   grant(4, 21),
   ...['c', 'a', 'b\0', 'b'].map((key) => put(key, 21)),
-  // By now it is over, and revoked within half a second. Whether it still lives before that is not asked: seconds may pass between two steps.
+  // The lease has now expired, and revocation takes at most 0.5 s. The script does not check that it is alive
+  // earlier, because seconds can pass between steps.
   { sleepMillis: 5500 },
   { settle: true },
   timeToLive(21),
   { call: 'KV.Range', request: all },
-  // Kept alive, it stays: longer than it would live, with seconds to spare for each turn.
+  // A renewed lease outlives its TTL. Each renewal has several seconds to spare.
   grant(4, 22),
   put('kept', 22),
   { open: 'k', method: 'Lease.LeaseKeepAlive' },
