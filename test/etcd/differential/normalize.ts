@@ -88,14 +88,14 @@ export function watchFault(log: StreamLog): string | undefined {
     const revision = Number((message['header'] as Fields | undefined)?.['revision'] ?? 0);
     for (const event of (message['events'] ?? []) as Fields[]) {
       const changed = Number((event['kv'] as Fields)['mod_revision']);
-      if (changed < (newest.get(id) ?? 0)) return `watcher ${String(id)} goes back to ${changed}`;
+      if (changed < (newest.get(id) ?? 0)) return `watcher ${String(id)} went back to revision ${changed}`;
       if (changed > revision)
-        return `watcher ${String(id)} is told of ${changed} under a header of ${revision}`;
+        return `watcher ${String(id)} received revision ${changed} with a header at ${revision}`;
       newest.set(id, changed);
     }
     if (message['events'] === undefined && message['created'] !== true && revision > 0) {
       if (revision < (newest.get(id) ?? 0))
-        return `watcher ${String(id)} is told of progress to ${revision} after more`;
+        return `watcher ${String(id)} received progress to ${revision} after a later event`;
     }
   }
   return undefined;

@@ -87,7 +87,8 @@ export class Pair {
     }
     if (found.length > 0) throw new DifferenceError(found.map(({ message }) => message).join('\n'));
     for (const side of this.#sides) {
-      if (!side.process.running) throw new Error(`${this.#label}: a server is gone:\n${side.process.output}`);
+      if (!side.process.running)
+        throw new Error(`${this.#label}: a server has exited:\n${side.process.output}`);
     }
   }
 

@@ -36,7 +36,7 @@ const scripts = {
   'any JSON': anyJson,
 };
 
-describe('every edge of the API is answered as a real etcd answers it', requires('etcd'), () => {
+describe('edge cases of the API get the same responses as from a real etcd', requires('etcd'), () => {
   // The scripts run concurrently, because they spend most of their time waiting.
   it.concurrent.each(Object.entries(scripts))(
     '%s',
