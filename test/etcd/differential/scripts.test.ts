@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 
 import { requires } from '../../requirements.ts';
 import { Pair } from './pair.ts';
-import { anyBytes } from './scripts/any-bytes.ts';
-import { anyJson } from './scripts/any-json.ts';
+import { anyBytes } from './scripts/random-bytes.ts';
+import { anyJson } from './scripts/random-json.ts';
 import { permissions, setup } from './scripts/auth.ts';
 import { badInput } from './scripts/bad-input.ts';
 import { concurrency, corruption, maintenance, members } from './scripts/cluster.ts';
