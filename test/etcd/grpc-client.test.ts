@@ -121,8 +121,8 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
   it('goes on when its member comes back: watches without gap or repetition, renewals, calls', async () => {
     const etcd = connect();
     const all = { key: 'back/', rangeEnd: prefixEnd('back/') };
-    const log = await WatchLog.stand(etcd, all);
-    const late = await WatchLog.stand(etcd, { key: 'back/b' });
+    const log = await WatchLog.established(etcd, all);
+    const late = await WatchLog.established(etcd, { key: 'back/b' });
     const { id } = await etcd.leaseGrant(600);
     for (let i = 0; i < 5; i++) await etcd.put({ key: 'back/a', value: bytes(String(i)) });
     for (let i = 5; i < 15; i += 5) {
@@ -155,7 +155,7 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
 
   it('ends everything when it is closed', async () => {
     const etcd = connect();
-    const log = await WatchLog.stand(etcd, { key: 'closed' });
+    const log = await WatchLog.established(etcd, { key: 'closed' });
     etcd.close();
     expect(log.closed).toBeUndefined();
     await eventually('closed', () => log.closed !== undefined);
@@ -173,7 +173,7 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
     const before = connect({ credentials });
     // Not needed yet, and not refused.
     await before.put({ key: 'user/a', value: bytes('1') });
-    const early = await WatchLog.stand(before, { key: 'user/a' });
+    const early = await WatchLog.established(before, { key: 'user/a' });
     await enableAuth(platform, member.address, credentials);
 
     await before.put({ key: 'user/a', value: bytes('2') });
@@ -193,7 +193,7 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
     await expect(wrong.leaseKeepAlive(1n as never)).rejects.toMatchObject({ code: 'invalid-argument' });
 
     const etcd = connect({ credentials });
-    const log = await WatchLog.stand(etcd, { key: 'user/a' });
+    const log = await WatchLog.established(etcd, { key: 'user/a' });
     const { id } = await etcd.leaseGrant(60);
     // Simple tokens live in memory.
     await member.stop();

@@ -18,7 +18,7 @@ import { OsRandom } from '../../../src/platform/os/os-random.ts';
 import { openTokenSigner } from '../../../src/platform/os/os-token-signer.ts';
 import type { Index } from '../../../src/raft/types.ts';
 
-class HandClock implements Clock {
+class ManualClock implements Clock {
   millis = 1_700_000_000_000;
   wallMillis(): number {
     return this.millis;
@@ -63,12 +63,12 @@ class FakeMember {
 }
 
 function setUp(ttlSeconds = 300): {
-  clock: HandClock;
+  clock: ManualClock;
   member: FakeMember;
   tokens: SimpleTokens;
   get(): string;
 } {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const member = new FakeMember();
   const tokens = new SimpleTokens(member, { clock, random: new OsRandom() }, ttlSeconds);
   const get = (): string =>
@@ -140,7 +140,7 @@ describe('signed tokens', () => {
   ])(
     '%s: signs and verifies a token with the user and revision',
     async (signMethod, { publicKey, privateKey }) => {
-      const clock = new HandClock();
+      const clock = new ManualClock();
       clock.millis = Date.now();
       const signer = await openTokenSigner({ signMethod, publicKey, privateKey });
       const tokens = new SignedTokens(signer, clock, 300);
@@ -160,7 +160,7 @@ describe('signed tokens', () => {
   );
 
   test('reject an expired token, and one signed with another algorithm', async () => {
-    const clock = new HandClock();
+    const clock = new ManualClock();
     clock.millis = Date.now() - 600_000;
     const signer = await openTokenSigner({
       signMethod: 'RS256',
@@ -209,7 +209,7 @@ describe('signed tokens', () => {
       publicKey: rsa.publicKey,
       privateKey: none,
     });
-    await expect(new SignedTokens(verifyOnly, new HandClock(), 1).issue('a', 1)).rejects.toMatchObject({
+    await expect(new SignedTokens(verifyOnly, new ManualClock(), 1).issue('a', 1)).rejects.toMatchObject({
       code: 'unknown',
       message: 'auth: token signing attempted with verify-only key',
     });
@@ -217,7 +217,7 @@ describe('signed tokens', () => {
 
   test('--auth-token', async () => {
     const member = new FakeMember();
-    const platform = { clock: new HandClock(), random: new OsRandom() };
+    const platform = { clock: new ManualClock(), random: new OsRandom() };
     const open = (authToken: string): Promise<unknown> =>
       openTokenProvider(member, platform, {
         authToken,
@@ -268,25 +268,25 @@ describe('passwords', () => {
     const bcrypt = createBcrypt();
     const salt = '$2a$08$XajjQvNhvvRt5GSeFk1xFe';
     expect(await bcrypt('allmine', salt)).toBe(await inlineBcrypt('allmine', salt));
-    let turns = 0;
-    const timer = setInterval(() => turns++, 1);
+    let ticks = 0;
+    const timer = setInterval(() => ticks++, 1);
     await bcrypt('allmine', '$2a$11$XajjQvNhvvRt5GSeFk1xFe');
     clearInterval(timer);
-    expect(turns).toBeGreaterThan(5);
+    expect(ticks).toBeGreaterThan(5);
     await expect(bcrypt('x', 'no salt')).rejects.toThrow();
   });
 });
 
 describe('identifying the caller', () => {
   const { member, tokens, get } = setUp();
-  const ask = (
+  const identify = (
     metadata: Readonly<Record<string, string>>,
     user: string | undefined,
     byCertificate = true,
   ): AuthInfo | string | undefined => {
-    const callers = new Authenticator(member, tokens, byCertificate);
+    const authenticator = new Authenticator(member, tokens, byCertificate);
     try {
-      return callers.authenticate({
+      return authenticator.authenticate({
         metadata: { get: (name) => metadata[name] },
         identity: user === undefined ? undefined : { user, groups: [] },
       });
@@ -298,39 +298,42 @@ describe('identifying the caller', () => {
   test('uses the token, then a required client certificate, but never a certificate at the gateway', () => {
     const root = { username: 'root', authRevision: member.auth.revision };
     const cn = { username: 'cn', authRevision: member.auth.revision };
-    expect(ask({ token: get() }, 'cn')).toEqual(root);
-    expect(ask({ authorization: get() }, undefined)).toEqual(root);
-    expect(ask({ token: 'bad' }, 'cn')).toBe('etcdserver: invalid auth token');
-    expect(ask({}, 'cn')).toEqual(cn);
-    expect(ask({}, 'cn', false)).toBeUndefined();
-    expect(ask({ 'grpcgateway-accept': '*/*' }, 'cn')).toBeUndefined();
-    expect(ask({}, undefined)).toBeUndefined();
+    expect(identify({ token: get() }, 'cn')).toEqual(root);
+    expect(identify({ authorization: get() }, undefined)).toEqual(root);
+    expect(identify({ token: 'bad' }, 'cn')).toBe('etcdserver: invalid auth token');
+    expect(identify({}, 'cn')).toEqual(cn);
+    expect(identify({}, 'cn', false)).toBeUndefined();
+    expect(identify({ 'grpcgateway-accept': '*/*' }, 'cn')).toBeUndefined();
+    expect(identify({}, undefined)).toBeUndefined();
     member.apply({ type: 'disable' });
-    expect(ask({ token: 'bad' }, 'cn'), 'credentials are ignored while auth is disabled').toBeUndefined();
+    expect(
+      identify({ token: 'bad' }, 'cn'),
+      'credentials are ignored while auth is disabled',
+    ).toBeUndefined();
   });
 
   test('holds a call and its messages until its token has been looked up', async () => {
-    const { member: behind, tokens: its } = setUp();
-    const callers = new Authenticator(behind, its, false);
-    const heard: string[] = [];
-    const who = (call: ServerCall): string => {
+    const { member: behind, tokens: laggingTokens } = setUp();
+    const authenticator = new Authenticator(behind, laggingTokens, false);
+    const received: string[] = [];
+    const callerOf = (call: ServerCall): string => {
       try {
-        return callers.authenticate(call)?.username ?? 'nobody';
+        return authenticator.authenticate(call)?.username ?? 'nobody';
       } catch (error) {
         return (error as EtcdError).message;
       }
     };
-    const methods = callers.admit(
+    const methods = authenticator.admit(
       new Map<string, GrpcMethod>([
-        ['/unary', { handle: (request, call) => heard.push(`${who(call)} ${request.length}`) }],
+        ['/unary', { handle: (request, call) => received.push(`${callerOf(call)} ${request.length}`) }],
         [
           '/stream',
           {
             open: (call) => ({
-              message: (bytes) => heard.push(`${who(call)} ${bytes.length}`),
-              halfClosed: () => heard.push('end'),
-              cancelled: () => heard.push('cancelled'),
-              drained: () => heard.push('drained'),
+              message: (bytes) => received.push(`${callerOf(call)} ${bytes.length}`),
+              halfClosed: () => received.push('end'),
+              cancelled: () => received.push('cancelled'),
+              drained: () => received.push('drained'),
             }),
           },
         ],
@@ -340,8 +343,8 @@ describe('identifying the caller', () => {
       ({
         metadata: { get: (name: string) => (name === 'token' ? token : undefined) },
         identity: undefined,
-        fail: ({ code, message }: GrpcStatus) => heard.push(`${code} ${message}`),
-        end: (status: GrpcStatus) => heard.push(`end ${status.code} ${status.message}`),
+        fail: ({ code, message }: GrpcStatus) => received.push(`${code} ${message}`),
+        end: (status: GrpcStatus) => received.push(`end ${status.code} ${status.message}`),
       }) as unknown as ServerCall;
     behind.behind.push(() => behind.apply({ type: 'authenticate', name: 'root', tokenPrefix: 'elsewhere' }));
     const unaryMethod = methods.get('/unary') as UnaryMethod;
@@ -353,19 +356,19 @@ describe('identifying the caller', () => {
     unaryMethod.handle(new Uint8Array(3), call('elsewhere.4'));
     unaryMethod.handle(new Uint8Array(4), call('madeup.999'));
     stream.open(call('madeup.999')).cancelled('gone');
-    expect(heard).not.toContain('root 1');
+    expect(received).not.toContain('root 1');
     await new Promise((resolve) => setTimeout(resolve, 5));
-    expect(heard).toEqual(['root 3', 'root 1', 'root 2', 'end', 'etcdserver: invalid auth token 4']);
+    expect(received).toEqual(['root 3', 'root 1', 'root 2', 'end', 'etcdserver: invalid auth token 4']);
 
     // Without a quorum the lookup fails. The call reports that, and no unhandled rejection crashes the
     // process.
     behind.quorum = false;
-    heard.length = 0;
+    received.length = 0;
     unaryMethod.handle(new Uint8Array(5), call('madeup.999'));
     stream.open(call('madeup.999')).message(new Uint8Array(6));
     await new Promise((resolve) => setTimeout(resolve, 5));
-    expect(heard).toEqual(['14 etcdserver: request timed out', 'end 14 etcdserver: request timed out']);
-    expect(who(call('madeup.999'))).toBe('etcdserver: invalid auth token');
+    expect(received).toEqual(['14 etcdserver: request timed out', 'end 14 etcdserver: request timed out']);
+    expect(callerOf(call('madeup.999'))).toBe('etcdserver: invalid auth token');
     await new Promise((resolve) => setTimeout(resolve, 5));
   });
 });

@@ -50,7 +50,7 @@ export class WatchLog {
   }
 
   /** Starts a watch and resolves once it is created. */
-  static async stand(client: EtcdClient, request: WatchRequest): Promise<WatchLog> {
+  static async established(client: EtcdClient, request: WatchRequest): Promise<WatchLog> {
     const log = WatchLog.start(client, request);
     await eventually('the watch is created', () => log.created !== undefined);
     return log;
@@ -193,7 +193,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       const { etcd, at } = own();
       const value = bytes('1');
       const { revision } = (await etcd.put({ key: `${at}a`, value })).header;
-      const refusals: readonly (readonly [() => Promise<unknown>, string, string])[] = [
+      const rejections: readonly (readonly [() => Promise<unknown>, string, string])[] = [
         [() => etcd.put({ key: '', value }), 'invalid-argument', 'etcdserver: key is not provided'],
         [
           () => etcd.put({ key: `${at}x`, value: new Uint8Array(0), ignoreValue: true }),
@@ -223,7 +223,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
         [() => etcd.leaseRevoke(4711n as LeaseId), 'not-found', 'etcdserver: requested lease not found'],
         [() => etcd.leaseGrant(9_000_000_001), 'out-of-range', 'etcdserver: too large lease TTL'],
       ];
-      for (const [call, code, message] of refusals) {
+      for (const [call, code, message] of rejections) {
         await expect(call(), message).rejects.toMatchObject({ name: 'EtcdError', code, message });
       }
       expect((await etcd.range({ key: `${at}a` })).header.revision).toBe(revision);
@@ -242,7 +242,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       const unknown = 4711n as LeaseId;
       const renewals = await Promise.all([id, unknown, id, id].map((each) => etcd.leaseKeepAlive(each)));
       expect(renewals).toEqual([60, 0, 60, 60]);
-      const log = await WatchLog.stand(etcd, { key: `${at}a` });
+      const log = await WatchLog.established(etcd, { key: `${at}a` });
       await etcd.leaseRevoke(id);
       await eventually('its keys are deleted', () => log.events.length > 0);
       expect(log.changes).toEqual([`delete ${at}a=`]);
@@ -297,9 +297,9 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       const { etcd, at, all } = own();
       await etcd.put({ key: `${at}a`, value: bytes('before') });
       const [everything, puts, deletes] = await Promise.all([
-        WatchLog.stand(etcd, all),
-        WatchLog.stand(etcd, { ...all, filters: ['no-delete'] }),
-        WatchLog.stand(etcd, { ...all, filters: ['no-put'] }),
+        WatchLog.established(etcd, all),
+        WatchLog.established(etcd, { ...all, filters: ['no-delete'] }),
+        WatchLog.established(etcd, { ...all, filters: ['no-put'] }),
       ]);
       await etcd.put({ key: `${at}a`, value: bytes('1') });
       await etcd.deleteRange({ key: `${at}a` });
@@ -321,7 +321,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
     it('delivers nothing to a watch on a future revision until that revision', async () => {
       const { etcd, at, all } = own();
       const { revision } = (await etcd.put({ key: `${at}a`, value: bytes('0') })).header;
-      const log = await WatchLog.stand(etcd, { ...all, startRevision: revision + 3 });
+      const log = await WatchLog.established(etcd, { ...all, startRevision: revision + 3 });
       for (const value of ['1', '2', '3', '4']) await etcd.put({ key: `${at}a`, value: bytes(value) });
       await eventually('the events from the start revision', () => log.events.length === 2);
       expect(log.changes).toEqual([`put ${at}a=3`, `put ${at}a=4`]);
@@ -331,7 +331,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
     it('sends progress up to the current revision, only to the watch that requested it', async () => {
       const { etcd, at, all } = own();
       const log = WatchLog.start(etcd, all);
-      const other = await WatchLog.stand(etcd, all);
+      const other = await WatchLog.established(etcd, all);
       await eventually('both watches are created', () => log.created !== undefined);
       const { revision } = (await etcd.put({ key: `elsewhere ${at}`, value: bytes('1') })).header;
       log.watch.requestProgress();
@@ -362,8 +362,8 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
 
     it('delivers nothing to a paused watch, and everything it missed after it resumes', async () => {
       const { etcd, at, all } = own();
-      const log = await WatchLog.stand(etcd, all);
-      const other = await WatchLog.stand(etcd, all);
+      const log = await WatchLog.established(etcd, all);
+      const other = await WatchLog.established(etcd, all);
       const write = (value: string): Promise<unknown> => etcd.put({ key: `${at}a`, value: bytes(value) });
       await write('1');
       await eventually('the first event', () => log.events.length === 1);
@@ -391,7 +391,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
           type: 'put',
           request: { key: `${at}${String(i).padStart(2, '0')}`, value: new Uint8Array(50_000).fill(fill) },
         }));
-      const log = await WatchLog.stand(etcd, { ...all, prevKv: true });
+      const log = await WatchLog.established(etcd, { ...all, prevKv: true });
       await etcd.txn({ compare: [], success: success(1), failure: [] });
       // With the previous values, this revision exceeds etcd's message size limit.
       await etcd.txn({ compare: [], success: success(2), failure: [] });
@@ -410,7 +410,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
     it('serves hundreds of watches', async () => {
       const { etcd, at } = own();
       const logs = await Promise.all(
-        Array.from({ length: 300 }, (_, i) => WatchLog.stand(etcd, { key: `${at}${i}` })),
+        Array.from({ length: 300 }, (_, i) => WatchLog.established(etcd, { key: `${at}${i}` })),
       );
       await Promise.all(logs.map((_, i) => etcd.put({ key: `${at}${i}`, value: bytes(String(i)) })));
       await eventually('every watch receives its event', () => logs.every(({ events }) => events.length > 0));
@@ -426,8 +426,8 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       const write = async (value: string): Promise<number> =>
         (await etcd.put({ key: `${at}a`, value: bytes(value) })).header.revision;
       const first = await write('1');
-      const paused = await WatchLog.stand(etcd, all);
-      const running = await WatchLog.stand(etcd, all);
+      const paused = await WatchLog.established(etcd, all);
+      const running = await WatchLog.established(etcd, all);
       paused.watch.pause();
       await quiet();
       await write('2');
@@ -450,7 +450,7 @@ export function describeEtcdClient(name: string, client: () => EtcdClient): void
       expect(log.calls).toEqual(['created', 'closed']);
       expect(paused.closed?.compactRevision).toBe(compacted);
       expect(paused.events).toEqual([]);
-      const at3 = await WatchLog.stand(etcd, { ...all, startRevision: compacted });
+      const at3 = await WatchLog.established(etcd, { ...all, startRevision: compacted });
       await eventually('the event at the compacted revision', () => at3.events.length === 1);
       const last = await write('4');
       await eventually(

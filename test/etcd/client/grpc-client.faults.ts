@@ -19,7 +19,7 @@ import { keyPrefix, LeaseChecker, randomOperation, Violations } from '../fault-h
 const all = { key: keyPrefix, rangeEnd: prefixEnd(keyPrefix) };
 const leaseTtlSeconds = 3;
 const credentials = { username: 'root', password: 'secret' };
-const judges = ['no-lost-ack', 'linearizable', 'watch-gap-free'] as const;
+const checkerNames = ['no-lost-ack', 'linearizable', 'watch-gap-free'] as const;
 
 const faultKinds = [
   'power',
@@ -54,7 +54,7 @@ export class ClientFaultRun {
   readonly coverage = {
     acknowledged: 0,
     unknown: 0,
-    movedOn: 0,
+    failovers: 0,
     streams: 0,
     watchEvents: 0,
     pauses: 0,
@@ -69,7 +69,7 @@ export class ClientFaultRun {
       seed,
       engine,
       onLog: (line) => {
-        if (line.includes('moving to another etcd endpoint')) this.coverage.movedOn++;
+        if (line.includes('moving to another etcd endpoint')) this.coverage.failovers++;
         if (line.includes(' error ')) this.faultLog.push(line);
       },
     });
@@ -79,7 +79,7 @@ export class ClientFaultRun {
     this.#withAuth = this.#faults.chance(0.3);
     this.#bus = new ObservationBus(
       () => world.now,
-      judges.map((name) => checkers[name]()),
+      checkerNames.map((name) => checkers[name]()),
     );
     this.#leases = new LeaseChecker({
       ttlSeconds: leaseTtlSeconds,
@@ -112,10 +112,10 @@ export class ClientFaultRun {
     const pauseMillisMax = this.#faults.pick([300, 1000, 3000]);
     const end = world.now + forMillis;
     while (world.now < end) {
-      this.#strike(this.#faults.pick(kinds.length === 0 ? faultKinds : kinds));
+      this.#inject(this.#faults.pick(kinds.length === 0 ? faultKinds : kinds));
       for (const host of this.#servers) if (!host.isUp && this.#faults.chance(0.5)) host.restart();
       if (this.#faults.chance(0.2)) this.#healAll();
-      await this.#pass(this.#faults.between(50, pauseMillisMax));
+      await this.#advance(this.#faults.between(50, pauseMillisMax));
     }
     this.#healAll();
     await this.#until('all members are up again', () => this.#cluster.whole, 15_000);
@@ -131,7 +131,7 @@ export class ClientFaultRun {
     if (result.reason !== 'until') throw new Error(`${what}: not within ${millisMax} ms (${result.reason})`);
   }
 
-  async #pass(forMillis: number): Promise<void> {
+  async #advance(forMillis: number): Promise<void> {
     const result = await this.#world.run({ forMillis });
     if (result.failure !== undefined) throw result.failure.error;
     this.#violations.check(this.#bus);
@@ -139,7 +139,7 @@ export class ClientFaultRun {
 
   // ── The nemesis ─────────────────────────────────────────────────────────────────────────────────
 
-  #strike(kind: FaultKind): void {
+  #inject(kind: FaultKind): void {
     const world = this.#world;
     const random = this.#faults;
     const host = random.pick(this.#servers);
@@ -220,7 +220,7 @@ export class ClientFaultRun {
     const random = this.#random;
     const seen = new Map<string, string | undefined>();
     let newest = 0;
-    let life = 0;
+    let incarnation = 0;
     let values = 0;
     while (this.#phase !== 'over') {
       await clock.sleep(random.between(1, 60));
@@ -229,14 +229,14 @@ export class ClientFaultRun {
         await attempt(etcd.compact(Math.max(1, newest - random.integer(30))));
         continue;
       }
-      const client = `${name}.${life}`;
+      const client = `${name}.${incarnation}`;
       this.#bus.emit({ type: 'client-call', client, operation });
       const outcome = await outcomeOf(performKvOperation(etcd, operation));
       this.#bus.emit({ type: 'client-return', client, outcome });
       if (outcome.type === 'got') seen.set(operation.key, outcome.value);
       if ('revision' in outcome) newest = outcome.revision;
       if (outcome.type === 'unknown') {
-        life++;
+        incarnation++;
         this.coverage.unknown++;
       } else this.coverage.acknowledged++;
     }
@@ -250,28 +250,28 @@ export class ClientFaultRun {
   async #longWatch(name: string, etcd: GrpcEtcdClient, { clock }: Platform): Promise<void> {
     this.#running++;
     let watch = this.#watch(name, etcd, undefined);
-    let life = 0;
-    const goOn = (): void => {
+    let incarnation = 0;
+    const restartIfCompacted = (): void => {
       const end = watch.closed;
       if (end === undefined) return;
       if (end.compactRevision === undefined) {
         this.#violations.add(`${name} was closed: ${end.reason}`);
         return;
       }
-      watch = this.#watch(`${name}.${++life}`, etcd, end.compactRevision);
+      watch = this.#watch(`${name}.${++incarnation}`, etcd, end.compactRevision);
     };
     while (this.#phase !== 'over') {
       await clock.sleep(50);
-      goOn();
+      restartIfCompacted();
     }
     const last = await lastWrite(etcd, clock);
     const until = clock.monotonicMillis() + 10_000;
-    let asked: RunWatch | undefined;
+    let requestedOn: RunWatch | undefined;
     while (watch.revision < last) {
-      goOn();
+      restartIfCompacted();
       // Requests progress only once, because every request is guaranteed a response.
-      if (asked !== watch) watch.handle.requestProgress();
-      asked = watch;
+      if (requestedOn !== watch) watch.handle.requestProgress();
+      requestedOn = watch;
       if (clock.monotonicMillis() > until) {
         this.#violations.add(`${name} did not reach revision ${last} within 10 s, only ${watch.revision}`);
         break;
@@ -287,21 +287,21 @@ export class ClientFaultRun {
     this.#running++;
     const random = this.#random;
     let last = 0;
-    for (let life = 0; this.#phase !== 'over'; life++) {
+    for (let incarnation = 0; this.#phase !== 'over'; incarnation++) {
       const start = last === 0 || random.chance(0.3) ? undefined : Math.max(1, last - random.integer(20));
-      const watch = this.#watch(`${name}.${life}`, etcd, start);
+      const watch = this.#watch(`${name}.${incarnation}`, etcd, start);
       for (let i = random.integer(8); i > 0 && watch.closed === undefined; i--) {
         await clock.sleep(random.between(0, 400));
-        const draw = random.integer(4);
-        if (draw === 0) {
+        const choice = random.integer(4);
+        if (choice === 0) {
           this.coverage.pauses++;
-          const stood = watch.created;
+          const wasCreated = watch.created;
           watch.handle.pause();
           const before = watch.revision;
           await clock.sleep(random.between(0, 500));
-          if (stood && watch.revision !== before) this.#violations.add(`${name} delivered while paused`);
+          if (wasCreated && watch.revision !== before) this.#violations.add(`${name} delivered while paused`);
           watch.handle.resume();
-        } else if (draw === 1) watch.handle.requestProgress();
+        } else if (choice === 1) watch.handle.requestProgress();
       }
       last = Math.max(last, watch.revision);
       watch.cancel();
@@ -360,10 +360,10 @@ export class ClientFaultRun {
     this.#running++;
     while (this.#phase !== 'over') {
       await clock.sleep(20);
-      const begun = this.#world.now;
+      const requestedAt = this.#world.now;
       const lease = await attempt(etcd.leaseGrant(leaseTtlSeconds));
       if (lease === undefined) continue;
-      this.#leases.renewed(lease.id, begun);
+      this.#leases.renewed(lease.id, requestedAt);
       for (let i = this.#random.integer(8); i > 0 && this.#phase === 'faults'; i--) {
         await clock.sleep(this.#random.between(100, 1500));
         const from = this.#world.now;

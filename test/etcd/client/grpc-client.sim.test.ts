@@ -14,7 +14,7 @@ const keepalive = { intervalMillis: 1000, timeoutMillis: 500 };
 const value = encodeUtf8('1');
 
 /** Three members and one client host. */
-class Scene {
+class Fixture {
   readonly world = new World({
     seed: 1,
     engine,
@@ -28,11 +28,11 @@ class Scene {
   /** The hosts that the client failed over to, in order. */
   readonly moves: string[] = [];
 
-  static async begin(): Promise<Scene> {
-    const scene = new Scene();
-    scene.user.boot();
-    await scene.until('the cluster is serving', () => scene.cluster.whole);
-    return scene;
+  static async start(): Promise<Fixture> {
+    const fixture = new Fixture();
+    fixture.user.boot();
+    await fixture.until('the cluster is serving', () => fixture.cluster.whole);
+    return fixture;
   }
 
   /** Returns a client whose first endpoint is `host`. */
@@ -93,101 +93,105 @@ class Scene {
 
 describe('a gRPC client of a simulated cluster', () => {
   it('moves its watches and renewals away from a member that is partitioned from the others', async () => {
-    const scene = await Scene.begin();
-    const cutOff = scene.follower();
-    const etcd = scene.connect(cutOff);
-    const { id } = await scene.settle('a lease', () => etcd.leaseGrant(60));
-    await scene.settle('a renewal', () => etcd.leaseKeepAlive(id));
-    const log = scene.watch(etcd);
-    await scene.until('the watch is created', () => log.told.length > 0);
-    expect(scene.moves).toEqual([]);
-    for (const other of scene.cluster.hosts) if (other !== cutOff) scene.world.cut(cutOff, other);
-    const elsewhere = scene.connect(must(scene.cluster.hosts.find((host) => host !== cutOff)));
-    await scene.settle('a write that the partitioned member cannot see', () =>
+    const fixture = await Fixture.start();
+    const cutOff = fixture.follower();
+    const etcd = fixture.connect(cutOff);
+    const { id } = await fixture.settle('a lease', () => etcd.leaseGrant(60));
+    await fixture.settle('a renewal', () => etcd.leaseKeepAlive(id));
+    const log = fixture.watch(etcd);
+    await fixture.until('the watch is created', () => log.told.length > 0);
+    expect(fixture.moves).toEqual([]);
+    for (const other of fixture.cluster.hosts) if (other !== cutOff) fixture.world.cut(cutOff, other);
+    const elsewhere = fixture.connect(must(fixture.cluster.hosts.find((host) => host !== cutOff)));
+    await fixture.settle('a write that the partitioned member cannot see', () =>
       elsewhere.put({ key: 'a', value }),
     );
     // The stream ends after three election timeouts without a leader, with no further call needed.
-    await scene.until('the watch resumes on another member', () => log.events.length === 1, 3000);
+    await fixture.until('the watch resumes on another member', () => log.events.length === 1, 3000);
     expect(log.told).toEqual(['created', 'a']);
-    expect(scene.moves).toHaveLength(1);
-    expect(await scene.settle('a renewal', () => etcd.leaseKeepAlive(id), 3000)).toBe(60);
+    expect(fixture.moves).toHaveLength(1);
+    expect(await fixture.settle('a renewal', () => etcd.leaseKeepAlive(id), 3000)).toBe(60);
   });
 
   it('detects an unresponsive member by keepalive pings or by a call timeout', async () => {
-    const scene = await Scene.begin();
-    const silent = scene.follower();
-    const etcd = scene.connect(silent);
-    const log = scene.watch(etcd);
-    await scene.until('the watch is created', () => log.told.length > 0);
+    const fixture = await Fixture.start();
+    const silent = fixture.follower();
+    const etcd = fixture.connect(silent);
+    const log = fixture.watch(etcd);
+    await fixture.until('the watch is created', () => log.told.length > 0);
     silent.pause(60_000);
-    const elsewhere = scene.connect(must(scene.cluster.hosts.find((host) => host !== silent)));
-    await scene.settle('a write', () => elsewhere.put({ key: 'a', value }));
-    await scene.until('the watch resumes on another member', () => log.events.length === 1, 3000);
-    const range = await scene.settle('a read', () => etcd.range({ key: 'a' }), 3000);
+    const elsewhere = fixture.connect(must(fixture.cluster.hosts.find((host) => host !== silent)));
+    await fixture.settle('a write', () => elsewhere.put({ key: 'a', value }));
+    await fixture.until('the watch resumes on another member', () => log.events.length === 1, 3000);
+    const range = await fixture.settle('a read', () => etcd.range({ key: 'a' }), 3000);
     expect(range.count).toBe(1);
 
-    const patient = scene.connect(silent, { keepalive: { intervalMillis: 60_000, timeoutMillis: 60_000 } });
-    const ttl = scene.settle('a renewal', () => patient.leaseKeepAlive(1n as LeaseId), 6000);
+    const slowToPing = fixture.connect(silent, {
+      keepalive: { intervalMillis: 60_000, timeoutMillis: 60_000 },
+    });
+    const ttl = fixture.settle('a renewal', () => slowToPing.leaseKeepAlive(1n as LeaseId), 6000);
     expect(await ttl).toBe(0);
   });
 
   it('retries a write that was not sent, but never one that was', async () => {
-    const scene = await Scene.begin();
-    const dead = scene.follower();
-    const alive = must(scene.cluster.hosts.find((host) => host !== dead));
-    const answers = scene.world.path(alive, scene.user);
+    const fixture = await Fixture.start();
+    const dead = fixture.follower();
+    const alive = must(fixture.cluster.hosts.find((host) => host !== dead));
+    const returnPath = fixture.world.path(alive, fixture.user);
     dead.kill();
-    const refused = scene.connect(dead);
-    expect((await scene.settle('a write', () => refused.put({ key: 'a', value }))).header.revision).toBe(2);
+    const refused = fixture.connect(dead);
+    expect((await fixture.settle('a write', () => refused.put({ key: 'a', value }))).header.revision).toBe(2);
 
     // Packets arrive but none return, so no connection is established and the write is never sent.
-    answers.cut(scene.world.now);
-    const unconnected = scene.connect(alive);
-    const moved = await scene.settle('a write', () => unconnected.put({ key: 'a', value }));
+    returnPath.cut(fixture.world.now);
+    const unconnected = fixture.connect(alive);
+    const moved = await fixture.settle('a write', () => unconnected.put({ key: 'a', value }));
     expect(moved.header.revision).toBe(3);
-    scene.world.healAll();
+    fixture.world.healAll();
 
-    const etcd = scene.connect(alive);
-    await scene.settle('a connection', () => etcd.range({ key: 'b' }));
-    answers.cut(scene.world.now);
-    const lost = scene.settle('a write', () => etcd.put({ key: 'b', value }));
+    const etcd = fixture.connect(alive);
+    await fixture.settle('a connection', () => etcd.range({ key: 'b' }));
+    returnPath.cut(fixture.world.now);
+    const lost = fixture.settle('a write', () => etcd.put({ key: 'b', value }));
     expect(await lost.catch((error: unknown) => error)).toMatchObject({
       name: 'EtcdError',
       outcomeUnknown: true,
     });
     // A read, unlike a write, is retried on another member.
-    const { kvs } = await scene.settle('a read', () => etcd.range({ key: 'b' }));
+    const { kvs } = await fixture.settle('a read', () => etcd.range({ key: 'b' }));
     expect(kvs.map(({ version }) => version)).toEqual([1]);
   });
 
   it('retries failed members with backoff', async () => {
-    const scene = await Scene.begin();
-    const etcd = scene.connect(must(scene.cluster.hosts[0]));
-    const log = scene.watch(etcd);
-    await scene.until('the watch is created', () => log.told.length > 0);
-    for (const host of scene.cluster.hosts) scene.world.cut(host, scene.user);
-    await scene.world.run({ forMillis: 60_000 });
+    const fixture = await Fixture.start();
+    const etcd = fixture.connect(must(fixture.cluster.hosts[0]));
+    const log = fixture.watch(etcd);
+    await fixture.until('the watch is created', () => log.told.length > 0);
+    for (const host of fixture.cluster.hosts) fixture.world.cut(host, fixture.user);
+    await fixture.world.run({ forMillis: 60_000 });
     // Each attempt takes up to 3 s of backoff and 0.5 s for the connection timeout.
-    expect(scene.moves.length).toBeGreaterThan(20);
-    expect(scene.moves.length).toBeLessThan(100);
-    const before = scene.moves.length;
-    scene.world.healAll();
-    await scene.settle('a write', () => scene.connect(must(scene.cluster.hosts[0])).put({ key: 'a', value }));
-    await scene.until('the watch resumes', () => log.events.length === 1, 4000);
+    expect(fixture.moves.length).toBeGreaterThan(20);
+    expect(fixture.moves.length).toBeLessThan(100);
+    const before = fixture.moves.length;
+    fixture.world.healAll();
+    await fixture.settle('a write', () =>
+      fixture.connect(must(fixture.cluster.hosts[0])).put({ key: 'a', value }),
+    );
+    await fixture.until('the watch resumes', () => log.events.length === 1, 4000);
     expect(log.told).toEqual(['created', 'a']);
-    expect(scene.moves.length).toBeLessThan(before + 3);
+    expect(fixture.moves.length).toBeLessThan(before + 3);
   });
 
   it('resumes every watch when its member shuts down', async () => {
-    const scene = await Scene.begin();
-    const going = scene.follower();
-    const etcd = scene.connect(going);
-    const logs = Array.from({ length: 50 }, () => scene.watch(etcd));
-    await scene.until('the watches are created', () => logs.every(({ told }) => told.length > 0));
-    scene.cluster.stop(going);
-    const writer = scene.connect(must(scene.cluster.hosts.find((host) => host !== going)));
-    for (let i = 0; i < 5; i++) await scene.settle('a write', () => writer.put({ key: `${i}`, value }));
-    await scene.until(
+    const fixture = await Fixture.start();
+    const stopping = fixture.follower();
+    const etcd = fixture.connect(stopping);
+    const logs = Array.from({ length: 50 }, () => fixture.watch(etcd));
+    await fixture.until('the watches are created', () => logs.every(({ told }) => told.length > 0));
+    fixture.cluster.stop(stopping);
+    const writer = fixture.connect(must(fixture.cluster.hosts.find((host) => host !== stopping)));
+    for (let i = 0; i < 5; i++) await fixture.settle('a write', () => writer.put({ key: `${i}`, value }));
+    await fixture.until(
       'all watches receive the events',
       () => logs.every(({ events }) => events.length === 5),
       3000,

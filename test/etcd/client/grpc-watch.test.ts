@@ -20,26 +20,29 @@ afterEach(async () => {
 type Response = Parameters<typeof pb.WatchResponse.encode>[0];
 
 /** A request as the client sends it. The client's watch IDs are small numbers. */
-type Asked<T> = WatchCall & { readonly type: T; readonly watchId: T extends 'progress' ? never : number };
+type SentRequest<T> = WatchCall & {
+  readonly type: T;
+  readonly watchId: T extends 'progress' ? never : number;
+};
 
 /** A Watch service that sends the responses that the test specifies. */
-class Puppet {
+class ScriptedServer {
   readonly requests: WatchCall[] = [];
   #call: ServerCall | undefined;
   streams = 0;
 
-  static async start(): Promise<{ puppet: Puppet; etcd: GrpcEtcdClient }> {
-    const puppet = new Puppet();
+  static async start(): Promise<{ puppet: ScriptedServer; etcd: GrpcEtcdClient }> {
+    const scripted = new ScriptedServer();
     const server = new GrpcServer(platform, {
       methods: new Map([
         [
           '/etcdserverpb.Watch/Watch',
           {
             open: (call) => {
-              puppet.#call = call;
-              puppet.streams++;
+              scripted.#call = call;
+              scripted.streams++;
               return {
-                message: (bytes) => void puppet.requests.push(decodeWatchRequest(bytes)!),
+                message: (bytes) => void scripted.requests.push(decodeWatchRequest(bytes)!),
                 halfClosed: () => {},
                 cancelled: () => {},
                 drained: () => {},
@@ -60,23 +63,23 @@ class Puppet {
       () => server.close(),
       () => etcd.close(),
     );
-    return { puppet, etcd };
+    return { puppet: scripted, etcd };
   }
 
   /** Waits for the next request of a type, and removes it from the list. */
-  async next<T extends WatchCall['type']>(type: T): Promise<Asked<T>> {
+  async next<T extends WatchCall['type']>(type: T): Promise<SentRequest<T>> {
     await eventually(`a request: ${type}`, () => this.requests.some((each) => each.type === type));
     const at = this.requests.findIndex((each) => each.type === type);
-    return this.requests.splice(at, 1)[0] as Asked<T>;
+    return this.requests.splice(at, 1)[0] as SentRequest<T>;
   }
 
-  say(revision: number, response: Partial<Response>): void {
+  respond(revision: number, response: Partial<Response>): void {
     const header = { clusterId: 1n, memberId: 2n, revision, raftTerm: 3 };
     this.#call!.send(pb.WatchResponse.encode({ header, ...response }));
   }
 
   /** Sends a message with an invalid length. */
-  nonsense(): void {
+  sendMalformed(): void {
     this.#call!.send(Uint8Array.of(0x0a, 0xff, 0xff));
   }
 
@@ -105,96 +108,96 @@ const told = (log: WatchLog): string[] => log.events.map(({ kv }) => `${kv.key}@
 const quiet = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 50));
 
 it('reassembles fragments into whole revisions, and restarts an interrupted revision', async () => {
-  const { puppet, etcd } = await Puppet.start();
+  const { puppet: scripted, etcd } = await ScriptedServer.start();
   const log = WatchLog.start(etcd, { key: 'a', rangeEnd: 'z', startRevision: 5 });
-  const { watchId, fragment, startRevision } = await puppet.next('create');
+  const { watchId, fragment, startRevision } = await scripted.next('create');
   expect([fragment, startRevision]).toEqual([true, 5]);
-  puppet.say(9, { watchId, created: true });
-  puppet.say(9, { watchId, fragment: true, ...events(['a', 5], ['b', 6]) });
+  scripted.respond(9, { watchId, created: true });
+  scripted.respond(9, { watchId, fragment: true, ...events(['a', 5], ['b', 6]) });
   await eventually('the first revision', () => log.events.length === 1);
-  puppet.say(9, { watchId, fragment: true, ...events(['c', 6]) });
-  puppet.say(9, { watchId, ...events(['d', 6], ['e', 7]) });
+  scripted.respond(9, { watchId, fragment: true, ...events(['c', 6]) });
+  scripted.respond(9, { watchId, ...events(['d', 6], ['e', 7]) });
   await eventually('the remaining revisions', () => log.events.length === 5);
   expect(log.batches).toEqual([[5], [6, 6, 6, 7]]);
-  puppet.say(9, { watchId, fragment: true, ...events(['f', 8]) });
+  scripted.respond(9, { watchId, fragment: true, ...events(['f', 8]) });
   await quiet();
-  puppet.break();
+  scripted.break();
 
-  const again = await puppet.next('create');
+  const again = await scripted.next('create');
   expect(again.startRevision).toBe(8);
-  puppet.say(8, { watchId: again.watchId, created: true });
-  puppet.say(8, { watchId: again.watchId, ...events(['f', 8], ['g', 8]) });
+  scripted.respond(8, { watchId: again.watchId, created: true });
+  scripted.respond(8, { watchId: again.watchId, ...events(['f', 8], ['g', 8]) });
   await eventually('the whole revision', () => log.events.length === 7);
   expect(told(log).slice(5)).toEqual(['f@8', 'g@8']);
   expect(log.calls.filter((call) => call !== 'events')).toEqual(['created']);
 });
 
 it('ignores old events and progress from a lagging member', async () => {
-  const { puppet, etcd } = await Puppet.start();
+  const { puppet: scripted, etcd } = await ScriptedServer.start();
   const log = WatchLog.start(etcd, { key: 'a', rangeEnd: 'z' });
-  const first = await puppet.next('create');
-  puppet.say(5, { watchId: first.watchId, created: true });
-  puppet.say(7, { watchId: first.watchId, ...events(['a', 6], ['b', 7]) });
+  const first = await scripted.next('create');
+  scripted.respond(5, { watchId: first.watchId, created: true });
+  scripted.respond(7, { watchId: first.watchId, ...events(['a', 6], ['b', 7]) });
   await eventually('both', () => log.events.length === 2);
-  puppet.break();
+  scripted.break();
 
-  const { watchId, startRevision } = await puppet.next('create');
+  const { watchId, startRevision } = await scripted.next('create');
   expect(startRevision).toBe(8);
   log.watch.requestProgress();
-  puppet.say(3, { watchId, created: true });
-  await puppet.next('progress');
+  scripted.respond(3, { watchId, created: true });
+  await scripted.next('progress');
   // etcd#20221.
-  puppet.say(3, { watchId: -1 });
-  puppet.say(6, { watchId });
-  puppet.say(6, { watchId, ...events(['a', 6]) });
-  puppet.say(8, { watchId, ...events(['b', 7], ['c', 8]) });
+  scripted.respond(3, { watchId: -1 });
+  scripted.respond(6, { watchId });
+  scripted.respond(6, { watchId, ...events(['a', 6]) });
+  scripted.respond(8, { watchId, ...events(['b', 7], ['c', 8]) });
   await eventually('the new event', () => log.events.length === 3);
   expect(told(log)).toEqual(['a@6', 'b@7', 'c@8']);
   expect(log.progress).toEqual([]);
   // No progress was delivered, so the client repeats its request.
-  await puppet.next('progress');
-  puppet.say(9, { watchId: -1 });
+  await scripted.next('progress');
+  scripted.respond(9, { watchId: -1 });
   await eventually('progress', () => log.progress.length === 1);
   expect(log.progress).toEqual([9]);
 });
 
 it('does not give a watch the progress that was requested before its creation', async () => {
-  const { puppet, etcd } = await Puppet.start();
+  const { puppet: scripted, etcd } = await ScriptedServer.start();
   const older = WatchLog.start(etcd, { key: 'a' });
-  const a = await puppet.next('create');
-  puppet.say(10, { watchId: a.watchId, created: true });
+  const a = await scripted.next('create');
+  scripted.respond(10, { watchId: a.watchId, created: true });
   await eventually('the older watch is created', () => older.created !== undefined);
   older.watch.requestProgress();
-  await puppet.next('progress');
+  await scripted.next('progress');
   const younger = WatchLog.start(etcd, { key: 'b', startRevision: 5 });
   younger.watch.requestProgress();
-  const b = await puppet.next('create');
-  await puppet.next('progress');
+  const b = await scripted.next('create');
+  await scripted.next('progress');
   // The creation response overtakes the progress response, which does not cover the younger, unsynced watch.
-  puppet.say(10, { watchId: b.watchId, created: true });
-  puppet.say(10, { watchId: -1 });
+  scripted.respond(10, { watchId: b.watchId, created: true });
+  scripted.respond(10, { watchId: -1 });
   await eventually('progress of the older watch', () => older.progress.length === 1);
   await quiet();
   expect(younger.progress).toEqual([]);
-  puppet.say(10, { watchId: b.watchId, ...events(['b', 9]) });
-  puppet.say(10, { watchId: -1 });
+  scripted.respond(10, { watchId: b.watchId, ...events(['b', 9]) });
+  scripted.respond(10, { watchId: -1 });
   await eventually('progress of the younger watch', () => younger.progress.length === 1);
   expect(younger.calls).toEqual(['created', 'events', 'progress']);
 });
 
 it('cancels a compacted watch, because etcd otherwise sends no progress on the stream', async () => {
-  const { puppet, etcd } = await Puppet.start();
+  const { puppet: scripted, etcd } = await ScriptedServer.start();
   const log = WatchLog.start(etcd, { key: 'a', startRevision: 2 });
   const other = WatchLog.start(etcd, { key: 'b' });
-  const { watchId } = await puppet.next('create');
-  puppet.say(9, { watchId, created: true });
-  puppet.say(0, { watchId, canceled: true, compactRevision: 7 });
-  expect((await puppet.next('cancel')).watchId).toBe(watchId);
+  const { watchId } = await scripted.next('create');
+  scripted.respond(9, { watchId, created: true });
+  scripted.respond(0, { watchId, canceled: true, compactRevision: 7 });
+  expect((await scripted.next('cancel')).watchId).toBe(watchId);
   expect(log.closed).toEqual({
     compactRevision: 7,
     reason: 'etcdserver: mvcc: required revision has been compacted',
   });
-  puppet.say(9, { watchId, canceled: true });
+  scripted.respond(9, { watchId, canceled: true });
   other.watch.cancel();
   await quiet();
   expect(log.calls).toEqual(['created', 'closed']);
@@ -202,30 +205,30 @@ it('cancels a compacted watch, because etcd otherwise sends no progress on the s
 });
 
 it('matches a rejection to its watch, with or without a watch ID', async () => {
-  const { puppet, etcd } = await Puppet.start();
+  const { puppet: scripted, etcd } = await ScriptedServer.start();
   const logs = ['a', 'b', 'c', 'd'].map((key) => WatchLog.start(etcd, { key }));
   const ids: number[] = [];
-  for (const _ of logs) ids.push((await puppet.next('create')).watchId);
-  const refusal = { created: true, canceled: true };
-  puppet.say(1, { watchId: ids[0]!, created: true });
-  puppet.say(1, { watchId: -1, ...refusal, cancelReason: 'no b' });
-  puppet.say(1, { watchId: ids[3]!, ...refusal, cancelReason: 'no d' });
-  puppet.say(1, { watchId: ids[2]!, created: true });
+  for (const _ of logs) ids.push((await scripted.next('create')).watchId);
+  const rejection = { created: true, canceled: true };
+  scripted.respond(1, { watchId: ids[0]!, created: true });
+  scripted.respond(1, { watchId: -1, ...rejection, cancelReason: 'no b' });
+  scripted.respond(1, { watchId: ids[3]!, ...rejection, cancelReason: 'no d' });
+  scripted.respond(1, { watchId: ids[2]!, created: true });
   await eventually('watch c is created', () => logs[2]?.created !== undefined);
   expect(logs.map(({ closed, created }) => closed?.reason ?? created)).toEqual([1, 'no b', 1, 'no d']);
-  expect(puppet.streams).toBe(1);
+  expect(scripted.streams).toBe(1);
 });
 
 it('reopens the stream after a malformed response, and resumes its watches', async () => {
-  const { puppet, etcd } = await Puppet.start();
+  const { puppet: scripted, etcd } = await ScriptedServer.start();
   const log = WatchLog.start(etcd, { key: 'a' });
-  const { watchId } = await puppet.next('create');
-  puppet.say(4, { watchId, created: true });
-  puppet.say(5, { watchId, cancelReason: 'x', ...events(['a', 5]) });
+  const { watchId } = await scripted.next('create');
+  scripted.respond(4, { watchId, created: true });
+  scripted.respond(5, { watchId, cancelReason: 'x', ...events(['a', 5]) });
   await eventually('the first event', () => log.events.length === 1);
-  puppet.requests.length = 0;
-  puppet.nonsense();
-  const again = await puppet.next('create');
+  scripted.requests.length = 0;
+  scripted.sendMalformed();
+  const again = await scripted.next('create');
   expect(again.startRevision).toBe(6);
-  expect(puppet.streams).toBe(2);
+  expect(scripted.streams).toBe(2);
 });

@@ -11,9 +11,9 @@ import type { Fields, Value } from './wire.ts';
  */
 
 const passwords = { root: 'r', alice: 'a', bob: 'b' } as const;
-type Somebody = keyof typeof passwords;
-const somebodies: readonly Somebody[] = ['root', 'alice', 'bob'];
-const commoners = ['alice', 'bob'] as const;
+type UserName = keyof typeof passwords;
+const userNames: readonly UserName[] = ['root', 'alice', 'bob'];
+const regularUsers = ['alice', 'bob'] as const;
 const roles = ['reader', 'writer', 'odd'];
 
 const call = (method: string, request: Fields = {}, as?: string): UnaryStep => ({
@@ -25,11 +25,11 @@ const login = (name: string, password: string): Step => ({
   ...call('Auth.Authenticate', { name, password }),
   login: name,
 });
-const logins = somebodies.map((name) => login(name, passwords[name]));
+const logins = userNames.map((name) => login(name, passwords[name]));
 const wide = { key: '\0', range_end: '\0' };
 
 const enabled: readonly Step[] = [
-  ...somebodies.map((name) => call('Auth.UserAdd', { name, password: passwords[name] })),
+  ...userNames.map((name) => call('Auth.UserAdd', { name, password: passwords[name] })),
   ...['root', ...roles].map((name) => call('Auth.RoleAdd', { name })),
   call('Auth.UserGrantRole', { user: 'root', role: 'root' }),
   call('Auth.UserGrantRole', { user: 'alice', role: 'writer' }),
@@ -40,21 +40,21 @@ const enabled: readonly Step[] = [
 ];
 
 /** Finally, root reads the whole state. */
-const lastLook: readonly Step[] = [
+const finalReads: readonly Step[] = [
   login('root', 'r'),
   call('Auth.AuthStatus', {}, 'root'),
   call('Auth.UserList', {}, 'root'),
   call('Auth.RoleList', {}, 'root'),
-  ...commoners.map((name) => call('Auth.UserGet', { name }, 'root')),
+  ...regularUsers.map((name) => call('Auth.UserGet', { name }, 'root')),
   ...roles.map((role) => call('Auth.RoleGet', { role }, 'root')),
   call('KV.Range', wide, 'root'),
   call('Auth.AuthDisable', {}, 'root'),
 ];
 
-export function guardedSequence(seed: number, length: number): Step[] {
+export function authEnabledSequence(seed: number, length: number): Step[] {
   const choices = new Choices(seed);
   const steps: Step[] = [...enabled];
-  const opened = somebodies.map((as): Step => ({ open: `of ${as}`, method: 'Watch.Watch', as }));
+  const opened = userNames.map((as): Step => ({ open: `of ${as}`, method: 'Watch.Watch', as }));
   steps.push(...opened);
   for (let i = 0; i < length; i++) {
     steps.push(
@@ -64,7 +64,7 @@ export function guardedSequence(seed: number, length: number): Step[] {
         [6, () => watch(choices)],
         [3, () => [authentication(choices)]],
         [2, () => logins],
-        [0.6, () => [call('Auth.AuthDisable', {}, anybody(choices)), call('Auth.AuthStatus', {}, 'root')]],
+        [0.6, () => [call('Auth.AuthDisable', {}, anyCaller(choices)), call('Auth.AuthStatus', {}, 'root')]],
         [1.5, () => [call('Auth.AuthEnable', {}, choices.chance(0.5) ? 'root' : undefined), ...logins]],
         // A restart invalidates all tokens.
         [0.2, () => [{ settle: true }, { restart: 'SIGKILL' }, ...logins, ...opened]],
@@ -72,10 +72,10 @@ export function guardedSequence(seed: number, length: number): Step[] {
     );
     if (choices.chance(0.1)) steps.push({ settle: true });
   }
-  return [...steps, ...lastLook];
+  return [...steps, ...finalReads];
 }
 
-function anybody(choices: Choices): string | undefined {
+function anyCaller(choices: Choices): string | undefined {
   return choices.weighted<string | undefined>([
     [4, () => 'root'],
     [3, () => 'alice'],
@@ -86,7 +86,7 @@ function anybody(choices: Choices): string | undefined {
 }
 
 function data(choices: Choices): Step {
-  const as = anybody(choices);
+  const as = anyCaller(choices);
   const step = anyData(choices, as);
   return step.as === 'root' ? step : { ...step, request: withProperRanges(step.request ?? {}) as Fields };
 }
@@ -99,12 +99,9 @@ function anyData(choices: Choices, as: string | undefined): UnaryStep {
     // 3.5.16 does not authorize nested transactions, or leases and previous values inside transactions.
     [6, () => call('KV.Txn', survivable(txnRequest(choices, 3)), 'root')],
     [4, () => call('KV.Txn', flatTxn(choices), as)],
-    [2, () => call('Lease.LeaseGrant', { TTL: 1000, ID: choices.one(leases) }, choices.one(somebodies))],
-    [1, () => call('Lease.LeaseRevoke', { ID: choices.one(leases) }, choices.one(somebodies))],
-    [
-      1,
-      () => call('Lease.LeaseTimeToLive', { ID: choices.one(leases), keys: true }, choices.one(somebodies)),
-    ],
+    [2, () => call('Lease.LeaseGrant', { TTL: 1000, ID: choices.one(leases) }, choices.one(userNames))],
+    [1, () => call('Lease.LeaseRevoke', { ID: choices.one(leases) }, choices.one(userNames))],
+    [1, () => call('Lease.LeaseTimeToLive', { ID: choices.one(leases), keys: true }, choices.one(userNames))],
     [
       1,
       () =>
@@ -149,8 +146,8 @@ function flatTxn(choices: Choices): Fields {
 }
 
 function administration(choices: Choices): Step {
-  const as = choices.chance(0.85) ? 'root' : anybody(choices);
-  const name = choices.chance(0.95) ? choices.one(commoners) : 'root';
+  const as = choices.chance(0.85) ? 'root' : anyCaller(choices);
+  const name = choices.chance(0.95) ? choices.one(regularUsers) : 'root';
   const role = choices.chance(0.95) ? choices.one(roles) : choices.one(['root', 'nothing']);
   return choices.weighted<Step>([
     [
@@ -170,31 +167,31 @@ function administration(choices: Choices): Step {
     [1, () => call('Auth.UserChangePassword', { name, password: choices.one(['a', 'b', 'x']) }, as)],
     [1, () => call('Auth.RoleDelete', { role }, as)],
     [3, () => call('Auth.RoleAdd', { name: role }, as)],
-    [2, () => call('Auth.UserGet', { name }, anybody(choices))],
-    [2, () => call('Auth.RoleGet', { role }, anybody(choices))],
+    [2, () => call('Auth.UserGet', { name }, anyCaller(choices))],
+    [2, () => call('Auth.RoleGet', { role }, anyCaller(choices))],
     [1, () => call('Auth.UserList', {}, as)],
     [1, () => call('Auth.RoleList', {}, as)],
-    [1, () => call('Auth.AuthStatus', {}, anybody(choices))],
+    [1, () => call('Auth.AuthStatus', {}, anyCaller(choices))],
   ]);
 }
 
 function authentication(choices: Choices): Step {
-  const name = choices.one([...somebodies, 'stranger', '']);
+  const name = choices.one([...userNames, 'stranger', '']);
   const password = choices.one(['r', 'a', 'b', 'x', '']);
   return call('Auth.Authenticate', { name, password });
 }
 
 /** Only root watches unbounded ranges, because 3.5.16 checks just their first key (GHSA-xg4h-6gfc-h4m8). */
 function watch(choices: Choices): Step[] {
-  const who = choices.one(somebodies);
+  const user = choices.one(userNames);
   const { range_end, ...one } = withProperRanges(span(choices)) as Fields;
   return [
     {
-      send: `of ${who}`,
+      send: `of ${user}`,
       request: {
         create_request: {
           ...one,
-          ...(range_end !== undefined && (who === 'root' || range_end !== '\0') && { range_end }),
+          ...(range_end !== undefined && (user === 'root' || range_end !== '\0') && { range_end }),
           ...(choices.chance(0.3) && {
             start_revision: { ref: 'revision', plus: -choices.below(4), least: 0 },
           }),

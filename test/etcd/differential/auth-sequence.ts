@@ -16,10 +16,10 @@ const leases = [1, 2];
 /** Generates the sequence for a seed: `length` groups of one or more related steps. */
 export function authSequence(seed: number, length: number): Step[] {
   const choices = new Choices(seed);
-  return Array.from({ length }, () => turn(choices)).flat();
+  return Array.from({ length }, () => nextSteps(choices)).flat();
 }
 
-function turn(choices: Choices): Step[] {
+function nextSteps(choices: Choices): Step[] {
   const call = (
     method: string,
     request: Fields = {},

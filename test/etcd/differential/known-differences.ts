@@ -11,20 +11,20 @@ export interface KnownDifference {
   readonly align: (step: Step, etcd: unknown, drydock: unknown) => unknown;
 }
 
-interface Answered {
+interface ResponseFields {
   readonly [name: string]: unknown;
 }
 
 const invalidSort = { code: 3, message: 'etcdserver: invalid sort option' };
-const nobody = { code: 3, message: 'etcdserver: user name is empty' };
+const emptyUserName = { code: 3, message: 'etcdserver: user name is empty' };
 const badToken = { code: 16, message: 'etcdserver: invalid auth token' };
 const denied = { code: 7, message: 'etcdserver: permission denied' };
 
 export const knownDifferences: readonly KnownDifference[] = [
   {
     reason: '3.6 reports its storage version, quota and downgrade status',
-    align: onAnswer('Maintenance.Status', (answer, drydock) => ({
-      ...answer,
+    align: onResponse('Maintenance.Status', (response, drydock) => ({
+      ...response,
       storageVersion: drydock['storageVersion'],
       dbSizeQuota: drydock['dbSizeQuota'],
       downgradeInfo: {},
@@ -35,15 +35,21 @@ export const knownDifferences: readonly KnownDifference[] = [
     align: (step, etcd, drydock) => {
       if (!('http' in step) || step.path !== '/v3/maintenance/status') return etcd;
       if (!hasStatus(etcd, 200) || !hasStatus(drydock, 200)) return etcd;
-      const { version, storageVersion, dbSizeQuota } = drydock['body'] as Answered;
-      const body = { ...(etcd['body'] as Answered), version, storageVersion, dbSizeQuota, downgradeInfo: {} };
+      const { version, storageVersion, dbSizeQuota } = drydock['body'] as ResponseFields;
+      const body = {
+        ...(etcd['body'] as ResponseFields),
+        version,
+        storageVersion,
+        dbSizeQuota,
+        downgradeInfo: {},
+      };
       return { ...etcd, body };
     },
   },
   {
     reason: '3.6 reports the revision that it hashed',
-    align: onAnswer('Maintenance.HashKV', (answer, drydock) => ({
-      ...answer,
+    align: onResponse('Maintenance.HashKV', (response, drydock) => ({
+      ...response,
       hash_revision: drydock['hash_revision'],
     })),
   },
@@ -71,8 +77,8 @@ export const knownDifferences: readonly KnownDifference[] = [
   {
     reason:
       'anonymous callers may not call these while auth is enabled, since 3.5.28 and 3.6.9 (GHSA-q8m4-xhhv-38mg)',
-    align: onRefusal(
-      nobody,
+    align: onRejection(
+      emptyUserName,
       ({ call, as }) =>
         as === undefined &&
         /^(Lease\.|Cluster\.MemberList|KV\.Compact|Maintenance\.(Alarm|MoveLeader|Downgrade|Status))/.test(
@@ -83,7 +89,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   {
     reason:
       'only root may call these since 3.6 (etcd#14663), and compactions and alarms since 3.6.9 (GHSA-q8m4-xhhv-38mg)',
-    align: onRefusal(
+    align: onRejection(
       denied,
       ({ call, as }) =>
         as !== 'root' && /^(KV\.Compact|Maintenance\.(Alarm|MoveLeader|Downgrade))$/.test(call),
@@ -91,7 +97,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     reason: 'an invalid token is rejected even where 3.5 requires no token',
-    align: onRefusal(
+    align: onRejection(
       badToken,
       ({ call, as }) => as === 'stranger' && /^(Maintenance|Cluster|Lease)\./.test(call),
     ),
@@ -100,7 +106,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     reason: '3.6 returns the standard auth errors from Maintenance, and 3.5 returns its internal messages',
     align: (step, etcd) => {
       if (!('call' in step) || !step.call.startsWith('Maintenance.')) return etcd;
-      if (same(etcd, { code: 2, message: 'auth: user name is empty' })) return nobody;
+      if (same(etcd, { code: 2, message: 'auth: user name is empty' })) return emptyUserName;
       if (same(etcd, { code: 2, message: 'auth: invalid auth token' })) return badToken;
       return same(etcd, { code: 2, message: 'auth: permission denied' }) ? denied : etcd;
     },
@@ -108,7 +114,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   {
     reason:
       'permissions apply to nested transactions (GHSA-rfx7-8w68-q57q), and to the leases and previous values of puts in transactions (GHSA-x35m-3gp4-4fh5)',
-    align: onRefusal(
+    align: onRejection(
       denied,
       ({ call, as, request }) =>
         as !== 'root' &&
@@ -119,7 +125,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   {
     reason: '3.6 reports that the root role has all permissions (etcd#13006)',
     align: (step, etcd) =>
-      'call' in step && step.call === 'Auth.RoleGet' && step.request?.['role'] === 'root' && isAnswer(etcd)
+      'call' in step && step.call === 'Auth.RoleGet' && step.request?.['role'] === 'root' && isResponse(etcd)
         ? { ...etcd, perm: [{ permType: 2, range_end: '\0' }] }
         : etcd,
   },
@@ -128,8 +134,8 @@ export const knownDifferences: readonly KnownDifference[] = [
       'a learner remains a learner when its URLs are updated (etcd#21694, in 3.5 and 3.6 since May 2026)',
     align: (step, etcd, drydock) => {
       if (!('call' in step) || !step.call.startsWith('Cluster.')) return etcd;
-      const forgotten = show(drydock).replaceAll(',"isLearner":true', '');
-      return show(etcd) === forgotten ? drydock : etcd;
+      const withoutLearner = show(drydock).replaceAll(',"isLearner":true', '');
+      return show(etcd) === withoutLearner ? drydock : etcd;
     },
   },
   {
@@ -137,20 +143,22 @@ export const knownDifferences: readonly KnownDifference[] = [
       'a watch with a negative start revision is rejected immediately (etcd#20693); 3.5.16 creates it and cancels it later or never',
     align: (step, etcd, drydock) => {
       if (!('settle' in step)) return etcd;
-      const [told, here] = [etcd, drydock].map((streams) => (streams as Answered)['before time'] as Answered);
-      if (told === undefined || here === undefined) return etcd;
+      const [told, fromDrydock] = [etcd, drydock].map(
+        (streams) => (streams as ResponseFields)['before time'] as ResponseFields,
+      );
+      if (told === undefined || fromDrydock === undefined) return etcd;
       const { ended, ...watches } = told;
       const created = Object.values(watches)
         .flat()
-        .filter((message) => (message as Answered)['created'] === true);
-      const refusals = created.map((message) => ({
-        revision: (message as Answered)['revision'],
+        .filter((message) => (message as ResponseFields)['created'] === true);
+      const rejections = created.map((message) => ({
+        revision: (message as ResponseFields)['revision'],
         created: true,
         canceled: true,
         cancel_reason: 'etcdserver: mvcc: required revision has been compacted',
       }));
-      const expected = { 'watch -1': refusals, ...(ended !== undefined && { ended }) };
-      return { ...(etcd as Answered), 'before time': expected };
+      const expected = { 'watch -1': rejections, ...(ended !== undefined && { ended }) };
+      return { ...(etcd as ResponseFields), 'before time': expected };
     },
   },
   {
@@ -161,41 +169,44 @@ export const knownDifferences: readonly KnownDifference[] = [
         const verbose = step.path.includes('verbose');
         return { ...etcd, status: 200, body: verbose ? ['[+]non_learner ok', 'ok'] : 'ok\n' };
       }
-      const lines = (etcd as Answered)['body'];
+      const lines = (etcd as ResponseFields)['body'];
       if (
         !step.path.startsWith('/readyz?') ||
         !Array.isArray(lines) ||
         step.path.includes('exclude=non_learner')
       )
         return etcd;
-      return { ...(etcd as Answered), body: [...(lines as string[]), '[+]non_learner ok'].toSorted() };
+      return { ...(etcd as ResponseFields), body: [...(lines as string[]), '[+]non_learner ok'].toSorted() };
     },
   },
 ];
 
 /** Adjusts a method's successful response. */
-function onAnswer(
+function onResponse(
   method: string,
-  change: (answer: Answered, drydock: Answered) => Answered,
+  change: (response: ResponseFields, drydock: ResponseFields) => ResponseFields,
 ): KnownDifference['align'] {
   return (step, etcd, drydock) =>
-    'call' in step && step.call === method && isAnswer(etcd) && isAnswer(drydock)
+    'call' in step && step.call === method && isResponse(etcd) && isResponse(drydock)
       ? change(etcd, drydock)
       : etcd;
 }
 
 /** Expects a rejection that the installed etcd does not make. */
-function onRefusal(refusal: Answered, applies: (step: UnaryStep) => boolean): KnownDifference['align'] {
+function onRejection(
+  rejection: ResponseFields,
+  applies: (step: UnaryStep) => boolean,
+): KnownDifference['align'] {
   return (step, etcd, drydock) =>
-    'call' in step && applies(step) && same(drydock, refusal) ? refusal : etcd;
+    'call' in step && applies(step) && same(drydock, rejection) ? rejection : etcd;
 }
 
-function isAnswer(value: unknown): value is Answered {
+function isResponse(value: unknown): value is ResponseFields {
   return typeof value === 'object' && value !== null && 'header' in value;
 }
 
-function hasStatus(value: unknown, status: number): value is Answered {
-  return typeof value === 'object' && value !== null && (value as Answered)['status'] === status;
+function hasStatus(value: unknown, status: number): value is ResponseFields {
+  return typeof value === 'object' && value !== null && (value as ResponseFields)['status'] === status;
 }
 
 function same(left: unknown, right: unknown): boolean {

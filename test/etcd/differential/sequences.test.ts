@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { requires } from '../../requirements.ts';
 import { isThorough } from '../../thorough.ts';
-import { guardedSequence } from './auth-enabled-sequence.ts';
+import { authEnabledSequence } from './auth-enabled-sequence.ts';
 import { Pair } from './pair.ts';
 import { dataSequence } from './sequence.ts';
 
@@ -15,7 +15,7 @@ const seeds = Array.from({ length: last - first + 1 }, (_, i) => first + i);
 
 const kinds = {
   data: { sequence: dataSequence, flags: [] },
-  'guarded data': { sequence: guardedSequence, flags: ['--bcrypt-cost', '4'] },
+  'guarded data': { sequence: authEnabledSequence, flags: ['--bcrypt-cost', '4'] },
 };
 
 describe.each(Object.entries(kinds))(
