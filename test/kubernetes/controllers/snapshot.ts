@@ -1,6 +1,6 @@
 import { mapOf, textOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
-import { valuesOf, maskVolatile } from '../answers/statements.ts';
+import { valuesOf, maskVolatile } from '../responses/statements.ts';
 
 /** Fields that depend on which client wrote the object, and in how many steps. */
 const incidental = /\.(managedFields|generation|observedGeneration)\b/;

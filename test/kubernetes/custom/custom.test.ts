@@ -5,8 +5,8 @@ import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import type { ApiResponse } from '../../e2e/apiserver-process.ts';
 import { eventually } from '../../e2e/live-cluster.ts';
 import { requires } from '../../requirements.ts';
-import { saidOnlyBy } from '../answers/comparison.ts';
-import type { Difference } from '../answers/comparison.ts';
+import { saidOnlyBy } from '../responses/comparison.ts';
+import type { Difference } from '../responses/comparison.ts';
 import { fields, values } from './fields.ts';
 
 const applying = { 'content-type': 'application/apply-patch+yaml' };

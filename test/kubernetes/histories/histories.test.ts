@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { equalJson } from '../../../src/api/formats/json.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { requires } from '../../requirements.ts';
-import { unexplained } from '../answers/known-differences.ts';
+import { unexplained } from '../known-differences.ts';
 import { runHistory, type StepResult } from './history.ts';
 import { known } from './known-differences.ts';
 import { templates } from './templates.ts';

@@ -3,7 +3,7 @@ import { listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/js
 import { formatTime } from '../../../src/api/formats/time.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';
 import type { ApiResponse, ApiServerProcess } from '../../e2e/apiserver-process.ts';
-import { statementsOf, valuesOf, maskVolatile } from '../answers/statements.ts';
+import { statementsOf, valuesOf, maskVolatile } from '../responses/statements.ts';
 import { merge, generateStep, type Step } from './steps.ts';
 
 /** A step and its result. */

@@ -1,4 +1,4 @@
-import type { Known } from '../answers/known-differences.ts';
+import type { Known } from '../known-differences.ts';
 
 const any = /^/;
 /** Never matches the status itself: both have to refuse. */

@@ -5,7 +5,7 @@ import { specimens, veterans } from '../../api/specimens/specimens.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { requires } from '../../requirements.ts';
 import { compare, type Difference } from './comparison.ts';
-import { unexplained } from './known-differences.ts';
+import { unexplained } from '../known-differences.ts';
 
 /** Feature gates that are off in 1.34 and always on in drydock. */
 const features =

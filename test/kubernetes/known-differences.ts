@@ -1,4 +1,4 @@
-import type { Difference } from './comparison.ts';
+import type { Difference } from './responses/comparison.ts';
 
 /** Statements that match `says` may differ in answers to questions that match `question`. */
 type Rule = readonly [question: RegExp, says: RegExp];
