@@ -4,7 +4,7 @@ import { Client, credentials, type ClientDuplexStream } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { methodOf } from '../etcd/differential/schema.ts';
-import { deadly } from '../etcd/differential/scripts/bad-input.ts';
+import { crashesEtcd } from '../etcd/differential/scripts/bad-input.ts';
 import { Side, type Answer } from '../etcd/differential/side.ts';
 import type { UnaryStep } from '../etcd/differential/step.ts';
 import { decode, encode, type Fields } from '../etcd/differential/wire.ts';
@@ -176,7 +176,7 @@ describe('requests that crash a real etcd', { timeout: 120_000 }, () => {
   it('do not crash drydock', async () => {
     const side = await Side.start({ flavour: 'drydock' });
     try {
-      for (const step of deadly) if ('call' in step) await side.unary(step);
+      for (const step of crashesEtcd) if ('call' in step) await side.unary(step);
       expect(side.process.running, side.process.output).toBe(true);
       expect(
         summarize(await side.unary({ call: 'KV.Put', request: { key: 'k', value: 'v' } })),

@@ -66,7 +66,7 @@ const named = (step: Step, bind: Readonly<Record<string, string>>): Step => ({ .
 
 describe('the calls of Kubernetes’ storage layer', { ...requires('etcd'), timeout: 120_000 }, () => {
   let pair: Pair;
-  const runSteps = (...steps: readonly Step[]): Promise<void> => pair.play(steps);
+  const runSteps = (...steps: readonly Step[]): Promise<void> => pair.run(steps);
   const runStep = (step: Step): Promise<Fields> => pair.step(step) as Promise<Fields>;
 
   beforeAll(async () => {

@@ -18,7 +18,7 @@ describe('users, roles and permissions behave as in a real etcd', requires('etcd
     async (seed) => {
       const pair = await Pair.start(`auth seed ${seed}`);
       try {
-        await pair.play(authSequence(seed, length));
+        await pair.run(authSequence(seed, length));
         expect(pair.comparisons).toBeGreaterThan(length / 2);
       } finally {
         await pair.close();

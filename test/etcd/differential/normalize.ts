@@ -33,26 +33,26 @@ const transferTimedOut = 'etcdserver: request timed out, leader transfer took to
 const secondsThatTick: ReadonlySet<string> = new Set(['LeaseTimeToLiveResponse', 'LeaseKeepAliveResponse']);
 
 /** A number that may differ between the sides by the time that a restart takes on a busy machine. */
-export interface About {
+export interface Approximate {
   readonly about: number;
 }
 
 /** Returns a response in the form in which it is compared. */
-export function normalizeAnswer(step: Step, answer: Answer): unknown {
-  if ('status' in answer) {
-    const { status, headers, body } = answer;
+export function normalizeResponse(step: Step, response: Answer): unknown {
+  if ('status' in response) {
+    const { status, headers, body } = response;
     return { status, headers, body: normalizeBody(body) };
   }
   // Go's protobuf follows "proto:" with a normal or a non-breaking space, depending on a hash of the binary.
-  if ('code' in answer && answer.message.includes('proto:\u00A0'))
-    return { ...answer, message: answer.message.replaceAll('proto:\u00A0', 'proto: ') };
+  if ('code' in response && response.message.includes('proto:\u00A0'))
+    return { ...response, message: response.message.replaceAll('proto:\u00A0', 'proto: ') };
   // Either the client or the server may notice the deadline first.
-  if ('code' in answer)
-    return answer.message.startsWith('Deadline exceeded') || answer.message === transferTimedOut
+  if ('code' in response)
+    return response.message.startsWith('Deadline exceeded') || response.message === transferTimedOut
       ? { code: 4, message: timedOut }
-      : answer;
-  const masked = maskValue(answer.type, answer.ok);
-  return answer.type === 'RangeResponse' && 'call' in step
+      : response;
+  const masked = maskValue(response.type, response.ok);
+  return response.type === 'RangeResponse' && 'call' in step
     ? orderTies(step.request ?? {}, masked as Record<string, unknown>)
     : masked;
 }
@@ -70,10 +70,10 @@ export function normalizeStream(log: StreamLog): unknown {
   const watchers: Record<string, unknown[]> = {};
   for (const message of log.messages) {
     const { events, watch_id: id = 0, fragment: _, header, ...rest } = message;
-    const told = (watchers[`watch ${String(id)}`] ??= []);
-    for (const event of (events ?? []) as Fields[]) told.push(event);
+    const received = (watchers[`watch ${String(id)}`] ??= []);
+    for (const event of (events ?? []) as Fields[]) received.push(event);
     if (events === undefined)
-      told.push({ revision: (header as Fields | undefined)?.['revision'] ?? 0, ...rest });
+      received.push({ revision: (header as Fields | undefined)?.['revision'] ?? 0, ...rest });
   }
   return { ...watchers, ...ended };
 }
@@ -81,7 +81,7 @@ export function normalizeStream(log: StreamLog): unknown {
 /**
  * Returns how a watch stream violates etcd's API guarantees, regardless of the other server, or undefined.
  */
-export function watchFault(log: StreamLog): string | undefined {
+export function watchViolation(log: StreamLog): string | undefined {
   const newest = new Map<Value, number>();
   for (const message of log.messages) {
     const id = message['watch_id'] ?? 0;
@@ -116,7 +116,7 @@ function maskField(type: string, name: string, value: unknown): unknown {
   if (name === 'alarms' || name === 'errors') return sorted(maskValue(type, value));
   // Members are ordered by ID, and the IDs differ between the servers.
   if (name === 'members') return sorted(maskValue('Member', value));
-  if (name === 'TTL' && secondsThatTick.has(type)) return { about: Number(value) } satisfies About;
+  if (name === 'TTL' && secondsThatTick.has(type)) return { about: Number(value) } satisfies Approximate;
   return maskValue(name === 'member' ? 'Member' : type, value);
 }
 
@@ -184,7 +184,7 @@ function maskJson(type: string, value: unknown): unknown {
  * Replaces server-chosen IDs with their bound names everywhere, including the hex form in lock and election
  * keys.
  */
-export function nameBound(value: unknown, bindings: ReadonlyMap<string, Value>): unknown {
+export function replaceBoundIds(value: unknown, bindings: ReadonlyMap<string, Value>): unknown {
   if (typeof value === 'bigint' || typeof value === 'number') {
     if (value < 2 ** 32) return value;
     for (const [name, bound] of bindings) if (bound === value) return `<${name}>`;
@@ -201,9 +201,11 @@ export function nameBound(value: unknown, bindings: ReadonlyMap<string, Value>):
     }
     return text;
   }
-  if (Array.isArray(value)) return value.map((one) => nameBound(one, bindings));
+  if (Array.isArray(value)) return value.map((one) => replaceBoundIds(one, bindings));
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, nameBound(one, bindings)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, one]) => [name, replaceBoundIds(one, bindings)]),
+  );
 }
 
 /**
@@ -211,7 +213,8 @@ export function nameBound(value: unknown, bindings: ReadonlyMap<string, Value>):
  */
 export function firstDifference(left: unknown, right: unknown, path = ''): string | undefined {
   if (Object.is(left, right)) return undefined;
-  if (isAbout(left) && isAbout(right) && Math.abs(left.about - right.about) <= aboutMax) return undefined;
+  if (isApproximate(left) && isApproximate(right) && Math.abs(left.about - right.about) <= aboutMax)
+    return undefined;
   if (typeof left === 'object' && typeof right === 'object' && left !== null && right !== null) {
     const names = new Set([...Object.keys(left), ...Object.keys(right)]);
     for (const name of names) {
@@ -227,7 +230,7 @@ export function firstDifference(left: unknown, right: unknown, path = ''): strin
   return `${path === '' ? 'answer' : path.slice(1)}: ${show(left)} and ${show(right)}`;
 }
 
-function isAbout(value: unknown): value is About {
+function isApproximate(value: unknown): value is Approximate {
   return typeof value === 'object' && value !== null && 'about' in value;
 }
 

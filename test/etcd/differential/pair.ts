@@ -5,11 +5,11 @@ import type { EtcdOptions, Flavour } from '../../e2e/etcd-process.ts';
 import { knownDifferences } from './known-differences.ts';
 import {
   firstDifference,
-  nameBound,
-  normalizeAnswer,
+  replaceBoundIds,
+  normalizeResponse,
   normalizeStream,
   show,
-  watchFault,
+  watchViolation,
 } from './normalize.ts';
 import { Side, type Answer } from './side.ts';
 import type { Step } from './step.ts';
@@ -74,13 +74,13 @@ export class Pair {
    * @throws DifferenceError at the first difference. With `continueOnDifference`, which suits independent
    * steps, it throws at the end with all differences.
    */
-  async play(steps: readonly Step[], { goOn = false } = {}): Promise<void> {
+  async run(steps: readonly Step[], { goOn: continueOnDifference = false } = {}): Promise<void> {
     const found: DifferenceError[] = [];
     for (const [index, step] of steps.entries()) {
       try {
         await this.step(step, index);
       } catch (error) {
-        if (!goOn || !(error instanceof DifferenceError)) throw error;
+        if (!continueOnDifference || !(error instanceof DifferenceError)) throw error;
         found.push(error);
         for (const side of this.#sides) side.forgetMessages();
       }
@@ -99,8 +99,10 @@ export class Pair {
     if ('settle' in step) return this.#settle(step, index);
     const [left, right] = await Promise.all(
       this.#sides.map(async (side) => {
-        const answer = await perform(side, step);
-        return answer === undefined ? undefined : nameBound(normalizeAnswer(step, answer), side.bindings);
+        const response = await perform(side, step);
+        return response === undefined
+          ? undefined
+          : replaceBoundIds(normalizeResponse(step, response), side.bindings);
       }),
     );
     if (left !== undefined) this.#compare(step, index, left, right);
@@ -129,7 +131,10 @@ export class Pair {
       if (!late && this.#sides.some((side) => !side.answered)) continue;
       const [left, right] = this.#sides.map((side) =>
         Object.fromEntries(
-          [...side.streams].map(([name, log]) => [name, nameBound(normalizeStream(log), side.bindings)]),
+          [...side.streams].map(([name, log]) => [
+            name,
+            replaceBoundIds(normalizeStream(log), side.bindings),
+          ]),
         ),
       );
       const agreed = firstDifference(this.#aligned(step, left, right), right) === undefined;
@@ -137,9 +142,9 @@ export class Pair {
       this.#compare(step, index, left, right);
       for (const side of this.#sides) {
         for (const [name, log] of side.streams) {
-          const fault = log.type === 'WatchResponse' ? watchFault(log) : undefined;
-          if (fault !== undefined)
-            throw this.#difference(step, index, `${side.process.name}: ${name}: ${fault}`);
+          const violation = log.type === 'WatchResponse' ? watchViolation(log) : undefined;
+          if (violation !== undefined)
+            throw this.#difference(step, index, `${side.process.name}: ${name}: ${violation}`);
         }
       }
       return left;
@@ -168,7 +173,7 @@ export class Pair {
   }
 
   #aligned(step: Step, etcd: unknown, drydock: unknown): unknown {
-    return knownDifferences.reduce((answer, { align }) => align(step, answer, drydock), etcd);
+    return knownDifferences.reduce((response, { align }) => align(step, response, drydock), etcd);
   }
 
   #difference(step: Step, index: number, what: string): DifferenceError {

@@ -29,12 +29,12 @@ export class Choices {
   }
 
   /** Calls one of the generators, chosen with a probability proportional to its weight. */
-  weighted<T>(makers: readonly (readonly [weight: number, make: () => T])[]): T {
-    let at = this.next() * makers.reduce((sum, [weight]) => sum + weight, 0);
-    for (const [weight, make] of makers) {
+  weighted<T>(generators: readonly (readonly [weight: number, make: () => T])[]): T {
+    let at = this.next() * generators.reduce((sum, [weight]) => sum + weight, 0);
+    for (const [weight, generate] of generators) {
       at -= weight;
-      if (at < 0) return make();
+      if (at < 0) return generate();
     }
-    return makers.at(-1)![1]();
+    return generators.at(-1)![1]();
   }
 }

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 
 import { requires } from '../../requirements.ts';
 import { Pair } from './pair.ts';
-import { anyBytes } from './scripts/random-bytes.ts';
-import { anyJson } from './scripts/random-json.ts';
+import { randomBytes } from './scripts/random-bytes.ts';
+import { randomJson } from './scripts/random-json.ts';
 import { permissions, setup } from './scripts/auth.ts';
 import { badInput } from './scripts/bad-input.ts';
 import { concurrency, corruption, maintenance, members } from './scripts/cluster.ts';
@@ -32,8 +32,8 @@ const scripts = {
   'the JSON gateway': gateway,
   'HTTP endpoints': endpoints,
   'bad input': badInput,
-  'any bytes': anyBytes,
-  'any JSON': anyJson,
+  'any bytes': randomBytes,
+  'any JSON': randomJson,
 };
 
 describe('edge cases of the API get the same responses as from a real etcd', requires('etcd'), () => {
@@ -43,7 +43,7 @@ describe('edge cases of the API get the same responses as from a real etcd', req
     async (name, steps) => {
       const pair = await Pair.start(name);
       try {
-        await pair.play(steps, { goOn: true });
+        await pair.run(steps, { goOn: true });
         expect(pair.comparisons).toBeGreaterThan(5);
       } finally {
         await pair.close();

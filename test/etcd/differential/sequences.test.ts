@@ -27,7 +27,7 @@ describe.each(Object.entries(kinds))(
       async (seed) => {
         const pair = await Pair.start(`${kind} seed ${seed}`, { options: { flags } });
         try {
-          await pair.play(sequence(seed, length));
+          await pair.run(sequence(seed, length));
           await pair.compareHashes();
           expect(pair.comparisons).toBeGreaterThan(length / 2);
         } finally {

@@ -11,7 +11,7 @@ const mebibyte = 1024 * 1024;
  * URLs, and a key deleted and put in one transaction, either with `ignore_value` or followed by a compaction
  * at exactly that revision. There is nothing to compare, but drydock must survive them.
  */
-export const deadly: readonly Step[] = [
+export const crashesEtcd: readonly Step[] = [
   { call: 'Cluster.MemberList', bind: { self: 'members.0.ID' } },
   { call: 'Cluster.MemberUpdate', request: { ID: { ref: 'self' } } },
   ...[-1, 5, 99, 2 ** 31 - 1].flatMap((edge): Step[] => [

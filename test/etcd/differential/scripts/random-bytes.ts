@@ -3,10 +3,10 @@ import { methods } from '../schema.ts';
 import type { Step } from '../step.ts';
 
 /** Methods whose response to an empty request varies, or that affect how later requests are served. */
-const apart =
+const excluded =
   /LeaseGrant|LeaseLeases|Member(Add|Remove|Update|Promote)|MoveLeader|Defragment|AuthEnable|Lock|Campaign/;
 const unary = [...methods]
-  .filter(([name, { streaming }]) => !streaming && !apart.test(name))
+  .filter(([name, { streaming }]) => !streaming && !excluded.test(name))
   .map(([name]) => name);
 const choices = new Choices(20_26);
 
@@ -14,7 +14,7 @@ const choices = new Choices(20_26);
  * Random bytes as requests. Nearly all are invalid. Small values are favoured, because they form tags and
  * lengths.
  */
-export const anyBytes: readonly Step[] = Array.from({ length: 1500 }, (): Step => {
+export const randomBytes: readonly Step[] = Array.from({ length: 1500 }, (): Step => {
   const bytes = Array.from({ length: choices.below(14) }, () =>
     choices.below(choices.chance(0.6) ? 30 : 256),
   );

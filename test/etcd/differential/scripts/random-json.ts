@@ -14,20 +14,20 @@ const paths =
 
 const choices = new Choices(20_26);
 const anyOf = (list: string): string => choices.one(list.split(' '));
-const slip = (text: string): string => (choices.chance(0.03) ? '' : text);
+const sometimesOmit = (text: string): string => (choices.chance(0.03) ? '' : text);
 const several = (make: () => string): string =>
-  Array.from({ length: choices.below(4) }, make).join(slip(','));
+  Array.from({ length: choices.below(4) }, make).join(sometimesOmit(','));
 
 function object(depth: number): string {
   const value = (): string => {
     if (depth === 0 || choices.chance(0.65)) return anyOf(leaves);
     return choices.chance(0.5) ? object(depth - 1) : `[${several(() => object(depth - 1))}]`;
   };
-  return `{${several(() => `"${anyOf(names)}"${slip(':')}${value()}`)}${slip('}')}${choices.chance(0.03) ? 'x' : ''}`;
+  return `{${several(() => `"${anyOf(names)}"${sometimesOmit(':')}${value()}`)}${sometimesOmit('}')}${choices.chance(0.03) ? 'x' : ''}`;
 }
 
 /** Random JSON for the gateway. Names and values sometimes match, and the syntax is occasionally broken. */
-export const anyJson: readonly Step[] = Array.from({ length: 600 }, (): Step => ({
+export const randomJson: readonly Step[] = Array.from({ length: 600 }, (): Step => ({
   http: 'POST',
   path: `/v3/${anyOf(paths)}`,
   body: choices.chance(0.05) ? anyOf(leaves) : object(2),
