@@ -11,7 +11,7 @@ import { shareOf } from '../../thorough.ts';
 import { snapshotObjects } from './snapshot.ts';
 import { ControlPlane, type Step } from './control-plane.ts';
 
-const text = readFileSync(new URL('stories.yaml', import.meta.url), 'utf8');
+const text = readFileSync(new URL('scenarios.yaml', import.meta.url), 'utf8');
 const scenarios = parse(text, { merge: true, maxAliasCount: -1 }) as Readonly<
   Record<string, readonly Step[]>
 >;

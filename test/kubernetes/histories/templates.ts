@@ -6,7 +6,7 @@ import type { RandomStream } from '../../../sim/core/random-streams.ts';
 import { isMap, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { specimenOf, type Specimen } from '../../api/specimens/specimens.ts';
 
-const text = readFileSync(new URL('wishes.yaml', import.meta.url), 'utf8');
+const text = readFileSync(new URL('templates.yaml', import.meta.url), 'utf8');
 
 /** One template for each kind. Objects are generated from its `object`. */
 export const templates = (parse(text, { maxAliasCount: -1 }) as readonly JsonMap[]).map(
