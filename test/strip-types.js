@@ -1,9 +1,10 @@
-// Lets Node 20 load the sources as later ones do by themselves: with blanks for their types, so that every place stays where it is.
+// Lets Node 20 load TypeScript sources as later versions do natively. Types are replaced by spaces, so that line
+// and column numbers do not change.
 import { readFile } from 'node:fs/promises';
 import { register } from 'node:module';
 import { isMainThread } from 'node:worker_threads';
 
-// Node runs hooks in a thread of their own.
+// Node loads this file again in the thread that runs module hooks.
 if (isMainThread) register(import.meta.url);
 
 export async function load(url, context, next) {

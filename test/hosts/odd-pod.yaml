@@ -1,4 +1,4 @@
-# Runs as it is, and has a word wherever the kubelet hands one on to the machine.
+# A valid pod with a string in every field that the kubelet passes to the operating system.
 hostAliases: [{ ip: 192.0.2.1, hostnames: [a] }]
 dnsConfig: { options: [{ name: ndots, value: '1' }] }
 imagePullSecrets: [{ name: a }]

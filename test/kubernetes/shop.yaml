@@ -1,4 +1,4 @@
-# What runs in a mixed cluster: something for each of its parts to do.
+# The workload of a mixed cluster. It exercises every component.
 apiVersion: v1
 kind: Namespace
 metadata: { name: shop }

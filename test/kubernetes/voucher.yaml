@@ -1,4 +1,4 @@
-# Of a kind that no controller knows by heart, and in no hurry to go.
+# A custom resource with a finalizer, which delays the deletion of its namespace.
 apiVersion: shop.test/v1
 kind: Voucher
 metadata: { name: gift, namespace: shop, finalizers: [shop.test/redeem] }

@@ -1,7 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
-import { configMaps, pods } from '../../src/client/resources.ts';
+import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
+import { configMaps, nodes, pods } from '../../src/client/resources.ts';
 import { TestCluster } from '../hosts/test-cluster.ts';
 import { requires } from '../requirements.ts';
 import { programs } from './builds.ts';
@@ -22,8 +23,10 @@ it(
     const installed = [process.execPath, programs.released];
     const cluster = new TestCluster(server, installed);
     await cluster.startServer(server);
-    await cluster.startAgent(agent);
     const client = cluster.client(server);
+    // `ready` waits for a log line that the release words differently, so wait for the node instead.
+    cluster.launchAgent(agent).ready.catch(() => {});
+    await vi.waitUntil(async () => (await client.resource(nodes).list()).items.some(isNodeUsable), polling);
     const createConfigMap = (name: string) =>
       client.resource(configMaps).create({ metadata: { name }, data: { name } }, namespace);
     const saved = await createConfigMap('saved');

@@ -41,6 +41,7 @@ describe('files written for the release', { ...requires('release'), timeout: 120
     const replay = async (build: Build) =>
       JSON.parse(await workspace.run(build, 'bench', 'replay', ...flags));
     const [released, current] = await Promise.all([replay('released'), replay('current')]);
-    expect(current).toMatchObject(released);
+    expect(released).toMatchObject([{ policy: 'mine', decisionHash: expect.any(String) }]);
+    expect(current).toMatchObject([{ ...released[0], decisionsPerSecond: expect.any(Number) }]);
   });
 });

@@ -1,8 +1,8 @@
-# What is done to a cluster, step by step, each story in a namespace of its own.
-#   apply:  the object named `a` is made, or patched (RFC 7386)
-#   delete: the object of that kind named `a`, with `propagationPolicy`
-#   end:    running pods end with that exit code; all, or those whose names match `only`
-# New pods run and get ready by themselves, but for those of the image `broken`.
+# Scenarios for the controllers, each a list of steps that runs in its own namespace.
+#   apply:  creates the object named `a`, or patches it (RFC 7386)
+#   delete: deletes the object of that kind named `a`, with `propagationPolicy`
+#   end:    terminates running pods with that exit code: all, or those whose names match `only`
+# New pods start and become ready automatically, except that those with the image `broken` never become ready.
 deployment:
   - apply: &deployment
       apiVersion: apps/v1

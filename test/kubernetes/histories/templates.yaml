@@ -1,6 +1,6 @@
-# What writers may want of an object; wishes.ts draws from it.
-#   name?  may be left out        name!  is never left out        name  is left out by who says only a part
-#   [or, a, b]  one of them      [a, b]  some of them, in any order
+# Templates from which templates.ts generates the objects that managers write.
+#   name?  optional      name!  always present      name  omitted only from partial objects
+#   [or, a, b]  one of the values      [a, b]  a subset of the values, in either order
 - apiVersion!: v1
   kind!: ConfigMap
   metadata!: &metadata
