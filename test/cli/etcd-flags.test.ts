@@ -337,7 +337,7 @@ describe('drydock etcd', () => {
         20_000,
       );
       await member.stop('SIGTERM');
-      expect(String(await starting)).toContain('b ended with 0');
+      expect(String(await starting)).toContain('b exited with 0');
     } finally {
       await member.close();
     }
