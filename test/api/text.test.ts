@@ -170,7 +170,7 @@ items:
 
   it('point at broken syntax', () => {
     expect(parse('apiVersion: v1\nkind: [')).toMatch(
-      /^web\.yaml:\d+: not valid YAML \(a \[ without its \]\); fix the syntax there: close each bracket/,
+      /^web\.yaml:\d+: not valid YAML \(unclosed \[\); fix the syntax there: close each bracket/,
     );
   });
 });

@@ -82,7 +82,7 @@ class Validation {
     const results = (key: string): readonly Attempt[] =>
       listOf(schema[key]).map((one) => {
         const before = this.#visits;
-        return { errors: this.check(mapOf(one), value, name, noOldValue), looks: this.#visits - before };
+        return { errors: this.check(mapOf(one), value, name, noOldValue), visits: this.#visits - before };
       });
     const shown = `"${name}"`;
     const anyOf = schema['anyOf'] === undefined ? [] : results('anyOf');
@@ -228,12 +228,12 @@ function workOf(schema: JsonMap, value: unknown): number {
 /** The errors from one alternative, and the number of values that it visited. */
 interface Attempt {
   readonly errors: readonly FieldError[];
-  readonly looks: number;
+  readonly visits: number;
 }
 
 /** Returns the errors of the first alternative that visited the most values, to explain why all failed. */
 function furthest(attempts: readonly Attempt[]): readonly FieldError[] {
-  return attempts.reduce((best, one) => (one.looks > best.looks ? one : best)).errors;
+  return attempts.reduce((best, one) => (one.visits > best.visits ? one : best)).errors;
 }
 
 function typeProblem(

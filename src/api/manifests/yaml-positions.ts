@@ -46,12 +46,16 @@ export function yamlErrorMessage({ code, message }: YAMLError): string {
   return `not valid YAML (${what}); fix the syntax there${remedy === undefined ? '' : `: ${remedy}`}`;
 }
 
-/**
- * Converts a document to plain values. An error has a message without a location, and its offset in the text.
- */
-export function toPlain(
-  document: Document,
-): Result<unknown, { readonly sentence: string; readonly offset: number }> {
+/** A document that cannot be converted to plain values. */
+export interface YamlValueError {
+  /** The error, without a location. */
+  readonly sentence: string;
+  /** The offset of the cause in the text. */
+  readonly offset: number;
+}
+
+/** Converts a document to plain values. */
+export function toPlain(document: Document): Result<unknown, YamlValueError> {
   let unknown: Alias | undefined;
   visit(document, {
     Alias: (_, alias) => {
@@ -60,14 +64,17 @@ export function toPlain(
   });
   if (unknown !== undefined) {
     const { source, range } = unknown as Alias;
-    const sentence = `no anchor &${source} comes before the alias *${source}; write the value out, in quotes if it is text`;
-    return err({ sentence, offset: range?.[0] ?? 0 });
+    const text = `no anchor &${source} comes before the alias *${source}; write the value out, in quotes if it is text`;
+    return err<YamlValueError>({ sentence: text, offset: range?.[0] ?? 0 });
   }
   try {
     return ok(document.toJS({ maxAliasCount: aliasesMax }));
   } catch (error) {
     if (!(error instanceof ReferenceError)) throw error;
-    return err({ sentence: `more than ${aliasesMax} uses of aliases; write the values out`, offset: 0 });
+    return err<YamlValueError>({
+      sentence: `more than ${aliasesMax} uses of aliases; write the values out`,
+      offset: 0,
+    });
   }
 }
 

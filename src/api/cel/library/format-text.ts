@@ -13,7 +13,7 @@ const precisionMax = 100;
 const hexadecimalMessage = 'only integers, byte buffers, and strings can be formatted as hex';
 
 /** For each verb, the type kinds that it accepts and the error for other types. */
-export const clauses = dictionary<readonly [kinds: string, sentence: string]>({
+export const clauses = dictionary<readonly [kinds: string, message: string]>({
   s: [
     'string bool bytes int uint double map list type duration timestamp null',
     'string clause can only be used on strings, bools, bytes, ints, doubles, maps, lists, types, durations, and timestamps',
