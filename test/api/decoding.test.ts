@@ -123,7 +123,7 @@ describe('the JSON reader', () => {
   it('agrees with JSON.parse, and counts every repeated key', () => {
     fc.assert(
       fc.property(fc.json(), (text) => {
-        // Every integer beyond 2^53 that fc.json writes is the shortest text of a float.
+        // fc.json writes each integer above 2^53 as the shortest representation of a float.
         const isInt64 = (one) => Math.abs(one) > Number.MAX_SAFE_INTEGER && Math.abs(one) < 2 ** 63;
         const expected = JSON.parse(text, (_, one) =>
           typeof one === 'number' && isInt64(one) ? BigInt(String(one)) : one,

@@ -94,7 +94,7 @@ describeRecorded('discovery', () => {
       const real = items.find(
         (item) => item.kind === `${one.group === '' ? '' : `${one.group}/`}${one.version}/${one.kind}`,
       );
-      // Its label is listed, and refused when it is asked for.
+      // The recording lists a field label for ReplicaSets, but requests that use it are rejected.
       const fields = one.resource === 'replicasets' ? [] : (real?.fields ?? []);
       expect(one.selectableFields.toSorted()).toEqual(fields.toSorted());
     }

@@ -11,7 +11,7 @@ const object = {
   ],
 };
 
-/** The cells that a real server showed. */
+/** Expected values are the table cells that a real kube-apiserver returned. */
 it.each([
   [String.raw`.labels['example\.com/team']`, 'red'],
   [String.raw`.labels.example\.com/team`, 'red'],

@@ -48,7 +48,7 @@ describe('compiling', () => {
   });
 });
 
-/** With a hundredth of what a run may cost, so that it ends soon. */
+/** Evaluates with 1% of the usual cost limit, so that the test finishes quickly. */
 function run(source: string, x: unknown = null): Run {
   const program = compile(source, environment);
   if (!program.ok) throw new Error(program.error);

@@ -22,7 +22,7 @@ const map = (element: Declaration, maxSize = 0, keySize = 0): Declaration => ({
 const text = (maxSize = 0): Declaration => ({ type: string, maxSize });
 const plain = (type: Type): Declaration => ({ type });
 
-/** The costs that cel-go reckons for the same expressions, at most and in a run. */
+/** Expected values are cel-go's estimated maximum cost and actual cost for the same expressions. */
 describe('costs', () => {
   const a500 = 'a'.repeat(500);
   it.each<[source: string, variables: Record<string, [Declaration, unknown]>, max: number, actual: number]>([
@@ -79,7 +79,7 @@ describe('costs', () => {
   });
 
   it('cannot be told for text of any length', () => {
-    // string(int) is of unknown length, format() is not.
+    // The result of string(int) has an unknown length, but the result of format() does not.
     const cost = (source: string): number => {
       const program = compile(source, environmentOf({ a: { type: int } }));
       return program.ok ? program.value.maxCost : Number.NaN;
@@ -89,7 +89,7 @@ describe('costs', () => {
   });
 });
 
-/** Read off the refusals of a real server. */
+/** Expected values come from the validation errors of a real kube-apiserver. */
 describe('estimates of rules', () => {
   const schema = {
     type: 'object',

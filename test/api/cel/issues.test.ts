@@ -23,7 +23,7 @@ const self = declarationOf(
   false,
 )!;
 
-/** What is wrong, with line and column. */
+/** Returns the first compile error with its line and column, or '' if there is none. */
 function complaint(source: string, isStrict = false): string {
   const program = compile(source, environmentOf({ self }, { isStrict }));
   return program.ok ? '' : program.error.split('\n')[0]!.replace('ERROR: <input>:', '');

@@ -9,7 +9,7 @@ import { parseExactJson } from '../../../src/api/schema/json-reader.ts';
 
 const environment = environmentOf({ x: { type: dyn } });
 
-/** The JSON of what `source` makes of `x`, or the sentence of its failure. */
+/** Evaluates `source` with the variable `x`. Returns the result as JSON, or the error message. */
 function run(source: string, x: unknown = null): unknown {
   const program = compile(source, environment);
   if (!program.ok) throw new Error(program.error);
@@ -51,7 +51,7 @@ describe('expressions that hold', () => {
     "string(true) == 'true' && bool('true') && string(b'abc') == 'abc' && bytes('é') == b'\\303\\251'",
     "type(1) == int && type('a') == string && type([]) == list && type({}) == map && type(null) == null_type && type(int) == type",
     "size('é€') == 2 && size(b'\\303\\251') == 2 && [1, 2].size() == 2 && size({'a': 1}) == 1",
-    // Times
+    // Timestamps and durations
     "duration('1h30m') == duration('5400s') && string(duration('90m')) == '5400s' && duration('1.5s').getMilliseconds() == 1500",
     "timestamp('2024-02-29T12:00:00Z').getFullYear() == 2024 && timestamp('2024-02-29T12:00:00Z').getMonth() == 1",
     "timestamp('2024-02-29T23:00:00Z').getHours('Europe/Paris') == 0 && timestamp('2024-02-29T23:00:00Z').getHours('-02:00') == 21",
@@ -91,7 +91,7 @@ describe('expressions that hold', () => {
     'optional.unwrap([optional.of(1), optional.none()]) == [1] && [optional.of(1)].unwrapOpt() == [1]',
     "!optional.ofNonZeroValue(duration('0s')).hasValue() && optional.ofNonZeroValue(cidr('::/0')).hasValue()",
     "{'a': 1}. ?a == {'a': 1}[ ?'a']",
-    // Kubernetes' own
+    // Kubernetes libraries
     "['1::x', '::zz', '1:::2', '1.2.3.4::'].all(a, !isIP(a)) && !isCIDR('1::x/8') && isIP('::1.2.3.4')",
     "url('http://a/p#f').getEscapedPath() == '/p' && url('/??a=1#f').getQuery() == {'?a': ['1']}",
     "type(ip('::1')) == net.IP && type(cidr('::/0')) == net.CIDR",

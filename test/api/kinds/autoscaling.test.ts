@@ -127,7 +127,7 @@ describe('horizontal pod autoscalers', () => {
       ...object,
       spec: {
         ...(object as unknown as { spec: object }).spec,
-        // CPU comes last when it was on its own.
+        // The CPU metric comes last because v1 stores it in a separate field.
         metrics: [...metrics.slice(1), metrics[0]],
       },
     });

@@ -5,24 +5,24 @@ import { apiVersionOf } from '../../../src/api/meta/resource.ts';
 import type { Resource } from '../../../src/api/meta/resource.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 
-/** A part of an object, as a client would write it; the rest is filled in. */
+/** A partial object as a client would send it. The helpers add the type and metadata. */
 export type Snippet = Readonly<Record<string, unknown>>;
 
-/** What is asked of a kind, and what it says. */
+/** Test cases for one kind. */
 export interface Expected {
-  /** Snippets that are fine. */
+  /** Snippets that pass validation. */
   readonly takes?: readonly Snippet[];
-  /** A snippet and the errors, in order. `...` ends the comparison of a sentence. */
+  /** A snippet and its expected errors, in order. An error that ends in `...` is matched as a prefix. */
   readonly refuses?: readonly (readonly [snippet: Snippet, ...errors: string[]])[];
-  /** An object, what becomes of it, and the errors of the change. None = it is fine. */
+  /** An old object, a new object and the expected errors of the update. No errors means that it is valid. */
   readonly changes?: readonly (readonly [from: Snippet, to: Snippet, ...errors: string[]])[];
-  /** A snippet and some of what is stored of it. */
+  /** A snippet and a subset of the object that is stored for it. */
   readonly defaults?: readonly (readonly [snippet: Snippet, stored: Snippet])[];
-  /** A snippet and its row, all columns; times are those of an object of a minute ago. */
+  /** A snippet and all cells of its table row. Ages assume that the object is one minute old. */
   readonly rows?: readonly (readonly [snippet: Snippet, cells: readonly unknown[]])[];
 }
 
-/** One test for each row. */
+/** Registers one test for each case in `expected`. */
 export function behaves(resource: Resource, expected: Expected): void {
   const say = (snippet: Snippet): string => `${resource.resource} ${JSON.stringify(snippet)}`;
   for (const snippet of expected.takes ?? []) {
@@ -51,11 +51,11 @@ export function behaves(resource: Resource, expected: Expected): void {
 
 const nowMillis = Date.parse('2026-01-01T00:01:00Z');
 
-/** What the registry would store of a new object. */
+/** Returns the object that the registry would store on create. */
 export function created(resource: Resource, snippet: Snippet): ApiObject {
   const { strategy } = resource;
   const completed = strategy.applyDefaults(complete(resource, snippet));
-  // What is complete lacks nothing, and an update that changes nothing changes nothing (K4).
+  // Defaulting must be idempotent, and a no-op update must leave the object unchanged.
   expect(strategy.applyDefaults(completed)).toEqual(completed);
   const object = strategy.prepareForCreate(completed, { nowMillis });
   expect(strategy.prepareForUpdate(strategy.applyDefaults(object), object)).toEqual(object);

@@ -4,7 +4,9 @@ import { customResourceDefinitions } from '../../../src/api/kinds/customresource
 import { behaves } from './behaviour.ts';
 import type { Snippet } from './behaviour.ts';
 
-/** The definition of foos with one version of that schema, and other parts of it. */
+/**
+ * Returns a CRD for `foos` with one version that has `schema`. `version` and `spec` add or override fields.
+ */
 function foos(schema: Snippet, version: Snippet = {}, spec: Snippet = {}): Snippet {
   const openAPIV3Schema = schema;
   return {
@@ -19,7 +21,7 @@ function foos(schema: Snippet, version: Snippet = {}, spec: Snippet = {}): Snipp
   };
 }
 
-/** A schema with one field `a` of that schema. */
+/** Returns a CRD whose schema has a single field `a` with the given schema. */
 const withA = (a: Snippet): Snippet => foos({ type: 'object', properties: { a } });
 const schema = 'spec.validation.openAPIV3Schema';
 const text = { type: 'string' };
