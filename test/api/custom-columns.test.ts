@@ -7,7 +7,7 @@ it.each([
   ['string', null, '<no value>'],
   ['integer', null, null],
   ['date', '', '<unknown>'],
-])('shows in a column of type %s %j as %s', (type, value, cell) => {
+])('renders a %s column with value %j as %s', (type, value, cell) => {
   const { cellsOf } = columnsOf([{ name: 'A', type, jsonPath: '.value' }]);
   expect(cellsOf({ value }, 0)[1]).toBe(cell);
 });

@@ -13,7 +13,7 @@ function decode(text: string, type = 'v1.Pod', mode: FieldValidation = 'Strict')
 }
 
 describe('a JSON body', () => {
-  it('becomes what the Go struct would write', () => {
+  it('is normalized to the JSON that the Go struct would produce', () => {
     const text =
       '{"spec":{"containers":[{"image":"i","name":"c","stdin":false,"env":[]}]},"metadata":{"creationTimestamp":null}}';
     expect(JSON.stringify(decode(text))).toBe(
@@ -43,11 +43,11 @@ describe('a JSON body', () => {
       'strict decoding error: unknown field "spec.bogus", unknown field "spec.containers[0].x"',
     ],
     ['{"spec":{},"spec":{}}', 'strict decoding error: duplicate field "spec"'],
-  ])('%s is refused', (text, sentence) => {
+  ])('%s is rejected', (text, sentence) => {
     expect(decode(text)).toBe(`Pod in version "v1" cannot be handled as a Pod: ${sentence}`);
   });
 
-  it('of options is read without talk of objects', () => {
+  it('is decoded as an options type, with errors that name no object', () => {
     expect(decode('nope', 'meta/v1.DeleteOptions')).toBe(
       "couldn't get version/kind; json parse error: invalid character 'o' in literal null (expecting 'u')",
     );
@@ -63,7 +63,7 @@ describe('a JSON body', () => {
     });
   });
 
-  it('in canonical form is a fixed point', () => {
+  it('is unchanged by a second canonicalization', () => {
     const spec = fc.record(
       {
         nodeName: fc.string(),
@@ -88,7 +88,7 @@ describe('a JSON body', () => {
 });
 
 describe('a YAML body', () => {
-  it('is read like JSON', () => {
+  it('is decoded like JSON', () => {
     const text = 'kind: ConfigMap\nmetadata: {name: a}\ndata:\n  k: "1"\n  k: "2"\n';
     const decoded = decodeYaml(encodeUtf8(text), 'v1.ConfigMap', 'Warn');
     expect(decoded).toMatchObject({
@@ -120,7 +120,7 @@ describe('the JSON reader', () => {
     expect(readJson(text)).toEqual({ ok: false, error: sentence });
   });
 
-  it('agrees with JSON.parse, and counts every repeated key', () => {
+  it('agrees with JSON.parse and reports every duplicate key', () => {
     fc.assert(
       fc.property(fc.json(), (text) => {
         // fc.json writes each integer above 2^53 as the shortest representation of a float.

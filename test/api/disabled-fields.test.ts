@@ -9,14 +9,14 @@ const projecting = (...sources: readonly object[]) => ({
 });
 const [secret, bundle, certificate] = [{ secret: {} }, { clusterTrustBundle: {} }, { podCertificate: {} }];
 
-describe('fields of features that are off', () => {
-  it('are dropped wherever their type is', () => {
+describe('fields of disabled features', () => {
+  it('are dropped wherever their type occurs', () => {
     expect(withoutDisabledFields(projecting(secret, bundle), deployment)).toStrictEqual(
       projecting(secret, {}),
     );
   });
 
-  it('stay where the old object uses them, each for itself', () => {
+  it('are retained individually if the old object uses them', () => {
     const kept = withoutDisabledFields(projecting(certificate, bundle), deployment, projecting(bundle));
     expect(kept).toStrictEqual(projecting({}, bundle));
   });

@@ -21,7 +21,7 @@ interface Served {
 }
 
 describeRecorded('discovery', () => {
-  it('lists each served resource of /api/v1 as the real server does', () => {
+  it('lists each served resource of /api/v1 as kube-apiserver does', () => {
     const real = new Map(
       (recordedJson('recorded/golden/api-v1.json') as { resources: Served[] }).resources.map((one) => [
         one.name,
@@ -35,7 +35,7 @@ describeRecorded('discovery', () => {
     }
   });
 
-  it('says the same in the aggregated form', () => {
+  it('matches kube-apiserver in aggregated discovery', () => {
     interface Aggregated {
       readonly items: readonly {
         readonly metadata: unknown;
@@ -60,7 +60,7 @@ describeRecorded('discovery', () => {
     }
   });
 
-  it('keeps the store keys of the real server', () => {
+  it('uses the storage key prefixes of kube-apiserver', () => {
     const { items } = recordedJson('resources.json') as {
       items: { gv: string; resource: string; etcd?: string }[];
     };
@@ -71,7 +71,7 @@ describeRecorded('discovery', () => {
     }
   });
 
-  it('shows the columns of the real server', () => {
+  it('has the table columns of kube-apiserver', () => {
     const { items } = recordedJson('columns.json') as {
       items: { kind: string; columns: [string, string | null, number][] }[];
     };
@@ -88,7 +88,7 @@ describeRecorded('discovery', () => {
     }
   });
 
-  it('accepts the field selectors of the real server', () => {
+  it('accepts the field selectors of kube-apiserver', () => {
     const { items } = recordedJson('fieldselectors.json') as { items: { kind: string; fields: string[] }[] };
     for (const one of builtinResources) {
       const real = items.find(
@@ -102,7 +102,7 @@ describeRecorded('discovery', () => {
 });
 
 describeRecorded('groups', () => {
-  it('are those of the resources, in the order of the real server', () => {
+  it('are derived from the resources, in the order of kube-apiserver', () => {
     expect(apiVersions('10.0.0.1:6443')).toMatchObject({ versions: ['v1'] });
     const served = new Set(builtinResources.map((one) => one.group));
     const real = recordedJson('recorded/golden/apis.json') as { groups: { name: string }[] };
@@ -129,14 +129,14 @@ describe('OpenAPI', () => {
       path,
     );
 
-  it('tells kubectl that PATCH validates fields', () => {
+  it('advertises fieldValidation on PATCH, which kubectl checks for', () => {
     const document = documentOf('api/v1') as unknown as Document;
     const { patch } = document.paths['/api/v1/namespaces/{namespace}/pods/{name}']!;
     expect(patch?.['x-kubernetes-group-version-kind']).toEqual({ group: '', kind: 'Pod', version: 'v1' });
     expect(patch?.parameters.map((one) => one.name)).toContain('fieldValidation');
   });
 
-  it('points only at what it holds', () => {
+  it('has no dangling references', () => {
     for (const path of ['api/v1', 'apis/coordination.k8s.io/v1', 'apis/discovery.k8s.io/v1']) {
       const document = documentOf(path) as unknown as Document;
       const references = [...JSON.stringify(document).matchAll(/"\$ref":"#\/components\/schemas\/([^"]+)"/g)];
@@ -150,7 +150,7 @@ describe('OpenAPI', () => {
     for (const [, name] of references) expect(definitions).toHaveProperty([name!]);
   });
 
-  it('has a document for each group, each version of it, and discovery itself', () => {
+  it('has a document for each group, each group version and the discovery endpoints', () => {
     const paths = openApiV3Paths(builtinResources);
     for (const { group, version } of builtinResources) {
       expect(paths).toContain(groupVersionPath({ group, version }));
@@ -163,7 +163,7 @@ describe('OpenAPI', () => {
     expect(documentOf('apis/example.com/v1')).toBeUndefined();
   });
 
-  it('publishes custom resources as their definitions have them', () => {
+  it('publishes custom resources with the schema of their CRD', () => {
     const widgets: Resource = {
       ...builtinResources[0]!,
       group: 'lab.example.com',
@@ -183,7 +183,7 @@ describe('OpenAPI', () => {
 });
 
 describe('descriptions', () => {
-  it('are of types and fields that there are', () => {
+  it('refer only to existing types and fields', () => {
     const structs = new Map(allStructs().map((struct) => [struct.name, struct]));
     for (const path of describedPaths()) {
       if (path.startsWith('.')) continue;
@@ -194,7 +194,7 @@ describe('descriptions', () => {
     }
   });
 
-  it('explain pods to kubectl', () => {
+  it('describe pods for kubectl explain', () => {
     expect(descriptionOf('v1.Pod')).toContain('A group of containers');
     expect(descriptionOf('v1.PodSpec.containers')).toContain('runs');
     expect(descriptionOf('apps/v1.Deployment.metadata')).toBe(descriptionOf('v1.Pod.metadata'));

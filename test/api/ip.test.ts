@@ -19,7 +19,7 @@ describe('addresses', () => {
     ['1:2:3:4:5:6:7::8', 'must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)'],
   ])('%s %s', (text, ...problems) => expect(ipProblems(text)).toEqual(problems.filter(Boolean)));
 
-  it('are of one family', () => {
+  it('belong to exactly one IP family', () => {
     expect([isIpV4('1.2.3.4'), isIpV6('1.2.3.4'), isIpV4('::1'), isIpV6('::1')]).toEqual([
       true,
       false,
@@ -34,7 +34,9 @@ describe('addresses', () => {
     ['fe80::5', 'may not be in the link-local range (169.254.0.0/16, fe80::/10)'],
     ['ff02::1', 'may not be in the link-local multicast range (224.0.0.0/24, ff02::/10)'],
     ['x', 'must be a valid IP address'],
-  ])('%s is special: %s', (text, problem) => expect(specialIpProblems(text)).toEqual([problem]));
+  ])('rejects the special address %s: %s', (text, problem) =>
+    expect(specialIpProblems(text)).toEqual([problem]),
+  );
 });
 
 it.each([
@@ -45,4 +47,4 @@ it.each([
   ['10.0.0.0/08', 'must not have leading 0s in IP or prefix length'],
   ['2001:DB8::/32', 'must be in canonical form ("2001:db8::/32")'],
   ['10.0.0.0/33', 'must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)'],
-])('block %s %s', (text, ...problems) => expect(cidrProblems(text)).toEqual(problems.filter(Boolean)));
+])('CIDR %s %s', (text, ...problems) => expect(cidrProblems(text)).toEqual(problems.filter(Boolean)));

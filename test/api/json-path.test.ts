@@ -25,6 +25,6 @@ it.each([
   ['.conditions[?(@.type == "a)b")].status', 'odd'],
   ['.conditions[?(@.type==@.status)].type', 'same'],
   ['..status', 'odd'],
-])('%s leads to %s', (path, first) => {
+])('%s evaluates to %s', (path, first) => {
   expect(parseJsonPath(path)!(object)[0]).toBe(first);
 });

@@ -16,33 +16,33 @@ function complaint(source: string): string {
 
 describe('compiling', () => {
   it.each([
-    ['a tree that doubles', `x.?a${'.optMap(a, a)'.repeat(14)}`],
-    ['a type that doubles', `[1]${'.map(a, {a: a})'.repeat(16)}`],
+    ['a syntax tree that grows exponentially', `x.?a${'.optMap(a, a)'.repeat(14)}`],
+    ['a type that grows exponentially', `[1]${'.map(a, {a: a})'.repeat(16)}`],
     [
-      'a type that is deeper than the stack',
+      'a type nested deeply enough to overflow the stack',
       `[1]${`.map(a, ${'['.repeat(100)}a${']'.repeat(100)})`.repeat(150)}`,
     ],
-  ])('refuses %s', (_, source) => {
+  ])('rejects %s', (_, source) => {
     expect(complaint(source)).toMatch(/^ERROR: <input>:1:1: expression is too complex/);
   });
 
-  it('refuses a source that is too long', () => {
+  it('rejects an expression that is too long', () => {
     expect(complaint(`'${'a'.repeat(100_000)}'`)).toContain('exceeds limit: size: 100002, limit 100000');
   });
 
-  it('takes what is merely large', () => {
+  it('accepts expressions that are large but within the limits', () => {
     expect(complaint(`x.?a${'.optMap(a, a)'.repeat(6)}`)).toBe('');
     expect(complaint(`${'['.repeat(200)}${']'.repeat(200)}`)).toBe('');
     expect(complaint(`[${'x == x, '.repeat(3000)}]`)).toBe('');
   });
 
-  it('does not repeat a long source for each of its mistakes', () => {
+  it('does not repeat a long expression in each of its errors', () => {
     const lines = complaint(`[${'nope,               '.repeat(1000)}]`).split('\n');
     expect(lines).toHaveLength(101);
     expect(lines.at(-1)).toBe('900 more errors were truncated');
   });
 
-  it('reads an enum of any length', () => {
+  it('builds the declaration of a very long enum', () => {
     const values = Array.from({ length: 200_000 }, () => 'ab');
     expect(declarationOf({ type: 'string', enum: values }, false)?.maxSize).toBe(2);
   });
@@ -55,38 +55,38 @@ function run(source: string, x: unknown = null): Run {
   return program.value.run(() => valueOfJson(x), 10_000);
 }
 
-describe('a run that costs little and does much', () => {
+describe('an evaluation with a low CEL cost that does a lot of work', () => {
   const doubled = (times: number): string => `[x]${'.map(a, dyn([a, a]))'.repeat(times)}`;
   const text = 'a'.repeat(2000);
   const many = Array.from({ length: 500 }, (_, i) => i);
   it.each<[string, string, unknown]>([
     ['doubles a list', `[[1]]${'.map(a, a + a)'.repeat(18)}`, null],
-    ['compares one part many times', `${doubled(18)} == ${doubled(18)}`, 1],
-    ['flattens it', `${doubled(18)}.flatten(99)`, 1],
-    ['writes it out', `'%s'.format(${doubled(18)})`, 1],
-    ['multiplies a text', "x.replace('', x)", text],
-    ['makes ranges', '[1, 2].map(i, lists.range(40000))', null],
-    ['looks for duplicates', 'x.distinct()', many],
-    ['measures a text again and again', 'lists.range(500).all(i, size(x) > 0)', text],
-    ['takes steps that are free', `x.all(i, [${'1, '.repeat(2000)}] != [])`, many],
-    ['matches a short pattern that is a long program', "x.matches('(a?){1000}b')", text],
-    ['reads the rest for each match', "x.findAll('a*b|a')", text],
-    ['searches for a long part', "x.lastIndexOf(x.substring(10000) + 'b')", text.repeat(10)],
-    ['reads a long duration', 'duration(x)', '1s'.repeat(50_000)],
+    ['compares a shared sublist many times', `${doubled(18)} == ${doubled(18)}`, 1],
+    ['flattens an exponentially large list', `${doubled(18)}.flatten(99)`, 1],
+    ['formats an exponentially large list', `'%s'.format(${doubled(18)})`, 1],
+    ['grows a string quadratically', "x.replace('', x)", text],
+    ['creates large ranges', '[1, 2].map(i, lists.range(40000))', null],
+    ['removes duplicates', 'x.distinct()', many],
+    ['computes the size of a string repeatedly', 'lists.range(500).all(i, size(x) > 0)', text],
+    ['runs steps that have no cost', `x.all(i, [${'1, '.repeat(2000)}] != [])`, many],
+    ['matches a short pattern that compiles to a long program', "x.matches('(a?){1000}b')", text],
+    ['rescans the remaining input for each match', "x.findAll('a*b|a')", text],
+    ['searches for a long substring', "x.lastIndexOf(x.substring(10000) + 'b')", text.repeat(10)],
+    ['parses a long duration', 'duration(x)', '1s'.repeat(50_000)],
     ['folds the case of wide ranges', "'a'.matches(x)", String.raw`(?i)[a-\x{10ffff}b-\x{10ffff}]`],
-    ['asks for time zones', "x.all(i, timestamp(i).getHours('Europe/Paris') > 0)", many],
-  ])('ends when it %s', (_, source, x) => {
+    ['loads time zones repeatedly', "x.all(i, timestamp(i).getHours('Europe/Paris') > 0)", many],
+  ])('is cancelled when it %s', (_, source, x) => {
     const { result, charge } = run(source, x);
     expect(result.ok ? 'ran' : result.error.message).toBe('operation cancelled: actual cost limit exceeded');
     expect(charge).toBe(10_000);
   });
 
-  it('is charged for what it did', () => {
+  it('is charged for the work that it did', () => {
     const { cost, charge } = run('lists.range(10000).size()');
     expect([cost, charge]).toEqual([2, 2000]);
   });
 
-  it('fails when its values are deeper than the stack', () => {
+  it('fails when its values are nested deeply enough to overflow the stack', () => {
     const deep = `[x]${`.map(a, dyn(${'['.repeat(100)}a${']'.repeat(100)}))`.repeat(150)}`;
     const program = compile(`${deep} == ${deep}`, environment);
     expect(program.ok && program.value.run(() => null).result).toMatchObject({
@@ -94,7 +94,7 @@ describe('a run that costs little and does much', () => {
     });
   });
 
-  it('is not written out beyond all bounds', () => {
+  it('fails to convert an oversized result to JSON', () => {
     const { result } = run(doubled(30), text);
     expect(result.ok && jsonOfResult(result.value)).toMatchObject({ ok: false });
   });
@@ -106,21 +106,21 @@ describe('long input to ordinary rules', () => {
     ['url(x).getQuery().a.size() == 50000', `/?${'a&'.repeat(50_000)}`],
     ['lists.range(20).all(i, int(x) == 1 || !isSemver(x + ".0.0"))', '1'.repeat(200_000)],
     ['x.transformMap(i, v, v).size() == 10000', Array.from({ length: 10_000 }, () => 1)],
-  ])('takes no square of its length: %s', (source, x) => {
+  ])('does not take quadratic time: %s', (source, x) => {
     const program = compile(source, environment);
     expect(program.ok && program.value.run(() => valueOfJson(x)).result).toEqual({ ok: true, value: true });
   });
 });
 
 it.each([
-  ['many Unicode classes in one', `[${String.raw`\pL`.repeat(1000)}]`],
-  ['many ranges whose case is folded', `(?i)[${'B-ÿ'.repeat(12_000)}]`],
-  ['many named classes that never end', `[${'[:'.repeat(6000)}`],
-])('refuses a short program that is slow to compile: %s', (_, pattern) => {
+  ['many Unicode classes in one character class', `[${String.raw`\pL`.repeat(1000)}]`],
+  ['many case-folded ranges', `(?i)[${'B-ÿ'.repeat(12_000)}]`],
+  ['many unterminated named classes', `[${'[:'.repeat(6000)}`],
+])('rejects a small program that is slow to compile: %s', (_, pattern) => {
   expect(regexProblem(pattern)).toBe('error parsing regexp: expression too large');
 });
 
-it('compiles an anchored chain of choices before a large class', () => {
+it('compiles an anchored chain of optional characters followed by a large class', () => {
   const characters = (from: number, length: number): string[] =>
     Array.from({ length }, (_, i) => String.fromCodePoint(from + 2 * i));
   const regex = compileRegex(`^${characters(0x100, 490).join('?')}[${characters(0x1000, 20_000).join('')}]$`);
@@ -128,7 +128,7 @@ it('compiles an anchored chain of choices before a large class', () => {
   expect(regexProblem('*a')).toBe('error parsing regexp: missing argument to repetition operator: `*`');
 });
 
-it('refuses a pattern whose program would be huge, before it is compiled', () => {
+it('rejects a pattern whose program would be huge without compiling it', () => {
   expect(regexProblem('(?:ab[)]){1000}'.repeat(20))).toBe('error parsing regexp: expression too large');
   expect(regexProblem(`(${'a'.repeat(60)})(?i){1000}`)).toBe('error parsing regexp: expression too large');
   expect(regexProblem(String.raw`^([a-z]{1,63}\.){1,15}\x{1000}[{1000}]$`)).toBeUndefined();

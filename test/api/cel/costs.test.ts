@@ -78,7 +78,7 @@ describe('costs', () => {
     expect(cost).toBe(actual);
   });
 
-  it('cannot be told for text of any length', () => {
+  it('are unbounded for a string of unknown length', () => {
     // The result of string(int) has an unknown length, but the result of format() does not.
     const cost = (source: string): number => {
       const program = compile(source, environmentOf({ a: { type: int } }));
@@ -90,7 +90,7 @@ describe('costs', () => {
 });
 
 /** Expected values come from the validation errors of a real kube-apiserver. */
-describe('estimates of rules', () => {
+describe('cost estimates of validation rules', () => {
   const schema = {
     type: 'object',
     properties: {

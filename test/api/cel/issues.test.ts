@@ -29,7 +29,7 @@ function complaint(source: string, isStrict = false): string {
   return program.ok ? '' : program.error.split('\n')[0]!.replace('ERROR: <input>:', '');
 }
 
-describe('what is wrong with a source', () => {
+describe('compile errors', () => {
   it.each([
     ['self.foo == 1', "1:5: undefined field 'foo'"],
     ['other == 1', "1:1: undeclared reference to 'other' (in container '')"],
@@ -70,7 +70,7 @@ describe('what is wrong with a source', () => {
     expect(complaint(source)).toBe(message);
   });
 
-  it('takes what is known when the program runs, and names that CEL cannot say', () => {
+  it('accepts dynamically typed fields and escaped field names', () => {
     for (const source of [
       'self.port == 1 || self.port == "a"',
       "self.a__dash__b == ''",
@@ -81,7 +81,7 @@ describe('what is wrong with a source', () => {
     }
   });
 
-  it('points at the place', () => {
+  it('marks the position of each error', () => {
     const program = compile('self.foo == 1 || self.bar', environmentOf({ self }));
     expect(program.ok ? '' : program.error).toBe(
       [
@@ -96,7 +96,7 @@ describe('what is wrong with a source', () => {
   });
 });
 
-it('knows the fields of a policy’s namespaceObject', () => {
+it('type-checks the fields of a policy’s namespaceObject', () => {
   const errors = new FieldErrors();
   const rules = new ExpressionRules(false, errors);
   rules.check("namespaceObject.metadata.labels['a']", 'right', [string]);
@@ -104,7 +104,7 @@ it('knows the fields of a policy’s namespaceObject', () => {
   expect(errors.list.map(({ field }) => field)).toEqual(['wrong']);
 });
 
-it('takes the names of a resource as its schema declares them, if it declares all', () => {
+it('uses the declared kind, apiVersion and metadata only if the schema declares all of them', () => {
   const text = { type: 'string', maxLength: 10 };
   const metadata = { type: 'object', properties: { name: text, generateName: text } };
   const kindSize = (properties: object): number | undefined =>
@@ -113,7 +113,7 @@ it('takes the names of a resource as its schema declares them, if it declares al
   expect(kindSize({ kind: text, metadata })).toBeGreaterThan(3_000_000);
 });
 
-describe('what is wrong only with a source that is being written', () => {
+describe('errors that only strict mode reports', () => {
   it.each([
     [
       "'%d'.format([self.name])",
@@ -140,7 +140,7 @@ it.each([
   ["int(string('a'))", "type conversion error from 'string' to 'int'"],
   ["object.name.find('(')", 'error parsing regexp: missing closing ): `(`'],
   ["matches('a', '(')", 'error parsing regexp: missing closing ): `(`'],
-])('reads the constant in %s when a policy is written', (source, problem) => {
+])('evaluates the constant in %s when a policy is validated', (source, problem) => {
   const errors = new FieldErrors();
   new ExpressionRules(false, errors).check(source, 'a', []);
   expect(errors.list).toMatchObject([

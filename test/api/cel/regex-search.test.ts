@@ -21,7 +21,7 @@ const text = fc.string({
   maxLength: 4,
 });
 
-it("finds what the library's own search finds", () => {
+it('matches the same inputs as the search of RE2JS', () => {
   fc.assert(
     fc.property(pattern, fc.array(text, { minLength: 10 }), (source, texts) => {
       const [ours, theirs] = [compileRegex(source), RE2JS.compile(source)];

@@ -17,7 +17,7 @@ function run(source: string, x: unknown = null): unknown {
   return result.ok ? jsonOfValue(result.value) : `error: ${result.error.message}`;
 }
 
-describe('expressions that hold', () => {
+describe('expressions that evaluate to true', () => {
   it.each([
     // Operators
     '1 + 2 * 3 - 4 == 3 && 7 / 2 == 3 && -7 / 2 == -3 && -7 % 4 == -3',
@@ -136,7 +136,7 @@ describe('failures', () => {
     expect(run(source, x)).toBe(`error: ${message}`);
   });
 
-  it('ends a run that costs too much, whatever || would do with a failure', () => {
+  it('cancels an evaluation that exceeds the cost limit, even if || would absorb an error', () => {
     const program = compile('x.all(i, x.all(j, i + j >= 0)) || true', environment);
     if (!program.ok) throw new Error(program.error);
     const many = valueOfJson(Array.from({ length: 1000 }, (_, i) => i));
@@ -147,7 +147,7 @@ describe('failures', () => {
   });
 });
 
-describe('values that are not what their types promise', () => {
+describe('values whose runtime type differs from their static type', () => {
   it.each<[string, unknown, unknown]>([
     ['x.sum()', [1.5, 2.5], 4],
     ["dyn([duration('1s'), duration('2s')]).sum()", null, '3s'],
@@ -165,7 +165,7 @@ describe('values that are not what their types promise', () => {
   });
 });
 
-it('keeps a set a set when something is added to it', () => {
+it('preserves set semantics when a set is concatenated with a list', () => {
   const x = declarationOf(
     { type: 'array', items: { type: 'string' }, 'x-kubernetes-list-type': 'set' },
     false,
@@ -178,7 +178,7 @@ it('keeps a set a set when something is added to it', () => {
 });
 
 describe('properties', () => {
-  it('does arithmetic as 64-bit integers do', () => {
+  it('matches 64-bit integer arithmetic', () => {
     const int = fc.bigInt({ min: -(2n ** 40n), max: 2n ** 40n });
     fc.assert(
       fc.property(int, int, (a, b) => {
@@ -189,7 +189,7 @@ describe('properties', () => {
     );
   });
 
-  it('reads any string back that it quotes', () => {
+  it('parses any string that strings.quote produces', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), (text) => {
         expect(run(`x == ${run('strings.quote(x)', text) as string}`, text)).toBe(true);
@@ -197,7 +197,7 @@ describe('properties', () => {
     );
   });
 
-  it('shows JSON as it is', () => {
+  it('round-trips JSON values', () => {
     fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 3 }), (json) => {
         expect(run('x', json)).toEqual(parseExactJson(JSON.stringify(json)));
@@ -206,7 +206,7 @@ describe('properties', () => {
     );
   });
 
-  it('never throws but for what is wrong with the source', () => {
+  it('reports a compile error instead of throwing on arbitrary input', () => {
     const token = fc.constantFrom(
       ..."( ) [ ] { } . ? : , + - * / % ! && || == < in x a 1 1.5 'a' has size all map true null".split(' '),
     );

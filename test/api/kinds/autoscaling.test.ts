@@ -53,11 +53,11 @@ describe('horizontal pod autoscalers', () => {
       'spec.behavior.scaleDown.policies[0].value: Invalid value: 0: must be greater than zero',
       'spec.behavior.scaleDown.policies[0].periodSeconds: Invalid value: 1801: must be less than or equal to 1800',
     ],
-  ])('new: %j', (change, ...expected) => {
+  ])('validates create: %j', (change, ...expected) => {
     expect(autoscaler.refusals(change)).toEqual(expected);
   });
 
-  it('may keep the target that they have', () => {
+  it('accept an update that leaves an invalid target unchanged', () => {
     const change = { 'spec.maxReplicas': 5 };
     expect(autoscaler.updateRefusals(change, { 'spec.scaleTargetRef.apiVersion': '' })).toEqual([]);
   });
@@ -85,7 +85,7 @@ describe('horizontal pod autoscalers', () => {
     },
   ];
 
-  it('show two metrics', () => {
+  it('list at most two metrics in the table', () => {
     const currentMetrics = [
       { type: 'Resource', resource: { name: 'cpu', current: { averageValue: '5m', averageUtilization: 7 } } },
     ];
@@ -98,7 +98,7 @@ describe('horizontal pod autoscalers', () => {
     expect(old.cells({}).slice(1, 3)).toEqual(['Deployment/d', 'cpu: <unknown>/80%']);
   });
 
-  it('are the same in both versions, whoever writes them', () => {
+  it('round-trip between v1 and v2', () => {
     const { toStored, fromStored } = horizontalPodAutoscalersV1.storedAs!;
     const made = autoscaler.make({
       'metadata.annotations': { a: 'b' },
@@ -135,7 +135,7 @@ describe('horizontal pod autoscalers', () => {
     expect(fromStored(toStored(shown))).toEqual(shown);
   });
 
-  it('of the older version get the usual metric, and ignore what nobody can read', () => {
+  it('in v1 get the default metric and ignore malformed annotations', () => {
     const made = old.make({
       'metadata.annotations': {
         'autoscaling.alpha.kubernetes.io/metrics': '[{"type":1}]',
@@ -172,11 +172,11 @@ describe('pod disruption budgets', () => {
       { 'spec.unhealthyPodEvictionPolicy': 'X' },
       'spec.unhealthyPodEvictionPolicy: Unsupported value: "X": supported values: "AlwaysAllow", "IfHealthyBudget"',
     ],
-  ])('new: %j', (change, ...expected) => {
+  ])('validates create: %j', (change, ...expected) => {
     expect(budget.refusals(change)).toEqual(expected);
   });
 
-  it('are reported in conditions that say why', () => {
+  it('validate their status and its conditions', () => {
     expect(
       budget.statusRefusals({
         'status.disruptionsAllowed': -1,

@@ -26,13 +26,13 @@ export interface Expected {
 export function behaves(resource: Resource, expected: Expected): void {
   const say = (snippet: Snippet): string => `${resource.resource} ${JSON.stringify(snippet)}`;
   for (const snippet of expected.takes ?? []) {
-    it(`takes ${say(snippet)}`, () => expect(errorsOf(resource, snippet)).toEqual([]));
+    it(`accepts ${say(snippet)}`, () => expect(errorsOf(resource, snippet)).toEqual([]));
   }
   for (const [snippet, ...errors] of expected.refuses ?? []) {
-    it(`refuses ${say(snippet)}`, () => expectErrors(errorsOf(resource, snippet), errors));
+    it(`rejects ${say(snippet)}`, () => expectErrors(errorsOf(resource, snippet), errors));
   }
   for (const [from, to, ...errors] of expected.changes ?? []) {
-    it(`${errors.length === 0 ? 'lets' : 'forbids'} ${say(from)} become ${JSON.stringify(to)}`, () => {
+    it(`${errors.length === 0 ? 'allows' : 'forbids'} updating ${say(from)} to ${JSON.stringify(to)}`, () => {
       const old = created(resource, from);
       const { strategy } = resource;
       const next = strategy.prepareForUpdate(strategy.applyDefaults(complete(resource, to)), old);
@@ -40,10 +40,10 @@ export function behaves(resource: Resource, expected: Expected): void {
     });
   }
   for (const [snippet, stored] of expected.defaults ?? []) {
-    it(`completes ${say(snippet)}`, () => expect(created(resource, snippet)).toMatchObject(stored));
+    it(`defaults ${say(snippet)}`, () => expect(created(resource, snippet)).toMatchObject(stored));
   }
   for (const [snippet, cells] of expected.rows ?? []) {
-    it(`shows ${say(snippet)}`, () => {
+    it(`prints ${say(snippet)}`, () => {
       expect(resource.cellsOf(created(resource, snippet), nowMillis)).toEqual(cells);
     });
   }

@@ -9,7 +9,7 @@ import { behaves, created } from './behaviour.ts';
 const request = btoa('-----BEGIN CERTIFICATE REQUEST-----\nMAA=\n-----END CERTIFICATE REQUEST-----\n');
 const spec = { request, signerName: 'ex.io/signer', usages: ['client auth'] };
 
-describe('requests for certificates', () => {
+describe('certificate signing requests', () => {
   behaves(certificateSigningRequests, {
     takes: [{ spec }, { metadata: { name: 'Any Name' }, spec: { ...spec, username: 'me' } }],
     refuses: [
@@ -43,14 +43,14 @@ describe('requests for certificates', () => {
     return must(strategy.updatePart)('approval', next, object, context);
   };
 
-  it('say who asks, whatever he says', () => {
+  it('record the authenticated user, ignoring the one in the request', () => {
     const user = { name: 'eve', uid: 'u', groups: ['g'], extra: {} };
     const given = { ...pending, spec: { ...spec, username: 'root', groups: ['system:masters'] } };
     const object = strategy.prepareForCreate(given as ApiObject, { ...context, user });
     expect(object).toMatchObject({ spec: { username: 'eve', uid: 'u', groups: ['g'] }, status: {} });
   });
 
-  it('are approved or denied once, by their own subresource', () => {
+  it('are approved or denied only once, through the approval subresource', () => {
     const approved = decide(pending, 'Approved');
     expect(approved.problems).toEqual([]);
     const time = '2026-01-02T00:00:00Z';
@@ -64,7 +64,7 @@ describe('requests for certificates', () => {
     ]);
   });
 
-  it('get their certificate by their status, which decides nothing', () => {
+  it('validate the certificate in a status update, which cannot approve them', () => {
     const next = withStatus(pending, {
       conditions: [{ type: 'Approved', status: 'True' }],
       certificate: btoa('-----BEGIN KEY-----\nMAA=\n-----END KEY-----\n'),

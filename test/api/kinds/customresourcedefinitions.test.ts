@@ -146,7 +146,7 @@ describe('customresourcedefinitions', () => {
   });
 });
 
-describe('rules on what has no type', () => {
+describe('validation rules on untyped fields', () => {
   const anything = { 'x-kubernetes-preserve-unknown-fields': true };
   const refusal = `${schema}.properties[a].x-kubernetes-validations: Internal error: internal error: failed to construct type information...`;
   behaves(customResourceDefinitions, {
@@ -158,7 +158,7 @@ describe('rules on what has no type', () => {
   });
 });
 
-describe('defaults are held to the rules', () => {
+describe('defaults are checked against validation rules', () => {
   const one = (source: string, more?: Snippet): Snippet => ({
     type: 'integer',
     default: 1,
@@ -180,7 +180,7 @@ describe('defaults are held to the rules', () => {
   });
 });
 
-describe('rules that are being written', () => {
+describe('new validation rules are compiled in strict mode', () => {
   const refusal = `${schema}.properties[a].x-kubernetes-validations[0].rule: Invalid value: ...`;
   behaves(customResourceDefinitions, {
     refuses: [
