@@ -102,7 +102,7 @@ export function parseScenario(
   }
   const plain = toPlain(document);
   if (!plain.ok) {
-    mistakeAt(lines.linePos(plain.error.offset).line, plain.error.sentence);
+    mistakeAt(lines.linePos(plain.error.offset).line, plain.error.message);
     return refuse();
   }
   validate ??= new Ajv({ allErrors: true, verbose: true, allowUnionTypes: true }).compile(scenarioSchema);

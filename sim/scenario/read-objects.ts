@@ -80,7 +80,7 @@ function inline(
   if (!found.ok) return found;
   for (const { object, path } of found.value) {
     const mistake = check(object);
-    if (mistake !== undefined) return err(`${place([...path, ...mistake.path])}: ${mistake.sentence}`);
+    if (mistake !== undefined) return err(`${place([...path, ...mistake.path])}: ${mistake.message}`);
   }
   return ok(found.value.map(({ object }) => object));
 }
@@ -96,12 +96,12 @@ function findMisfit(
   const namespace = namespaced ? (metadata.namespace ?? 'default') : '';
   if (namespaced && !namespaces.has(namespace)) {
     const why = `namespace ${namespace} is not there yet; put a Namespace ${namespace} before it in \`objects\``;
-    return { path: ['metadata', 'namespace'], sentence: `${kind} ${name}: ${why}` };
+    return { path: ['metadata', 'namespace'], message: `${kind} ${name}: ${why}` };
   }
   if (name === undefined) return undefined;
   const key = `${kind} ${namespace}/${name}`;
   if (seen.has(key)) {
-    return { path: ['metadata', 'name'], sentence: `${kind} ${name} is there twice; rename or remove one` };
+    return { path: ['metadata', 'name'], message: `${kind} ${name} is there twice; rename or remove one` };
   }
   seen.add(key);
   if (kind === 'Namespace') namespaces.add(name);

@@ -31,7 +31,7 @@ export function validateManifest(
   const { kind, apiVersion, metadata } = object;
   const reject = (path: ManifestError['path'], why: string): ManifestError => ({
     path,
-    sentence: `${kind} ${metadata.name ?? metadata.generateName}: ${why}`,
+    message: `${kind} ${metadata.name ?? metadata.generateName}: ${why}`,
   });
   const known = kinds.find((one) => one.kind === kind);
   if (known === undefined) {
@@ -164,6 +164,6 @@ function formatValue(value: unknown): string {
 }
 
 /** Removes the regular expression from a Kubernetes name error. The example before it is more helpful. */
-function withoutRegex(sentence: string): string {
-  return sentence.replace(/,? *(or )?regex used for validation is '[^']*'/g, '').replace(' ()', '');
+function withoutRegex(message: string): string {
+  return message.replace(/,? *(or )?regex used for validation is '[^']*'/g, '').replace(' ()', '');
 }

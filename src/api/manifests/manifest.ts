@@ -11,7 +11,7 @@ const documentsMax = 10_000;
 /** An error in an object, with the path of the offending field. */
 export interface ManifestError {
   readonly path: YamlPath;
-  readonly sentence: string;
+  readonly message: string;
 }
 
 /**
@@ -37,7 +37,7 @@ export function parseManifests(
     }
     const lineAt = (path: YamlPath): number => lineOf(document, lines, path);
     const value = toPlain(document);
-    if (!value.ok) return err(`${file}:${lines.linePos(value.error.offset).line}: ${value.error.sentence}`);
+    if (!value.ok) return err(`${file}:${lines.linePos(value.error.offset).line}: ${value.error.message}`);
     if (value.value === null || value.value === undefined) continue;
     const found = manifestsIn(value.value, `${file}:${lineAt([])}`);
     if (!found.ok) return found;
@@ -47,9 +47,9 @@ export function parseManifests(
     const losses = found.value.map(({ object }) => roundingProblem(rounded, object.kind));
     if (losses.length > 0 && !losses.includes(undefined)) return err(`${file}:${lineAt([])}: ${losses[0]}`);
     for (const { object, path } of found.value) {
-      const mistake = check(object);
-      if (mistake !== undefined) {
-        return err(`${file}:${lineAt([...path, ...mistake.path])}: ${mistake.sentence}`);
+      const error = check(object);
+      if (error !== undefined) {
+        return err(`${file}:${lineAt([...path, ...error.path])}: ${error.message}`);
       }
       objects.push(object);
     }

@@ -49,7 +49,7 @@ export function yamlErrorMessage({ code, message }: YAMLError): string {
 /** A document that cannot be converted to plain values. */
 export interface YamlValueError {
   /** The error, without a location. */
-  readonly sentence: string;
+  readonly message: string;
   /** The offset of the cause in the text. */
   readonly offset: number;
 }
@@ -65,14 +65,14 @@ export function toPlain(document: Document): Result<unknown, YamlValueError> {
   if (unknown !== undefined) {
     const { source, range } = unknown as Alias;
     const text = `no anchor &${source} comes before the alias *${source}; write the value out, in quotes if it is text`;
-    return err<YamlValueError>({ sentence: text, offset: range?.[0] ?? 0 });
+    return err<YamlValueError>({ message: text, offset: range?.[0] ?? 0 });
   }
   try {
     return ok(document.toJS({ maxAliasCount: aliasesMax }));
   } catch (error) {
     if (!(error instanceof ReferenceError)) throw error;
     return err<YamlValueError>({
-      sentence: `more than ${aliasesMax} uses of aliases; write the values out`,
+      message: `more than ${aliasesMax} uses of aliases; write the values out`,
       offset: 0,
     });
   }
