@@ -43,23 +43,27 @@ import { Compactor } from './storage/compactor.ts';
 /**
  * The Kubernetes API server: the only component that reads and writes the store.
  *
- * It depends on `api` for the kinds, on `platform`, and on etcd's EtcdClient interface. All durable state is in
- * the store, so any number of servers can share one store, and a server may crash at any point of any request.
+ * It depends on `api` for the kinds, on `platform`, and on etcd's EtcdClient interface. All durable state is
+ * in the store, so any number of servers can share one store, and a server may crash at any point of any
+ * request.
  *
  * A request passes through handler-chain.ts (authentication, impersonation, flow control, authorization) and
- * router.ts to requests/ (HTTP decoding), then to registry/ (the verbs, validation and admission), and finally
- * to storage/ (keys and values) or, for lists and watches, to watch/ (the watch cache).
+ * router.ts to requests/ (HTTP decoding), then to registry/ (the verbs, validation and admission), and
+ * finally to storage/ (keys and values) or, for lists and watches, to watch/ (the watch cache).
  *
  * Invariants
- *   A1  An object's resourceVersion is the store revision of its last change. It is never part of a stored value.
- *   A2  Every write is one transaction, conditional on the state that it was computed from. It is sent once: if
- *       its outcome is unknown, the client receives a Timeout and the server does not retry.
- *   A3  Values that must be unique in the cluster (names, cluster IPs) are claimed in the transaction that uses them.
- *   A4  A watch delivers every change that matches its selectors exactly once and in revision order, or it ends.
- *       It never skips an event silently.
+ *   A1  An object's resourceVersion is the store revision of its last change. It is never part of a stored
+ *       value.
+ *   A2  Every write is one transaction, conditional on the state that it was computed from. It is sent once:
+ *       if its outcome is unknown, the client receives a Timeout and the server does not retry.
+ *   A3  Values that must be unique in the cluster (names, cluster IPs) are claimed in the transaction that
+ *       uses them.
+ *   A4  A watch delivers every change that matches its selectors exactly once and in revision order, or it
+ *       ends. It never skips an event silently.
  *   A5  A read without a resourceVersion is linearizable, whether the cache or the store serves it.
  *   A6  Every error response is a Status. What is not served is absent from discovery and returns 404 or 405.
- *   A7  Named limits bound the memory that a client can use: request bodies, watcher queues and event histories.
+ *   A7  Named limits bound the memory that a client can use: request bodies, watcher queues and event
+ *       histories.
  */
 
 /** The options of all parts of the server. Each group is declared beside the part that uses it. */
@@ -85,8 +89,8 @@ export interface ApiServerOptions
   /** If unset, audit logging is disabled. */
   readonly audit?: AuditOptions;
   /**
-   * The limit on concurrent requests, excluding those of `system:masters`. It defaults to only 120 because one
-   * event loop serves them all.
+   * The limit on concurrent requests, excluding those of `system:masters`. It defaults to only 120 because
+   * one event loop serves them all.
    */
   readonly maxRequestsInflight?: number;
   /** The interval between store compactions, or 0 to disable them. Defaults to five minutes. */
@@ -161,8 +165,9 @@ export class ApiServer {
   }
 
   /**
-   * Starts the caches, the background controllers and the bootstrap, then listens. `/readyz` succeeds once the
-   * caches are filled and the bootstrap is done. Rejects with a NetworkError if the address cannot be bound.
+   * Starts the caches, the background controllers and the bootstrap, then listens. `/readyz` succeeds once
+   * the caches are filled and the bootstrap is done. Rejects with a NetworkError if the address cannot be
+   * bound.
    */
   async start(): Promise<Listener> {
     const { listen, tls: given, requestHeader: proxies } = this.#options;

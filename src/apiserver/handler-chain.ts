@@ -29,7 +29,9 @@ export interface HandlerChainOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** Compresses a response. If unset, responses are sent uncompressed. */
   readonly compress?: (request: HttpServerRequest, response: HttpResponse) => HttpResponse;
-  /** Static files by path, served without authentication. The console's page uses this: it contains no data. */
+  /**
+   * Static files by path, served without authentication. The console's page uses this: it contains no data.
+   */
   readonly files?: ReadonlyMap<string, HttpResponse>;
 }
 
@@ -68,8 +70,8 @@ function isLongRunning(info: RequestInfo): boolean {
 }
 
 /**
- * The filters that every request passes, in order: metrics, timeout, authentication, audit, impersonation, flow
- * control and authorization. It corresponds to kube-apiserver's DefaultBuildHandlerChain.
+ * The filters that every request passes, in order: metrics, timeout, authentication, audit, impersonation,
+ * flow control and authorization. It corresponds to kube-apiserver's DefaultBuildHandlerChain.
  */
 export class HandlerChain {
   readonly #platform: Platform;
@@ -179,8 +181,8 @@ export class HandlerChain {
   }
 
   /**
-   * Resolves with undefined when the request timeout passes first. The timeout ends with the response head, so a
-   * watch or a followed log lasts as long as the client wants.
+   * Resolves with undefined when the request timeout passes first. The timeout ends with the response head,
+   * so a watch or a followed log lasts as long as the client wants.
    */
   #withTimeout(pending: Promise<HttpResponse>): Promise<HttpResponse | undefined> {
     return new Promise((resolve, reject) => {

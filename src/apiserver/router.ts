@@ -36,7 +36,9 @@ export interface RouterOptions
   readonly externalHost?: string | undefined;
   /** The minimum duration of a watch whose client sets no timeout. Defaults to 30 minutes. */
   readonly watchSecondsMin?: number | undefined;
-  /** Handles additional non-resource paths, after authorization. Resolves with undefined for any other path. */
+  /**
+   * Handles additional non-resource paths, after authorization. Resolves with undefined for any other path.
+   */
   readonly ownPaths?: (request: HttpServerRequest) => Promise<HttpResponse | undefined>;
 }
 

@@ -14,8 +14,9 @@ import { admin, configMap, configMaps, Harness, pod, pods, readText } from './ha
 import { settle, testPlatform } from './test-platform.ts';
 
 /**
- * Every route × method × Accept × Content-Type × query. The routes are read from the server's own discovery, so a
- * new route is covered without a change here. The test platform contains nothing, so any exception fails the test.
+ * Every route × method × Accept × Content-Type × query. The routes are read from the server's own discovery,
+ * so a new route is covered without a change here. The test platform contains nothing, so any exception fails
+ * the test.
  */
 
 const methods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS', 'TRACE'];

@@ -49,7 +49,10 @@ export interface MutationRound {
   readonly seen: ApiObject | undefined;
 }
 
-/** The admission chain as a registry sees it. Both methods reject with ApiError if a plugin denies the request. */
+/**
+ * The admission chain as a registry sees it. Both methods reject with ApiError if a plugin denies the
+ * request.
+ */
 export interface AdmissionChain {
   /** Returns the object as changed by the mutating plugins. */
   mutate(request: Omit<ObjectRequest, 'round'>): Promise<ApiObject>;

@@ -13,10 +13,10 @@ import type { AdmissionRequest, ObjectRequest } from './attributes.ts';
  * Plugins see the request, the caches of other kinds and their context. Only the registry writes.
  *
  * Invariants
- *   P1 All plugins mutate before any validates. In between, the kind's strategy prepares and checks the
- *   object, so validating plugins see what will be stored.
- *   P2 A write that conflicts is admitted again from the start, against the newer old object. Plugins
- *   therefore have no side effects, except for changes written in the same transaction as the object.
+ *   P1  All plugins mutate before any validates. In between, the kind's strategy prepares and checks the
+ *       object, so validating plugins see what will be stored.
+ *   P2  A write that conflicts is admitted again from the start, against the newer old object. Plugins
+ *       therefore have no side effects, except for changes written in the same transaction as the object.
  */
 export interface AdmissionPlugin {
   /**

@@ -35,9 +35,9 @@ interface Remote {
  * The aggregation layer: proxies requests for group versions that extension API servers serve.
  *
  * Invariants
- *   P1 This server authenticates and authorizes the request. The extension server receives the user's
- *   identity, never the credentials.
- *   P2 Requests are not proxied to a service that failed its last discovery check.
+ *   P1  This server authenticates and authorizes the request. The extension server receives the user's
+ *       identity, never the credentials.
+ *   P2  Requests are not proxied to a service that failed its last discovery check.
  */
 export class Aggregator {
   readonly #platform: Platform;

@@ -40,9 +40,9 @@ const flushTimeoutMillis = 5_000;
  * Sends audit events to a webhook as EventLists.
  *
  * Invariants
- *   W1 In `batch` mode no request blocks. At most `bufferSize` events are buffered and `sendingMax` batches
- *   are in flight.
- *   W2 Every event that is not delivered is counted in `lost`, whatever the cause.
+ *   W1  In `batch` mode no request blocks. At most `bufferSize` events are buffered and `sendingMax` batches
+ *       are in flight.
+ *   W2  Every event that is not delivered is counted in `lost`, whatever the cause.
  */
 export class AuditWebhook {
   readonly #platform: Platform;

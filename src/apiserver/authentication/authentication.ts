@@ -10,8 +10,8 @@ import type { User } from './user.ts';
  * decided in authorization/.
  *
  * Invariants
- *   N1 Invalid credentials are rejected. They never fall back to anonymous access.
- *   N2 Every user except the anonymous one is in `system:authenticated`.
+ *   N1  Invalid credentials are rejected. They never fall back to anonymous access.
+ *   N2  Every user except the anonymous one is in `system:authenticated`.
  */
 export interface Authenticator {
   /**

@@ -71,9 +71,9 @@ interface Served {
  * compute the same status, so it does not matter which one writes first.
  *
  * Invariants
- *   D1 A definition becomes Established only after this server serves its versions. They are served until it
- *   is gone.
- *   D2 A deleted definition is removed only after its last object.
+ *   D1  A definition becomes Established only after this server serves its versions. They are served until it
+ *       is gone.
+ *   D2  A deleted definition is removed only after its last object.
  */
 export class DefinitionController {
   readonly #platform: Platform;

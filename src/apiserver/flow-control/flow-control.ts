@@ -16,13 +16,13 @@ import type { PriorityLevel } from './priority-levels.ts';
  * gives it a seat or rejects it.
  *
  * Invariants
- *   F1 A level executes at most as many requests as it has seats. Exempt requests are not counted.
- *   F2 A request that waits longer than the queue timeout, or finds its queue full, receives 429 with
- *   Retry-After.
- *   F3 A level lends unused seats, up to its lendable percent, and gets them back within `adjustmentMillis`.
- *   F4 Each event loop iteration starts or responds to one request of the flows that have queued requests.
- *   Other flows are not delayed, so they wait for one unit of work and not for one per seat. If several
- *   requests bypass the queue in one iteration, the next iteration does that many units.
+ *   F1  A level executes at most as many requests as it has seats. Exempt requests are not counted.
+ *   F2  A request that waits longer than the queue timeout, or finds its queue full, receives 429 with
+ *       Retry-After.
+ *   F3  A level lends unused seats, up to its lendable percent, and gets them back within `adjustmentMillis`.
+ *   F4  Each event loop iteration starts or responds to one request of the flows that have queued requests.
+ *       Other flows are not delayed, so they wait for one unit of work and not for one per seat. If several
+ *       requests bypass the queue in one iteration, the next iteration does that many units.
  */
 export interface Admitted {
   /** Response headers that identify the flow schema and the priority level. */

@@ -51,9 +51,9 @@ export interface TunnelStatus {
  * a tunnel.
  *
  * Invariants
- *   K1 A direct connection is preferred. The tunnel is for nodes behind a firewall or NAT.
- *   K2 A tunnel carries the same TLS session as a direct connection, so the kubelet and this server
- *   authenticate each other.
+ *   K1  A direct connection is preferred. The tunnel is for nodes behind a firewall or NAT.
+ *   K2  A tunnel carries the same TLS session as a direct connection, so the kubelet and this server
+ *       authenticate each other.
  */
 export class KubeletClient {
   readonly tunnels: Tunnels;

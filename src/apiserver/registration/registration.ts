@@ -13,8 +13,9 @@ export interface RegistrationOptions {
   /** Whether the server maintains its identity Lease and the `kubernetes` service. Defaults to true. */
   readonly announces?: boolean;
   /**
-   * How the endpoints of the `kubernetes` service are reconciled. `leased` (the default) lists the servers that
-   * renew a key in the store, a number lists that many of the most recent servers, and `none` leaves them alone.
+   * How the endpoints of the `kubernetes` service are reconciled. `leased` (the default) lists the servers
+   * that renew a key in the store, a number lists that many of the most recent servers, and `none` leaves
+   * them alone.
    */
   readonly serviceEndpoints?: 'leased' | 'none' | number;
   /** The node port of the `kubernetes` service. If unset, it has none. */

@@ -28,8 +28,8 @@ export class Lister {
   readonly #storage: Storage;
   readonly #cache: WatchCache;
   /**
-   * Whether `resourceVersion=0` returns all objects whatever the `limit`. kube-apiserver does so for resources
-   * that have a watch cache, which are all except Events.
+   * Whether `resourceVersion=0` returns all objects whatever the `limit`. kube-apiserver does so for
+   * resources that have a watch cache, which are all except Events.
    */
   readonly #ignoresLimitAtZero: boolean;
 

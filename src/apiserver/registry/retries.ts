@@ -23,7 +23,9 @@ export class Retries {
     this.#delayMillis = delayMillis;
   }
 
-  /** Returns the delay. It is constant after API and store errors, and doubles with each unexpected exception. */
+  /**
+   * Returns the delay. It is constant after API and store errors, and doubles with each unexpected exception.
+   */
   failed(message: string, error: unknown): number {
     const { logger, containment } = this.#platform;
     if (error instanceof ApiError || error instanceof EtcdError) {

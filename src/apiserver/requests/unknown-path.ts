@@ -4,8 +4,8 @@ import type { HttpResponse } from '../../platform/http.ts';
 import { textResponse } from './responses.ts';
 
 /**
- * The 404 for a path that is not served. As in kube-apiserver, it is a Status below `/api`, `/version` and the
- * built-in groups that have an enabled version, and plain text elsewhere.
+ * The 404 for a path that is not served. As in kube-apiserver, it is a Status below `/api`, `/version` and
+ * the built-in groups that have an enabled version, and plain text elsewhere.
  *
  * @throws ApiError NotFound where the response is a Status
  */

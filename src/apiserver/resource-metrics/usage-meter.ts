@@ -35,9 +35,9 @@ interface Scrape {
  * Kubelets report cumulative counters, so a rate needs two samples. Only those two are kept.
  *
  * Invariants
- *   U1 Kubelets are scraped only on demand, so a cluster that never reads metrics pays nothing.
- *   U2 Each kubelet has at most one scrape in flight, and one request scrapes at most `concurrentScrapesMax`
- *   kubelets at once.
+ *   U1  Kubelets are scraped only on demand, so a cluster that never reads metrics pays nothing.
+ *   U2  Each kubelet has at most one scrape in flight, and one request scrapes at most `concurrentScrapesMax`
+ *       kubelets at once.
  */
 export class UsageMeter {
   readonly #platform: Platform;

@@ -7,8 +7,8 @@ import type { EncodedObject } from './encoded-object.ts';
  * presentation.ts chooses what is encoded (full objects, a Table or metadata), whatever the media type.
  *
  * Invariants
- *   Z1 Data that many clients receive is encoded once (EncodedObject, CacheEvent).
- *   Z2 Errors are encoded in the requested media type whenever it can be determined.
+ *   Z1  Data that many clients receive is encoded once (EncodedObject, CacheEvent).
+ *   Z2  Errors are encoded in the requested media type whenever it can be determined.
  */
 export interface Serializer {
   readonly contentType: string;

@@ -76,8 +76,8 @@ export class ValueCodec {
     if (this.#isCustom) return parseExactJson(text) as ApiObject;
     const object = inStableVersion(JSON.parse(text) as ApiObject);
     if (!kindsWithRawJson.has(object.kind) || !mayBeLargeInteger.test(text)) return object;
-    // Typed fields, such as a schema's `maximum`, must be numbers again. That fails if kube-apiserver stored an
-    // int64 field beyond 2^53, and then the object is rounded.
+    // Typed fields, such as a schema's `maximum`, must be numbers again. That fails if kube-apiserver stored
+    // an int64 field beyond 2^53, and then the object is rounded.
     const exact = inStableVersion(parseExactJson(text) as ApiObject);
     const canonical = canonicalize(exact, schemaTypeOfObject(exact));
     return canonical.ok ? (canonical.value.value as unknown as ApiObject) : object;
@@ -108,8 +108,8 @@ const kindsWithRawJson: ReadonlySet<string> = new Set([
 const mayBeLargeInteger = /\d{16}/;
 
 /**
- * The JSON text in which an object is stored and served. Go controllers compare the data of a ControllerRevision
- * byte for byte with their own encoding, so it has Go's escapes.
+ * The JSON text in which an object is stored and served. Go controllers compare the data of a
+ * ControllerRevision byte for byte with their own encoding, so it has Go's escapes.
  */
 export function storedJsonOf(object: Partial<ApiObject>): string {
   const text = stringifyJson(object);

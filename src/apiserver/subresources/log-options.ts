@@ -4,7 +4,9 @@ import { canonicalTime } from '../../api/formats/time.ts';
 import { integerParameter } from '../requests/query-parameters.ts';
 import { isTrue } from '../requests/request-info.ts';
 
-/** Larger counts are sent as this one, which exceeds any log and is the largest that a drydock kubelet parses. */
+/**
+ * Larger counts are sent as this one, which exceeds any log and is the largest that a drydock kubelet parses.
+ */
 const countMax = 999_999_999_999_999;
 
 /**

@@ -49,8 +49,8 @@ export class CacheListeners {
   }
 
   /**
-   * Notifies the listeners that a change concerns. A listener that throws has missed the change, so it is ended as
-   * expired and starts again from the current state. The other listeners are not affected.
+   * Notifies the listeners that a change concerns. A listener that throws has missed the change, so it is
+   * ended as expired and starts again from the current state. The other listeners are not affected.
    */
   notify(event: CacheEvent): void {
     const failed: CacheListener[] = [];

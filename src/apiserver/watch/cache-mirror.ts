@@ -10,8 +10,9 @@ export interface Mirror {
 }
 
 /**
- * Notifies `mirror` of every object in the resource's cache and of every later change, until the server stops.
- * After a relist, and after a change for which `mirror` throws, it is rebuilt from the current objects.
+ * Notifies `mirror` of every object in the resource's cache and of every later change, until the server
+ * stops. After a relist, and after a change for which `mirror` throws, it is rebuilt from the current
+ * objects.
  */
 export function mirrorCache(registry: Registry, mirror: Mirror): void {
   const { cache } = registry;

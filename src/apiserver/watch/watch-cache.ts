@@ -50,11 +50,11 @@ interface Waiter {
  * The cache lags behind the store. Call `waitUntilFresh` for a consistent read.
  *
  * Invariants
- *   W1 `#objects` is the state of the store at `revision`. The history holds every change in
- *   (`#evictedRevision`, `revision`] exactly once, in order.
- *   W2 A listener receives every change from its subscription until it is ended. A snapshot taken at
- *   subscription plus those changes equals the current state.
- *   W3 `revision` never decreases, except through a relist.
+ *   W1  `#objects` is the state of the store at `revision`. The history holds every change in
+ *       (`#evictedRevision`, `revision`] exactly once, in order.
+ *   W2  A listener receives every change from its subscription until it is ended. A snapshot taken at
+ *       subscription plus those changes equals the current state.
+ *   W3  `revision` never decreases, except through a relist.
  */
 export class WatchCache {
   /** Batches the writes to this resource's watchers. */
@@ -190,7 +190,10 @@ export class WatchCache {
     return fresh;
   }
 
-  /** Calls `visit` with each object. An object that cannot be decoded, or for which `visit` throws, is skipped. */
+  /**
+   * Calls `visit` with each object. An object that cannot be decoded, or for which `visit` throws, is
+   * skipped.
+   */
   visitAll(visit: (object: ApiObject) => void): void {
     for (const encoded of this.snapshot(this.#prefix).objects) {
       try {
