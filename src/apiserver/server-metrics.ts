@@ -131,10 +131,10 @@ export class ServerMetrics {
 
   /** Wraps an etcd client to record the latency of one resource's requests. */
   measured(etcd: EtcdClient, { group, resource }: Resource): EtcdClient {
-    const timed = async <T>(operation: string, answer: Promise<T>): Promise<T> => {
+    const timed = async <T>(operation: string, pending: Promise<T>): Promise<T> => {
       const startedAt = this.#clock.monotonicMillis();
       try {
-        return await answer;
+        return await pending;
       } finally {
         const seconds = (this.#clock.monotonicMillis() - startedAt) / 1000;
         this.#storeDurations.of(group, operation, resource).observe(seconds);

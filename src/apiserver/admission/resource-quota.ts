@@ -101,9 +101,9 @@ function withUsage(request: AdmissionRequest, quota: ApiObject, added: Totals): 
     .filter((one) => compareQuantities(next.get(one)!, hard.get(one)!) > 0)
     .toSorted();
   if (exceeded.length > 0) {
-    const shown = (amounts: Totals): string =>
+    const format = (amounts: Totals): string =>
       exceeded.map((one) => `${one}=${formatQuantity(amounts.get(one) ?? zero)}`).join(',');
-    const message = `exceeded quota: ${name}, requested: ${shown(added)}, used: ${shown(used)}, limited: ${shown(hard)}`;
+    const message = `exceeded quota: ${name}, requested: ${format(added)}, used: ${format(used)}, limited: ${format(hard)}`;
     throw forbiddenRequest(request, message);
   }
   return counted.length === 0 ? quota : withUsed(quota, next);

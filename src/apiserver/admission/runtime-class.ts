@@ -93,8 +93,8 @@ function scheduling(
   for (const [key, value] of Object.entries(selector)) {
     const own = nodeSelector[key];
     if (Object.hasOwn(nodeSelector, key) && own !== value) {
-      const why = `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${value}; pod.spec.nodeSelector[${key}] = ${own}`;
-      throw forbiddenRequest(request, why);
+      const message = `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${value}; pod.spec.nodeSelector[${key}] = ${own}`;
+      throw forbiddenRequest(request, message);
     }
   }
   const tolerations = where === undefined ? [] : mergeTolerations([...given, ...(where.tolerations ?? [])]);

@@ -120,8 +120,8 @@ export class Audit {
         stageTimestamp: formatMicroTime(this.#clock.wallMillis()),
       };
       const { annotations, ...rest } = event;
-      const said = { ...rest, stage, ...more, ...times, ...(annotations !== undefined && { annotations }) };
-      const line = stringifyJson(said);
+      const staged = { ...rest, stage, ...more, ...times, ...(annotations !== undefined && { annotations }) };
+      const line = stringifyJson(staged);
       this.#counters.events.add();
       this.#write(line);
       return this.#webhook?.write(line);
@@ -196,10 +196,10 @@ function bodyFields(request: HttpServerRequest, attributes: Attributes, decision
 
 /** Returns the source IPs, from the original client to the direct peer. Only the last one can be trusted. */
 function sourcesOf({ headers, remoteHost }: HttpServerRequest): readonly string[] {
-  const said = [...(headers['x-forwarded-for'] ?? '').split(','), headers['x-real-ip'] ?? ''].map((one) =>
+  const claimed = [...(headers['x-forwarded-for'] ?? '').split(','), headers['x-real-ip'] ?? ''].map((one) =>
     one.trim(),
   );
-  return [...new Set(said.filter((one) => one !== remoteHost && ipOf(one) !== undefined)), remoteHost];
+  return [...new Set(claimed.filter((one) => one !== remoteHost && ipOf(one) !== undefined)), remoteHost];
 }
 
 function after<T>(recorded: Promise<unknown> | undefined, value: T): T | Promise<T> {

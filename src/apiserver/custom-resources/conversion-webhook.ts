@@ -31,12 +31,12 @@ export function converterOf(platform: Platform, objects: CachedObjects, { webhoo
   return async (given, apiVersion) => {
     const { apiVersion: givenVersion, kind } = given[0]!;
     const subject = `conversion webhook for ${givenVersion}, Kind=${kind}`;
-    const answer = await sendReview(platform, objects, webhook, {
+    const result = await sendReview(platform, objects, webhook, {
       desiredAPIVersion: apiVersion,
       objects: given,
     });
-    if (!answer.ok) throw unclassified(`${subject} failed: ${answer.error}`);
-    const converted = answer.value;
+    if (!result.ok) throw unclassified(`${subject} failed: ${result.error}`);
+    const converted = result.value;
     if (converted.length !== given.length) {
       throw unclassified(`${subject} returned ${converted.length} objects, expected ${given.length}`);
     }

@@ -51,10 +51,10 @@ export class DiscoveryDocuments {
   }
 
   /** Caches only documents that exist, so the served resources bound the cache. */
-  #document(key: string, make: () => Json | undefined): Document | undefined {
+  #document(key: string, build: () => Json | undefined): Document | undefined {
     const known = this.#documents.get(key);
     if (known !== undefined) return known;
-    const value = make();
+    const value = build();
     if (value === undefined) return undefined;
     const document = new Document(value as JsonMap);
     this.#documents.set(key, document);

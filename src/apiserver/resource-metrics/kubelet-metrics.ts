@@ -76,10 +76,10 @@ function isComplete(point: PartialPoint): point is Point {
   return point.cpuSeconds !== undefined && point.memoryBytes !== undefined;
 }
 
-function entryOf<Value>(map: Map<string, Value>, key: string, make: () => Value): Value {
+function entryOf<Value>(map: Map<string, Value>, key: string, create: () => Value): Value {
   const known = map.get(key);
   if (known !== undefined) return known;
-  const made = make();
-  map.set(key, made);
-  return made;
+  const created = create();
+  map.set(key, created);
+  return created;
 }

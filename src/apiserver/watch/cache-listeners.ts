@@ -7,7 +7,7 @@ import type { CacheEvent } from './cache-event.ts';
 export interface CacheListener {
   changed(event: CacheEvent): void;
   /** Called last, when a relist has broken the history (`expired`) or the server stops. */
-  ended(why: 'expired' | 'stopped'): void;
+  ended(reason: 'expired' | 'stopped'): void;
 }
 
 interface Pinned {
@@ -91,22 +91,22 @@ export class CacheListeners {
     }
   }
 
-  #end(listener: CacheListener, why: 'expired' | 'stopped'): void {
+  #end(listener: CacheListener, reason: 'expired' | 'stopped'): void {
     try {
-      listener.ended(why);
+      listener.ended(reason);
     } catch (error) {
       this.#containment.contain('watch', error);
     }
   }
 
   /** Ends and removes all listeners. */
-  end(why: 'expired' | 'stopped'): void {
-    const everyone = [...this.#all];
+  end(reason: 'expired' | 'stopped'): void {
+    const listenersToEnd = [...this.#all];
     for (const { byValue } of this.#pinned.values()) {
-      for (const listeners of byValue.values()) everyone.push(...listeners);
+      for (const listeners of byValue.values()) listenersToEnd.push(...listeners);
     }
     this.#all.clear();
     this.#pinned.clear();
-    for (const listener of everyone) this.#end(listener, why);
+    for (const listener of listenersToEnd) this.#end(listener, reason);
   }
 }

@@ -20,8 +20,8 @@ export function mirrorCache(registry: Registry, mirror: Mirror): void {
   if (cache.ready) cache.visitAll((object) => mirror.changed(object, undefined));
   cache.subscribe({
     changed: ({ current, previous }) => mirror.changed(current?.object, previous?.object),
-    ended: (why) => {
-      if (why === 'expired') mirrorCache(registry, mirror);
+    ended: (reason) => {
+      if (reason === 'expired') mirrorCache(registry, mirror);
     },
   });
 }

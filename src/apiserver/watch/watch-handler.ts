@@ -106,8 +106,8 @@ export async function startWatch(
         const visible = seen(event);
         if (visible !== undefined) watcher.push(visible);
       },
-      ended: (why) =>
-        watcher.end(why === 'expired' ? tooOld(startRevision, cache.oldestRevision) : undefined),
+      ended: (reason) =>
+        watcher.end(reason === 'expired' ? tooOld(startRevision, cache.oldestRevision) : undefined),
     },
     pin,
   );

@@ -8,24 +8,24 @@ import type { Attributes, Authorizer } from '../../authorization/authorizer.ts';
 /** Resolves the authorizer checks of CEL expressions. Each check has a high CEL cost, so there are few. */
 export class AccessChecks {
   readonly #user: User;
-  readonly #answers: DeferredLookups<AccessRequest, AccessDecision>;
+  readonly #lookups: DeferredLookups<AccessRequest, AccessDecision>;
 
   /** `user` is the user who made the request. */
   constructor(authorizer: Authorizer, user: User) {
     this.#user = user;
-    this.#answers = new DeferredLookups(async (question) => {
-      const { decision, reason } = await authorizer.authorize(this.#attributesOf(question));
+    this.#lookups = new DeferredLookups(async (check) => {
+      const { decision, reason } = await authorizer.authorize(this.#attributesOf(check));
       return { isAllowed: decision === 'allow', reason };
     });
   }
 
-  get ask(): Authorize {
-    return this.#answers.lookUp;
+  get authorize(): Authorize {
+    return this.#lookups.lookUp;
   }
 
   /** Returns the result of `evaluate` once all of its checks are resolved. */
   settled<T>(evaluate: () => T): Promise<T> {
-    return this.#answers.settled(evaluate);
+    return this.#lookups.settled(evaluate);
   }
 
   #attributesOf({ serviceAccount, verb, of }: AccessRequest): Attributes {

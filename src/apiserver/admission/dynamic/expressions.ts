@@ -49,7 +49,7 @@ const outOfBudget =
 
 /** The inputs of expressions, apart from the request. */
 interface Inputs {
-  readonly verdicts: AccessChecks;
+  readonly accessChecks: AccessChecks;
   readonly params?: ApiObject | undefined;
   readonly namespace?: ApiObject | undefined;
   /** Named expressions that others may use as `variables.NAME`. */
@@ -78,7 +78,7 @@ export class Expressions {
       params: valueOfJson(inputs.params ?? null),
       namespaceObject: valueOfJson(inputs.namespace ?? null),
       variables: new Variables(definitions, (source) => this.run(source)),
-      authorizer: new AccessAuthorizer(inputs.verdicts.ask, {
+      authorizer: new AccessAuthorizer(inputs.accessChecks.authorize, {
         group: request.resource.group,
         resource: request.resource.resource,
         subresource: request.subresource,
@@ -97,7 +97,7 @@ export class Expressions {
 
   /** Calls `evaluate` repeatedly until all of its authorizer checks are resolved, and returns its result. */
   settled<T>(evaluate: () => T): Promise<T> {
-    return this.#inputs.verdicts.settled(() => {
+    return this.#inputs.accessChecks.settled(() => {
       // Evaluation restarts after each authorizer check.
       this.#budget = budgetMax;
       return evaluate();

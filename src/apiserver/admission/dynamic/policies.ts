@@ -41,7 +41,7 @@ export async function* boundPolicies(
   const policies = await objects.list(policyKinds[kind]);
   const bindings = await objects.list(registrationResource(`${kind}admissionpolicybindings`));
   const namespace = await namespaceOf(objects, request);
-  const verdicts = new AccessChecks(context.authorization, request.user);
+  const accessChecks = new AccessChecks(context.authorization, request.user);
   for (const policy of policies) {
     const spec = specOf(policy);
     const own = bindings.filter((binding) => specOf(binding)['policyName'] === policy.metadata.name);
@@ -66,7 +66,7 @@ export async function* boundPolicies(
         continue;
       }
       for (const params of all.value) {
-        const others = { params, namespace, verdicts, variables: spec['variables'] };
+        const others = { params, namespace, accessChecks, variables: spec['variables'] };
         yield {
           ...bound,
           id: `${id}/${params?.metadata.uid ?? ''}`,

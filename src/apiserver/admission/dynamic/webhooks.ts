@@ -119,39 +119,39 @@ async function webhooksOf(
  */
 async function invokeWebhook<R extends AdmissionRequest>(
   context: AdmissionContext,
-  asked: R,
+  original: R,
   webhook: JsonMap,
   auditKey: string,
 ): Promise<{ readonly request: R; readonly response: JsonMap } | undefined> {
   const name = textOf(webhook['name']);
   // A webhook without rules matches nothing.
-  const version = await matchedVersion(context, asked, { rules: [], ...webhook });
+  const version = await matchedVersion(context, original, { rules: [], ...webhook });
   if (version === undefined) return undefined;
   const failsOpen = webhook['failurePolicy'] === 'Ignore';
-  const verdicts = new AccessChecks(context.authorization, asked.user);
+  const accessChecks = new AccessChecks(context.authorization, original.user);
   // Match conditions see the request in its original version.
-  const expressions = new Expressions(webhook, asked, { verdicts });
+  const expressions = new Expressions(webhook, original, { accessChecks });
   const isMet = await expressions.settled(() => expressions.matchesConditions(webhook['matchConditions']));
   if (!isMet.ok) {
     if (failsOpen) return undefined;
-    throw forbidden(asked.resource, asked.name, isMet.error);
+    throw forbidden(original.resource, original.name, isMet.error);
   }
   if (!isMet.value) return undefined;
-  if (asked.dryRun && !['None', 'NoneOnDryRun'].includes(textOf(webhook['sideEffects']))) {
+  if (original.dryRun && !['None', 'NoneOnDryRun'].includes(textOf(webhook['sideEffects']))) {
     throw badRequest(`admission webhook "${name}" does not support dry run`);
   }
-  const request = await inVersion(context, asked, version);
+  const request = await inVersion(context, original, version);
   const response = await callWebhook(context, request, webhook);
   if (!response.ok) {
     context.platform.logger.warn('failed to call admission webhook', { name, error: response.error });
     if (!failsOpen) throw webhookFailure(name, response.error);
-    asked.annotate(`failed-open.${auditKey}`, name);
+    original.annotate(`failed-open.${auditKey}`, name);
     return undefined;
   }
   for (const [key, value] of Object.entries(mapOf(response.value['auditAnnotations']))) {
-    asked.annotate(`${name}/${key}`, textOf(value));
+    original.annotate(`${name}/${key}`, textOf(value));
   }
-  for (const warning of warningsIn(response.value)) asked.warn(warning);
+  for (const warning of warningsIn(response.value)) original.warn(warning);
   if (response.value['allowed'] !== true) throw webhookDenial(name, response.value);
   return { request, response: response.value };
 }
