@@ -24,13 +24,13 @@ export const quietLogger: Logger = {
 export const osPlatform = (): Platform =>
   createOsPlatform({ hostname: 'm0', logger: quietLogger, plainLinks: true });
 
-/** A member alone behind a port: one of this checkout's sources, in this process, or a real etcd. */
+/** A single-member cluster on a local port: either drydock in this process, or a real etcd. */
 export interface ServedMember {
   readonly address: Address;
   stop(): Promise<void>;
-  /** Again, with the same data at the same port. */
+  /** Restarts the member with the same data and port. */
   start(): Promise<void>;
-  /** Stops it and removes its data. */
+  /** Stops the member and removes its data. */
   close(): Promise<void>;
 }
 

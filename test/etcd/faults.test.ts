@@ -4,11 +4,11 @@ import { isThorough } from '../thorough.ts';
 import { expectSeedsToPass, seedsOf } from './fault-harness.ts';
 import { FaultRun } from './faults.ts';
 
-/** How many seeds; a soak asks for more with SEEDS=500, and goes on from another with FIRST_SEED. */
+/** The number of seeds. For a soak run, set SEEDS=500, and FIRST_SEED to start at another seed. */
 const count = Number(process.env['SEEDS'] ?? (isThorough ? 10 : 3));
 /**
- * Seeds that find old bugs when they are put back: what an unfinished fsync leaves in the page cache (29, 40, 46),
- * and leases that an old leader ends (109, 183, 240).
+ * Seeds that detect specific bugs: trusting what an unfinished fsync left in the page cache (29, 40, 46), and
+ * a deposed leader revoking leases (109, 183, 240).
  */
 const regressionSeeds: readonly number[] = [29, 40, 46, 109, 183, 240];
 

@@ -40,22 +40,22 @@ const faultKinds = [
 type FaultKind = (typeof faultKinds)[number];
 
 /**
- * A store of three members, clients and a nemesis: one seed, one history. Snapshots, releases of the log and
- * elections happen all the time, because everything that puts them off is tiny.
+ * One seeded run with three members, clients and a nemesis. The thresholds are tiny, so that snapshots, log
+ * truncations and elections happen constantly.
  */
 export class FaultRun {
   readonly cluster: StoreCluster;
   readonly #bus: ObservationBus;
   readonly #random: RandomStream;
   readonly #faults: RandomStream;
-  /** What clients that wait for a host's answer are told when it dies. */
+  /** The callbacks that fail each host's pending calls when the host goes down. */
   readonly #lost = new Map<Host, Set<() => void>>();
   readonly #violations = new Violations();
   readonly #leases: LeaseChecker;
   readonly faultLog: string[] = [];
   #stopped = false;
   #running = 0;
-  /** How often the run came to what it is about: a soak that never gets there proves nothing. */
+  /** How often the run reached each situation of interest. */
   readonly coverage = {
     acknowledged: 0,
     renewals: 0,
@@ -94,7 +94,10 @@ export class FaultRun {
     this.#faults = this.cluster.world.random.stream('nemesis');
   }
 
-  /** Faults for so long, then none, and the verdict. @throws when a promise was broken */
+  /**
+   * Injects faults for `forMillis`, clears them, and runs the final checks. @throws if a guarantee was
+   * violated
+   */
   async run(forMillis: number): Promise<void> {
     const { cluster } = this;
     const { world } = cluster;
@@ -102,21 +105,23 @@ export class FaultRun {
     for (let i = 0; i < 2; i++) this.#go(() => this.#watcher(`watch-${i}`));
     this.#go(() => this.#leaseHolder());
     await cluster.until('a first leader', () => cluster.leader() !== undefined, 10_000);
-    // Swarm: some runs know few kinds of faults, so that others do not hide what those bring about; some are hasty.
+    // Swarm testing: each run uses a subset of the faults, so that some do not mask others, and its own fault
+    // rate.
     const kinds = faultKinds.filter(() => this.#faults.chance(0.7));
     const pauseMillisMax = this.#faults.pick([120, 500, 1000]);
     const end = world.now + forMillis;
     while (world.now < end) {
       this.#strike(this.#faults.pick(kinds.length === 0 ? faultKinds : kinds));
       if (this.#faults.chance(0.25)) this.#revive();
-      // Without times of peace nothing would get far enough to be broken.
+      // Without fault-free periods, the cluster would never make enough progress to expose a bug.
       if (this.#faults.chance(0.15)) this.#healAll();
       await this.#pass(this.#faults.between(5, pauseMillisMax));
     }
     this.#healAll();
     const whole = (): boolean =>
       cluster.leader() !== undefined && cluster.hosts.every((host) => cluster.member(host) !== undefined);
-    // Who met a full disk before it was mended may only find out with its next write, and ends then.
+    // A member that hit a full disk may notice only at its next write, after the fault was cleared, and stop
+    // then.
     for (const until = world.now + 15_000; !whole() && world.now < until;) {
       await this.#pass(500);
       for (const host of cluster.hosts) this.#up(host);
@@ -129,7 +134,7 @@ export class FaultRun {
     const started = world.now;
     await cluster.put(leader, `${keyPrefix}last`, 'last');
     if (world.now - started > 5000) this.#violations.add('a write took more than 5 s after all was healed');
-    // Ten election timeouts: a snapshot lost on the way is sent again only then.
+    // Allows ten election timeouts, because a lost snapshot is resent only after that.
     await cluster.until('all members hold the same', () => this.#agree(), 10_000);
     this.#violations.finish(this.#bus);
   }
@@ -210,7 +215,8 @@ export class FaultRun {
     if (how === 'crash') host.crash();
     else host.kill();
     this.#tellLost(host);
-    // Mostly at once: what a quick restart finds in the page cache is not what a slow one finds on the platter.
+    // Often restarts immediately, because a quick restart reads the page cache, which may differ from the
+    // disk.
     if (this.#faults.chance(0.5)) this.#up(host);
   }
 
@@ -260,7 +266,7 @@ export class FaultRun {
     return new Promise((resolve) => this.cluster.world.schedule(millis, 'client sleeps', () => resolve()));
   }
 
-  /** A client of a member that is up now. */
+  /** Returns a client of a member that is currently up. */
   async #connect(): Promise<{ readonly host: Host; readonly etcd: LocalEtcdClient }> {
     for (;;) {
       const host = this.cluster.hosts[this.#random.integer(3)]!;
@@ -269,7 +275,7 @@ export class FaultRun {
     }
   }
 
-  /** The answer, or `lost` when the host dies before it comes. */
+  /** Resolves with the call's result, or with `lost` if the host goes down first. */
   #answer<T>(host: Host, call: Promise<T>): Promise<T | 'lost'> {
     const waiting = this.#lost.get(host) ?? new Set();
     this.#lost.set(host, waiting);
@@ -290,7 +296,7 @@ export class FaultRun {
       const { host, etcd } = await this.#connect();
       const operation = randomOperation(random, `${name}-${++values}`, seen);
       if (operation === 'compact') {
-        // Not in the judges' model: forgets what only old reads could ask for.
+        // The checkers do not model compaction, because it affects only reads of old revisions.
         const target = this.cluster.member(host)!.store.revision - random.integer(30);
         if (target > 0) await this.#attempt(host, etcd.compact(target));
         continue;
@@ -305,7 +311,7 @@ export class FaultRun {
     }
   }
 
-  /** undefined: nobody knows what came of it, or it was refused. */
+  /** Resolves with the call's result, or undefined if it was rejected or its outcome is unknown. */
   async #attempt<T>(host: Host, call: Promise<T>): Promise<T | undefined> {
     try {
       const answer = await this.#answer(host, call);
@@ -316,7 +322,7 @@ export class FaultRun {
     }
   }
 
-  /** Watches everything, and goes on at another member where a watch ends or is given up. */
+  /** Watches all keys. When a watch ends or is abandoned, resumes it on a random member. */
   async #watcher(name: string): Promise<void> {
     const range = { key: keyPrefix, rangeEnd: prefixEnd(keyPrefix) };
     let last: number | undefined;
@@ -378,7 +384,7 @@ export class FaultRun {
     }
   }
 
-  /** Holds one lease after the other, renews it, and now and then lets it run out. */
+  /** Grants one lease after another, renews each for a while, and lets it expire. */
   async #leaseHolder(): Promise<void> {
     while (!this.#stopped) {
       const first = await this.#connect();

@@ -18,7 +18,7 @@ import { enableAuth } from './served-cluster.ts';
 const platform = osPlatform();
 const bytes = encodeUtf8;
 
-/** The two ends of a link within this thread. */
+/** Returns a client that reaches `served` over an in-thread link. */
 function linkTo(served: EtcdClient): LinkEtcdClient {
   let server: LinkEvents | undefined;
   const link = (other: () => LinkEvents | undefined): Link => ({
@@ -136,7 +136,7 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
       expect([600, 'unavailable']).toContain(
         await renewal.then((value) => (value as { code?: string }).code ?? value),
       );
-      // Written by another client, before this one has found its way back.
+      // Another client writes before this one has reconnected.
       const other = connect();
       for (let j = i; j < i + 5; j++) await other.put({ key: 'back/a', value: bytes(String(j)) });
       await eventually('all of them', () => log.events.length >= i + 5);
@@ -167,11 +167,11 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
     expect(after.calls).toEqual(['closed']);
   });
 
-  // Last: from here on the member knows users.
+  // This test must be last, because it enables auth.
   it('calls as a user, with another token when one is no good any more', async () => {
     const credentials = { username: 'root', password: 'secret' };
     const before = connect({ credentials });
-    // Not needed yet, and not refused.
+    // Credentials are ignored while auth is disabled.
     await before.put({ key: 'user/a', value: bytes('1') });
     const early = await WatchLog.established(before, { key: 'user/a' });
     await enableAuth(platform, member.address, credentials);
@@ -195,7 +195,7 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
     const etcd = connect({ credentials });
     const log = await WatchLog.established(etcd, { key: 'user/a' });
     const { id } = await etcd.leaseGrant(60);
-    // Simple tokens live in memory.
+    // A restart invalidates simple tokens, which are held in memory.
     await member.stop();
     await member.start();
     const calls = await Promise.all([

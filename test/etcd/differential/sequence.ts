@@ -3,9 +3,10 @@ import type { Step } from './step.ts';
 import type { Fields, Value } from './wire.ts';
 
 /**
- * Random sequences of data: few keys and few leases, so that commands meet; every edge of the facts about etcd's API now and
- * then. What times out or ends a server is left to the scripts; a compaction of just the revision that deletes a key and puts it
- * again ends etcd, and may come about once in thousands of sequences.
+ * Random sequences of data operations. They use few keys and leases, so that operations interact, and
+ * occasionally hit each edge case of etcd's API. Timeouts and requests that crash a server are left to the
+ * scripts. One exception occurs about once in thousands of sequences: compacting at a revision that deletes
+ * and puts the same key crashes etcd.
  */
 
 const keys = ['a', 'a\0', 'ab', 'b', 'c', 'c/1', 'c/2', '\0', '\xff', '\xff\xff', 'b\xe4\xb6'];
@@ -14,7 +15,7 @@ const values = ['', 'x', 'y', 'zz', '\0\xff'];
 export const leases = [11, 12, 13, 14];
 const newestLease = 2n ** 63n - 1n;
 
-/** The sequence of a seed: `length` steps and the comparisons of streams in between. */
+/** Generates the sequence for a seed: `length` steps, with comparisons of the streams in between. */
 export function dataSequence(seed: number, length: number): Step[] {
   const choices = new Choices(seed);
   const steps: Step[] = [];
@@ -53,7 +54,7 @@ const maintenance: readonly Step[] = [
   { call: 'Auth.AuthStatus' },
 ];
 
-/** Progress is told only when every watcher has caught up, which a server may take a tenth of a second for. */
+/** Requests progress after a pause, because every watcher must be synced, which can take a server 100 ms. */
 function progress(stream: string): Step[] {
   return [
     { settle: true, quietMillis: 350 },
@@ -101,7 +102,10 @@ export function deleteRequest(choices: Choices): Fields {
   return { ...span(choices), ...(choices.chance(0.4) && { prev_kv: true }) };
 }
 
-/** etcd dies of a put that is to keep what the same transaction has deleted before, which it does not notice with these ends. */
+/**
+ * Removes `ignore_*` from a transaction that has an unbounded delete. etcd does not detect that overlap, and
+ * crashes on a put that keeps the value or lease of a key that the transaction has deleted.
+ */
 export function survivable(txn: Fields): Fields {
   return deletesWithoutEnd(txn) ? (withoutIgnoring(txn) as Fields) : txn;
 }
@@ -161,12 +165,12 @@ function compareRequest(choices: Choices): Fields {
     result: choices.below(4),
     target,
     ...span(choices),
-    // Now and then the operand belongs to another target, or there is none.
+    // Occasionally the operand belongs to another target, or is missing.
     ...(choices.chance(0.93) && operands[choices.chance(0.96) ? target : choices.below(5)]),
   };
 }
 
-/** Near the newest revision: read by whom the sequence is played. */
+/** Returns a revision near the current one, which is resolved when the sequence runs. */
 function revision(choices: Choices): Fields | number {
   return choices.weighted<Fields | number>([
     [10, () => ({ ref: 'revision', plus: -choices.below(8) })],
@@ -176,13 +180,16 @@ function revision(choices: Choices): Fields | number {
   ]);
 }
 
-/** Not before 0: 3.5 gives such a watch an id before it refuses it, and loses other watches' events (etcd#20709). */
+/**
+ * Never negative, because 3.5 assigns such a watch an ID before rejecting it, and loses other watches' events
+ * (etcd#20709).
+ */
 function startRevision(choices: Choices): Fields | number {
   const start = revision(choices);
   return typeof start === 'number' ? Math.max(0, start) : { ...start, least: 0 };
 }
 
-/** What it has hashed is remembered when it is complete. */
+/** Waits for the compaction to finish, because its hash is recorded only then. */
 function compaction(choices: Choices): Step[] {
   const physical = choices.chance(0.6);
   const call: Step = {
@@ -196,7 +203,10 @@ function leaseId(choices: Choices): number | bigint {
   return choices.chance(0.85) ? choices.one(leases) : choices.one([99, -1, newestLease]);
 }
 
-/** They are listed by when they end: after a restart all begin anew together, and etcd lists them in any order. */
+/**
+ * Skips listing after a restart. Leases are listed by expiry, and etcd's order is arbitrary once all have
+ * been reset together.
+ */
 function lease(choices: Choices, restarted: boolean): Step[] {
   const id = leaseId(choices);
   return choices.weighted<Step[]>([

@@ -7,7 +7,7 @@ import { Pair } from './pair.ts';
 import { dataSequence } from './sequence.ts';
 
 const length = 120;
-/** DRYDOCK_DIFFERENTIAL_SEEDS=FIRST-LAST plays others, or one of them again. */
+/** Set DRYDOCK_DIFFERENTIAL_SEEDS=FIRST-LAST to run other seeds, or to repeat one. */
 const [first = 1, last = first] = (process.env['DRYDOCK_DIFFERENTIAL_SEEDS'] ?? (isThorough ? '1-4' : '1-2'))
   .split('-')
   .map(Number);

@@ -9,7 +9,7 @@ import { methodOf } from './schema.ts';
 import type { HttpStep, Metadata as PlainMetadata, UnaryStep } from './step.ts';
 import { bytesOf, decode, encode, type Fields, type Value } from './wire.ts';
 
-/** An answer before anything is masked. */
+/** A response before masking. */
 export type Answer =
   | { readonly ok: Fields; readonly type: string }
   | { readonly code: number; readonly message: string }
@@ -19,7 +19,7 @@ export interface StreamLog {
   readonly type: string;
   readonly method: string;
   readonly messages: Fields[];
-  /** Requests that are sure to be answered, and are not yet. */
+  /** The number of outstanding requests that are guaranteed a response. */
   awaited: number;
   ended?: { readonly code: number; readonly message: string };
 }
@@ -31,7 +31,7 @@ interface OpenStream {
 }
 
 const identity = (bytes: Buffer): Buffer => bytes;
-/** How bytes travel and when: everyone's own business. */
+/** Transport-level headers, which are not compared. */
 const headersApart: ReadonlySet<string> = new Set([
   'date',
   'content-length',
@@ -43,7 +43,7 @@ const headersApart: ReadonlySet<string> = new Set([
 const unaryMillisMax = 15_000;
 const keepAlive = 'Lease.LeaseKeepAlive';
 
-/** One server under comparison, the connections to it, and the values that only it knows. */
+/** One of the two servers being compared, its connections, and the values that it chose itself. */
 export class Side {
   readonly process: EtcdProcess;
   readonly bindings = new Map<string, Value>();
@@ -61,7 +61,7 @@ export class Side {
     return new Side(await EtcdProcess.start(options));
   }
 
-  /** What every stream has brought, by name. */
+  /** The messages that each stream has received, by stream name. */
   get streams(): ReadonlyMap<string, StreamLog> {
     return new Map([...this.#streams].map(([name, { log }]) => [name, log]));
   }
@@ -173,12 +173,12 @@ export class Side {
     });
   }
 
-  /** Whether every stream has answered what it is sure to answer. */
+  /** Whether every stream has received the responses that it is guaranteed. */
   get answered(): boolean {
     return [...this.#streams.values()].every(({ log }) => log.awaited <= 0 || log.ended !== undefined);
   }
 
-  /** What streams have brought so far is not compared any more. */
+  /** Excludes the messages received so far from later comparisons. */
   forgetMessages(): void {
     for (const { log } of this.#streams.values()) {
       log.messages.length = 0;
@@ -186,7 +186,7 @@ export class Side {
     }
   }
 
-  /** A new cluster decides on its version a moment after it serves. */
+  /** Waits for the cluster version, which a new cluster decides shortly after it starts serving. */
   async clusterVersionDecided(): Promise<void> {
     for (let attempt = 0; attempt < 50; attempt++) {
       const answer = await this.http({ http: 'GET', path: '/version' });
@@ -255,7 +255,7 @@ function connect(endpoint: string): Client {
     'grpc.max_receive_message_length': -1,
     'grpc.max_send_message_length': -1,
     'grpc.use_local_subchannel_pool': 1,
-    // A call of this suite is made once: what a server does with it is what is compared.
+    // Disables retries, so that each call reaches the server exactly once.
     'grpc.enable_retries': 0,
   });
 }

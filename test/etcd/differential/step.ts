@@ -1,52 +1,59 @@
 import type { Fields } from './wire.ts';
 
 /**
- * What a sequence is made of: plain data, the same for both servers, so that it can be printed, kept and played again.
+ * One step of a sequence. Steps are plain data and the same for both servers, so they can be printed, stored
+ * and replayed.
  *
- * A `{ ref: 'name', plus: n }` in a request stands for a value that each server gave by itself: what `bind` took out of an
- * earlier answer, or `revision`, the newest revision that any answer has shown. With `least` it is no less than that.
+ * In a request, `{ ref: 'name', plus: n }` stands for a value that each server chose itself: one that `bind`
+ * took from an earlier response, or `revision`, the highest revision seen so far. `least` sets a lower bound.
  */
 export type Step =
   | UnaryStep
   /** Waits for a call that was started with `background`. */
   | { readonly join: string }
   | { readonly open: string; readonly method: string; readonly as?: string; readonly metadata?: Metadata }
-  /** Server-streaming calls take their one request in `open`'s place: they are opened, sent and half-closed. */
+  /**
+   * Sends a request on a stream. A server-streaming call is opened, sent its one request, and half-closed.
+   */
   | { readonly send: string; readonly request: Fields; readonly raw?: string }
   | { readonly halfClose: string }
   | { readonly cancel: string }
-  /** Compares what all streams have brought so far, once both servers have been quiet for `quietMillis`. */
+  /** Compares the messages of all streams so far, once both servers have been quiet for `quietMillis`. */
   | { readonly settle: true; readonly quietMillis?: number }
   | HttpStep
   | { readonly sleepMillis: number }
-  /** Kills both servers and starts them again on their data. */
+  /** Kills both servers and restarts them with their data. */
   | { readonly restart: 'SIGTERM' | 'SIGKILL' };
 
 export type Metadata = Readonly<Record<string, string>>;
 
 export interface UnaryStep {
-  /** `KV.Put`; a path beginning with `/` is called as it is, with `raw`. */
+  /**
+   * A method such as `KV.Put`. A path that starts with `/` is called literally, with `raw` as its request.
+   */
   readonly call: string;
   readonly request?: Fields;
-  /** Bytes after the request's own, or instead of it: unknown fields, damage. */
+  /**
+   * Bytes to append to the encoded request, or to send instead of it, such as unknown fields or corrupt data.
+   */
   readonly raw?: string;
-  /** The user whose token goes along, from an `Auth.Authenticate` with `login`. */
+  /** The user whose token is sent. The token comes from an earlier `Auth.Authenticate` step with `login`. */
   readonly as?: string;
   readonly login?: string;
   readonly metadata?: Metadata;
   readonly timeoutMillis?: number;
   readonly background?: string;
-  /** Name → path into the answer, such as `{ lease: 'ID', first: 'members.0.ID' }`. */
+  /** Binds names to paths in the response, such as `{ lease: 'ID', first: 'members.0.ID' }`. */
   readonly bind?: Readonly<Record<string, string>>;
 }
 
 export interface HttpStep {
   readonly http: 'GET' | 'POST' | 'PUT' | 'DELETE' | 'OPTIONS';
   readonly path: string;
-  /** Text as it is, or data for JSON. */
+  /** A string to send literally, or data to send as JSON. */
   readonly body?: unknown;
   readonly as?: string;
   readonly headers?: Metadata;
-  /** Of a streamed answer: this many lines, then the connection is closed. */
+  /** The number of lines of a streamed response to read before closing the connection. */
   readonly lines?: number;
 }

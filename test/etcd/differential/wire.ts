@@ -1,13 +1,19 @@
 import { must } from '../../../src/base/assert.ts';
 import { messages, type Field } from './schema.ts';
 
-/** A message as plain data. Bytes are byte strings; 64-bit numbers beyond 2^53 are bigints; absent is absent. */
+/**
+ * A message as plain data. Bytes are byte strings, 64-bit numbers beyond 2^53 are bigints, and unset fields
+ * are absent.
+ */
 export interface Fields {
   readonly [name: string]: Value | undefined;
 }
 export type Value = number | bigint | boolean | string | Uint8Array | Fields | readonly Value[];
 
-/** Encodes what is there, zeros too when they are given. A Uint8Array may stand for any bytes, string or message field. */
+/**
+ * Encodes every given field, including zeros. A Uint8Array may be given for any bytes, string or message
+ * field.
+ */
 export function encode(type: string, value: Fields): Buffer {
   const fields = must(messages.get(type), `no message ${type}`);
   const parts: Uint8Array[] = [];
@@ -23,7 +29,7 @@ export function encode(type: string, value: Fields): Buffer {
   return Buffer.concat(parts);
 }
 
-/** Decodes everything: a field that the tables do not know becomes `?NUMBER`, so that nothing goes uncompared. */
+/** Decodes a message. An unknown field becomes `?NUMBER`, so that it is still compared. */
 export function decode(type: string, bytes: Uint8Array): Fields {
   const fields = must(messages.get(type), `no message ${type}`);
   const found: Record<string, Value> = {};
@@ -52,13 +58,13 @@ export function decode(type: string, bytes: Uint8Array): Fields {
     }
     if (!field.repeated) found[field.name] = decodeValue(field, raw);
     else {
-      // Numbers that repeat are packed, unless the sender is old-fashioned.
+      // Repeated numbers are normally packed, but older encoders send them one by one.
       const list = (found[field.name] ??= []) as Value[];
       if (typeof raw === 'bigint' || !isNumeric(field)) list.push(decodeValue(field, raw));
       else throw new Error(`${type}.${field.name} is packed: teach decode to read it`);
     }
   }
-  // A zero that is written out says the same as one that is not.
+  // An explicit zero is equivalent to an absent field.
   for (const field of fields) {
     const value = found[field.name];
     if (value === 0 || value === '' || value === false) delete found[field.name];
@@ -66,7 +72,7 @@ export function decode(type: string, bytes: Uint8Array): Fields {
   return found;
 }
 
-/** A byte string's bytes, and back. */
+/** Convert between byte strings and bytes. */
 export const bytesOf = (text: string): Buffer => Buffer.from(text, 'latin1');
 export const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
 

@@ -36,7 +36,7 @@ describe('compaction by revision', () => {
     expect(compacted).toEqual([]);
     await clock.advance(minute);
     expect(compacted).toEqual([{ atMinute: 10, revision: 250 }]);
-    // Nothing was written: nothing is compacted twice.
+    // Without new writes, there is no second compaction.
     await clock.advance(20 * minute);
     expect(compacted).toHaveLength(1);
     compactor.stop();
@@ -79,7 +79,7 @@ describe('compaction by time', () => {
         const retentionMillis = retentionMinutes * minute;
         const { clock, world, compacted } = setUp({ mode: 'periodic', retentionMillis });
         const checkMillis = Math.min(retentionMillis, hour) / 10;
-        /** The newest revision at each check, and the answer expected of it. */
+        /** The current revision at each check. */
         const seen: number[] = [];
         let target = 0;
         for (const { writes, leading } of all) {

@@ -14,7 +14,7 @@ import { StoreCluster } from '../store-cluster.ts';
 
 const names = ['a', 'b', 'c'];
 
-/** A disk that has changed one value behind the member's back. */
+/** Backends that silently corrupt one value. */
 class TamperedBackends implements Backends {
   readonly #platform: Platform;
 
@@ -24,7 +24,7 @@ class TamperedBackends implements Backends {
 
   async open(directory: string): Promise<Backend> {
     const backend = await new JournalBackends(this.#platform).open(directory);
-    // In place: a backend takes no record of the past.
+    // Modifies the record in place, because a backend does not accept a put at a past revision.
     const record = must(backend.get(2, 0));
     const { value } = decodeKeyValue(record, 2);
     const at = record.findIndex((_, i) => value.every((byte, j) => record[i + j] === byte));
@@ -38,7 +38,7 @@ interface Reborn {
   readonly refusal: () => Error | undefined;
 }
 
-/** Starts a host's member again on its own data, with these options and whatever `backends` makes of the data. */
+/** Restarts a host's member on its own data, with the given options and backends. */
 function rebirth(
   host: Host,
   backends: (platform: Platform) => Backends,
@@ -68,7 +68,7 @@ function rebirth(
 const tampered = (platform: Platform): Backends => new TamperedBackends(platform);
 const sound = (platform: Platform): Backends => new JournalBackends(platform);
 
-/** A cluster with some history that all have, and a follower of it that is down. */
+/** Returns a cluster whose members all have the same history, with one follower down. */
 async function clusterWithOneDown(
   seed: number,
   options: Partial<MemberOptions> = {},
@@ -94,7 +94,8 @@ describe('the check of a member before it serves', () => {
       /^DataDirectoryError: \/data differs from [abc] at revision 6 \(hash \d+ here, \d+ there\): replace this member: .*--initial-corrupt-check=false$/,
     );
     expect(again.member()).toBeUndefined();
-    // What it held is let go: it can be started once more, and the others have gone on.
+    // The failed start released its resources, so the member can start again. The others have continued
+    // meanwhile.
     down.kill();
     await cluster.put(leader, 'k', 'others');
     const unchecked = rebirth(down, sound, { initialCorruptCheck: false });
@@ -134,7 +135,8 @@ describe('the check of a member before it serves', () => {
     await cluster.settle('compact', () =>
       must(cluster.member(leader)).propose({ type: 'compact', revision: 5 }),
     );
-    // Raft brings the compaction at once when the member is back: what it hashed before is not compared with what is left.
+    // The member receives the compaction as soon as it is back. Its earlier hash must not be compared with
+    // compacted data.
     const again = rebirth(down, sound);
     await cluster.until('a start', () => again.member() !== undefined || again.refusal() !== undefined);
     expect(again.refusal()).toBeUndefined();
@@ -154,7 +156,7 @@ describe('the check of members that serve', () => {
     expect(refusal).toBeInstanceOf(EtcdError);
     expect(refusal).toMatchObject({ code: 'data-loss', message: 'etcdserver: corrupt cluster' });
 
-    // The wrong one is taken away, and the alarm disarmed.
+    // Removes the corrupt member and disarms the alarm.
     down.kill();
     const { memberId } = must(leading.alarms()[0]);
     await cluster.settle('disarm', () =>

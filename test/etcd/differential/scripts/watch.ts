@@ -12,7 +12,7 @@ export const watches: readonly Step[] = [
   { send: 'w', request: {} },
   { send: 'w', request: { progress_request: {} } },
   settleLong,
-  // Bounds of every kind.
+  // Every kind of range bound.
   create({}),
   create({ key: 'a' }),
   create({ key: 'a', range_end: 'a' }),
@@ -22,7 +22,7 @@ export const watches: readonly Step[] = [
   create({ range_end: 'b' }),
   create({ key: 'a', range_end: 'c' }),
   settle,
-  // Ids: the server's, the client's, one that is taken, ones at the edges.
+  // Watch IDs: chosen by the server, chosen by the client, duplicate, and extreme.
   create({ key: 'a', watch_id: 100 }),
   create({ key: 'a', watch_id: 100 }),
   settle,
@@ -42,7 +42,7 @@ export const watches: readonly Step[] = [
     send: 'w',
     request: { cancel_request: { watch_id } },
   })),
-  // A server that stalls here must have ended them all before the next change.
+  // Waits, so that even a slow server has cancelled them all before the next change.
   settleLong,
   put('a', '2'),
   settleLong,
@@ -53,7 +53,7 @@ export const watches: readonly Step[] = [
   settleLong,
   { cancel: 'before time' },
   settle,
-  // Start revisions, with and without what was there before, and filters.
+  // Start revisions, with `prev_kv` and with filters.
   { open: 'v', method: 'Watch.Watch' },
   ...[0, 1, 2, 3, 4, 5, 6, 7, 100].flatMap((start_revision) => [
     create({ ...all, start_revision, prev_kv: true }, 'v'),
@@ -76,7 +76,7 @@ export const watches: readonly Step[] = [
   },
   { call: 'KV.DeleteRange', request: all },
   settleLong,
-  // The previous value is left out where it is compacted.
+  // The previous value is omitted if it has been compacted.
   put('p', '1'),
   put('p', '2'),
   put('p', '3'),
@@ -92,7 +92,7 @@ export const watches: readonly Step[] = [
   put('p', '6'),
   put('p', '7'),
   settleLong,
-  // Half-closed, the stream goes on; cancelled, it is gone.
+  // A half-closed stream keeps delivering, and a cancelled one ends.
   { open: 'half', method: 'Watch.Watch' },
   create({ key: 'h' }, 'half'),
   { send: 'half', request: { progress_request: {} } },
@@ -105,7 +105,7 @@ export const watches: readonly Step[] = [
   settle,
 ];
 
-/** Progress on request: only with watchers, only when all have caught up. */
+/** A progress request is answered only if the stream has watchers and all of them are synced. */
 export const progress: readonly Step[] = [
   { open: 'w', method: 'Watch.Watch' },
   create({ key: 'a' }),
@@ -126,7 +126,7 @@ export const progress: readonly Step[] = [
   settleLong,
   { send: 'w', request: { progress_request: {} } },
   settleLong,
-  // One that compaction ended keeps the stream from progress.
+  // A compacted watcher blocks progress on its stream.
   { call: 'KV.Compact', request: { revision: 3 } },
   { open: 'c', method: 'Watch.Watch' },
   create({ key: 'a', start_revision: 2 }, 'c'),
@@ -136,7 +136,7 @@ export const progress: readonly Step[] = [
   settleLong,
 ];
 
-/** Events larger than a message may be: in fragments for who asked for them. */
+/** Responses that exceed the message size limit are fragmented if the watcher requested that. */
 export const fragments: readonly Step[] = [
   ...Array.from({ length: 8 }, (_, i): Step => put(`big${i}`, String(i).repeat(700_000))),
   { open: 'w', method: 'Watch.Watch' },
