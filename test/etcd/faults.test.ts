@@ -16,7 +16,7 @@ const seeds = seedsOf(count, regressionSeeds);
 
 describe('a store under faults', () => {
   it(
-    `keeps its promises with ${seeds.length} seeds`,
+    `violates no guarantee with ${seeds.length} seeds`,
     async () => {
       const coverage = await expectSeedsToPass(seeds, (seed) => new FaultRun(seed), 'installed');
       if (count !== 10) console.log(coverage);

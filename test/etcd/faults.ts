@@ -126,16 +126,17 @@ export class FaultRun {
       await this.#pass(500);
       for (const host of cluster.hosts) this.#up(host);
     }
-    await cluster.until('everyone is up again', whole, 1000);
+    await cluster.until('all members are up again', whole, 1000);
     await this.#pass(500);
     this.#stopped = true;
-    await cluster.until('all clients end', () => this.#running === 0, 15_000);
+    await cluster.until('all clients have finished', () => this.#running === 0, 15_000);
     const leader = cluster.leader() ?? cluster.hosts[0]!;
     const started = world.now;
     await cluster.put(leader, `${keyPrefix}last`, 'last');
-    if (world.now - started > 5000) this.#violations.add('a write took more than 5 s after all was healed');
+    if (world.now - started > 5000)
+      this.#violations.add('a write took more than 5 s after all faults were cleared');
     // Allows ten election timeouts, because a lost snapshot is resent only after that.
-    await cluster.until('all members hold the same', () => this.#agree(), 10_000);
+    await cluster.until('all members have the same state', () => this.#agree(), 10_000);
     this.#violations.finish(this.#bus);
   }
 
@@ -336,7 +337,7 @@ export class FaultRun {
         let created = false;
         const alive = (): boolean => !ended && host.epoch === epoch;
         const mustBeCreated = (): void => {
-          if (!created) this.#violations.add(`${watch} speaks before it is created`);
+          if (!created) this.#violations.add(`${watch} delivered before it was created`);
         };
         handle = etcd.watch(last === undefined ? range : { ...range, startRevision: last + 1 }, {
           created: (revision) => {

@@ -87,14 +87,14 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
     await member.close();
   });
 
-  it('finds the endpoint that works, whichever it tries first', async () => {
+  it('finds the working endpoint, whichever it tries first', async () => {
     const dead = await Promise.all([freePorts(), freePorts()]);
     const endpoints = [...dead.map(({ client: port }) => ({ host: '127.0.0.1', port })), member.address];
     for (let i = 0; i < 8; i++) {
       const etcd = connect({ endpoints });
       const log = WatchLog.start(etcd, { key: `fail-over ${i}` });
       await etcd.put({ key: `fail-over ${i - 1}`, value: bytes('1') });
-      await eventually('the watch stands', () => log.created !== undefined);
+      await eventually('the watch is created', () => log.created !== undefined);
       await etcd.put({ key: `fail-over ${i}`, value: bytes('1') });
       await eventually('the event', () => log.events.length === 1);
       expect(await etcd.leaseKeepAlive((await etcd.leaseGrant(60)).id)).toBe(60);
@@ -102,23 +102,29 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
     }
   });
 
-  it('tells which of several watches was refused', async () => {
+  it('closes only the rejected one of several watches', async () => {
     const etcd = connect();
     const good = WatchLog.start(etcd, { key: 'refused/a' });
     const bad = WatchLog.start(etcd, { key: 'refused/b', rangeEnd: 'refused/a' });
     const cancelled = WatchLog.start(etcd, { key: 'refused/c' });
     cancelled.watch.cancel();
     const alsoGood = WatchLog.start(etcd, { key: 'refused/d' });
-    await eventually('all are answered', () => bad.closed !== undefined && alsoGood.created !== undefined);
+    await eventually(
+      'all watches have a response',
+      () => bad.closed !== undefined && alsoGood.created !== undefined,
+    );
     expect(bad.calls).toEqual(['closed']);
     expect(bad.closed).toEqual({ reason: 'mvcc: watcher range is empty' });
     for (const key of ['refused/a', 'refused/c', 'refused/d']) await etcd.put({ key, value: bytes('1') });
-    await eventually('both hear', () => good.events.length + alsoGood.events.length === 2);
+    await eventually(
+      'both watches receive their event',
+      () => good.events.length + alsoGood.events.length === 2,
+    );
     expect(good.changes).toEqual(['put refused/a=1']);
     expect(cancelled.calls).toEqual([]);
   });
 
-  it('goes on when its member comes back: watches without gap or repetition, renewals, calls', async () => {
+  it('resumes watches without gaps or duplicates, and renewals and calls, after its member restarts', async () => {
     const etcd = connect();
     const all = { key: 'back/', rangeEnd: prefixEnd('back/') };
     const log = await WatchLog.established(etcd, all);
@@ -139,10 +145,10 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
       // Another client writes before this one has reconnected.
       const other = connect();
       for (let j = i; j < i + 5; j++) await other.put({ key: 'back/a', value: bytes(String(j)) });
-      await eventually('all of them', () => log.events.length >= i + 5);
+      await eventually('all events', () => log.events.length >= i + 5);
     }
     await etcd.put({ key: 'back/b', value: bytes('end') });
-    await eventually('the end', () => late.events.length === 1 && log.events.length > 15);
+    await eventually('the last event', () => late.events.length === 1 && log.events.length > 15);
     expect(log.changes).toEqual([
       ...Array.from({ length: 15 }, (_, i) => `put back/a=${i}`),
       'put back/b=end',
@@ -153,7 +159,7 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
     expect(await etcd.leaseKeepAlive(id)).toBe(600);
   });
 
-  it('ends everything when it is closed', async () => {
+  it('ends all watches and calls when it is closed', async () => {
     const etcd = connect();
     const log = await WatchLog.established(etcd, { key: 'closed' });
     etcd.close();
@@ -168,7 +174,7 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
   });
 
   // This test must be last, because it enables auth.
-  it('calls as a user, with another token when one is no good any more', async () => {
+  it('authenticates as a user, and gets a new token when the old one is rejected', async () => {
     const credentials = { username: 'root', password: 'secret' };
     const before = connect({ credentials });
     // Credentials are ignored while auth is disabled.
@@ -177,7 +183,7 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
     await enableAuth(platform, member.address, credentials);
 
     await before.put({ key: 'user/a', value: bytes('2') });
-    await eventually('the watch goes on', () => early.events.length === 1);
+    await eventually('the watch continues', () => early.events.length === 1);
     const nobody = connect();
     await expect(nobody.range({ key: 'user/a' })).rejects.toMatchObject({
       message: 'etcdserver: user name is empty',
@@ -205,7 +211,7 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
     ]);
     expect(calls).toHaveLength(3);
     expect(await etcd.leaseKeepAlive(id)).toBe(60);
-    await eventually('the watches go on', () => log.events.length === 1 && early.events.length === 2);
+    await eventually('the watches resume', () => log.events.length === 1 && early.events.length === 2);
     expect(early.changes).toEqual(['put user/a=2', 'put user/a=3']);
     expect(must(early.calls[0])).toBe('created');
   });

@@ -15,7 +15,7 @@ const seeds = Array.from({ length: last - first + 1 }, (_, i) => first + i);
 
 const kinds = {
   data: { sequence: dataSequence, flags: [] },
-  'guarded data': { sequence: authEnabledSequence, flags: ['--bcrypt-cost', '4'] },
+  'data with auth enabled': { sequence: authEnabledSequence, flags: ['--bcrypt-cost', '4'] },
 };
 
 describe.each(Object.entries(kinds))(
@@ -23,7 +23,7 @@ describe.each(Object.entries(kinds))(
   requires('etcd'),
   (kind, { sequence, flags }) => {
     it.concurrent.each(seeds)(
-      'are answered as a real etcd answers them, seed %i',
+      'get the same responses as from a real etcd, seed %i',
       async (seed) => {
         const pair = await Pair.start(`${kind} seed ${seed}`, { options: { flags } });
         try {

@@ -97,7 +97,7 @@ export class Side {
   }
 
   join(name: string): Promise<Answer> {
-    return must(this.#background.get(name), `nothing runs as ${name}`);
+    return must(this.#background.get(name), `no background call named ${name}`);
   }
 
   open(name: string, methodName: string, as?: string, metadata?: PlainMetadata): void {
@@ -166,7 +166,7 @@ export class Side {
         },
       );
       request.on('error', reject);
-      request.setTimeout(unaryMillisMax, () => request.destroy(new Error(`${method} ${path}: no answer`)));
+      request.setTimeout(unaryMillisMax, () => request.destroy(new Error(`${method} ${path}: no response`)));
       if (body !== undefined)
         request.write(typeof body === 'string' ? body : JSON.stringify(this.#resolve(body as Fields)));
       request.end();
@@ -228,7 +228,7 @@ export class Side {
     for (const [name, path] of Object.entries(bind)) {
       let value: unknown = answer;
       for (const part of path.split('.')) value = (value as Record<string, unknown> | undefined)?.[part];
-      this.bindings.set(name, must(value as Value | undefined, `the answer has no ${path}`));
+      this.bindings.set(name, must(value as Value | undefined, `the response has no ${path}`));
     }
   }
 

@@ -37,7 +37,7 @@ export function decode(type: string, bytes: Uint8Array): Fields {
   const varint = (): bigint => {
     let value = 0n;
     for (let shift = 0n; ; shift += 7n) {
-      const byte = must(bytes[at++], `${type} ends in a number`);
+      const byte = must(bytes[at++], `${type} ends inside a varint`);
       value |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80) return BigInt.asUintN(64, value);
     }
@@ -61,7 +61,7 @@ export function decode(type: string, bytes: Uint8Array): Fields {
       // Repeated numbers are normally packed, but older encoders send them one by one.
       const list = (found[field.name] ??= []) as Value[];
       if (typeof raw === 'bigint' || !isNumeric(field)) list.push(decodeValue(field, raw));
-      else throw new Error(`${type}.${field.name} is packed: teach decode to read it`);
+      else throw new Error(`${type}.${field.name} is packed, which decode does not support`);
     }
   }
   // An explicit zero is equivalent to an absent field.

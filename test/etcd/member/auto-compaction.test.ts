@@ -26,7 +26,7 @@ function setUp(compaction: AutoCompaction) {
 }
 
 describe('compaction by revision', () => {
-  it('keeps so many revisions, looking every five minutes', async () => {
+  it('retains the configured number of revisions, checking every five minutes', async () => {
     const { clock, world, compacted, compactor } = setUp({ mode: 'revision', retentionRevisions: 100 });
     world.revision = 90;
     await clock.advance(5 * minute);
@@ -46,8 +46,8 @@ describe('compaction by revision', () => {
   });
 });
 
-describe('compaction by time', () => {
-  it('compacts to what was newest one retention ago, ten times in a retention', async () => {
+describe('periodic compaction', () => {
+  it('compacts to the revision of one retention period ago, ten times per period', async () => {
     const { clock, world, compacted } = setUp({ mode: 'periodic', retentionMillis: 10 * minute });
     for (let i = 1; i <= 15; i++) {
       world.revision = i * 10;
@@ -62,7 +62,7 @@ describe('compaction by time', () => {
     ]);
   });
 
-  it('looks every six minutes, however long the retention is', async () => {
+  it('checks at least every six minutes, however long the retention is', async () => {
     const { clock, world, compacted } = setUp({ mode: 'periodic', retentionMillis: 3 * hour });
     for (let i = 1; i <= 40; i++) {
       world.revision = i * 10;
@@ -72,7 +72,7 @@ describe('compaction by time', () => {
     expect(compacted).toHaveLength(10);
   });
 
-  it('never compacts what is younger than the retention, and every time what is older by a check', () => {
+  it('never compacts within the retention period, and compacts older revisions at the next check', () => {
     const steps = fc.array(fc.record({ writes: fc.nat(5), leading: fc.boolean() }), { maxLength: 60 });
     return fc.assert(
       fc.asyncProperty(fc.integer({ min: 1, max: 200 }), steps, async (retentionMinutes, all) => {
@@ -98,7 +98,7 @@ describe('compaction by time', () => {
     );
   });
 
-  it('is not the follower’s to do, who takes over where the leader was', async () => {
+  it('does not run on a follower, which has the samples ready when it becomes the leader', async () => {
     const { clock, world, compacted } = setUp({ mode: 'periodic', retentionMillis: 10 * minute });
     world.leading = false;
     for (let i = 1; i <= 20; i++) {
@@ -111,8 +111,8 @@ describe('compaction by time', () => {
   });
 });
 
-describe('a cluster that compacts by itself', () => {
-  it('does so once, on all members alike', async () => {
+describe('a cluster with automatic compaction', () => {
+  it('compacts all members to the same revision', async () => {
     const autoCompaction: AutoCompaction = { mode: 'revision', retentionRevisions: 10 };
     const cluster = new StoreCluster(1, { autoCompaction });
     const leader = await cluster.elect();

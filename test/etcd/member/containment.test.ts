@@ -13,7 +13,7 @@ function bug() {
 }
 
 it.each([
-  ['at once', { handle: bug }],
+  ['synchronously', { handle: bug }],
   ['later', unary(async () => bug())],
 ])('responds with INTERNAL to a gateway request whose method throws %s', async (_, method) => {
   const containment = recordingContainment();

@@ -76,7 +76,7 @@ async function clusterWithOneDown(
   const cluster = new StoreCluster(seed, options);
   const leader = await cluster.elect();
   for (let i = 0; i < 5; i++) await cluster.put(leader, `k${i % 3}`, 'value');
-  await cluster.until('the same everywhere', () =>
+  await cluster.until('all members have the same revision', () =>
     cluster.hosts.every((host) => cluster.member(host)?.store.revision === 6),
   );
   await cluster.world.run({ forMillis: 500 });
@@ -85,11 +85,11 @@ async function clusterWithOneDown(
   return { cluster, leader, down };
 }
 
-describe('the check of a member before it serves', () => {
-  it('refuses data that differ from everybody else’s, and says what to do', async () => {
+describe('the initial corruption check', () => {
+  it('rejects data that differs from all peers, and gives the remedy', async () => {
     const { cluster, leader, down } = await clusterWithOneDown(1);
     const again = rebirth(down, tampered);
-    await cluster.until('a refusal', () => again.refusal() !== undefined);
+    await cluster.until('the startup error', () => again.refusal() !== undefined);
     expect(String(again.refusal())).toMatch(
       /^DataDirectoryError: \/data differs from [abc] at revision 6 \(hash \d+ here, \d+ there\): replace this member: .*--initial-corrupt-check=false$/,
     );
@@ -102,7 +102,7 @@ describe('the check of a member before it serves', () => {
     await cluster.until('a start', () => unchecked.member()?.store.revision === 7);
   });
 
-  it('lets one start that agrees with the others, also when they have gone on meanwhile', async () => {
+  it('starts a member that agrees with its peers, even if they have advanced since', async () => {
     const { cluster, leader, down } = await clusterWithOneDown(2);
     for (let i = 0; i < 5; i++) await cluster.put(leader, 'k', `${i}`);
     const again = rebirth(down, sound);
@@ -110,10 +110,10 @@ describe('the check of a member before it serves', () => {
     expect(again.refusal()).toBeUndefined();
   });
 
-  it('lets one start with a majority on its side, whoever else is wrong', async () => {
+  it('starts a member that agrees with a majority, even if another member is corrupt', async () => {
     const { cluster, leader, down } = await clusterWithOneDown(3);
     const wrong = rebirth(down, tampered, { initialCorruptCheck: false });
-    await cluster.until('the wrong one', () => wrong.member()?.leader === cluster.member(leader)?.id);
+    await cluster.until('the corrupt member', () => wrong.member()?.leader === cluster.member(leader)?.id);
     const other = must(cluster.hosts.find((host) => host !== leader && host !== down));
     other.kill();
     const again = rebirth(other, sound);
@@ -121,7 +121,7 @@ describe('the check of a member before it serves', () => {
     expect(again.refusal()).toBeUndefined();
   });
 
-  it('waits for nobody who is down', async () => {
+  it('does not wait for members that are down', async () => {
     const { cluster, leader, down } = await clusterWithOneDown(4);
     leader.kill();
     const startedAt = cluster.world.now;
@@ -130,7 +130,7 @@ describe('the check of a member before it serves', () => {
     expect(cluster.world.now - startedAt).toBeLessThan(2000);
   });
 
-  it('compares nothing where others have compacted further', async () => {
+  it('skips peers that have compacted further', async () => {
     const { cluster, leader, down } = await clusterWithOneDown(5);
     await cluster.settle('compact', () =>
       must(cluster.member(leader)).propose({ type: 'compact', revision: 5 }),
@@ -143,8 +143,8 @@ describe('the check of a member before it serves', () => {
   });
 });
 
-describe('the check of members that serve', () => {
-  it('raises the alarm against the member that differs, which refuses every change until people have looked', async () => {
+describe('the periodic corruption check', () => {
+  it('raises the alarm for the member that differs, and rejects writes until it is disarmed', async () => {
     const { cluster, leader, down } = await clusterWithOneDown(6, { corruptCheckMillis: 10_000 });
     const wrong = rebirth(down, tampered, { initialCorruptCheck: false, corruptCheckMillis: 10_000 });
     const leading = must(cluster.member(leader));
@@ -165,7 +165,7 @@ describe('the check of members that serve', () => {
     await cluster.put(leader, 'k', 'again');
   });
 
-  it('raises none while all agree, under load too', async () => {
+  it('raises no alarm while all members agree, even under load', async () => {
     const { cluster, leader, down } = await clusterWithOneDown(7, { corruptCheckMillis: 500 });
     rebirth(down, sound, { corruptCheckMillis: 500 });
     for (let i = 0; i < 40; i++) {
@@ -175,7 +175,7 @@ describe('the check of members that serve', () => {
     expect(must(cluster.member(leader)).alarms()).toEqual([]);
   });
 
-  it('asks every five minutes unless it is told otherwise', () => {
+  it('runs every five minutes by default', () => {
     expect(withDefaults({} as MemberOptions).corruptCheckMillis).toBe(5 * 60_000);
   });
 });

@@ -24,8 +24,8 @@ function setUp() {
   return { clock, told, keeper, world };
 }
 
-describe('a lease that the members were told is short of time', () => {
-  it('is told to be whole before its renewal is answered, and once', async () => {
+describe('a lease with a checkpoint', () => {
+  it('has its checkpoint cleared once, before its renewal is acknowledged', async () => {
     const { told, keeper } = setUp();
     keeper.promote([{ id, ttlSeconds: 600, remainingTtlSeconds: 5 }], 0);
     expect(await keeper.renew(id)).toBe(600);
@@ -35,7 +35,7 @@ describe('a lease that the members were told is short of time', () => {
     keeper.stop();
   });
 
-  it('is not renewed when that cannot be told, and is tried again', async () => {
+  it('is not renewed if clearing the checkpoint fails, and the next renewal tries again', async () => {
     const { told, keeper, world } = setUp();
     keeper.promote([{ id, ttlSeconds: 600, remainingTtlSeconds: 5 }], 0);
     world.failing = true;
@@ -47,7 +47,7 @@ describe('a lease that the members were told is short of time', () => {
     keeper.stop();
   });
 
-  it('is so after each checkpoint, which leaves out leases shorter than the time between two', async () => {
+  it('results from a periodic checkpoint, which skips leases no longer than the interval', async () => {
     const { clock, told, keeper } = setUp();
     keeper.promote([], 0);
     keeper.granted(id, 600);

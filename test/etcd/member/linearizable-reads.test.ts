@@ -39,7 +39,7 @@ describe('linearizable reads (thesis §6.4)', () => {
     expect(served).toEqual(['a']);
   });
 
-  it('that begin while a round is out wait for the next round', async () => {
+  it('that start while a round is in flight wait for the next round', async () => {
     const { asked, reads, served, read } = setUp();
     reads.applied(index(9));
     read('a');
@@ -55,7 +55,7 @@ describe('linearizable reads (thesis §6.4)', () => {
     expect(served).toEqual(['a', 'b']);
   });
 
-  it('ignore the answer to an earlier context', async () => {
+  it('ignore the response for an earlier context', async () => {
     const { clock, asked, reads, served, read } = setUp();
     reads.applied(index(9));
     read('a');
@@ -71,7 +71,7 @@ describe('linearizable reads (thesis §6.4)', () => {
     expect(served).toEqual(['a']);
   });
 
-  it('time out when nobody answers', async () => {
+  it('time out without a response', async () => {
     const { clock, served, read } = setUp();
     read('a');
     await clock.advance(2001);
