@@ -1,19 +1,19 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { must } from '../../src/base/assert.ts';
-import { encodeUtf8 } from '../../src/base/bytes.ts';
-import { prefixEnd, type EtcdClient } from '../../src/etcd/client/client.ts';
-import { GrpcEtcdClient, type GrpcEtcdClientOptions } from '../../src/etcd/client/grpc-client.ts';
-import { LinkEtcdClient } from '../../src/etcd/client/link-client.ts';
-import { serveEtcdLink } from '../../src/etcd/server/link-server.ts';
-import { LocalEtcdClient } from '../../src/etcd/client/local-client.ts';
-import type { Link, LinkEvents } from '../../src/platform/links.ts';
-import { describeFlavours } from '../e2e/etcd-flavours.ts';
-import { freePorts } from '../e2e/etcd-process.ts';
-import { requires } from '../requirements.ts';
-import { describeEtcdClient, eventually, WatchLog } from './client/etcd-client.compliance.ts';
-import { DrydockMember, osPlatform, serveMember, type ServedMember } from './etcd-member.ts';
-import { enableAuth } from './served-cluster.ts';
+import { must } from '../../../src/base/assert.ts';
+import { encodeUtf8 } from '../../../src/base/bytes.ts';
+import { prefixEnd, type EtcdClient } from '../../../src/etcd/client/client.ts';
+import { GrpcEtcdClient, type GrpcEtcdClientOptions } from '../../../src/etcd/client/grpc-client.ts';
+import { LinkEtcdClient } from '../../../src/etcd/client/link-client.ts';
+import { serveEtcdLink } from '../../../src/etcd/server/link-server.ts';
+import { LocalEtcdClient } from '../../../src/etcd/client/local-client.ts';
+import type { Link, LinkEvents } from '../../../src/platform/links.ts';
+import { describeFlavours } from '../../e2e/etcd-flavours.ts';
+import { freePorts } from '../../e2e/etcd-process.ts';
+import { requires } from '../../requirements.ts';
+import { describeEtcdClient, eventually, WatchLog } from './etcd-client.compliance.ts';
+import { DrydockMember, osPlatform, serveMember, type ServedMember } from '../etcd-member.ts';
+import { enableAuth } from '../served-cluster.ts';
 
 const platform = osPlatform();
 const bytes = encodeUtf8;
