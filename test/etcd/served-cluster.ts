@@ -13,12 +13,12 @@ import type { Platform } from '../../src/platform/platform.ts';
 
 const names = ['a', 'b', 'c'];
 
-/** Three members behind gRPC, each on a machine of a simulated world. */
+/** Three members behind gRPC, each on its own simulated host. */
 export class ServedCluster {
   readonly hosts: readonly Host[];
   readonly endpoints: readonly Address[] = names.map((host) => ({ host, port: 2379 }));
   readonly #world: World;
-  /** Of the life that the host has now. */
+  /** The service of each host's current incarnation. */
   readonly #services = new Map<Host, EtcdService>();
 
   constructor(world: World, options: Partial<MemberOptions> = {}) {
@@ -45,7 +45,7 @@ export class ServedCluster {
     }
   }
 
-  /** Whether all serve and one leads. */
+  /** Whether all members are serving and one is the leader. */
   get whole(): boolean {
     return this.hosts.every((host) => this.service(host) !== undefined) && this.leader !== undefined;
   }
@@ -58,7 +58,7 @@ export class ServedCluster {
     return host.isUp ? this.#services.get(host) : undefined;
   }
 
-  /** In good order; the machine stays up. */
+  /** Stops the service gracefully. The host stays up. */
   stop(host: Host): void {
     const service = this.service(host);
     this.#services.delete(host);
@@ -66,7 +66,7 @@ export class ServedCluster {
   }
 }
 
-/** Makes `credentials` those of root, and turns auth on. */
+/** Creates a user with `credentials` and the root role, and enables auth. */
 export async function enableAuth(
   platform: Platform,
   endpoint: Address,

@@ -266,7 +266,7 @@ describe('a store of three members', () => {
     });
     for (let i = 0; i < 3; i++) await cluster.settle('put', () => client.put(put('other', `${i}`)));
     await cluster.world.run({ forMillis: 1000 });
-    // Revision 3 completes what the watch had seen before; only the first request was for a progress.
+    // Progress is sent once, at revision 3, which is just before the watch's start.
     expect(seen).toEqual([3]);
   });
 

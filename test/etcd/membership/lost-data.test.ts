@@ -129,7 +129,7 @@ describe.each(['new', 'existing'] as const)('a member on an emptied disk, with s
     expect(hosts.errors).toEqual({});
     await hosts.start('c');
     expectRejected(hosts, 'b');
-    // The directory that it has created meanwhile does not make it a member either.
+    // The directory that it created in the meantime does not let it in either.
     await hosts.start('b', configOf('abc', { state }));
     expectRejected(hosts, 'b');
     expect(hosts.members.c.leading).toBe(false);

@@ -9,7 +9,7 @@ import { StoreCluster } from '../store-cluster.ts';
 
 const urlOf = (name: string): string => `http://${name}:2380`;
 
-/** A host that joins the cluster of `cluster`, which was told of it before. */
+/** Adds a host that joins `cluster`. The member must already have been added. */
 function join(cluster: StoreCluster, name: string): { readonly host: Host; member(): Member | undefined } {
   const host = cluster.world.addHost(name, { identity: { user: name, groups: [] } });
   let member: Member | undefined;
@@ -43,7 +43,7 @@ describe('membership', () => {
     const away = cluster.hosts.find((host) => host !== leader)!;
     cluster.world.partition([away]);
     const added = await cluster.settle('add', () => at.memberAdd([urlOf('d')], true));
-    // Otherwise what was on its way would tell it, as soon as the way is free.
+    // Otherwise the messages in flight would inform it as soon as the partition heals.
     away.crash();
     const joined = join(cluster, 'd');
     await cluster.until('it has everything', () => joined.member()?.store.revision === at.store.revision);
@@ -52,7 +52,7 @@ describe('membership', () => {
     await cluster.until('it votes', () => joined.member()!.learner === false);
     await cluster.settle('lead', () => at.moveLeader(added.id));
     await cluster.world.run({ forMillis: 500 });
-    // Who was away hears of it from the newcomer alone: only that one sends it what is new.
+    // Only the new leader sends the log, so the returning member can learn of the addition only from it.
     for (const host of cluster.hosts) if (host !== away) cluster.world.heal(host, away);
     away.restart();
     expect(joined.member()!.leading).toBe(true);
@@ -73,7 +73,7 @@ describe('membership', () => {
     const leader = await cluster.elect();
     for (let i = 0; i < 50; i++) await cluster.put(leader, `k${i}`, 'v');
     const at = cluster.member(leader)!;
-    // Everybody has to have been connected for a while.
+    // Members count as healthy only after they have been connected for 5 s.
     await cluster.world.run({ forMillis: 6000 });
     const added = await cluster.settle('add', () => at.memberAdd([urlOf('d')], true));
     expect(added).toMatchObject({ name: '', learner: true, peerUrls: [urlOf('d')] });

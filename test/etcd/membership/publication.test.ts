@@ -26,7 +26,8 @@ it('serves nobody before it has what it told of in an earlier life', async () =>
   });
   const toldBy = (): number => must(cluster.service(follower)).member.store.revision;
   await until('the follower has all', () => written === 50 && toldBy() === 51);
-  // What it has applied need not be on its disk yet: the log has it, and knows not that it is committed.
+  // Applied entries need not be in the backend yet. The log has them, but does not record that they are
+  // committed.
   follower.crash();
   for (const host of cluster.hosts) if (host !== follower) world.cut(host, follower);
   follower.restart();

@@ -5,7 +5,10 @@ import { Peers } from '../../../src/etcd/peer/peers.ts';
 import type { MemberId } from '../../../src/raft/types.ts';
 import { engine } from '../../sim/engine.ts';
 
-/** What a member believes of its own removal when the one whom it dials answers its hello with `answer`. */
+/**
+ * Returns the removals that a member reports when the peer that it dials responds to its hello with
+ * `response`.
+ */
 async function removalsAfter(answer: unknown): Promise<unknown[]> {
   const world = new World({ seed: 1, engine });
   const address = { host: 'b', port: 2380 };

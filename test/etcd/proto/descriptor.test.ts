@@ -15,9 +15,9 @@ import { allMessages } from './values.ts';
 type Descriptors = typeof protobuf.Root & { fromDescriptor(set: unknown): protobuf.Root };
 const { fromDescriptor } = protobuf.Root as Descriptors;
 
-/** The files as protobufjs understands them. */
+/** Loads the descriptor files with protobufjs. */
 function rootOf(files: readonly Uint8Array[]): protobuf.Root {
-  // FileDescriptorSet: files are its field 1.
+  // Encodes a FileDescriptorSet, whose field 1 holds the files.
   const set = new protobuf.Writer();
   for (const file of files) set.uint32(10).bytes(file);
   return fromDescriptor.call(protobuf.Root, descriptor.FileDescriptorSet.decode(set.finish()));
@@ -52,7 +52,7 @@ describe('descriptors made from the tables', () => {
   });
 });
 
-/** Asks once. */
+/** Sends one reflection request. */
 function ask(version: typeof reflectionV1, question: object): { answer?: object; ended?: GrpcStatus } {
   const method = reflectionService().get(`/${version.service.name}/ServerReflectionInfo`) as StreamingMethod;
   const result: { answer?: object; ended?: GrpcStatus } = {};

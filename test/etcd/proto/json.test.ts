@@ -30,7 +30,7 @@ const failure = (text: string): string => {
   return 'nothing';
 };
 
-/** A node as JSON.parse would have it, numbers as they were written. */
+/** Converts a node to the value that JSON.parse would return. */
 function plain(node: JsonNode): unknown {
   switch (node.type) {
     case 'object':
@@ -72,7 +72,7 @@ describe('messages as JSON', () => {
     expect(fromJson(LeaseRevokeRequest, read('{"ID":"-9223372036854775808"}'))).toEqual({ ID: -(2n ** 63n) });
   });
 
-  // Probed on etcd 3.5.16.
+  // These messages were observed on etcd 3.5.16.
   it.each([
     ['{"key":"Zm9v"', 'unexpected EOF'],
     ['[]', 'proto: syntax error (line 1:1): unexpected token ['],
@@ -116,7 +116,7 @@ describe('messages as JSON', () => {
     ],
     ['{"key":"\\ud800\\u0041"}', 'proto: syntax error (line 1:8): invalid escape code "\\\\u0041" in string'],
     ['{"key":"\\udc00\\udc00"}', 'proto: syntax error (line 1:8): invalid escape code "\\\\udc00" in string'],
-    // Also where nobody looks, and in a name; but not before what stands before it.
+    // Also detected in unknown fields and in names, but an earlier error takes precedence.
     [
       '{"nobody":[{"\\ud800":1}],"limit":1}',
       'proto: syntax error (line 1:13): invalid escape code "\\":1}]," in string',
@@ -176,7 +176,7 @@ describe('messages as JSON', () => {
         try {
           expected = { value: JSON.parse(text) };
         } catch {
-          // No JSON.
+          // The text is not valid JSON.
         }
         let actual: { readonly value: unknown } | undefined;
         try {

@@ -6,7 +6,7 @@ import { HealthCheckRequest } from '../../../src/etcd/proto/health.ts';
 import * as pb from '../../../src/etcd/proto/rpc.ts';
 import * as requests from '../../../src/etcd/wire/requests.ts';
 
-/** What is wrong with the bytes, in the words that a real etcd was seen to use. */
+/** Malformed inputs, with the error messages observed from a real etcd. */
 const sentences: readonly (readonly [bytes: string, inRange: string, inUserAdd: string])[] = [
   ['\x0a', 'unexpected EOF', 'unexpected EOF'],
   ['\x0a\x05a', 'unexpected EOF', 'unexpected EOF'],
@@ -49,7 +49,7 @@ describe('bytes that are no message', () => {
     expect(() => requests.decodeRangeRequest(bytes)).toThrow(new ProtoError(inRange));
     expect(() => pb.RangeRequest.decode(bytes)).toThrow(new ProtoError(inRange));
     expect(() => pb.AuthUserAddRequest.decode(bytes)).toThrow(new ProtoError(inUserAdd));
-    // Google's passes over a field of another wire type.
+    // Google's protobuf ignores a field with the wrong wire type.
     const whole = inRange.includes('wireType = 0');
     expect(refusal(() => HealthCheckRequest.decode(bytes))).toBe(
       whole ? undefined : 'proto: cannot parse invalid wire-format data',
@@ -78,7 +78,7 @@ describe('bytes that are no message', () => {
       [requests.decodeCompactionRequest, pb.CompactionRequest],
       [requests.decodeWatchRequest, pb.WatchRequest],
     ] as const;
-    // Small numbers make tags of known fields, short lengths and groups.
+    // Small values form tags of known fields, short lengths and groups.
     const bytes = fc.array(fc.oneof(fc.nat(20), fc.nat(255)), { maxLength: 30 });
     fc.assert(
       fc.property(fc.constantFrom(...pairs), bytes, ([byHand, { decode }], list) => {

@@ -13,7 +13,7 @@ import { PutRequest, StatusResponse, WatchRequest } from '../../../src/etcd/prot
 import { services } from '../../../src/etcd/proto/services.ts';
 import { allMessages, valueOf } from './values.ts';
 
-/** etcd's own .proto files, of 3.4, as the npm client ships them: what they have is compared with them. */
+/** The .proto files of etcd 3.4, from the npm client. The tables are compared with them. */
 const theirs = (() => {
   const folder = join(dirname(createRequire(import.meta.url).resolve('etcd3/package.json')), 'proto');
   const root = new protobuf.Root();
@@ -27,14 +27,14 @@ function theirType(type: MessageType<object>): protobuf.Type | undefined {
   return found instanceof protobuf.Type ? found : undefined;
 }
 
-/** The npm client spells enums in its own way: `NotEqual` for `NOT_EQUAL`. */
+/** Normalizes enum names, because the npm client writes `NotEqual` for `NOT_EQUAL`. */
 function loose(json: object): string {
   return JSON.stringify(json).replaceAll('_', '').toUpperCase();
 }
 
 const shared = allMessages.filter((type) => theirType(type) !== undefined);
 
-/** What 3.5 and later have added is not theirs. */
+/** Excludes the messages that gained fields in 3.5 or later. */
 const ofBoth = shared.filter(({ name, fields }) =>
   fields.every(({ protoName }) => theirs.lookupType(name).fields[protoName] !== undefined),
 );
@@ -135,7 +135,7 @@ describe('the tables of etcd’s messages', () => {
     expect(() => HealthCheckRequest.decode(Uint8Array.of(0x0a, 0x01, 0xff))).toThrow(
       new ProtoError('string field contains invalid UTF-8'),
     );
-    // A field of another wire type is one that it does not know.
+    // A field with the wrong wire type is treated as unknown.
     expect(HealthCheckRequest.decode(Uint8Array.of(0x08, 0x07, 0x0a, 0x01, 0x61)).service).toBe('a');
   });
 

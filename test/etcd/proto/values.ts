@@ -26,7 +26,7 @@ const naturals = fc.oneof(
   fc.constantFrom(0, 1, 127, 128, 2 ** 31, 2 ** 32, Number.MAX_SAFE_INTEGER),
 );
 
-/** Any value of a message as its table has it, all fields there. */
+/** Generates an arbitrary value of a message type, with every field present. */
 export function valueOf<T extends object>(type: MessageType<T>, nesting = 0): fc.Arbitrary<T> {
   const record: Record<string, fc.Arbitrary<unknown>> = {};
   const choices = new Map<string, string[]>();
@@ -41,7 +41,7 @@ export function valueOf<T extends object>(type: MessageType<T>, nesting = 0): fc
         nesting < nestingMax ? fc.option(one, { nil: undefined }) : fc.constant(undefined);
   }
   return fc.tuple(fc.record(record), fc.nat()).map(([value, choice]) => {
-    // Of a oneof at most one member is set.
+    // At most one member of each oneof is set.
     const result: Record<string, unknown> = { ...value };
     for (const properties of choices.values()) {
       const kept = properties[choice % properties.length];

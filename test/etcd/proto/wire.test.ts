@@ -48,7 +48,7 @@ function tableKeyValue(kv: KeyValue) {
   return { ...kv, key: bytesOfByteString(kv.key) };
 }
 
-/** A request goes through the hot codec and comes out as the table has it. */
+/** Checks that a request survives a round trip through the hand-written codec, as decoded by the table. */
 function holdsFor<T extends object>(type: MessageType<T>, through: (bytes: Uint8Array) => Uint8Array): void {
   fc.assert(
     fc.property(valueOf(type), (value) => {
@@ -189,7 +189,7 @@ function settledTxn(txn: TableTxn): TableTxn {
     if (requestTxn !== undefined) return { ...each, requestTxn: settledTxn(requestTxn) };
     return each;
   };
-  // Whatever member of the union came, its target decides which one counts; one that did not come is zero.
+  // The target selects the member of the union, whichever was sent. A missing member is zero.
   const compare = (each: object): object => {
     const value: Record<string, unknown> = { ...each };
     unionOf.forEach((name, i) => {
@@ -256,7 +256,7 @@ describe('responses by hand', () => {
     );
   });
 
-  // Probed: before the first change of a transaction its operations say the revision before it.
+  // Observed on etcd: operations before a transaction's first change report the previous revision.
   it('are transactions whose inner headers say the revision then, and those of inner transactions nothing', () => {
     const range: ResponseOp = { type: 'range', response: { kvs: [], count: 0, more: false } };
     const put: ResponseOp = { type: 'put', response: {} };

@@ -41,7 +41,7 @@ const put = (handle: (call: ServerCall, key: Uint8Array) => void): Gateway =>
     '/etcdserverpb.KV/Put': { handle: (bytes, call) => handle(call, PutRequest.decode(bytes).key) },
   });
 
-/** A Watch method, and the call that was made last. */
+/** Returns a gateway whose Watch method is implemented by `open`. */
 function watch(open: (call: ServerCall) => Partial<CallEvents>): Gateway {
   const ignore = { message() {}, halfClosed() {}, cancelled() {}, drained() {} };
   return gateway({ '/etcdserverpb.Watch/Watch': { open: (call) => ({ ...ignore, ...open(call) }) } });
@@ -208,7 +208,7 @@ describe('the JSON gateway', () => {
     expect(call!.cancelled).toBe(false);
     leaving.abort();
     expect([call!.cancelled, reasons]).toEqual([true, ['client disconnected']]);
-    // Nobody is there to read it; that it comes lets the connection go.
+    // The response is never read, but it must resolve to release the connection.
     await answer;
     call!.reply(PutResponse.encode({}));
   });
@@ -225,7 +225,7 @@ describe('the JSON gateway', () => {
     expect((await post(quick, '/v3/kv/put', '{}', { 'grpc-timeout': '1S' })).status).toBe(200);
     for (const text of ['', '0S', '+1H', '2562047H'])
       expect((await post(quick, '/v3/kv/put', '{}', { 'grpc-timeout': text })).status).toBe(200);
-    // Of the past already, or further away than Go can count.
+    // These deadlines have already passed, or overflow in Go.
     for (const text of ['-1S', '1n', '2562048H'])
       expect((await post(quick, '/v3/kv/put', '{}', { 'grpc-timeout': text })).status).toBe(504);
     for (const text of ['1', 'S', '1s', '1 S', '9223372036854775808n']) {
