@@ -11,7 +11,7 @@ import { StoreCluster } from '../store-cluster.ts';
 const put = (key: string, value: string) => ({ key, value: encodeUtf8(value) });
 
 describe('a store of three members', () => {
-  it('elects a leader and acknowledges a write of any member, readable at every other', async () => {
+  it('elects a leader, and makes a write to any member readable on all of them', async () => {
     const cluster = new StoreCluster(1);
     await cluster.elect();
     for (const host of cluster.hosts) {
@@ -26,7 +26,7 @@ describe('a store of three members', () => {
     }
   });
 
-  it('has another leader at once when one resigns and stops', async () => {
+  it('has a new leader immediately when the old one resigns and stops', async () => {
     const cluster = new StoreCluster(1);
     const leader = await cluster.elect();
     await cluster.world.run({ forMillis: 1000 });
@@ -36,25 +36,25 @@ describe('a store of three members', () => {
     await cluster.settle('put', () => cluster.client(other).put(put('k', 'v')), 200);
   });
 
-  it('lets a leader go whom nobody hears resign', async () => {
+  it('ends a resignation after a timeout if no member takes over', async () => {
     const cluster = new StoreCluster(1);
     const leader = await cluster.elect();
     cluster.world.partition([leader]);
     await cluster.settle('resign', () => cluster.member(leader)!.resign(), 1100);
   });
 
-  it('serves the first read of a member that is back without waiting for a heartbeat or a retry', async () => {
+  it('serves the first read of a restarted member without waiting for a heartbeat or a retry', async () => {
     const cluster = new StoreCluster(1, { tickMillis: 1000 });
     const leader = await cluster.elect();
     await cluster.put(leader, 'k', 'v');
     const back = cluster.hosts.find((host) => host !== leader)!;
     back.kill();
     back.restart();
-    await cluster.until('it is back', () => cluster.member(back) !== undefined);
+    await cluster.until('the member has restarted', () => cluster.member(back) !== undefined);
     await cluster.settle('read', () => cluster.member(back)!.linearizableRead(), 100);
   });
 
-  it('goes on after the leader loses power, and keeps what was acknowledged', async () => {
+  it('continues after the leader loses power, and retains acknowledged writes', async () => {
     const cluster = new StoreCluster(2);
     const leader = await cluster.elect();
     await cluster.settle('put', () => cluster.client(leader).put(put('k', 'acknowledged')));
@@ -73,7 +73,7 @@ describe('a store of three members', () => {
     expect(decodeUtf8(kvs[0]!.value)).toBe('acknowledged');
   });
 
-  it('keeps everything when all members lose power at once', async () => {
+  it('retains all writes when all members lose power at once', async () => {
     const cluster = new StoreCluster(3);
     const leader = await cluster.elect();
     for (let i = 0; i < 20; i++)
@@ -87,7 +87,7 @@ describe('a store of three members', () => {
     expect(count).toBe(20);
   });
 
-  it('brings a member that fell behind the log forward with a snapshot', async () => {
+  it('sends a snapshot to a member that has fallen behind the log', async () => {
     const cluster = new StoreCluster(4, { snapshotEntries: 10, catchUpEntries: 2, segmentBytes: 4096 });
     const leader = await cluster.elect();
     const behind = cluster.hosts.find((host) => host !== leader)!;
@@ -99,11 +99,11 @@ describe('a store of three members', () => {
     expect(cluster.member(behind)!.store.hash()).toEqual(cluster.member(leader)!.store.hash());
     behind.crash();
     behind.restart();
-    await cluster.until('there again', () => cluster.member(behind)?.store.revision === 41);
+    await cluster.until('recovered after the restart', () => cluster.member(behind)?.store.revision === 41);
     expect(cluster.member(behind)!.store.hash()).toEqual(cluster.member(leader)!.store.hash());
   });
 
-  it('does not answer reads or writes without a quorum, and tells so', async () => {
+  it('times out reads and writes without a quorum', async () => {
     const cluster = new StoreCluster(5);
     const leader = await cluster.elect();
     for (const host of cluster.hosts) if (host !== leader) cluster.world.cut(leader, host);
@@ -116,7 +116,7 @@ describe('a store of three members', () => {
     );
   });
 
-  it('ends leases at the same revision everywhere, also under a new leader', async () => {
+  it('revokes an expired lease at the same revision everywhere, even under a new leader', async () => {
     const cluster = new StoreCluster(6);
     const leader = await cluster.elect();
     const { id } = await cluster.settle('grant', () => cluster.client(leader).leaseGrant(3));
@@ -130,7 +130,7 @@ describe('a store of three members', () => {
     expect(await cluster.settle('renew', () => cluster.client(other).leaseKeepAlive(id))).toBe(0);
   });
 
-  it('ends a lease in time that somebody tried to end who may not', async () => {
+  it('still expires a lease after an unauthorized attempt to revoke it', async () => {
     const cluster = new StoreCluster(16);
     const host = await cluster.elect();
     const member = cluster.member(host)!;
@@ -151,7 +151,7 @@ describe('a store of three members', () => {
     await cluster.until('ended', () => member.store.leases().length === 0);
   });
 
-  it('lets no old leader end a lease that the new one renews, after a pause and behind a slow disk', async () => {
+  it('does not let a paused former leader with a slow disk revoke a lease that the new leader renews', async () => {
     const cluster = new StoreCluster(14);
     const old = await cluster.elect();
     const { id } = await cluster.settle('grant', () => cluster.client(old).leaseGrant(5));
@@ -169,7 +169,7 @@ describe('a store of three members', () => {
     }
   });
 
-  it('reads at a member that starts from a snapshot of all there is', async () => {
+  it('serves reads on a member that restarts with a fully truncated log', async () => {
     const cluster = new StoreCluster(15, { snapshotEntries: 1, catchUpEntries: 1 });
     const leader = await cluster.elect();
     await cluster.settle('put', () => cluster.client(leader).put(put('k', 'v')));
@@ -186,7 +186,7 @@ describe('a store of three members', () => {
     expect(count).toBe(1);
   });
 
-  it('tells a watch that is opened when it has stopped', async () => {
+  it('closes a watch that is opened after the member has stopped', async () => {
     const cluster = new StoreCluster(16);
     const leader = await cluster.elect();
     const member = cluster.member(leader)!;
@@ -200,7 +200,7 @@ describe('a store of three members', () => {
     expect(reason).toBe('etcdserver: server stopped');
   });
 
-  it('can be stopped at any time of making a snapshot', async () => {
+  it('can be stopped at any point during a snapshot', async () => {
     const cluster = new StoreCluster(17, { snapshotEntries: 1, catchUpEntries: 1 });
     const leader = await cluster.elect();
     for (let i = 0; i < 40; i++) {
@@ -215,7 +215,7 @@ describe('a store of three members', () => {
     }
   }, 20_000);
 
-  it('starts although the first start was cut short, wherever that was', async () => {
+  it('starts after the first start was interrupted at any point', async () => {
     for (let i = 0; i < 40; i++) {
       const cluster = new StoreCluster(`first start ${i}`, { dataDirectory: '/var/lib/store' });
       await cluster.world.run({ forMillis: i / 4 });
@@ -228,7 +228,7 @@ describe('a store of three members', () => {
     }
   });
 
-  it('delivers a watch in order from the past into the present', async () => {
+  it('delivers past and new events to a watch in order', async () => {
     const cluster = new StoreCluster(7);
     const leader = await cluster.elect();
     const client = cluster.client(leader);
@@ -250,7 +250,7 @@ describe('a store of three members', () => {
     expect(seen).toEqual(['created 4', '3=1', '4=2', 'progress 4', '5=3']);
   });
 
-  it('tells a watch that comes from a member further ahead of no progress before its start', async () => {
+  it('sends no progress before the start revision of a watch that comes from a member further ahead', async () => {
     const cluster = new StoreCluster(13);
     const leader = await cluster.elect();
     const client = cluster.client(leader);
@@ -270,7 +270,7 @@ describe('a store of three members', () => {
     expect(seen).toEqual([3]);
   });
 
-  it('stops the member whose disk fails, and only that one', async () => {
+  it('stops only the member whose disk fails', async () => {
     const cluster = new StoreCluster(8);
     const leader = await cluster.elect();
     leader.disk.faults.syncErrorProbability = 1;
@@ -283,7 +283,7 @@ describe('a store of three members', () => {
     await cluster.put(other, 'k', 'w');
   });
 
-  it('refuses the data directory of another cluster, in one sentence, and leaves it as it was', async () => {
+  it('rejects the data directory of another cluster with a one-line error', async () => {
     const cluster = new StoreCluster(9);
     await cluster.elect();
     const host = cluster.hosts[0]!;
@@ -302,14 +302,14 @@ describe('a store of three members', () => {
         refusal = String(error);
       }
     });
-    await cluster.until('a refusal', () => refusal !== '');
+    await cluster.until('the startup error', () => refusal !== '');
     expect(refusal).toMatch(
       /^DataDirectoryError: \/data holds data of cluster .* restore this member's own data directory$/,
     );
     host.kill();
   });
 
-  it('refuses a link that claims to be a member with the certificate of another', async () => {
+  it('rejects a link that claims to be a member but presents another certificate', async () => {
     const cluster = new StoreCluster(12);
     const leader = await cluster.elect();
     const { term } = { term: cluster.member(leader)!.status().raftTerm };
@@ -330,7 +330,7 @@ describe('a store of three members', () => {
       const vote = { type: 'MsgVote', from: memberId, to: cluster.member(leader)!.id, term: term + 5 };
       link.send({ type: 'raft', packed: { ...vote, index: 99, logTerm: 99, transfer: true } });
     });
-    await cluster.until('the link to end', () => ended !== '');
+    await cluster.until('the link to close', () => ended !== '');
     expect(answer).toMatchObject({
       reason: expect.stringContaining('with the certificate of system:node:agent-1'),
     });
@@ -339,7 +339,7 @@ describe('a store of three members', () => {
   });
 
   it.each(['protocol', 'clusterId', 'memberId'])(
-    'refuses a hello whose %s cannot be shown',
+    'rejects a hello whose %s cannot be converted to a string',
     async (field) => {
       const cluster = new StoreCluster(12);
       const leader = await cluster.elect();
@@ -352,12 +352,12 @@ describe('a store of three members', () => {
           const link = await platform.network.links.connect({ host: leader.name, port: 2380 }, events);
           link.send({ type: 'hello', protocol: peerProtocol, clusterId, memberId, [field]: { toString: 1 } });
         });
-      await cluster.until('an answer', () => answer !== undefined);
+      await cluster.until('a response', () => answer !== undefined);
       expect(answer).toMatchObject({ type: 'refused' });
     },
   );
 
-  it('runs the same history for the same seed', async () => {
+  it('produces the same history for the same seed', async () => {
     const hashes: string[] = [];
     for (const seed of [10, 10, 11]) {
       const cluster = new StoreCluster(seed);

@@ -13,7 +13,7 @@ function metricsOf(member: object): Metrics {
   return metrics;
 }
 
-it('counts what the store does, within transactions too, and follows a store that a snapshot brings', () => {
+it('counts store operations, including those in transactions, and follows a replaced store', () => {
   const member = {
     store: new Store(),
     auth: { revision: 1 },
@@ -49,7 +49,7 @@ it('counts what the store does, within transactions too, and follows a store tha
   expect(metrics.text()).toContain('etcd_debugging_mvcc_keys_total 0\n');
 });
 
-it('counts leaders as they come, not as they go', () => {
+it('counts new leaders, but not the loss of a leader', () => {
   const metrics = new Metrics();
   const { roleChanged } = countLeaderChanges(metrics, undefined);
   for (const leader of ['1', '', '1', '2', '2'].map((id) => (id === '' ? noMember : memberId(id)))) {

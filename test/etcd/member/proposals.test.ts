@@ -26,7 +26,7 @@ function outcome(promise: Promise<unknown>): { text: string } {
 }
 
 describe('proposals', () => {
-  it('are handed over once, however often the driver asks', () => {
+  it('are passed to Raft only once, however often they are flushed', () => {
     const proposals = new Proposals(new FakeClock(), 1000);
     void add(proposals, 1, 'a');
     const handed: string[] = [];
@@ -52,7 +52,7 @@ describe('proposals', () => {
     expect(handed).toEqual(['a', 'b']);
   });
 
-  it('answer their client when applied, and only once', async () => {
+  it('complete once, when they are applied', async () => {
     const proposals = new Proposals(new FakeClock(), 1000);
     const seen = outcome(add(proposals, 1, 'a'));
     proposals.applied(1, ok(answer));
@@ -62,7 +62,7 @@ describe('proposals', () => {
     expect(proposals.size).toBe(0);
   });
 
-  it('of an earlier term fail as unknown once a later term is applied; younger ones go on', async () => {
+  it('from an earlier term fail with an unknown outcome once a later term is applied, while newer ones keep waiting', async () => {
     const proposals = new Proposals(new FakeClock(), 1000);
     const old = outcome(add(proposals, 1, 'old'));
     proposals.flush(term(1), () => 'accepted');

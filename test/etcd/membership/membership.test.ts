@@ -35,7 +35,7 @@ function join(cluster: StoreCluster, name: string): { readonly host: Host; membe
 }
 
 describe('membership', () => {
-  it('lets in a leader that joined while it was away, when another member knows it', async () => {
+  it('accepts a leader that joined during a partition, if another member knows it', async () => {
     const cluster = new StoreCluster(33);
     const leader = await cluster.elect();
     const at = cluster.member(leader)!;
@@ -46,17 +46,20 @@ describe('membership', () => {
     // Otherwise the messages in flight would inform it as soon as the partition heals.
     away.crash();
     const joined = join(cluster, 'd');
-    await cluster.until('it has everything', () => joined.member()?.store.revision === at.store.revision);
+    await cluster.until(
+      'the new member has caught up',
+      () => joined.member()?.store.revision === at.store.revision,
+    );
     await cluster.world.run({ forMillis: 1000 });
     await cluster.settle('promote', () => at.memberPromote(added.id));
-    await cluster.until('it votes', () => joined.member()!.learner === false);
+    await cluster.until('the new member is a voter', () => joined.member()!.learner === false);
     await cluster.settle('lead', () => at.moveLeader(added.id));
     await cluster.world.run({ forMillis: 500 });
     // Only the new leader sends the log, so the returning member can learn of the addition only from it.
     for (const host of cluster.hosts) if (host !== away) cluster.world.heal(host, away);
     away.restart();
     expect(joined.member()!.leading).toBe(true);
-    await cluster.until('it has caught up', () => {
+    await cluster.until('the returning member has caught up', () => {
       const member = cluster.member(away);
       return member !== undefined && member.applied === joined.member()!.applied;
     });
@@ -68,7 +71,7 @@ describe('membership', () => {
     ).toBe(true);
   });
 
-  it('lets a learner join with a snapshot, promotes it when it has caught up, and removes another member', async () => {
+  it('adds a learner through a snapshot, promotes it once it has caught up, and removes another member', async () => {
     const cluster = new StoreCluster(21, { snapshotEntries: 20, catchUpEntries: 5 });
     const leader = await cluster.elect();
     for (let i = 0; i < 50; i++) await cluster.put(leader, `k${i}`, 'v');
@@ -82,21 +85,26 @@ describe('membership', () => {
     );
     const joined = join(cluster, 'd');
     await cluster.until(
-      'the learner has everything',
+      'the learner has caught up',
       () => joined.member()?.store.revision === at.store.revision,
     );
     expect(joined.member()!.id).toBe(added.id);
     expect(joined.member()!.learner).toBe(true);
-    await cluster.until('it is known by name', () => at.members().some(({ name }) => name === 'd'));
+    await cluster.until('the learner has published its name', () =>
+      at.members().some(({ name }) => name === 'd'),
+    );
     await cluster.settle('promote', () => at.memberPromote(added.id));
-    await cluster.until('it votes', () => joined.member()!.learner === false);
+    await cluster.until('the new member is a voter', () => joined.member()!.learner === false);
     const gone = cluster.hosts.find((host) => host !== leader)!;
     await cluster.settle('remove', () => at.memberRemove(cluster.member(gone)!.id));
     await cluster.until('the removed member stops', () => cluster.failures.has(gone.name));
     expect(cluster.failures.get(gone.name)).toBeInstanceOf(MemberRemovedError);
     expect(cluster.failures.get(gone.name)!.message).toMatch(/removed from the cluster/);
     await cluster.put(leader, 'after', 'v');
-    await cluster.until('the new member has it', () => joined.member()!.store.revision === at.store.revision);
+    await cluster.until(
+      'the new member has the write',
+      () => joined.member()!.store.revision === at.store.revision,
+    );
     const { kvs } = await cluster.settle('read', () =>
       new LocalEtcdClient(joined.member()!).range({ key: 'after' }),
     );
@@ -104,7 +112,7 @@ describe('membership', () => {
     joined.member()!.checkInvariants();
   });
 
-  it('replaces a member whose data is lost while the others are written to', async () => {
+  it('replaces a member that lost its data, while the others accept writes', async () => {
     const cluster = new StoreCluster(22, { snapshotEntries: 20, catchUpEntries: 5 });
     const leader = await cluster.elect();
     await cluster.world.run({ forMillis: 6000 });
@@ -117,10 +125,16 @@ describe('membership', () => {
     await cluster.put(leader, 'between', 'v');
     const added = await cluster.settle('add', () => at.memberAdd([urlOf('d')], false));
     const joined = join(cluster, 'd');
-    await cluster.until('it has everything', () => joined.member()?.store.revision === at.store.revision);
+    await cluster.until(
+      'the new member has caught up',
+      () => joined.member()?.store.revision === at.store.revision,
+    );
     expect(joined.member()!.id).toBe(added.id);
     for (let i = 0; i < 30; i++) await cluster.put(leader, `l${i}`, 'v');
-    await cluster.until('it follows', () => joined.member()!.store.revision === at.store.revision);
+    await cluster.until(
+      'the new member has the later writes',
+      () => joined.member()!.store.revision === at.store.revision,
+    );
     expect(
       at
         .members()
@@ -129,7 +143,7 @@ describe('membership', () => {
     ).toEqual([...cluster.hosts.filter((host) => host !== lost).map(({ name }) => name), 'd'].toSorted());
   });
 
-  it('refuses what would lose the quorum, what is there already, and what is not there', async () => {
+  it('rejects duplicate and unknown members, and changes that would lose the quorum', async () => {
     const cluster = new StoreCluster(23);
     const leader = await cluster.elect();
     await cluster.world.run({ forMillis: 6000 });

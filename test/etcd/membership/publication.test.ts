@@ -6,7 +6,7 @@ import { emptyBytes } from '../../../src/base/bytes.ts';
 import { engine } from '../../sim/engine.ts';
 import { ServedCluster } from '../served-cluster.ts';
 
-it('serves nobody before it has what it told of in an earlier life', async () => {
+it('serves no client after a restart until it has caught up with what it served before', async () => {
   const world = new World({ seed: 1, engine });
   const cluster = new ServedCluster(world);
   const until = async (what: string, condition: () => boolean): Promise<void> => {
@@ -14,7 +14,7 @@ it('serves nobody before it has what it told of in an earlier life', async () =>
     if (failure !== undefined) throw failure.error;
     expect(reason, what).toBe('until');
   };
-  await until('all serve', () => cluster.whole);
+  await until('all members are serving', () => cluster.whole);
   const follower = must(cluster.hosts.find((host) => host !== cluster.leader));
   let written = 0;
   const { member } = must(cluster.service(must(cluster.leader)));
@@ -25,7 +25,7 @@ it('serves nobody before it has what it told of in an earlier life', async () =>
     }
   });
   const toldBy = (): number => must(cluster.service(follower)).member.store.revision;
-  await until('the follower has all', () => written === 50 && toldBy() === 51);
+  await until('the follower has all writes', () => written === 50 && toldBy() === 51);
   // Applied entries need not be in the backend yet. The log has them, but does not record that they are
   // committed.
   follower.crash();
@@ -34,6 +34,6 @@ it('serves nobody before it has what it told of in an earlier life', async () =>
   await world.run({ forMillis: 5000 });
   expect(cluster.service(follower)).toBeUndefined();
   world.healAll();
-  await until('it serves again', () => cluster.service(follower) !== undefined);
+  await until('the follower is serving again', () => cluster.service(follower) !== undefined);
   expect(toldBy()).toBe(51);
 });

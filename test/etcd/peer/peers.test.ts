@@ -49,10 +49,14 @@ async function removalsAfter(answer: unknown): Promise<unknown[]> {
 
 it.each<[string, unknown, unknown[]]>([
   ['a removal', { type: 'refused', removed: true, reason: 'gone' }, ['gone']],
-  ['another refusal', { type: 'refused', removed: false, reason: 'unknown' }, []],
+  ['another rejection', { type: 'refused', removed: false, reason: 'unknown' }, []],
   ['nothing', null, []],
-  ['a removal that is no boolean', { type: 'refused', removed: 'no', reason: 'gone' }, []],
-  ['a reason that cannot be shown', { type: 'refused', removed: true, reason: { toString: 1 } }, ['']],
-])('a dialled member answers with %s', async (_, answer, removals) => {
+  ['a removal flag that is not a boolean', { type: 'refused', removed: 'no', reason: 'gone' }, []],
+  [
+    'a reason that cannot be converted to a string',
+    { type: 'refused', removed: true, reason: { toString: 1 } },
+    [''],
+  ],
+])('a dialled member responds with %s', async (_, answer, removals) => {
   expect(await removalsAfter(answer)).toEqual(removals);
 });

@@ -23,7 +23,7 @@ function rootOf(files: readonly Uint8Array[]): protobuf.Root {
   return fromDescriptor.call(protobuf.Root, descriptor.FileDescriptorSet.decode(set.finish()));
 }
 
-describe('descriptors made from the tables', () => {
+describe('descriptors built from the tables', () => {
   const root = rootOf(describeServices(services).map(({ encoded }) => encoded)).resolveAll();
 
   it.each(allMessages.map((type) => [type.name, type] as const))('%s is described', (name, type) => {
@@ -80,7 +80,7 @@ describe.each([
     expect(answer).toMatchObject({ listServicesResponse: { service: names } });
   });
 
-  it('gives the file of a symbol with all that it imports', () => {
+  it('returns the file of a symbol with all of its imports', () => {
     const symbols = [
       'etcdserverpb.KV',
       'etcdserverpb.KV.Range',
@@ -97,7 +97,7 @@ describe.each([
     }
   });
 
-  it('says what it does not have', () => {
+  it('reports unknown symbols and files', () => {
     expect(ask(version, { fileContainingSymbol: 'etcdserverpb.Nope' }).answer).toMatchObject({
       errorResponse: { errorCode: 5, errorMessage: 'symbol not found: etcdserverpb.Nope' },
     });

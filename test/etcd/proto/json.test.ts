@@ -47,7 +47,7 @@ function plain(node: JsonNode): unknown {
 }
 
 describe('messages as JSON', () => {
-  it.each(allMessages.map((type) => [type.name, type] as const))('%s comes back as it went', (_, type) => {
+  it.each(allMessages.map((type) => [type.name, type] as const))('%s survives a round trip', (_, type) => {
     fc.assert(
       fc.property(valueOf(type), (value) => {
         const text = JSON.stringify(toJson(type, value));
@@ -57,7 +57,7 @@ describe('messages as JSON', () => {
     );
   });
 
-  it('take names of both kinds, numbers as text, URL-safe base64, and no notice of what they do not know', () => {
+  it('accept both name styles, quoted numbers and URL-safe base64, and ignore unknown fields', () => {
     const expected = { key: Uint8Array.of(0xff, 0xef), limit: 5, rangeEnd: Uint8Array.of(0x66) };
     expect(range('{"key":"_-8","limit":"5","range_end":"Zg=="}')).toEqual(expected);
     expect(range('{"key":"/+8=","limit":0.5e1,"rangeEnd":"Zg","nope":[{}]}')).toEqual(expected);
@@ -65,7 +65,7 @@ describe('messages as JSON', () => {
     expect(range('{"sort_order":"NOPE","limit":null}')).toEqual({});
   });
 
-  it('keep all bits of numbers that are not quoted', () => {
+  it('preserve all bits of unquoted numbers', () => {
     expect(fromJson(MoveLeaderRequest, read('{"targetID":9265619892315062708}'))).toEqual({
       targetID: 9265619892315062708n,
     });
@@ -98,13 +98,13 @@ describe('messages as JSON', () => {
     expect(failure(text)).toBe(message);
   });
 
-  it('take a member of a oneof only once, and a field only once', () => {
+  it('reject two members of one oneof, and a duplicate field', () => {
     const op = '{"success":[{"requestRange":{},"request_put":{}}]}';
     expect(() => fromJson(TxnRequest, read(op))).toThrow(/oneof .* is already set/);
     expect(() => range('{"range_end":"","rangeEnd":""}')).toThrow(/duplicate field/);
   });
 
-  it('say of a field that comes twice where its name stands, as it stands there', () => {
+  it('report a duplicate field with its position and original spelling', () => {
     expect(failure('{"key":"", "k\\u0065y":""}')).toBe('proto: (line 1:12): duplicate field "k\\u0065y"');
   });
 
@@ -125,11 +125,11 @@ describe('messages as JSON', () => {
       '{"limit":true,"nobody":"\\ud800 and so on"}',
       'proto: (line 1:10): invalid value for int64 field limit: true',
     ],
-  ])('refuse half a surrogate pair: %s', (text, message) => {
+  ])('reject an unpaired surrogate: %s', (text, message) => {
     expect(failure(text)).toBe(message);
   });
 
-  it('take a whole pair for one character', () => {
+  it('decode a surrogate pair as one character', () => {
     expect(fromJson(AuthUserAddRequest, read('{"name":"\\ud83d\\ude00"}')).name).toBe('😀');
   });
 
@@ -137,15 +137,15 @@ describe('messages as JSON', () => {
     ['{"limit":{"a":1}}', 'proto: (line 1:10): invalid value for int64 field limit: {'],
     ['{"key":[1]}', 'proto: (line 1:8): invalid value for bytes field key: ['],
     ['{"sort_order":[]}', 'proto: (line 1:15): invalid value for enum field sortOrder: ['],
-  ])('tell of a value that does not fit as far as Go reads it: %s', (text, message) => {
+  ])('report a mismatched value by its first token, as Go does: %s', (text, message) => {
     expect(failure(text)).toBe(message);
   });
 
-  it('refuse nesting without end', () => {
+  it('reject excessive nesting', () => {
     expect(() => read('['.repeat(100_000))).toThrow(JsonError);
   });
 
-  it('are read as JSON.parse reads them, and refused where it refuses', () => {
+  it('are accepted and rejected as by JSON.parse', () => {
     fc.assert(
       fc.property(fc.json(), (text) => {
         expect(plain(read(text))).toEqual(JSON.parse(text));
@@ -192,7 +192,7 @@ describe('messages as JSON', () => {
     );
   });
 
-  it('stand one after the other', () => {
+  it('can be concatenated', () => {
     const reader = new JsonReader(encodeUtf8(' {"a":1}{}\n[2] '));
     expect([reader.next(), reader.next(), reader.next()].map((node) => plain(node!))).toEqual([
       { a: 1 },

@@ -43,7 +43,7 @@ const sentences: readonly (readonly [bytes: string, inRange: string, inUserAdd: 
   ],
 ];
 
-describe('bytes that are no message', () => {
+describe('malformed messages', () => {
   it.each(sentences)('%j', (text, inRange, inUserAdd) => {
     const bytes = bytesOfByteString(text);
     expect(() => requests.decodeRangeRequest(bytes)).toThrow(new ProtoError(inRange));
@@ -56,7 +56,7 @@ describe('bytes that are no message', () => {
     );
   });
 
-  it('are called after the message within that they are in, and after its field', () => {
+  it('are reported with the name of the nested message or field', () => {
     const inOp = bytesOfByteString('\x12\x04\x0a\x02\x30\x00'); // success { request_range { 6: varint } }
     expect(() => requests.decodeTxnRequest(inOp)).not.toThrow();
     const range = bytesOfByteString('\x12\x04\x0a\x02\x10\x00'); // success { request_range { range_end: varint } }
@@ -69,7 +69,7 @@ describe('bytes that are no message', () => {
     );
   });
 
-  it('are called alike by the hot codecs and by the tables', () => {
+  it('get the same errors from the hand-written codecs and from the tables', () => {
     const pairs = [
       [requests.decodeRangeRequest, pb.RangeRequest],
       [requests.decodePutRequest, pb.PutRequest],
@@ -89,7 +89,7 @@ describe('bytes that are no message', () => {
     );
   });
 
-  it('are passed over in groups of any depth', () => {
+  it('can contain unknown groups of any depth, which are skipped', () => {
     const depth = 100_000;
     const groups = Uint8Array.from({ length: 2 * depth }, (_, i) => (i < depth ? 0x7b : 0x7c));
     expect(requests.decodeRangeRequest(groups).key).toBe('');
@@ -97,11 +97,11 @@ describe('bytes that are no message', () => {
   });
 });
 
-describe('comparisons that etcd does not know', () => {
+describe('comparisons with an unknown target or result', () => {
   const read = (value: object) =>
     requests.decodeTxnRequest(pb.TxnRequest.encode({ compare: [value as never] }));
 
-  it('hold always, never, or where there is a key', () => {
+  it('are true always, never, or if the key exists', () => {
     const key = { key: Uint8Array.of(97), rangeEnd: Uint8Array.of(98) };
     const common = { key: 'a', rangeEnd: 'b', target: 'version' };
     const always = { compare: [{ ...common, result: 'greater', version: -1 }] };

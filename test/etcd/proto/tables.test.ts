@@ -44,26 +44,29 @@ describe('the tables of etcd’s messages', () => {
     expect(shared.length).toBeGreaterThan(80);
   });
 
-  it.each(shared.map((type) => [type.name, type] as const))('%s has their fields', (_, type) => {
-    const their = theirType(type)!;
-    for (const { protoName, number, type: ours, repeated, oneof } of type.fields) {
-      const field = their.fields[protoName];
-      if (field === undefined) continue;
-      field.resolve();
-      expect([protoName, field.id, field.repeated]).toEqual([protoName, number, repeated]);
-      expect(field.partOf?.name).toBe(oneof);
-      const inner = messageOf({ number, type: ours, repeated, oneof });
-      const enumeration = enumOf({ number, type: ours, repeated, oneof });
-      if (inner !== undefined) expect(field.resolvedType?.fullName).toBe(`.${inner.name}`);
-      else if (enumeration !== undefined) {
-        expect(loose((field.resolvedType as protobuf.Enum).values)).toBe(loose(enumeration.values));
-      } else expect(field.type).toBe(String(ours).replace('Id', ''));
-    }
-    const known = new Set(type.fields.map(({ protoName }) => protoName));
-    expect(Object.keys(their.fields).filter((field) => !known.has(field))).toEqual([]);
-  });
+  it.each(shared.map((type) => [type.name, type] as const))(
+    '%s has the same fields as in etcd',
+    (_, type) => {
+      const their = theirType(type)!;
+      for (const { protoName, number, type: ours, repeated, oneof } of type.fields) {
+        const field = their.fields[protoName];
+        if (field === undefined) continue;
+        field.resolve();
+        expect([protoName, field.id, field.repeated]).toEqual([protoName, number, repeated]);
+        expect(field.partOf?.name).toBe(oneof);
+        const inner = messageOf({ number, type: ours, repeated, oneof });
+        const enumeration = enumOf({ number, type: ours, repeated, oneof });
+        if (inner !== undefined) expect(field.resolvedType?.fullName).toBe(`.${inner.name}`);
+        else if (enumeration !== undefined) {
+          expect(loose((field.resolvedType as protobuf.Enum).values)).toBe(loose(enumeration.values));
+        } else expect(field.type).toBe(String(ours).replace('Id', ''));
+      }
+      const known = new Set(type.fields.map(({ protoName }) => protoName));
+      expect(Object.keys(their.fields).filter((field) => !known.has(field))).toEqual([]);
+    },
+  );
 
-  it('have their methods, with the same messages and streams', () => {
+  it('have the same methods, messages and streams as etcd', () => {
     for (const service of services) {
       const their = theirs.lookup(service.name);
       if (!(their instanceof protobuf.Service)) continue;
@@ -86,7 +89,7 @@ describe('the tables of etcd’s messages', () => {
     }
   });
 
-  it.each(allMessages.map((type) => [type.name, type] as const))('%s comes back as it went', (_, type) => {
+  it.each(allMessages.map((type) => [type.name, type] as const))('%s survives a round trip', (_, type) => {
     fc.assert(
       fc.property(valueOf(type), (value) => {
         expect(type.decode(type.encode(value))).toEqual(value);
@@ -96,7 +99,7 @@ describe('the tables of etcd’s messages', () => {
   });
 
   it.each(ofBoth.map((type) => [type.name, type] as const))(
-    '%s is read and written by protobufjs alike, and as the same JSON',
+    '%s has the same encoding and JSON as in protobufjs',
     (_, type) => {
       const their = theirType(type)!;
       fc.assert(
@@ -111,7 +114,7 @@ describe('the tables of etcd’s messages', () => {
     },
   );
 
-  it('read any bytes as a message or refuse them with a ProtoError', () => {
+  it('decode any bytes or reject them with a ProtoError', () => {
     fc.assert(
       fc.property(fc.constantFrom(...allMessages), fc.uint8Array({ maxLength: 60 }), (type, bytes) => {
         try {
@@ -124,13 +127,13 @@ describe('the tables of etcd’s messages', () => {
     );
   });
 
-  it('pass over fields they do not know', () => {
+  it('ignore unknown fields', () => {
     expect(PutRequest.decode(Uint8Array.of(0xa0, 0x06, 0x01, 0x0a, 0x01, 0x61)).key).toEqual(
       Uint8Array.of(0x61),
     );
   });
 
-  it("take text that is no UTF-8, as gogo/protobuf does, but for Google's own", () => {
+  it('accept invalid UTF-8 as gogo/protobuf does, except in Google’s messages', () => {
     expect(StatusResponse.decode(Uint8Array.of(0x12, 0x02, 0x61, 0xff)).version).toBe('a\uFFFD');
     expect(() => HealthCheckRequest.decode(Uint8Array.of(0x0a, 0x01, 0xff))).toThrow(
       new ProtoError('string field contains invalid UTF-8'),
@@ -139,7 +142,7 @@ describe('the tables of etcd’s messages', () => {
     expect(HealthCheckRequest.decode(Uint8Array.of(0x08, 0x07, 0x0a, 0x01, 0x61)).service).toBe('a');
   });
 
-  it('read a repeated integer packed or one by one', () => {
+  it('read repeated integers whether packed or not', () => {
     const packed = Uint8Array.of(0x0a, 0x04, 0x2a, 0x02, 0x00, 0x01);
     const single = Uint8Array.of(0x0a, 0x04, 0x28, 0x00, 0x28, 0x01);
     const expected = WatchRequest.decode(packed);

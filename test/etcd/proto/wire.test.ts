@@ -65,12 +65,12 @@ function holdsEmptyOp({ success, failure }: TxnRequest): boolean {
   );
 }
 
-describe('requests by hand', () => {
-  it('are ranges as the table has them', () => {
+describe('the hand-written request codecs', () => {
+  it('agree with the table on ranges', () => {
     holdsFor(pb.RangeRequest, (bytes) => requests.encodeRangeRequest(requests.decodeRangeRequest(bytes)));
   });
 
-  it('are puts, deletions and compactions as the tables have them', () => {
+  it('agree with the tables on puts, deletes and compactions', () => {
     holdsFor(pb.PutRequest, (bytes) => requests.encodePutRequest(requests.decodePutRequest(bytes)));
     holdsFor(pb.DeleteRangeRequest, (bytes) =>
       requests.encodeDeleteRangeRequest(requests.decodeDeleteRangeRequest(bytes)),
@@ -80,7 +80,7 @@ describe('requests by hand', () => {
     );
   });
 
-  it('are transactions as the table has them, or say what of them is empty', () => {
+  it('agree with the table on transactions, and mark empty operations', () => {
     fc.assert(
       fc.property(valueOf(pb.TxnRequest), (value) => {
         const decoded = requests.decodeTxnRequest(pb.TxnRequest.encode(value));
@@ -92,7 +92,7 @@ describe('requests by hand', () => {
     );
   });
 
-  it('are watches as the table has them', () => {
+  it('agree with the table on watches', () => {
     fc.assert(
       fc.property(valueOf(pb.WatchRequest), (value) => {
         const call = requests.decodeWatchRequest(pb.WatchRequest.encode(value));
@@ -105,7 +105,7 @@ describe('requests by hand', () => {
     );
   });
 
-  it('name a sort that there is not', () => {
+  it('mark an invalid sort option', () => {
     const range = { key: Uint8Array.of(1), sortOrder: 9 };
     const bytes = pb.RangeRequest.encode(range);
     expect(requests.decodeRangeRequest(bytes)).toMatchObject({ flaw: 'invalid-sort' });
@@ -115,13 +115,13 @@ describe('requests by hand', () => {
     expect(checkTxn(requests.decodeTxnRequest(txn))).toBe('invalid-sort');
   });
 
-  it('bear ten thousand transactions within each other', () => {
+  it('survive ten thousand nested transactions', () => {
     let nested = new Uint8Array(0);
     for (let i = 0; i < 10_000; i++) nested = wrap(wrap(nested, 0x22), 0x12);
     expect(() => requests.decodeTxnRequest(nested)).not.toThrow();
   });
 
-  it('read any bytes as a request or refuse them with a ProtoError', () => {
+  it('decode any bytes or reject them with a ProtoError', () => {
     const decoders = [
       requests.decodeRangeRequest,
       requests.decodePutRequest,
@@ -204,8 +204,8 @@ function settledTxn(txn: TableTxn): TableTxn {
   };
 }
 
-describe('responses by hand', () => {
-  it('are ranges as the table has them, and come back', () => {
+describe('the hand-written response codecs', () => {
+  it('agree with the table on ranges, and round-trip them', () => {
     const range = fc.record({
       kvs: fc.array(keyValues, { maxLength: 5 }),
       count: fc.nat(),
@@ -229,7 +229,7 @@ describe('responses by hand', () => {
     );
   });
 
-  it('are puts and deletions as the tables have them, and come back', () => {
+  it('agree with the tables on puts and deletes, and round-trip them', () => {
     fc.assert(
       fc.property(facts, fc.option(keyValues, { nil: undefined }), (at, prevKv) => {
         const put = prevKv === undefined ? {} : { prevKv };
@@ -257,7 +257,7 @@ describe('responses by hand', () => {
   });
 
   // Observed on etcd: operations before a transaction's first change report the previous revision.
-  it('are transactions whose inner headers say the revision then, and those of inner transactions nothing', () => {
+  it('give each operation the revision at that point, and nested transactions an empty header', () => {
     const range: ResponseOp = { type: 'range', response: { kvs: [], count: 0, more: false } };
     const put: ResponseOp = { type: 'put', response: {} };
     const nothing: ResponseOp = { type: 'delete-range', response: { deleted: 0, prevKvs: [] } };
@@ -281,7 +281,7 @@ describe('responses by hand', () => {
     expect(revisions(txn())).toEqual([[0]]);
   });
 
-  it('are watch responses as the table has them', () => {
+  it('agree with the table on watch responses', () => {
     const bytes = responses.encodeWatchNotice(
       header,
       { revision: 9, raftTerm: 3 },
@@ -301,7 +301,7 @@ describe('responses by hand', () => {
     );
   });
 
-  it('are watches under any id of 64 bits', () => {
+  it('support any 64-bit watch ID', () => {
     fc.assert(
       fc.property(facts, fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (at, id) => {
         const writer = new ProtoWriter();
@@ -330,7 +330,7 @@ describe('responses by hand', () => {
     );
   });
 
-  it('are parts of a stream within a RangeStreamResponse', () => {
+  it('wrap chunks in a RangeStreamResponse', () => {
     const records = [emptyBytes, Uint8Array.of(0x0a, 0x01, 0x61)];
     const part = responses.encodeRangeChunk(asRuns({ records, count: 2, more: false }));
     const bytes = joined(responses.encodeRangeStreamResponse(part));

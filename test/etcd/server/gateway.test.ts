@@ -50,18 +50,18 @@ function watch(open: (call: ServerCall) => Partial<CallEvents>): Gateway {
 const notice = (watchId: number): Uint8Array => WatchResponse.encode({ watchId, created: true });
 
 describe('the JSON gateway', () => {
-  it('serves the 51 paths of etcd’s, and the range stream', () => {
+  it('serves the 51 paths of etcd and the range stream', () => {
     const paths = services.flatMap(({ methods }) => methods.flatMap(({ paths: own }) => own));
     expect(new Set(paths).size).toBe(paths.length);
     expect(paths.length).toBe(52);
   });
 
-  it('passes over a name that an enum does not have, also one that every object has', () => {
+  it('ignores an unknown enum name, even one inherited from Object', () => {
     const node = new JsonReader(encodeUtf8('{"sort_order":"constructor"}')).next()!;
     expect(fromJson(RangeRequest, node)).toEqual({});
   });
 
-  it('calls a method and answers with its message', async () => {
+  it('calls a method and responds with its message', async () => {
     const to = put((call, key) => {
       expect(decodeUtf8(key)).toBe('foo');
       expect(call.metadata.get('authorization')).toBe('token');
@@ -90,14 +90,14 @@ describe('the JSON gateway', () => {
     [14, 503],
     [16, 401],
     [2, 500],
-  ])('answers code %i as status %i', async (code, status) => {
+  ])('maps code %i to status %i', async (code, status) => {
     const to = put((call) => call.fail({ code, message: 'no' }));
     const response = await post(to, '/v3/kv/put', '');
     expect(response.status).toBe(status);
     expect(await bodyOf(response)).toBe(`{"code":${code},"message":"no"}`);
   });
 
-  it('refuses other methods, other paths and what is no JSON, in etcd’s words', async () => {
+  it('rejects other methods, unknown paths and invalid JSON with etcd’s messages', async () => {
     const to = put(() => expect.unreachable());
     const get = await to.handle({
       method: 'GET',
@@ -113,7 +113,7 @@ describe('the JSON gateway', () => {
     expect([broken.status, await bodyOf(broken)]).toEqual([400, '{"code":3,"message":"unexpected EOF"}']);
   });
 
-  it('takes several requests for a stream, and gives its messages as lines', async () => {
+  it('accepts several requests for a stream, and returns its messages as lines', async () => {
     const to = watch((call) => ({
       message: (bytes) => void call.send(notice(Number(WatchRequest.decode(bytes).cancelRequest?.watchId))),
       halfClosed: () => call.end(),
@@ -129,7 +129,7 @@ describe('the JSON gateway', () => {
     );
   });
 
-  it('tells an error of a stream by the status before the first message, and as a line after it', async () => {
+  it('reports a stream error as the HTTP status before the first message, and as a line after it', async () => {
     const error = { code: 14, message: 'etcdserver: no leader' };
     const early = await post(
       watch((call) => {
@@ -156,7 +156,7 @@ describe('the JSON gateway', () => {
     expect(await bodyOf(late)).toMatch(/^\{"result".*\n\{"error":\{"code":14.*\n$/);
   });
 
-  it('begins to answer a stream that has nothing to say yet', async () => {
+  it('starts the response of a stream that has no message yet', async () => {
     let call: ServerCall | undefined;
     const response = await post(
       watch((opened) => {
@@ -173,7 +173,7 @@ describe('the JSON gateway', () => {
     expect(await text).toBe('{"result":{"watch_id":"7","created":true}}\n');
   });
 
-  it('cancels the call of a client that leaves while it waits', async () => {
+  it('cancels a stream whose client disconnects while waiting', async () => {
     let cancelled = '';
     const response = await post(
       watch((call) => {
@@ -191,7 +191,7 @@ describe('the JSON gateway', () => {
     expect(await waiting).toEqual({ done: true, value: undefined });
   });
 
-  it('cancels the call of a client that leaves before its only answer', async () => {
+  it('cancels a unary call whose client disconnects before the response', async () => {
     let call: ServerCall | undefined;
     const to = put((made) => (call = made));
     const leaving = new AbortController();
@@ -213,7 +213,7 @@ describe('the JSON gateway', () => {
     call!.reply(PutResponse.encode({}));
   });
 
-  it('gives a call as much time as its Grpc-Timeout says', async () => {
+  it('applies the deadline in Grpc-Timeout', async () => {
     let call: ServerCall | undefined;
     const to = put((made) => (call = made));
     const response = await post(to, '/v3/kv/put', '{}', { 'grpc-timeout': '20m' });
@@ -235,7 +235,7 @@ describe('the JSON gateway', () => {
     }
   });
 
-  it('says in a header, too, that it does not know the caller', async () => {
+  it('sets WWW-Authenticate for an unauthenticated caller', async () => {
     const to = put((call) => call.fail({ code: 16, message: 'etcdserver: invalid auth token' }));
     const { status, headers } = await post(to, '/v3/kv/put', '{}');
     expect([status, headers['www-authenticate']]).toEqual([401, 'etcdserver: invalid auth token']);
@@ -243,7 +243,7 @@ describe('the JSON gateway', () => {
     expect((await post(odd, '/v3/kv/put', '{}')).headers).toEqual({ 'content-type': 'application/json' });
   });
 
-  it('ends a stream whose time is up with an error as its last line', async () => {
+  it('ends a stream that exceeds its deadline with an error line', async () => {
     const reasons: string[] = [];
     const to = watch((call) => {
       call.send(notice(1));
@@ -258,7 +258,7 @@ describe('the JSON gateway', () => {
     expect(reasons).toEqual(['context deadline exceeded']);
   });
 
-  it('tells a method to wait when nobody takes its messages, and to go on when they are taken', async () => {
+  it('applies backpressure to a method until its messages are read', async () => {
     let sent = 0;
     let drained = 0;
     const big = WatchResponse.encode({ cancelReason: 'x'.repeat(300_000) });
@@ -285,7 +285,7 @@ describe('the JSON gateway', () => {
     expect(drained).toBeGreaterThan(1);
   });
 
-  it('gives a method an empty request when there is none, and only the first of several', async () => {
+  it('passes a unary method an empty request for an empty body, and only the first of several', async () => {
     const seen: number[] = [];
     const to = gateway({
       '/etcdserverpb.KV/Range': {
