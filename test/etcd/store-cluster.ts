@@ -11,13 +11,13 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { WalError } from '../../src/wal/wal.ts';
 import { engine } from '../sim/engine.ts';
 
-/** Three store members on a simulated world, and nothing else. */
+/** Three store members in a simulated world, with no other components. */
 export class StoreCluster {
   readonly world: World;
   readonly hosts: readonly Host[];
-  /** The member of each host's latest life that got so far. */
+  /** The member of each host's latest incarnation that started successfully. */
   readonly #members = new Map<string, { readonly epoch: number; readonly member: Member }>();
-  /** Why members ended, by name. */
+  /** The error that stopped each member, by name. */
   readonly failures = new Map<string, Error>();
 
   constructor(
@@ -50,7 +50,10 @@ export class StoreCluster {
     }
   }
 
-  /** A disk that fails ends the process, as in the real server; anything else is a bug and ends the run. */
+  /**
+   * Starts a member. A disk failure kills the process, as in a real server. Any other error is a bug and
+   * fails the run.
+   */
   async #start(host: Host, platform: Platform, options: MemberOptions): Promise<Member | undefined> {
     try {
       return await Member.start(platform, options);
@@ -79,7 +82,7 @@ export class StoreCluster {
     return leading.toSorted((x, y) => y.status!.raftTerm - x.status!.raftTerm)[0]?.host;
   }
 
-  /** Runs until `condition`, and fails the test when it takes more than `forMillis`. */
+  /** Runs until `condition` holds, and fails the test if that takes more than `forMillis`. */
   async until(what: string, condition: () => boolean, forMillis = 30_000): Promise<void> {
     const result = await this.world.run({ until: condition, forMillis });
     if (result.failure !== undefined) throw result.failure.error;
@@ -87,7 +90,7 @@ export class StoreCluster {
     for (const host of this.hosts) this.member(host)?.checkInvariants();
   }
 
-  /** Starts `work` inside the world and runs until its promise settles; its value. */
+  /** Starts `work` inside the world, runs until its promise settles, and returns its value. */
   async settle<T>(what: string, work: () => Promise<T>, forMillis = 30_000): Promise<T> {
     let outcome: { value: T } | { error: unknown } | undefined;
     this.world.schedule(0, 'test', () => {
@@ -101,7 +104,7 @@ export class StoreCluster {
     return (outcome as unknown as { value: T }).value;
   }
 
-  /** Writes as a client does who says it again when the outcome is unknown. */
+  /** Puts a key, retrying while the outcome is unknown. */
   async put(host: Host, key: string, value: string): Promise<void> {
     await this.settle('put', async () => {
       const client = this.client(host);

@@ -12,7 +12,7 @@ import type { HttpHandler } from '../../../src/platform/http.ts';
 import { processFacts } from '../../../src/platform/os/process-facts.ts';
 import { memberId, noMember } from '../../../src/raft/types.ts';
 
-/** As much of a member as health is about. */
+/** Returns the endpoints of a fake member that has only what the health checks use. */
 function endpoints(state: Partial<EtcdServer> = {}, byCertificate = false): HttpEndpoints {
   const member = {
     platform: { clock: {} },

@@ -22,7 +22,10 @@ const disable = [pb.AuthDisableRequest, pb.AuthDisableResponse] as const;
 const status = [pb.AuthStatusRequest, pb.AuthStatusResponse] as const;
 const authenticate = [pb.AuthenticateRequest, pb.AuthenticateResponse] as const;
 
-/** Auth is on; root has the password `r`; u with the password `p` may read and write the key k. */
+/**
+ * Returns services with auth enabled. root has the password `r`. User u has the password `p` and may read and
+ * write the key k.
+ */
 async function deskWithAuth(): Promise<Desk> {
   const desk = new Desk();
   const set = <Q extends object, S extends object>(
@@ -216,7 +219,7 @@ describe('Lease', () => {
       'permission denied',
     );
     await desk.call(leasePath('LeaseRevoke'), revoke, { ID: 1n }, u);
-    // The cluster ends an expired lease whosever keys it holds.
+    // The cluster can revoke an expired lease whatever keys it has.
     await desk.member.propose(
       { type: 'lease-revoke', id: 2n as LeaseId },
       { auth: desk.member.auth.rootInfo() },

@@ -15,7 +15,7 @@ const resign = [pb.ResignRequest, pb.ResignResponse] as const;
 const path = (method: string): string => `/v3electionpb.Election/${method}`;
 const name = encodeUtf8('l');
 
-/** A desk with the leases 1 to `leases`. */
+/** Returns services with the leases 1 to `leases`. */
 async function deskWith(leases: number): Promise<Desk> {
   const desk = new Desk();
   for (let i = 1; i <= leases; i++) {
@@ -62,7 +62,7 @@ describe('Lock', () => {
     }
     const have = (): number[] => waiting.map((call) => call.messages.length);
     expect(have()).toEqual([0, 0, 0]);
-    // One in the middle gives up: nobody gets the lock by that.
+    // A waiter in the middle cancels. That must not give anyone the lock.
     waiting[1]!.cancel();
     await settled();
     expect(desk.member.store.leaseKeys(2n as LeaseId), 'it left the queue').toEqual([]);
@@ -115,7 +115,7 @@ describe('Election', () => {
     await expect(desk.call(path('Leader'), leader, { name })).rejects.toThrow('2 election: no leader');
     const won = await desk.call(path('Campaign'), campaign, { name, lease: 5n, value });
     expect(won.leader).toEqual({ name, key: encodeUtf8('l/5'), rev: 2, lease: 5n });
-    // Another value proclaims, but the header tells of the campaign.
+    // Campaigning with another value proclaims it, but the header has the campaign's revision.
     const again = await desk.call(path('Campaign'), campaign, { name, lease: 5n, value: encodeUtf8('w') });
     expect([again.leader?.rev, again.header?.revision]).toEqual([2, 2]);
     const { kv, header } = await desk.call(path('Leader'), leader, { name });

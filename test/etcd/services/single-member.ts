@@ -31,7 +31,9 @@ import { index, memberId, term } from '../../../src/raft/types.ts';
 const id = memberId('a');
 const confState = { voters: [id], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 
-/** The state machine with a log in front of it that commits at once: a cluster of one without Raft, disk or time. */
+/**
+ * A state machine with a log that commits immediately: a single-member cluster without Raft, disk or timers.
+ */
 export class LoneMember {
   readonly platform = { clock: new OsClock(), random: new OsRandom() };
   readonly id = id;
@@ -98,7 +100,7 @@ export class LoneMember {
   }
 }
 
-/** The services in test on a LoneMember, and calls of them. */
+/** Runs the services under test on a SingleMember, and calls them. */
 export class Desk {
   readonly member = new LoneMember();
   readonly methods: GrpcMethods;
@@ -107,7 +109,7 @@ export class Desk {
     const tokens = new SimpleTokens(this.member, this.member.platform);
     const callers = new Authenticator(this.member, tokens, true);
     const context: ServiceContext = {
-      // What the services in test do not touch is not there.
+      // The fake omits everything that these services do not use.
       member: this.member as unknown as EtcdServer,
       header: new HeaderEncoder('c1', 'a'),
       authenticate: (call) => callers.authenticate(call),
@@ -125,7 +127,7 @@ export class Desk {
     );
   }
 
-  /** A call under way. */
+  /** Starts a unary call. */
   begin<Q extends object>(
     path: string,
     request: MessageType<Q>,
@@ -137,7 +139,7 @@ export class Desk {
     return call;
   }
 
-  /** The answer; rejects with `<code> <message>`. */
+  /** Makes a unary call and resolves with its response. Rejects with `<code> <message>`. */
   async call<Q extends object, S extends object>(
     path: string,
     [request, response]: readonly [MessageType<Q>, MessageType<S>],
@@ -149,7 +151,10 @@ export class Desk {
     return response.decode(must(call.messages[0]));
   }
 
-  /** A stream that is sent `values`, and then no more; without any it is for its test to `send`. */
+  /**
+   * Opens a stream, sends `values` and half-closes it. With no values, the stream stays open for the test to
+   * `send`.
+   */
   open<Q extends object>(
     path: string,
     request: MessageType<Q>,
@@ -173,21 +178,21 @@ export interface Caller {
   readonly certificate?: string;
 }
 
-/** What a client of the services sees of one call. */
+/** The client's side of one call. */
 export class TestCall {
   readonly messages: Uint8Array[] = [];
-  /** Resolves with the end; rejects with `<code> <message>` when that is a failure. */
+  /** Resolves when the call ends, or rejects with `<code> <message>` if it fails. */
   readonly ended: Promise<void>;
   readonly server: ServerCall;
   status: GrpcStatus | undefined;
-  /** The client goes. */
+  /** Disconnects the client. */
   cancel: () => void;
-  /** The client sends one more message of a stream, or no more. */
+  /** Sends another message on a stream. */
   send: (bytes: Uint8Array) => void = () => {};
   halfClose: () => void = () => {};
-  /** The client does not read: `send` says so. */
+  /** If set, the server's `send` reports backpressure. */
   full = false;
-  /** It has read all. */
+  /** Reports that the client has read all messages. */
   drained: () => void = () => {};
 
   constructor({ token, certificate }: Caller) {
@@ -199,7 +204,7 @@ export class TestCall {
         else reject(new Error(`${status.code} ${status.message}`));
       };
     });
-    // A failure that nobody waits for is looked up in `status`.
+    // Tests that do not await a failure read it from `status`.
     this.ended.catch(() => {});
     const take = (message: Message): void => {
       this.messages.push(message instanceof Uint8Array ? message : concatBytes(message.pieces));
@@ -239,7 +244,7 @@ export class TestCall {
   }
 }
 
-/** Lets everything happen that needs no more input. */
+/** Waits until all work that needs no further input is done. */
 export async function settled(): Promise<void> {
   for (let i = 0; i < 3; i++) await new Promise((resolve) => setTimeout(resolve, 1));
 }

@@ -23,7 +23,7 @@ const create = (watchId: WatchId, key: string, startRevision = 0): Uint8Array =>
 const cancel = (watchId: WatchId): Uint8Array => encodeWatchRequest({ type: 'cancel', watchId });
 const progress = encodeWatchRequest({ type: 'progress' });
 
-/** What the stream has brought since the last look, each in a word or two. */
+/** Returns a short summary of each response received since the last call. */
 async function told(call: TestCall): Promise<string[]> {
   await settled();
   return call.messages.splice(0).map((bytes) => {

@@ -27,7 +27,7 @@ function worldOf(disk: MemoryDisk): { platform: Platform; backends: JournalBacke
   return { platform, backends: new JournalBackends(platform) };
 }
 
-/** A member's directory with `count` entries, all applied. */
+/** Returns a disk with a data directory that has `count` entries, all applied. */
 async function filled(count: number): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   const { platform, backends } = worldOf(disk);
@@ -81,7 +81,7 @@ describe('the check of a data directory', () => {
     expect(JSON.parse(JSON.stringify(report))).toEqual(report);
     expect(formatReport(report)).toContain('member          a of cluster c1\n');
     expect(formatReport(report)).toMatch(/HashKV [0-9a-f]{8}\nsound\n$/);
-    // The journal writes its last frame again when it is opened; the log is only read.
+    // Opening the journal rewrites its last frame. The log is only read.
     expect(disk.operations - before).toBeLessThan(5);
   });
 
@@ -135,7 +135,7 @@ describe('the check of a data directory', () => {
 
   it('finds a backend that contradicts itself, or cannot be read', async () => {
     const changes: ((backend: Backend) => void)[] = [
-      // A key whose lease is not there.
+      // A key whose lease is missing.
       (backend) => {
         const machine = new StateMachine(backend);
         machine.store.leaseGrant(7n as LeaseId, 60);

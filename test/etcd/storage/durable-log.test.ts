@@ -37,7 +37,7 @@ async function save(log: DurableLog, more: readonly Entry[], commit: number): Pr
 
 const open = (platform: Platform) => DurableLog.open(platform, new JournalBackends(platform), options);
 
-/** The state is as of `metadata` now, and durable. */
+/** Durably records `metadata` as the applied state. */
 async function apply(backend: Backend, metadata: SnapshotMetadata): Promise<void> {
   writeApplied(backend, metadata);
   backend.commit();
@@ -46,7 +46,7 @@ async function apply(backend: Backend, metadata: SnapshotMetadata): Promise<void
 
 const termsOf = (log: DurableLog): string[] => log.entries().map((entry) => `${entry.term}/${entry.index}`);
 
-/** Runs `life` on a host that had power loss after every life before. */
+/** Runs each function as one incarnation of a host, with a power loss after each. */
 async function lives(...all: ((platform: Platform) => Promise<void>)[]): Promise<void> {
   const world = new World({ seed: 1, engine, disk: { keptProbability: 0 } });
   const host = world.addHost('a');
@@ -83,7 +83,7 @@ describe('a durable log', () => {
       async (platform) => {
         const { log, backend } = await open(platform);
         await save(log, entries(1, 2, 10), 2);
-        // The next leader's log is shorter, and of a newer term.
+        // The next leader's log is shorter and has a newer term.
         await save(log, entries(2, 3, 5), 5);
         const metadata = { index: index(5), term: term(2), confState };
         await apply(backend, metadata);
@@ -93,7 +93,8 @@ describe('a durable log', () => {
       async (platform) => {
         const { log, applied } = await open(platform);
         expect(applied).toEqual({ index: 5, term: 2, confState });
-        // With 1/6 … 1/10 its last term would be 1: it would elect one that lacks what it has acknowledged.
+        // With entries 1/6 to 1/10 its last term would be 1, so it could elect a leader that lacks what it
+        // acknowledged.
         expect(termsOf(log)).toEqual([]);
         await save(log, entries(3, 6, 7), 6);
       },
@@ -118,7 +119,7 @@ describe('a durable log', () => {
         const { log, applied } = await open(platform);
         expect(applied.index).toBe(10);
         expect(termsOf(log)).toEqual(['1/8', '1/9', '1/10']);
-        // Saved with commit 10, and never below what is applied.
+        // The commit index was saved as 10, and is never below the applied index.
         expect(log.storage.initialState().hardState.commit).toBe(10);
       },
     );
@@ -140,7 +141,7 @@ describe('a durable log', () => {
         expect(termsOf(log)).toEqual([]);
         expect(log.storage.initialState()).toMatchObject({ hardState: { commit: 20 }, confState });
         expect(await platform.disk.exists(`${options.directory}/db-0`)).toBe(false);
-        // The mark of the installation may go with its segment; where the state is must not.
+        // The segment with the installation's mark may be released, but the backend's location must survive.
         await save(log, entries(4, 21, 22), 22);
         await log.compact({ index: index(22), term: term(4), confState }, 0);
       },

@@ -7,8 +7,8 @@ import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
 
 /**
- * A member alone on a real disk, killed by SIGKILL while it writes: whatever it acknowledged is there when it
- * starts again. The page cache survives a kill, so this does not show that fsync works; the simulator does.
+ * Kills a single member with SIGKILL while it writes to a real disk, and checks that every acknowledged write
+ * is there after a restart. The page cache survives a kill, so this does not test fsync. The simulator does.
  */
 
 const build = resolve(import.meta.dirname, '../../../dist/src');
@@ -16,7 +16,7 @@ const kills = 12;
 
 const from = (path: string): string => JSON.stringify(pathToFileURL(join(build, path)).href);
 
-/** Tells what it holds, then writes for ever with eight clients and tells of each acknowledgement. */
+/** Prints the member's state, then writes forever with eight clients and prints each acknowledgement. */
 const program = `
 import { writeSync } from 'node:fs';
 import { createOsPlatform } from ${from('platform/os/os-platform.js')};
@@ -72,7 +72,7 @@ interface Acknowledged {
   readonly revision: number;
 }
 
-/** One life: from its start to `killAfterMillis` after its first acknowledgement. */
+/** Runs the program once, and kills it `killAfterMillis` after its first line of output. */
 async function live(
   directory: string,
   life: number,
@@ -88,7 +88,7 @@ async function live(
     child.once('close', (_, signal) => resolve_(signal)),
   );
   createInterface({ input: child.stdout }).on('line', (line) => {
-    // The last line may be cut short by the kill.
+    // The kill may truncate the last line.
     if (!line.endsWith('}')) return;
     const fact = JSON.parse(line) as Started | Acknowledged;
     if (fact.type === 'started') started = fact;
@@ -116,7 +116,7 @@ it('keeps every acknowledged write on a real disk through kills at any moment', 
       for (const { key, value, revision } of newest.values()) {
         expect(started!.revision).toBeGreaterThanOrEqual(revision);
         const now = held.get(key);
-        // A newer one was on its way when the kill came, and may have got through.
+        // A newer write may have been in flight at the kill, and may have been committed.
         expect(now?.revision, `${key} of revision ${revision}`).toBeGreaterThanOrEqual(revision);
         if (now!.revision === revision) expect(now!.value.trimEnd()).toBe(value);
       }
