@@ -51,7 +51,7 @@ describe('the gateway', () => {
     [true, false, 'alice', 404],
     [false, true, 'alice', 404],
   ])(
-    'refuses a certificate with a name while names count: auth %s, by certificate %s, name %s → %i',
+    'rejects a named certificate if certificates identify clients: auth %s, by certificate %s, name %s → %i',
     async (enabled, byCertificate, user, status) => {
       const state = { auth: { enabled } as EtcdServer['auth'] };
       const answer = await endpoints(state, byCertificate).handle({
@@ -73,7 +73,7 @@ describe('the gateway', () => {
 });
 
 describe('the paths around the gateway', () => {
-  it('send on to its tree, as Go does', async () => {
+  it('redirect /v3 to /v3/, as Go does', async () => {
     const { handle } = endpoints();
     expect(await ask(handle, '/v3')).toEqual({
       status: 301,
@@ -91,7 +91,7 @@ describe('the paths around the gateway', () => {
     expect((await ask(handle, '/v3x')).status).toBe(404);
   });
 
-  it('know its former name', async () => {
+  it('accept the old /v3beta prefix', async () => {
     const { handle } = endpoints();
     expect(await ask(handle, '/v3beta/kv/range')).toEqual(await ask(handle, '/v3/kv/range'));
     expect(await ask(handle, '/v3beta/kv/range', 'POST')).toEqual(await ask(handle, '/v3/kv/range', 'POST'));
@@ -114,7 +114,7 @@ describe('/health', () => {
     expect(answer.headers['content-type']).toBe('text/plain; charset=utf-8');
   });
 
-  it('takes GET alone', async () => {
+  it('accepts only GET', async () => {
     const answer = await ask(endpoints().handle, '/health', 'POST');
     expect(answer).toMatchObject({ status: 405, body: 'Method Not Allowed\n', headers: { allow: 'GET' } });
   });
@@ -155,11 +155,11 @@ describe('/version', () => {
   it.each([
     ['3.6.0', '{"etcdserver":"3.6.0","etcdcluster":"3.6.0","storage":"3.6.0"}'],
     [undefined, '{"etcdserver":"3.6.0","etcdcluster":"not_decided","storage":"unknown"}'],
-  ])('of a cluster of %s', async (clusterVersion, body) => {
+  ])('with cluster version %s', async (clusterVersion, body) => {
     expect((await ask(endpoints({ clusterVersion }).handle, '/version')).body).toBe(body);
   });
 
-  it('is not served where metrics are', async () => {
+  it('is not served on the metrics addresses', async () => {
     expect((await ask(endpoints().handleMetrics, '/version')).status).toBe(404);
     expect((await ask(endpoints().handleMetrics, '/v3/kv/range', 'POST')).status).toBe(404);
     expect((await ask(endpoints().handleMetrics, '/health')).status).toBe(200);
@@ -167,7 +167,7 @@ describe('/version', () => {
 });
 
 describe('metrics', () => {
-  it('are written in the format of Prometheus', () => {
+  it('are written in the Prometheus format', () => {
     const metrics = new Metrics();
     metrics.counter('b_total', 'Counts.').add(2);
     metrics.gauge(
@@ -205,13 +205,13 @@ d_total{code="OK",method="Put"} 2
 `);
   });
 
-  it('have the bounds of etcd’s histograms', () => {
+  it('use the buckets of etcd’s histograms', () => {
     expect(exponentialBounds(0.001, 2, 14)).toEqual([
       0.001, 0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.128, 0.256, 0.512, 1.024, 2.048, 4.096, 8.192,
     ]);
   });
 
-  it('say what the process takes', () => {
+  it('report the resource use of the process', () => {
     const metrics = new Metrics();
     addProcessMetrics(metrics, processFacts);
     const value = (name: string): number =>
@@ -221,7 +221,7 @@ d_total{code="OK",method="Put"} 2
     expect(Math.abs(value('process_start_time_seconds') - Date.now() / 1000)).toBeLessThan(3600);
   });
 
-  it('count calls by how they ended', () => {
+  it('count calls by their final status', () => {
     const metrics = new Metrics();
     const counted = countCalls(
       new Map<string, UnaryMethod | StreamingMethod>([

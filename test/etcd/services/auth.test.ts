@@ -52,7 +52,7 @@ async function logIn(desk: Desk, name: string, password: string): Promise<Caller
 }
 
 describe('Authenticate', () => {
-  test('every refusal', async () => {
+  test('rejects each kind of invalid login', async () => {
     const desk = await deskWithAuth();
     const root = await logIn(desk, 'root', 'r');
     await desk.call(
@@ -74,7 +74,7 @@ describe('Authenticate', () => {
     await expect(logIn(desk, 'root', 'r')).rejects.toThrow('9 etcdserver: authentication is not enabled');
   });
 
-  test('a password that is changed while the old one is compared does not let in', async () => {
+  test('rejects a password that is changed while it is being compared', async () => {
     const desk = await deskWithAuth();
     const root = await logIn(desk, 'root', 'r');
     const waiting = logIn(desk, 'u', 'p');
@@ -83,7 +83,7 @@ describe('Authenticate', () => {
     expect((await logIn(desk, 'u', 'q')).token).toMatch(/^[a-zA-Z]{16}\.\d+$/);
   });
 
-  test('an empty new password closes the door', async () => {
+  test('rejects every password after a change to the empty one', async () => {
     const desk = await deskWithAuth();
     const root = await logIn(desk, 'root', 'r');
     await desk.call(path('UserChangePassword'), changePassword, { name: 'u' }, root);
@@ -92,8 +92,8 @@ describe('Authenticate', () => {
   });
 });
 
-describe('who may look and change', () => {
-  test('nobody, somebody, root', async () => {
+describe('access to users and roles', () => {
+  test('differs for anonymous callers, regular users and root', async () => {
     const desk = await deskWithAuth();
     const u = await logIn(desk, 'u', 'p');
     const root = await logIn(desk, 'root', 'r');
@@ -131,7 +131,7 @@ describe('who may look and change', () => {
     ]);
   });
 
-  test('whoever is nobody costs no hash, and a password is refused before the rest is looked at', async () => {
+  test('is checked before a password is hashed, and the password before the rest of the request', async () => {
     const desk = await deskWithAuth();
     const root = await logIn(desk, 'root', 'r');
     const long = 'x'.repeat(73);
@@ -154,7 +154,7 @@ describe('Lease', () => {
   const timeToLive = [pb.LeaseTimeToLiveRequest, pb.LeaseTimeToLiveResponse] as const;
   const leases = [pb.LeaseLeasesRequest, pb.LeaseLeasesResponse] as const;
 
-  test('the least and the longest time, chosen and given ids', async () => {
+  test('enforces the minimum and maximum TTL, and accepts chosen or given IDs', async () => {
     const desk = new Desk();
     for (const TTL of [-5, 0, 1]) {
       expect((await desk.call(leasePath('LeaseGrant'), grant, { TTL })).TTL, 'ceil(1.5 × 1 s)').toBe(2);
@@ -172,7 +172,7 @@ describe('Lease', () => {
     expect((await desk.call(leasePath('LeaseLeases'), leases)).leases).toHaveLength(4);
   });
 
-  test('an unknown lease: an error to revoke, -1 to look at, 0 to keep alive', async () => {
+  test('treats an unknown lease as an error on revoke, TTL -1 on lookup, and TTL 0 on keep-alive', async () => {
     const desk = new Desk();
     await expect(desk.call(leasePath('LeaseRevoke'), revoke, { ID: 1n })).rejects.toThrow(
       '5 etcdserver: requested lease not found',
@@ -191,7 +191,7 @@ describe('Lease', () => {
     ]);
   });
 
-  test('while auth is on leases are for somebody, and their keys for those who may read them', async () => {
+  test('requires authentication while auth is enabled, and read permission to list keys', async () => {
     const desk = await deskWithAuth();
     const u = await logIn(desk, 'u', 'p');
     const root = await logIn(desk, 'root', 'r');
@@ -226,7 +226,7 @@ describe('Lease', () => {
     );
   });
 
-  test('locks and elections ask with their caller’s permissions', async () => {
+  test('locks and elections use the permissions of their caller', async () => {
     const desk = await deskWithAuth();
     const u = await logIn(desk, 'u', 'p');
     const lock = [lockPb.LockRequest, lockPb.LockResponse] as const;

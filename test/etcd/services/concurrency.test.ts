@@ -28,12 +28,12 @@ const revoke = (desk: Desk, lease: number): Promise<unknown> =>
   desk.member.propose({ type: 'lease-revoke', id: BigInt(lease) as LeaseId });
 
 describe('Lock', () => {
-  test('the key is the name and the lease in hexadecimal; without a lease there is a new one of 60 s', async () => {
+  test('names the key after the lock and the lease in hex, and grants a 60 s lease if none is given', async () => {
     const desk = await deskWith(10);
     const mine = await desk.call(lockPath, lock, { name, lease: 10n });
     expect(decodeUtf8(mine.key)).toBe('l/a');
     expect(mine.header).toMatchObject({ revision: 2, raftTerm: 2 });
-    expect((await desk.call(lockPath, lock, { name, lease: 10n })).header, 'held already').toEqual(
+    expect((await desk.call(lockPath, lock, { name, lease: 10n })).header, 'already held').toEqual(
       mine.header,
     );
     const other = await desk.call(lockPath, lock, { name: encodeUtf8('m') });
@@ -41,7 +41,7 @@ describe('Lock', () => {
     expect(desk.member.store.lease(0x1001n as LeaseId)?.ttlSeconds).toBe(60);
   });
 
-  test('failures are of no known kind, as those of a client are', async () => {
+  test('returns failures with the code Unknown, as etcd does', async () => {
     const desk = await deskWith(0);
     await expect(desk.call(lockPath, lock, { name, lease: 7n })).rejects.toThrow(
       '2 etcdserver: requested lease not found',
@@ -52,7 +52,7 @@ describe('Lock', () => {
     await desk.call('/v3lockpb.Lock/Unlock', unlock, { key: encodeUtf8('l/nobody') });
   });
 
-  test('whoever waits is woken by the one before them only, in the order of arrival', async () => {
+  test('grants the lock to waiters in order of arrival', async () => {
     const desk = await deskWith(4);
     await desk.call(lockPath, lock, { name, lease: 1n });
     const waiting: TestCall[] = [];
@@ -75,7 +75,7 @@ describe('Lock', () => {
     expect(have()).toEqual([1, 0, 1]);
   });
 
-  test('a lease that ended while it waited has no lock (jepsen.io/analyses/etcd-3.4.3)', async () => {
+  test('does not grant the lock to a lease that expired while waiting (jepsen.io/analyses/etcd-3.4.3)', async () => {
     const desk = await deskWith(3);
     await desk.call(lockPath, lock, { name, lease: 1n });
     const expired = desk.begin(lockPath, pb.LockRequest, { name, lease: 2n });
@@ -84,14 +84,14 @@ describe('Lock', () => {
     await settled();
     await revoke(desk, 2);
     await settled();
-    expect(next.messages, 'the first still has it').toEqual([]);
+    expect(next.messages, 'the first holder still has the lock').toEqual([]);
     await revoke(desk, 1);
     await settled();
     await expect(expired.ended).rejects.toThrow('2 mutex: session is expired');
     expect(next.messages).toHaveLength(1);
   });
 
-  test('a compaction while it waits wakes nobody', async () => {
+  test('does not wake a waiter on compaction', async () => {
     const desk = await deskWith(2);
     await desk.call(lockPath, lock, { name, lease: 1n });
     const waiting = desk.begin(lockPath, pb.LockRequest, { name, lease: 2n });
@@ -110,7 +110,7 @@ describe('Lock', () => {
 describe('Election', () => {
   const value = encodeUtf8('v');
 
-  test('Campaign, Leader, Proclaim, Resign as etcd 3.5 answers them', async () => {
+  test('responds to Campaign, Leader, Proclaim and Resign as etcd 3.5 does', async () => {
     const desk = await deskWith(5);
     await expect(desk.call(path('Leader'), leader, { name })).rejects.toThrow('2 election: no leader');
     const won = await desk.call(path('Campaign'), campaign, { name, lease: 5n, value });
@@ -145,7 +145,7 @@ describe('Election', () => {
     }
   });
 
-  test('a candidate waits for all before them, and leaves when their client goes', async () => {
+  test('makes a candidate wait for all earlier ones, and removes it when its client disconnects', async () => {
     const desk = await deskWith(3);
     await desk.call(path('Campaign'), campaign, { name, lease: 1n, value });
     const second = desk.begin(path('Campaign'), pb.CampaignRequest, { name, lease: 2n, value });
@@ -161,7 +161,7 @@ describe('Election', () => {
     expect(third.decoded(pb.CampaignResponse)[0]?.leader).toMatchObject({ lease: 3n });
   });
 
-  test('Observe tells of the leader there is, of each value, and of the next one', async () => {
+  test('streams the current leader, each of its values, and the next leader from Observe', async () => {
     const desk = await deskWith(3);
     const seen = desk.open(path('Observe'), pb.LeaderRequest, [{ name }]);
     await settled();

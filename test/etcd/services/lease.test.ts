@@ -5,7 +5,7 @@ import { Desk, settled } from './single-member.ts';
 
 const grant = [pb.LeaseGrantRequest, pb.LeaseGrantResponse] as const;
 
-test('renewals wait while their client does not read the answers, and end in their order when it does', async () => {
+test('renewals wait while the client is not reading, and complete in order once it does', async () => {
   const desk = new Desk();
   for (const ID of [1n, 2n]) await desk.call('/etcdserverpb.Lease/LeaseGrant', grant, { ID, TTL: 60 });
   const call = desk.open('/etcdserverpb.Lease/LeaseKeepAlive', pb.LeaseKeepAliveRequest, []);
@@ -26,7 +26,7 @@ test('renewals wait while their client does not read the answers, and end in the
   expect(ids()).toEqual([1n, 2n, 1n, 2n, 1n, 2n]);
 });
 
-test('a client that sends more renewals than it reads answers is turned away at a bound', async () => {
+test('a stream with too many queued renewals is rejected', async () => {
   const desk = new Desk();
   const call = desk.open('/etcdserverpb.Lease/LeaseKeepAlive', pb.LeaseKeepAliveRequest, []);
   call.full = true;

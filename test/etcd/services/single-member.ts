@@ -168,7 +168,7 @@ export class Desk {
     call.drained = () => events.drained();
     for (const value of values) call.send(request.encode(value));
     if (values.length > 0) events.halfClosed();
-    call.cancel = () => events.cancelled('the client has gone');
+    call.cancel = () => events.cancelled('client disconnected');
     return call;
   }
 }
@@ -235,7 +235,7 @@ export class TestCall {
     this.server = server;
     this.cancel = () => {
       server.cancelled = true;
-      server.onCancelled?.('the client has gone');
+      server.onCancelled?.('client disconnected');
     };
   }
 

@@ -44,7 +44,7 @@ async function put(desk: Desk, key: string): Promise<void> {
 }
 
 describe('Watch', () => {
-  test('ids of any 64 bits, each told of its own', async () => {
+  test('supports any 64-bit watch ID', async () => {
     const desk = new Desk();
     const call = openWatch(desk);
     const ids = [-5, 7, 2n ** 63n - 1n, -(2n ** 63n), Number.MIN_SAFE_INTEGER];
@@ -60,7 +60,7 @@ describe('Watch', () => {
     expect(await told(call)).toEqual(ids.map((id) => `${id} canceled`));
   });
 
-  test('one that a compaction has ended keeps its id, and its stream from progress, until it is cancelled', async () => {
+  test('keeps the ID of a compacted watch in use, and blocks progress, until the watch is cancelled', async () => {
     const desk = new Desk();
     for (let i = 0; i < 4; i++) await put(desk, 'a');
     await desk.member.propose({ type: 'compact', revision: 4 });
@@ -82,7 +82,7 @@ describe('Watch', () => {
     expect(await told(call)).toEqual([]);
   });
 
-  test('before the beginning of time is compacted, whoever asks, and whatever for', async () => {
+  test('rejects a negative start revision as compacted, before checking the ID', async () => {
     const desk = new Desk();
     const call = openWatch(desk);
     call.send(create(3, 'a', -1));

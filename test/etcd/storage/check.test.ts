@@ -65,7 +65,7 @@ async function verified(disk: MemoryDisk): Promise<DataDirectoryReport> {
 }
 
 describe('the check of a data directory', () => {
-  it('tells what a sound one holds, in words and as plain data', async () => {
+  it('reports the contents of a healthy directory as text and as plain data', async () => {
     const disk = await filled(30);
     const before = disk.operations;
     const report = await verified(disk);
@@ -85,7 +85,7 @@ describe('the check of a data directory', () => {
     expect(disk.operations - before).toBeLessThan(5);
   });
 
-  it('does not call a torn end damage', async () => {
+  it('does not treat a torn tail as damage', async () => {
     const disk = await filled(3);
     const newest = (await disk.list(`${directory}/wal`)).at(-1)!;
     const path = `${directory}/wal/${newest}`;
@@ -133,7 +133,7 @@ describe('the check of a data directory', () => {
     expect((await verified(ahead)).problems[0]).toMatch(/applied, but the log ends at|has commit index/);
   });
 
-  it('finds a backend that contradicts itself, or cannot be read', async () => {
+  it('finds a backend that is inconsistent or unreadable', async () => {
     const changes: ((backend: Backend) => void)[] = [
       // A key whose lease is missing.
       (backend) => {
@@ -160,7 +160,7 @@ describe('the check of a data directory', () => {
     }
   });
 
-  it('refuses where a member runs, and where nothing is', async () => {
+  it('rejects a directory that is in use or does not exist', async () => {
     const disk = await filled(1);
     disk.lock = () => Promise.reject(new DiskError('ELOCKED', directory, 'taken'));
     await expect(verified(disk)).rejects.toThrow(

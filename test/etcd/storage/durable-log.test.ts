@@ -64,7 +64,7 @@ async function lives(...all: ((platform: Platform) => Promise<void>)[]): Promise
 }
 
 describe('a durable log', () => {
-  it('begins with its founders, durably, at index 1', async () => {
+  it('starts at index 1 with its founders, durably', async () => {
     await lives(
       async (platform) => {
         await open(platform);
@@ -78,7 +78,7 @@ describe('a durable log', () => {
     );
   });
 
-  it('does not bring back a tail that entries now below the applied ones replaced', async () => {
+  it('does not restore a tail that was overwritten by entries that have since been compacted', async () => {
     await lives(
       async (platform) => {
         const { log, backend } = await open(platform);
@@ -105,7 +105,7 @@ describe('a durable log', () => {
     );
   });
 
-  it('keeps entries before the applied ones for slow followers, also over a restart', async () => {
+  it('retains applied entries for slow followers, even across a restart', async () => {
     await lives(
       async (platform) => {
         const { log, backend } = await open(platform);
@@ -125,7 +125,7 @@ describe('a durable log', () => {
     );
   });
 
-  it('starts from a snapshot of the leader, and has nothing from before it', async () => {
+  it('restarts from a leader’s snapshot, and retains nothing from before it', async () => {
     const metadata = { index: index(20), term: term(3), confState };
     await lives(
       async (platform) => {
@@ -152,7 +152,7 @@ describe('a durable log', () => {
     );
   });
 
-  it('forgets a snapshot that was received and never installed', async () => {
+  it('discards a snapshot that was received but never installed', async () => {
     const metadata = { index: index(20), term: term(3), confState };
     await lives(
       async (platform) => {
@@ -169,7 +169,7 @@ describe('a durable log', () => {
     );
   });
 
-  it('says what is missing when the backend is gone', async () => {
+  it('reports a missing backend', async () => {
     await lives(
       async (platform) => {
         const { log } = await open(platform);
@@ -185,7 +185,7 @@ describe('a durable log', () => {
     );
   });
 
-  it('refuses a backend that is ahead of its log', async () => {
+  it('rejects a backend that is ahead of its log', async () => {
     await lives(
       async (platform) => {
         const { log, backend } = await open(platform);

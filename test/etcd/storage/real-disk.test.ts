@@ -103,7 +103,7 @@ async function live(
   return { started, acknowledged };
 }
 
-it('keeps every acknowledged write on a real disk through kills at any moment', async () => {
+it('retains every acknowledged write on a real disk when killed at any time', async () => {
   expect(existsSync(build), 'run `npm run build` first').toBe(true);
   const directory = mkdtempSync(join(tmpdir(), 'drydock-real-disk-'));
   const newest = new Map<string, Acknowledged>();
@@ -111,7 +111,7 @@ it('keeps every acknowledged write on a real disk through kills at any moment', 
   try {
     for (let life = 0; life <= kills; life++) {
       const { started, acknowledged } = await live(join(directory, 'data'), life, 20 + ((life * 67) % 300));
-      expect(started, `life ${life} started`).toBeDefined();
+      expect(started, `run ${life} started`).toBeDefined();
       const held = new Map(started!.held.map(([key, value, revision]) => [key, { value, revision }]));
       for (const { key, value, revision } of newest.values()) {
         expect(started!.revision).toBeGreaterThanOrEqual(revision);
