@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { methodOf } from '../etcd/differential/schema.ts';
 import { crashesEtcd } from '../etcd/differential/scripts/bad-input.ts';
-import { Side, type Answer } from '../etcd/differential/side.ts';
+import { Side, type Response } from '../etcd/differential/side.ts';
 import type { UnaryStep } from '../etcd/differential/step.ts';
 import { decode, encode, type Fields } from '../etcd/differential/wire.ts';
 import { data, headers, hello, message } from '../grpc/wire.ts';
@@ -113,7 +113,7 @@ const requests: Readonly<Record<string, readonly [UnaryStep, string | RegExp | F
   'an unknown service': [{ call: '/nothing.Nothing/Nothing' }, /^12 unknown service nothing.Nothing/],
 };
 
-const summarize = (response: Answer): string | Fields =>
+const summarize = (response: Response): string | Fields =>
   'ok' in response ? response.ok : 'code' in response ? `${response.code} ${response.message}` : '';
 
 describeFlavours('bad requests to %s', { timeout: 120_000 }, (flavour) => {

@@ -236,7 +236,7 @@ describe('the calls of Kubernetes’ storage layer', { ...requires('etcd'), time
     await eventually('the end of the stream', async () => {
       for (const { ended } of logs) expect(ended).toBeDefined();
     });
-    for (const side of pair.sides) side.forgetMessages();
+    for (const side of pair.sides) side.clearMessages();
   });
 
   it('compact, coordinating several API servers through the version of a key', async () => {

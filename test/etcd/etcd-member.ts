@@ -47,7 +47,7 @@ export async function serveMember(flavour: Flavour): Promise<ServedMember> {
 
 export class DrydockMember implements ServedMember {
   readonly #ports: Ports;
-  readonly #folder = mkdtempSync(join(tmpdir(), 'drydock-client-'));
+  readonly #directory = mkdtempSync(join(tmpdir(), 'drydock-client-'));
   #service: EtcdService | undefined;
 
   static async start(): Promise<DrydockMember> {
@@ -76,7 +76,7 @@ export class DrydockMember implements ServedMember {
           token: 'client',
           members: [{ name: 'm0', peerAddress: { host: '127.0.0.1', port: this.#ports.peer } }],
         },
-        dataDirectory: this.#folder,
+        dataDirectory: this.#directory,
         backends: new LmdbBackends(),
       },
       listenClient: [this.address],
@@ -100,6 +100,6 @@ export class DrydockMember implements ServedMember {
 
   async close(): Promise<void> {
     await this.stop();
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.#directory, { recursive: true, force: true });
   }
 }

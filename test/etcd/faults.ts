@@ -13,7 +13,7 @@ import { StoreCluster } from './store-cluster.ts';
 import { keyPrefix, LeaseChecker, randomOperation, Violations } from './fault-harness.ts';
 
 const leaseTtlSeconds = 2;
-const judges = [
+const checkerNames = [
   'election-safety',
   'log-matching',
   'state-machine-safety',
@@ -76,7 +76,7 @@ export class FaultRun {
     this.cluster = new StoreCluster(seed, (world) => {
       bus = new ObservationBus(
         () => world.now,
-        judges.map((name) => checkers[name]()),
+        checkerNames.map((name) => checkers[name]()),
       );
       const sizes = world.random.stream('sizes');
       return {
@@ -101,9 +101,9 @@ export class FaultRun {
   async run(forMillis: number): Promise<void> {
     const { cluster } = this;
     const { world } = cluster;
-    for (let i = 0; i < 4; i++) this.#go(() => this.#client(`client-${i}`));
-    for (let i = 0; i < 2; i++) this.#go(() => this.#watcher(`watch-${i}`));
-    this.#go(() => this.#leaseHolder());
+    for (let i = 0; i < 4; i++) this.#spawn(() => this.#client(`client-${i}`));
+    for (let i = 0; i < 2; i++) this.#spawn(() => this.#watcher(`watch-${i}`));
+    this.#spawn(() => this.#leaseHolder());
     await cluster.until('a first leader', () => cluster.leader() !== undefined, 10_000);
     // Swarm testing: each run uses a subset of the faults, so that some do not mask others, and its own fault
     // rate.
@@ -111,23 +111,23 @@ export class FaultRun {
     const pauseMillisMax = this.#faults.pick([120, 500, 1000]);
     const end = world.now + forMillis;
     while (world.now < end) {
-      this.#strike(this.#faults.pick(kinds.length === 0 ? faultKinds : kinds));
-      if (this.#faults.chance(0.25)) this.#revive();
+      this.#inject(this.#faults.pick(kinds.length === 0 ? faultKinds : kinds));
+      if (this.#faults.chance(0.25)) this.#restartSome();
       // Without fault-free periods, the cluster would never make enough progress to expose a bug.
       if (this.#faults.chance(0.15)) this.#healAll();
-      await this.#pass(this.#faults.between(5, pauseMillisMax));
+      await this.#advance(this.#faults.between(5, pauseMillisMax));
     }
     this.#healAll();
-    const whole = (): boolean =>
+    const allUp = (): boolean =>
       cluster.leader() !== undefined && cluster.hosts.every((host) => cluster.member(host) !== undefined);
     // A member that hit a full disk may notice only at its next write, after the fault was cleared, and stop
     // then.
-    for (const until = world.now + 15_000; !whole() && world.now < until;) {
-      await this.#pass(500);
+    for (const until = world.now + 15_000; !allUp() && world.now < until;) {
+      await this.#advance(500);
       for (const host of cluster.hosts) this.#up(host);
     }
-    await cluster.until('all members are up again', whole, 1000);
-    await this.#pass(500);
+    await cluster.until('all members are up again', allUp, 1000);
+    await this.#advance(500);
     this.#stopped = true;
     await cluster.until('all clients have finished', () => this.#running === 0, 15_000);
     const leader = cluster.leader() ?? cluster.hosts[0]!;
@@ -150,20 +150,20 @@ export class FaultRun {
     );
   }
 
-  async #pass(forMillis: number): Promise<void> {
+  async #advance(forMillis: number): Promise<void> {
     const result = await this.cluster.world.run({ forMillis });
     if (result.failure !== undefined) throw result.failure.error;
     for (const host of this.cluster.hosts) {
       const member = this.cluster.member(host);
       member?.checkInvariants();
-      if (member === undefined) this.#tellLost(host);
+      if (member === undefined) this.#failPendingCalls(host);
     }
     this.#violations.check(this.#bus);
   }
 
   // ── The nemesis ─────────────────────────────────────────────────────────────────────────────────
 
-  #strike(kind: FaultKind): void {
+  #inject(kind: FaultKind): void {
     const { hosts, world } = this.cluster;
     const random = this.#faults;
     const host = random.pick(hosts);
@@ -186,7 +186,7 @@ export class FaultRun {
         return world.path(host, other).cut(world.now);
       case 'heal':
         world.healAll();
-        for (const each of hosts) this.#mendDisk(each);
+        for (const each of hosts) this.#clearDiskFaults(each);
         return;
       case 'pause':
         if (host.isUp) host.pause(random.between(300, 3500));
@@ -208,14 +208,14 @@ export class FaultRun {
     }
   }
 
-  #revive(): void {
+  #restartSome(): void {
     for (const host of this.cluster.hosts) if (!host.isUp && this.#faults.chance(0.8)) this.#up(host);
   }
 
   #down(host: Host, how: 'crash' | 'kill'): void {
     if (how === 'crash') host.crash();
     else host.kill();
-    this.#tellLost(host);
+    this.#failPendingCalls(host);
     // Often restarts immediately, because a quick restart reads the page cache, which may differ from the
     // disk.
     if (this.#faults.chance(0.5)) this.#up(host);
@@ -223,11 +223,11 @@ export class FaultRun {
 
   #up(host: Host): void {
     if (host.isUp) return;
-    if (this.#faults.chance(0.7)) this.#mendDisk(host);
+    if (this.#faults.chance(0.7)) this.#clearDiskFaults(host);
     host.restart();
   }
 
-  #mendDisk({ disk }: Host): void {
+  #clearDiskFaults({ disk }: Host): void {
     disk.faults.slowSyncMillis = 0;
     disk.faults.syncErrorProbability = 0;
     disk.faults.capacityBytes = undefined;
@@ -237,23 +237,23 @@ export class FaultRun {
     this.faultLog.push(`${this.cluster.world.now.toFixed(0)} all healed`);
     this.cluster.world.healAll();
     for (const host of this.cluster.hosts) {
-      this.#mendDisk(host);
+      this.#clearDiskFaults(host);
       if (!host.isUp) host.restart();
     }
   }
 
-  #tellLost(host: Host): void {
+  #failPendingCalls(host: Host): void {
     const waiting = this.#lost.get(host);
     this.#lost.delete(host);
     if (waiting === undefined) return;
     this.cluster.world.schedule(0, 'lost calls', () => {
-      for (const tell of waiting) tell();
+      for (const notify of waiting) notify();
     });
   }
 
   // ── Clients ─────────────────────────────────────────────────────────────────────────────────────
 
-  #go(work: () => Promise<void>): void {
+  #spawn(work: () => Promise<void>): void {
     this.#running++;
     this.cluster.world.schedule(0, 'client', () => {
       work().then(
@@ -277,7 +277,7 @@ export class FaultRun {
   }
 
   /** Resolves with the call's result, or with `lost` if the host goes down first. */
-  #answer<T>(host: Host, call: Promise<T>): Promise<T | 'lost'> {
+  #resultOrLost<T>(host: Host, call: Promise<T>): Promise<T | 'lost'> {
     const waiting = this.#lost.get(host) ?? new Set();
     this.#lost.set(host, waiting);
     return new Promise((resolve, reject) => {
@@ -289,7 +289,7 @@ export class FaultRun {
 
   async #client(name: string): Promise<void> {
     const random = this.#random;
-    let life = 0;
+    let incarnation = 0;
     let values = 0;
     const seen = new Map<string, string | undefined>();
     while (!this.#stopped) {
@@ -302,12 +302,12 @@ export class FaultRun {
         if (target > 0) await this.#attempt(host, etcd.compact(target));
         continue;
       }
-      const client = `${name}.${life}`;
+      const client = `${name}.${incarnation}`;
       this.#bus.emit({ type: 'client-call', client, operation });
       const outcome = (await this.#attempt(host, performKvOperation(etcd, operation))) ?? { type: 'unknown' };
       this.#bus.emit({ type: 'client-return', client, outcome });
       if (outcome.type === 'got') seen.set(operation.key, outcome.value);
-      if (outcome.type === 'unknown') life++;
+      if (outcome.type === 'unknown') incarnation++;
       else this.coverage.acknowledged++;
     }
   }
@@ -315,8 +315,8 @@ export class FaultRun {
   /** Resolves with the call's result, or undefined if it was rejected or its outcome is unknown. */
   async #attempt<T>(host: Host, call: Promise<T>): Promise<T | undefined> {
     try {
-      const answer = await this.#answer(host, call);
-      return answer === 'lost' ? undefined : answer;
+      const result = await this.#resultOrLost(host, call);
+      return result === 'lost' ? undefined : result;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       return undefined;
@@ -327,9 +327,9 @@ export class FaultRun {
   async #watcher(name: string): Promise<void> {
     const range = { key: keyPrefix, rangeEnd: prefixEnd(keyPrefix) };
     let last: number | undefined;
-    for (let life = 0; !this.#stopped; life++) {
+    for (let incarnation = 0; !this.#stopped; incarnation++) {
       const { host, etcd } = await this.#connect();
-      const watch = `${name}.${life}`;
+      const watch = `${name}.${incarnation}`;
       const { epoch } = host;
       let ended = false;
       let handle: Watch | undefined;
@@ -378,7 +378,7 @@ export class FaultRun {
           }
         }
       })();
-      await this.#answer(host, Promise.race([done, timeout]));
+      await this.#resultOrLost(host, Promise.race([done, timeout]));
       ended = true;
       if (host.epoch === epoch && host.isUp) handle!.cancel();
       this.#bus.emit({ type: 'watch-ended', watch });
@@ -389,10 +389,10 @@ export class FaultRun {
   async #leaseHolder(): Promise<void> {
     while (!this.#stopped) {
       const first = await this.#connect();
-      const begun = this.cluster.world.now;
+      const requestedAt = this.cluster.world.now;
       const lease = await this.#attempt(first.host, first.etcd.leaseGrant(leaseTtlSeconds));
       if (lease === undefined) continue;
-      this.#leases.renewed(lease.id, begun);
+      this.#leases.renewed(lease.id, requestedAt);
       for (let i = this.#random.integer(12); i > 0 && !this.#stopped; i--) {
         await this.#sleep(this.#random.between(100, 1500));
         const { host, etcd } = await this.#connect();

@@ -133,10 +133,10 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
     for (let i = 0; i < 5; i++) await etcd.put({ key: 'back/a', value: bytes(String(i)) });
     for (let i = 5; i < 15; i += 5) {
       await member.stop();
-      const refused = await etcd
+      const rejected = await etcd
         .put({ key: 'back/a', value: bytes('lost') })
         .catch((error: unknown) => error);
-      expect(refused).toMatchObject({ name: 'EtcdError', code: 'unavailable' });
+      expect(rejected).toMatchObject({ name: 'EtcdError', code: 'unavailable' });
       const renewal = etcd.leaseKeepAlive(id).catch((error: unknown) => error);
       await member.start();
       expect([600, 'unavailable']).toContain(
@@ -184,8 +184,8 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
 
     await before.put({ key: 'user/a', value: bytes('2') });
     await eventually('the watch continues', () => early.events.length === 1);
-    const nobody = connect();
-    await expect(nobody.range({ key: 'user/a' })).rejects.toMatchObject({
+    const anonymous = connect();
+    await expect(anonymous.range({ key: 'user/a' })).rejects.toMatchObject({
       message: 'etcdserver: user name is empty',
     });
     const wrong = connect({ credentials: { ...credentials, password: 'guess' } });
@@ -193,9 +193,9 @@ describeFlavours('a gRPC client of %s', {}, (flavour) => {
       code: 'invalid-argument',
       message: 'etcdserver: authentication failed, invalid user ID or password',
     });
-    const refused = [WatchLog.start(nobody, { key: 'user/a' }), WatchLog.start(wrong, { key: 'user/a' })];
-    await eventually('both are closed', () => refused.every(({ closed }) => closed !== undefined));
-    expect(refused[0]?.closed?.reason).toContain('etcdserver: user name is empty');
+    const rejected = [WatchLog.start(anonymous, { key: 'user/a' }), WatchLog.start(wrong, { key: 'user/a' })];
+    await eventually('both are closed', () => rejected.every(({ closed }) => closed !== undefined));
+    expect(rejected[0]?.closed?.reason).toContain('etcdserver: user name is empty');
     await expect(wrong.leaseKeepAlive(1n as never)).rejects.toMatchObject({ code: 'invalid-argument' });
 
     const etcd = connect({ credentials });

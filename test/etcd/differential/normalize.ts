@@ -1,4 +1,4 @@
-import type { Answer, StreamLog } from './side.ts';
+import type { Response, StreamLog } from './side.ts';
 import type { Step } from './step.ts';
 import type { Fields, Value } from './wire.ts';
 
@@ -38,7 +38,7 @@ export interface Approximate {
 }
 
 /** Returns a response in the form in which it is compared. */
-export function normalizeResponse(step: Step, response: Answer): unknown {
+export function normalizeResponse(step: Step, response: Response): unknown {
   if ('status' in response) {
     const { status, headers, body } = response;
     return { status, headers, body: normalizeBody(body) };

@@ -11,7 +11,7 @@ import {
   show,
   watchViolation,
 } from './normalize.ts';
-import { Side, type Answer } from './side.ts';
+import { Side, type Response } from './side.ts';
 import type { Step } from './step.ts';
 
 /** Reports that the two servers responded differently to a step. */
@@ -82,7 +82,7 @@ export class Pair {
       } catch (error) {
         if (!continueOnDifference || !(error instanceof DifferenceError)) throw error;
         found.push(error);
-        for (const side of this.#sides) side.forgetMessages();
+        for (const side of this.#sides) side.clearMessages();
       }
     }
     if (found.length > 0) throw new DifferenceError(found.map(({ message }) => message).join('\n'));
@@ -181,7 +181,7 @@ export class Pair {
   }
 }
 
-async function perform(side: Side, step: Exclude<Step, { settle: true }>): Promise<Answer | undefined> {
+async function perform(side: Side, step: Exclude<Step, { settle: true }>): Promise<Response | undefined> {
   if ('call' in step) return side.unary(step);
   if ('join' in step) return side.join(step.join);
   if ('http' in step) return side.http(step);

@@ -29,7 +29,7 @@ export function dataSequence(seed: number, length: number): Step[] {
         [30, () => [{ call: 'KV.Put', request: putRequest(choices) }]],
         [14, () => [{ call: 'KV.Range', request: rangeRequest(choices) }]],
         [10, () => [{ call: 'KV.DeleteRange', request: deleteRequest(choices) }]],
-        [20, () => [{ call: 'KV.Txn', request: survivable(txnRequest(choices, 3)) }]],
+        [20, () => [{ call: 'KV.Txn', request: withoutCrashingOps(txnRequest(choices, 3)) }]],
         [3, () => compaction(choices)],
         [8, () => lease(choices, restarted)],
         [8, () => [{ send: choices.one(streams), request: watchRequest(choices) }, { settle: true }]],
@@ -106,7 +106,7 @@ export function deleteRequest(choices: Choices): Fields {
  * Removes `ignore_*` from a transaction that has an unbounded delete. etcd does not detect that overlap, and
  * crashes on a put that keeps the value or lease of a key that the transaction has deleted.
  */
-export function survivable(txn: Fields): Fields {
+export function withoutCrashingOps(txn: Fields): Fields {
   return deletesWithoutEnd(txn) ? (withoutIgnoring(txn) as Fields) : txn;
 }
 

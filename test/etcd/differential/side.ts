@@ -10,7 +10,7 @@ import type { HttpStep, Metadata as PlainMetadata, UnaryStep } from './step.ts';
 import { bytesOf, decode, encode, type Fields, type Value } from './wire.ts';
 
 /** A response before masking. */
-export type Answer =
+export type Response =
   | { readonly ok: Fields; readonly type: string }
   | { readonly code: number; readonly message: string }
   | { readonly status: number; readonly headers: PlainMetadata; readonly body: string };
@@ -32,7 +32,7 @@ interface OpenStream {
 
 const identity = (bytes: Buffer): Buffer => bytes;
 /** Transport-level headers, which are not compared. */
-const headersApart: ReadonlySet<string> = new Set([
+const ignoredHeaders: ReadonlySet<string> = new Set([
   'date',
   'content-length',
   'connection',
@@ -48,7 +48,7 @@ export class Side {
   readonly process: EtcdProcess;
   readonly bindings = new Map<string, Value>();
   readonly #streams = new Map<string, OpenStream>();
-  readonly #background = new Map<string, Promise<Answer>>();
+  readonly #background = new Map<string, Promise<Response>>();
   #client: Client;
 
   private constructor(process: EtcdProcess) {
@@ -66,13 +66,13 @@ export class Side {
     return new Map([...this.#streams].map(([name, { log }]) => [name, log]));
   }
 
-  async unary(step: UnaryStep): Promise<Answer> {
+  async unary(step: UnaryStep): Promise<Response> {
     const { call, request = {}, raw, timeoutMillis, background } = step;
     const method = call.startsWith('/') ? undefined : methodOf(call);
     const own =
       method === undefined ? Buffer.alloc(0) : encode(method.request, this.#resolve(request) as Fields);
     const bytes = raw === undefined ? own : Buffer.concat([own, bytesOf(raw)]);
-    const answer = new Promise<Answer>((resolve) => {
+    const answer = new Promise<Response>((resolve) => {
       this.#client.makeUnaryRequest(
         method?.path ?? call,
         identity,
@@ -96,7 +96,7 @@ export class Side {
     return { ok: {}, type: 'Empty' };
   }
 
-  join(name: string): Promise<Answer> {
+  join(name: string): Promise<Response> {
     return must(this.#background.get(name), `no background call named ${name}`);
   }
 
@@ -135,7 +135,7 @@ export class Side {
     this.#stream(name).call.cancel();
   }
 
-  http({ http: method, path, body, as, headers = {}, lines }: HttpStep): Promise<Answer> {
+  http({ http: method, path, body, as, headers = {}, lines }: HttpStep): Promise<Response> {
     const token = as === undefined ? undefined : must(this.bindings.get(`token ${as}`));
     return new Promise((resolve, reject) => {
       const request = httpRequest(
@@ -152,7 +152,7 @@ export class Side {
           const finish = (): void => {
             const headers: Record<string, string> = {};
             for (const [name, value] of Object.entries(response.headers)) {
-              if (!headersApart.has(name)) headers[name] = String(value);
+              if (!ignoredHeaders.has(name)) headers[name] = String(value);
             }
             resolve({ status: response.statusCode ?? 0, headers, body: text });
           };
@@ -179,7 +179,7 @@ export class Side {
   }
 
   /** Excludes the messages received so far from later comparisons. */
-  forgetMessages(): void {
+  clearMessages(): void {
     for (const { log } of this.#streams.values()) {
       log.messages.length = 0;
       delete log.ended;

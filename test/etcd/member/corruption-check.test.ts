@@ -33,19 +33,19 @@ class TamperedBackends implements Backends {
   }
 }
 
-interface Reborn {
+interface Restarted {
   readonly member: () => Member | undefined;
-  readonly refusal: () => Error | undefined;
+  readonly startError: () => Error | undefined;
 }
 
 /** Restarts a host's member on its own data, with the given options and backends. */
-function rebirth(
+function restartMember(
   host: Host,
   backends: (platform: Platform) => Backends,
   options: Partial<MemberOptions> = {},
-): Reborn {
+): Restarted {
   let member: Member | undefined;
-  let refusal: Error | undefined;
+  let failure: Error | undefined;
   host.boot(async (platform) => {
     try {
       member = await Member.start(platform, {
@@ -59,14 +59,14 @@ function rebirth(
         ...options,
       });
     } catch (error) {
-      refusal = error as Error;
+      failure = error as Error;
     }
   });
-  return { member: () => member, refusal: () => refusal };
+  return { member: () => member, startError: () => failure };
 }
 
 const tampered = (platform: Platform): Backends => new TamperedBackends(platform);
-const sound = (platform: Platform): Backends => new JournalBackends(platform);
+const intact = (platform: Platform): Backends => new JournalBackends(platform);
 
 /** Returns a cluster whose members all have the same history, with one follower down. */
 async function clusterWithOneDown(
@@ -88,45 +88,48 @@ async function clusterWithOneDown(
 describe('the initial corruption check', () => {
   it('rejects data that differs from all peers, and gives the remedy', async () => {
     const { cluster, leader, down } = await clusterWithOneDown(1);
-    const again = rebirth(down, tampered);
-    await cluster.until('the startup error', () => again.refusal() !== undefined);
-    expect(String(again.refusal())).toMatch(
+    const restarted = restartMember(down, tampered);
+    await cluster.until('the startup error', () => restarted.startError() !== undefined);
+    expect(String(restarted.startError())).toMatch(
       /^DataDirectoryError: \/data differs from [abc] at revision 6 \(hash \d+ here, \d+ there\): replace this member: .*--initial-corrupt-check=false$/,
     );
-    expect(again.member()).toBeUndefined();
+    expect(restarted.member()).toBeUndefined();
     // The failed start released its resources, so the member can start again. The others have continued
     // meanwhile.
     down.kill();
     await cluster.put(leader, 'k', 'others');
-    const unchecked = rebirth(down, sound, { initialCorruptCheck: false });
+    const unchecked = restartMember(down, intact, { initialCorruptCheck: false });
     await cluster.until('a start', () => unchecked.member()?.store.revision === 7);
   });
 
   it('starts a member that agrees with its peers, even if they have advanced since', async () => {
     const { cluster, leader, down } = await clusterWithOneDown(2);
     for (let i = 0; i < 5; i++) await cluster.put(leader, 'k', `${i}`);
-    const again = rebirth(down, sound);
-    await cluster.until('a start', () => again.member()?.store.revision === 11, 5000);
-    expect(again.refusal()).toBeUndefined();
+    const restarted = restartMember(down, intact);
+    await cluster.until('a start', () => restarted.member()?.store.revision === 11, 5000);
+    expect(restarted.startError()).toBeUndefined();
   });
 
   it('starts a member that agrees with a majority, even if another member is corrupt', async () => {
     const { cluster, leader, down } = await clusterWithOneDown(3);
-    const wrong = rebirth(down, tampered, { initialCorruptCheck: false });
-    await cluster.until('the corrupt member', () => wrong.member()?.leader === cluster.member(leader)?.id);
+    const corrupt = restartMember(down, tampered, { initialCorruptCheck: false });
+    await cluster.until('the corrupt member', () => corrupt.member()?.leader === cluster.member(leader)?.id);
     const other = must(cluster.hosts.find((host) => host !== leader && host !== down));
     other.kill();
-    const again = rebirth(other, sound);
-    await cluster.until('a start', () => again.member() !== undefined || again.refusal() !== undefined);
-    expect(again.refusal()).toBeUndefined();
+    const restarted = restartMember(other, intact);
+    await cluster.until(
+      'a start',
+      () => restarted.member() !== undefined || restarted.startError() !== undefined,
+    );
+    expect(restarted.startError()).toBeUndefined();
   });
 
   it('does not wait for members that are down', async () => {
     const { cluster, leader, down } = await clusterWithOneDown(4);
     leader.kill();
     const startedAt = cluster.world.now;
-    const again = rebirth(down, sound);
-    await cluster.until('a start', () => again.member() !== undefined);
+    const restarted = restartMember(down, intact);
+    await cluster.until('a start', () => restarted.member() !== undefined);
     expect(cluster.world.now - startedAt).toBeLessThan(2000);
   });
 
@@ -137,24 +140,27 @@ describe('the initial corruption check', () => {
     );
     // The member receives the compaction as soon as it is back. Its earlier hash must not be compared with
     // compacted data.
-    const again = rebirth(down, sound);
-    await cluster.until('a start', () => again.member() !== undefined || again.refusal() !== undefined);
-    expect(again.refusal()).toBeUndefined();
+    const restarted = restartMember(down, intact);
+    await cluster.until(
+      'a start',
+      () => restarted.member() !== undefined || restarted.startError() !== undefined,
+    );
+    expect(restarted.startError()).toBeUndefined();
   });
 });
 
 describe('the periodic corruption check', () => {
   it('raises the alarm for the member that differs, and rejects writes until it is disarmed', async () => {
     const { cluster, leader, down } = await clusterWithOneDown(6, { corruptCheckMillis: 10_000 });
-    const wrong = rebirth(down, tampered, { initialCorruptCheck: false, corruptCheckMillis: 10_000 });
+    const corrupt = restartMember(down, tampered, { initialCorruptCheck: false, corruptCheckMillis: 10_000 });
     const leading = must(cluster.member(leader));
     await cluster.until('the alarm', () => leading.alarms().length > 0, 30_000);
-    expect(leading.alarms()).toEqual([{ alarm: 'corrupt', memberId: must(wrong.member()).id }]);
-    const refusal = await cluster
+    expect(leading.alarms()).toEqual([{ alarm: 'corrupt', memberId: must(corrupt.member()).id }]);
+    const failure = await cluster
       .settle('a put', () => leading.propose({ type: 'put', request: { key: 'k', value: encodeUtf8('v') } }))
       .catch((error: unknown) => error);
-    expect(refusal).toBeInstanceOf(EtcdError);
-    expect(refusal).toMatchObject({ code: 'data-loss', message: 'etcdserver: corrupt cluster' });
+    expect(failure).toBeInstanceOf(EtcdError);
+    expect(failure).toMatchObject({ code: 'data-loss', message: 'etcdserver: corrupt cluster' });
 
     // Removes the corrupt member and disarms the alarm.
     down.kill();
@@ -167,7 +173,7 @@ describe('the periodic corruption check', () => {
 
   it('raises no alarm while all members agree, even under load', async () => {
     const { cluster, leader, down } = await clusterWithOneDown(7, { corruptCheckMillis: 500 });
-    rebirth(down, sound, { corruptCheckMillis: 500 });
+    restartMember(down, intact, { corruptCheckMillis: 500 });
     for (let i = 0; i < 40; i++) {
       await cluster.put(leader, `k${i % 7}`, `${i}`);
       await cluster.world.run({ forMillis: 50 });

@@ -6,13 +6,13 @@ import { FakeClock, settle } from '../../client/fake-platform.ts';
 
 function setUp() {
   const clock = new FakeClock();
-  const asked: string[] = [];
+  const requested: string[] = [];
   const reads = new LinearizableReads({
     clock,
     timeoutMillis: 2000,
     contextPrefix: 'm',
     applied: index(0),
-    readIndex: (context) => asked.push(context),
+    readIndex: (context) => requested.push(context),
   });
   const served: string[] = [];
   const read = (name: string): void => {
@@ -22,7 +22,7 @@ function setUp() {
     });
     reads.startRound();
   };
-  return { clock, asked, reads, served, read };
+  return { clock, asked: requested, reads, served, read };
 }
 
 describe('linearizable reads (thesis §6.4)', () => {
@@ -40,7 +40,7 @@ describe('linearizable reads (thesis §6.4)', () => {
   });
 
   it('that start while a round is in flight wait for the next round', async () => {
-    const { asked, reads, served, read } = setUp();
+    const { asked: requested, reads, served, read } = setUp();
     reads.applied(index(9));
     read('a');
     read('b');
@@ -48,7 +48,7 @@ describe('linearizable reads (thesis §6.4)', () => {
     reads.startRound();
     await settle();
     expect(served).toEqual(['a']);
-    expect(asked).toEqual(['m-0', 'm-1']);
+    expect(requested).toEqual(['m-0', 'm-1']);
     reads.confirmed({ context: 'm-1', index: index(5) });
     reads.startRound();
     await settle();
@@ -56,11 +56,11 @@ describe('linearizable reads (thesis §6.4)', () => {
   });
 
   it('ignore the response for an earlier context', async () => {
-    const { clock, asked, reads, served, read } = setUp();
+    const { clock, asked: requested, reads, served, read } = setUp();
     reads.applied(index(9));
     read('a');
     await clock.advance(501);
-    expect(asked).toEqual(['m-0', 'm-1']);
+    expect(requested).toEqual(['m-0', 'm-1']);
     reads.confirmed({ context: 'm-0', index: index(5) });
     reads.startRound();
     await settle();
