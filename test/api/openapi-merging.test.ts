@@ -25,7 +25,8 @@ describe("other servers' OpenAPI v2", () => {
       },
       definitions: {
         List: { items: [ref('Pot')] },
-        // A loop, a twin of ours, and something else under a name of ours.
+        // Covers a reference cycle, a definition identical to a local one, and one that conflicts with a
+        // local name.
         Pot: { properties: { lid: ref('Pot'), metadata: ref('ObjectMeta'), status: ref('Status') } },
         ObjectMeta: metadata,
         Status: { type: 'string' },

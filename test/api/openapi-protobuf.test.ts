@@ -6,7 +6,7 @@ import { openApiV2 } from '../../src/api/openapi/openapi.ts';
 import { encodeOpenApiV2 } from '../../src/api/openapi/protobuf.ts';
 import { builtinResources } from '../../src/api/meta/resources.ts';
 
-/** The fields of a message: number → values, runs as bytes. */
+/** Returns the values of a message by field number. Length-delimited values are returned as bytes. */
 function fieldsOf(bytes: Uint8Array): Map<number, (Uint8Array | bigint)[]> {
   const reader = new ProtoReader(bytes);
   const fields = new Map<number, (Uint8Array | bigint)[]>();
@@ -17,12 +17,12 @@ function fieldsOf(bytes: Uint8Array): Map<number, (Uint8Array | bigint)[]> {
   return fields;
 }
 
-/** Follows the first field of each number. */
+/** Descends into nested messages, following the first occurrence of each field number. */
 const at = (bytes: Uint8Array, ...path: readonly number[]): Uint8Array =>
   path.reduce((message, number) => fieldsOf(message).get(number)![0] as Uint8Array, bytes);
 const textAt = (bytes: Uint8Array, ...path: readonly number[]): string => decodeUtf8(at(bytes, ...path));
 
-/** The value of a map's entry. */
+/** Returns the value of the map entry with the key `name`. */
 function entry(map: Uint8Array, name: string, field = 1): Uint8Array {
   const pairs = fieldsOf(map).get(field)! as Uint8Array[];
   return at(

@@ -6,7 +6,7 @@ import type { Change } from './trial.ts';
 
 const pod = new Trial(pods, { spec: { containers: [{ name: 'c', image: 'app:1' }] } });
 
-/** Changes of the only container, and of the pod's spec. */
+/** `container` and `spec` build a change to the pod's only container and to its spec, respectively. */
 const container = (parts: object): Change =>
   Object.fromEntries(Object.entries(parts).map(([field, value]) => [`spec.containers.0.${field}`, value]));
 const spec = (parts: object): Change =>
@@ -14,7 +14,10 @@ const spec = (parts: object): Change =>
 
 const label = "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-'";
 
-/** Each line: what is different from a good pod, and how the refusals begin. */
+/**
+ * Registers one test per case. A case is a change to a valid pod, followed by the prefix of each expected
+ * error.
+ */
 function refuses(cases: readonly [Change, ...string[]][]): void {
   it.each(cases)('%j', (change, ...expected) => {
     const refusals = pod.refusals(change);

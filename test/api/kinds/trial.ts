@@ -4,7 +4,10 @@ import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { created } from './behaviour.ts';
 import type { Snippet } from './behaviour.ts';
 
-/** What is different from the object that a test begins with: `{ 'spec.containers.0.image': '' }`; undefined removes. */
+/**
+ * Values to set on the base object, by dotted path, such as `{ 'spec.containers.0.image': '' }`. A value of
+ * undefined removes the field.
+ */
 export type Change = Readonly<Record<string, unknown>>;
 
 function changed(object: unknown, change: Change): unknown {
@@ -20,7 +23,9 @@ function changed(object: unknown, change: Change): unknown {
   return result;
 }
 
-/** Tries changes of `base`, an object without its metadata, on a kind as the server would. */
+/**
+ * Runs variations of `base`, an object without metadata, through a kind's strategy as the API server would.
+ */
 export class Trial {
   readonly #resource: Resource;
   readonly #base: object;
@@ -30,12 +35,12 @@ export class Trial {
     this.#base = base;
   }
 
-  /** The new object, before anyone asks whether it is valid. */
+  /** Returns the object as prepared for create, without validating it. */
   make(change: Change = {}): ApiObject {
     return created(this.#resource, changed(this.#base, change) as Snippet);
   }
 
-  /** What is wrong with a new object. */
+  /** Returns the validation errors of a create. */
   refusals(change: Change): readonly string[] {
     return this.#resource.strategy.validate(this.make(change)).map(fieldErrorText);
   }
@@ -44,7 +49,7 @@ export class Trial {
     return this.#resource.strategy.warningsOf!(this.make(change));
   }
 
-  /** What is wrong with changing an object; `before` is how that one differs from the base. */
+  /** Returns the validation errors of an update. The old object is the base with `before` applied. */
   updateRefusals(change: Change, before: Change = {}): readonly string[] {
     const { strategy } = this.#resource;
     const old = changed(this.make(), before) as ApiObject;
@@ -61,7 +66,7 @@ export class Trial {
     return strategy.validateStatusUpdate!(updated, old).map(fieldErrorText);
   }
 
-  /** The same of a change through that subresource. */
+  /** Returns the validation errors of an update through the subresource `part`. */
   partRefusals(part: string, change: Change, before: Change = {}): readonly string[] {
     const { strategy } = this.#resource;
     const old = strategy.applyDefaults(changed(this.make(), before) as ApiObject);

@@ -33,12 +33,12 @@ const steps = fc.array(
   { maxLength: 12 },
 );
 
-/** The naive model of a flat map: for every key its value, and of every key its owners. */
+/** Reference model of a flat map that stores the value and the owners of each key. */
 class Model {
   values = new Map<string, string>();
   owners = new Map<string, Set<string>>();
 
-  /** Conflicting keys; nothing changed when there are some. */
+  /** Returns the conflicting keys. If there are any, the model is unchanged. */
   apply(who: string, wanted: ReadonlyMap<string, string>, force: boolean): readonly string[] {
     const others = (key: string): string[] => [...(this.owners.get(key) ?? [])].filter((one) => one !== who);
     const conflicts = [...wanted.keys()].filter(
@@ -72,12 +72,12 @@ describe('applying to a map', () => {
     fc.assert(
       fc.property(steps, (list) => {
         const model = new Model();
-        // Somebody always owns something: objects without owners are a case of their own.
+        // One manager always owns a field, because apply treats objects without managedFields specially.
         const first = { metadata: { labels: { kept: 'yes' } }, data: {} };
         let object: JsonMap = trackUpdate(undefined, first, configMap, writer('keeper'));
         for (const { who, data: wanted, force, isApply } of list) {
           const entries = new Map(Object.entries(wanted));
-          // Updaters and appliers of one name are two managers.
+          // Update and Apply operations under the same name count as different managers.
           const name = `${who} ${isApply ? 'Apply' : 'Update'}`;
           if (isApply) {
             const expected = model.apply(name, entries, force);

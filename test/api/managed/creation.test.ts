@@ -39,7 +39,7 @@ const pod: JsonMap = {
   status: { phase: 'Pending' },
 };
 
-/** The value without those of its parts whose turn says so. */
+/** Returns a copy of `value` without the items and fields for which `keeps` returns false. */
 function thinned(value: unknown, keeps: () => boolean): unknown {
   if (Array.isArray(value)) return value.filter(keeps).map((item) => thinned(item, keeps));
   if (typeof value !== 'object' || value === null) return value;
@@ -61,7 +61,7 @@ it('says of a new object what comparing it with an empty one says', () => {
       const { changed } = compareObjects(empty, object, schema);
       const expected = changed.recursiveDifference(reset).difference(unownedFields);
       const fields = fieldsOfNew(object, empty, schema, reset, unownedFields);
-      // As text: the order counts.
+      // Compares JSON text because key order matters.
       expect(JSON.stringify(fields ?? {})).toBe(JSON.stringify(expected.toFieldsV1()));
     }),
   );

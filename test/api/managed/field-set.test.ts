@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { FieldSet, fieldSetFromV1, keyStep, pathText } from '../../../src/api/managed/field-set.ts';
 
-/** Few steps, so that sets meet. */
+/** A small set of path elements, so that generated sets often overlap. */
 const step = fc.constantFrom('f:a', 'f:b', keyStep([['name', 'x']]), 'v:"x"', 'v:2', 'i:0');
 const paths = fc.array(fc.array(step, { minLength: 1, maxLength: 4 }), { maxLength: 12 });
 
@@ -13,7 +13,7 @@ function setOf(list: readonly (readonly string[])[]): FieldSet {
   return set;
 }
 
-/** The naive model: a set of the paths' texts. */
+/** Reference model: the set of all paths as strings. */
 function textsOf(set: FieldSet): ReadonlySet<string> {
   return new Set([...set.paths()].map((path) => path.join(' ')));
 }

@@ -29,7 +29,10 @@ interface Answer {
   readonly body?: JsonMap;
 }
 
-/** Objects whose ownership the schema alone decides: no allocator and no admission writes into them. */
+/**
+ * Kinds whose field ownership depends only on the schema, because no allocator or admission plugin modifies
+ * them.
+ */
 const kinds: Readonly<Record<string, string>> = {
   configmaps: 'v1.ConfigMap',
   deployments: 'apps/v1.Deployment',
@@ -46,7 +49,7 @@ describeRecorded('fields and their managers, as the real server tells them', () 
       /namespaces\/([^/]+)\/([^/]+)\/?([^/]*)\/?(.*)$/.exec(url.pathname) ?? [];
     const type = kinds[resource];
     const agent = Object.entries(one.headers ?? {}).find(([header]) => /^user-agent$/i.test(header))?.[1];
-    // Who does not say is called by the program's name.
+    // Without a fieldManager parameter, the manager is the product name in the User-Agent header.
     const manager = url.searchParams.get('fieldManager') ?? (agent === '' ? 'unknown' : agent?.split('/')[0]);
     const isWrite = one.method === 'PATCH' || one.method === 'POST' || one.method === 'PUT';
     if (type === undefined || manager === undefined || one.body === undefined || !isWrite || sub) continue;
@@ -69,7 +72,7 @@ describeRecorded('fields and their managers, as the real server tells them', () 
         const patched = one.method === 'PATCH' ? applyMergePatch(before, one.body) : one.body;
         states.set(key, trackUpdate(before, whole(patched as JsonMap, struct), struct, writer));
       } else {
-        // An apply to the object itself says nothing of its status.
+        // An apply to the main resource ignores the status.
         const { status: _, ...applied } = one.body ?? {};
         const result = applyConfiguration(before, applied, struct, writer, force);
         if (!result.ok) {
