@@ -8,7 +8,7 @@ import { v2, v3 } from '../../src/api/openapi/dialect.ts';
 import type { Dialect } from '../../src/api/openapi/dialect.ts';
 import { schemasOf } from '../../src/api/openapi/schemas.ts';
 
-it('says of custom resources what clients of OpenAPI v2 can read', () => {
+it('reduces a custom resource schema to what OpenAPI v2 clients support', () => {
   const text = { type: 'string' };
   expect(
     customSchemaV2({
@@ -47,7 +47,7 @@ describe('the components of a custom resource', () => {
     mapOf(componentsOf(schema, dialect)['com.example.v1.Box']);
   const holding = (part: JsonMap): JsonMap => ({ type: 'object', properties: { part } });
 
-  it('name no fields in v2 where any are kept, for kubectl would refuse all others', () => {
+  it('omit properties in v2 where unknown fields are preserved, because kubectl would reject the unlisted ones', () => {
     const open = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
     expect(boxOf(open, v2)).not.toHaveProperty('properties');
     expect(boxOf(open, v3)).toHaveProperty('properties.metadata');
@@ -84,7 +84,7 @@ describe('the components of a custom resource', () => {
     expect(box).toHaveProperty('properties.part.items.properties.metadata');
   });
 
-  it('have no examples and links, but may have fields of those names', () => {
+  it('drop example and externalDocs, but keep properties with those names', () => {
     const told = { example: 'a', externalDocs: { url: 'https://example.com' } };
     const schema = (more: JsonMap): JsonMap => ({
       ...more,
@@ -93,7 +93,7 @@ describe('the components of a custom resource', () => {
     expect(mapOf(boxOf(holding(schema(told)), v3)['properties'])['part']).toEqual(schema({}));
   });
 
-  it('spell an int-or-string out in v3, once', () => {
+  it('expand int-or-string to anyOf in v3, without duplicating it', () => {
     const either = { 'x-kubernetes-int-or-string': true };
     const both = { anyOf: [{ type: 'integer' }, { type: 'string' }] };
     const own = { ...either, anyOf: [{ minimum: 1 }] };
@@ -105,7 +105,7 @@ describe('the components of a custom resource', () => {
     expect(shown(either, v2)).toEqual(either);
   });
 
-  it.each([v2, v3])('name the fields that select', (dialect) => {
+  it.each([v2, v3])('list the selectable fields', (dialect) => {
     const versions = [{ name: 'v1', selectableFields: [{ jsonPath: '.spec.size' }] }];
     const spec = { group: 'example.com', names: { plural: 'boxes', kind: 'Box' }, versions };
     const fields = { 'x-kubernetes-selectable-fields': [{ fieldPath: 'spec.size' }] };
@@ -115,7 +115,7 @@ describe('the components of a custom resource', () => {
     });
   });
 
-  it('include the scale of a kind that is called Scale itself', () => {
+  it('include the autoscaling Scale type even if the custom kind is named Scale', () => {
     expect(componentsOf({ type: 'object' }, v3, 'Scale')).toHaveProperty(['io.k8s.api.autoscaling.v1.Scale']);
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { withExtensionSchemas } from '../../src/api/openapi/extension-schemas.ts';
 
-describe("other servers' OpenAPI v2", () => {
+describe('the OpenAPI v2 document of an extension API server', () => {
   const ref = (name: string) => ({ $ref: `#/definitions/${name}` });
   const metadata = { type: 'object', properties: { name: { type: 'string' } } };
   const own = {
@@ -14,7 +14,7 @@ describe("other servers' OpenAPI v2", () => {
     },
   };
 
-  it('comes with what it needs, under other names where these are taken', () => {
+  it('is merged with its referenced definitions, which are renamed on conflict', () => {
     const document = {
       parameters: { pretty: { name: 'pretty', in: 'query' } },
       paths: {
@@ -49,7 +49,7 @@ describe("other servers' OpenAPI v2", () => {
     });
   });
 
-  it('may be anything', () => {
+  it('is tolerated when malformed', () => {
     const place = { group: 'lab.example.com', version: 'v1' };
     const odd = { paths: { '/apis/lab.example.com/v1/pots': ref('nowhere') }, definitions: 3 };
     const { paths } = withExtensionSchemas(own, [
@@ -60,7 +60,7 @@ describe("other servers' OpenAPI v2", () => {
   });
 });
 
-it('takes lists of any length from another server', () => {
+it('merges very long lists from an extension API server', () => {
   const paths = { '/apis/lab.example.com/v1/': { enum: Array.from({ length: 200_000 }, () => 1) } };
   const merged = withExtensionSchemas({}, [{ group: 'lab.example.com', version: 'v1', document: { paths } }]);
   expect(Object.keys(merged['paths'] as object)).toEqual(Object.keys(paths));

@@ -43,7 +43,7 @@ describe('OpenAPI v2 in protobuf', () => {
     expect(names(at(bytes, 8), 2)).toEqual(Object.keys(document['paths'] as object));
   });
 
-  it('says of a definition what clients validate by', () => {
+  it('encodes the parts of a definition that clients use for validation', () => {
     const spec = entry(at(bytes, 9), 'io.k8s.api.core.v1.PodSpec');
     expect((fieldsOf(spec).get(19)! as Uint8Array[]).map((name) => decodeUtf8(name))).toEqual(['containers']);
     const containers = entry(at(spec, 25), 'containers');
@@ -57,7 +57,7 @@ describe('OpenAPI v2 in protobuf', () => {
     expect(textAt(entry(at(spec, 25), 'nodeSelector'), 21, 1, 22, 1)).toBe('string');
   });
 
-  it('says of a PATCH that it validates fields', () => {
+  it('advertises fieldValidation on PATCH', () => {
     const patch = at(entry(at(bytes, 8), '/api/v1/namespaces/{namespace}/pods/{name}', 2), 8);
     const parameters = fieldsOf(patch).get(8)! as Uint8Array[];
     const query = parameters
@@ -67,7 +67,7 @@ describe('OpenAPI v2 in protobuf', () => {
     expect(textAt(patch, 13, 1)).toBe('x-kubernetes-action');
   });
 
-  it('leaves out what has no place in it, or not the form for that', () => {
+  it('omits unknown keys and values of the wrong type', () => {
     const odd = { properties: 1, required: [2, 'size'], nullable: true, type: 'object' };
     const small = encodeOpenApiV2({ swagger: '2.0', host: 'x', definitions: { odd, none: 3 } });
     const definitions = fieldsOf(at(small, 9)).get(1)!;
@@ -78,7 +78,7 @@ describe('OpenAPI v2 in protobuf', () => {
   });
 });
 
-it('leaves out keys of another server’s schemas that every JavaScript object has', () => {
+it('omits schema keys that are named like Object.prototype properties', () => {
   expect(encodeOpenApiV2({ definitions: { Pot: { constructor: 1 } } })).toEqual(
     encodeOpenApiV2({ definitions: { Pot: {} } }),
   );

@@ -71,7 +71,7 @@ describe('claims', () => {
     refuses: [[{ spec: claim({}) }, 'spec.spec.devices.requests[0]: Required value: ...']],
   });
 
-  it('say what they got, once', () => {
+  it('validate their status and forbid changing an allocation', () => {
     const old = created(resourceClaims, claim({ exactly }));
     const withStatus = (status: object): ApiObject => ({ ...old, status }) as ApiObject;
     const refusals = (status: object, before = old): readonly string[] =>

@@ -51,7 +51,7 @@ describe('events', () => {
     rows: [[event, ['60s', 'Normal', 'R', 'pod/p', '', 'c.io/x, i', '', '60s', 1, 'x']]],
   });
 
-  it('are the same in both versions', () => {
+  it('round-trip between core/v1 and events.k8s.io/v1', () => {
     const object = created(eventsV1, { ...event, note: 'n' });
     const { toStored, fromStored } = must(eventsV1.storedAs);
     expect(toStored(object)).toMatchObject({ apiVersion: 'v1', involvedObject, message: 'n' });

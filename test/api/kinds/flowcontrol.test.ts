@@ -91,7 +91,7 @@ describe('runtime classes', () => {
   });
 });
 
-describe('what every cluster has', () => {
+describe('bootstrap objects', () => {
   for (const resource of [flowSchemas, priorityLevelConfigurations]) {
     const objects = flowControlObjects.filter(({ place }) => place.resource === resource.resource);
     behaves(resource, { takes: objects.map(({ metadata, fields }) => ({ metadata, ...fields })) });

@@ -11,7 +11,7 @@ const job = new Trial(jobs, { spec: { template } });
 const indexed = { 'spec.completionMode': 'Indexed', 'spec.completions': 5 };
 
 describe('jobs', () => {
-  it('select the pods that they make, and no others', () => {
+  it('generate a selector and labels that match only their own pods', () => {
     const made = job.make({ 'spec.template.metadata': { labels: { app: 'x' } } });
     const labels = {
       app: 'x',
@@ -94,7 +94,7 @@ describe('jobs', () => {
       { ...indexed, 'spec.successPolicy': { rules: [{ succeededIndexes: '0,2-4', succeededCount: 5 }] } },
       'spec.successPolicy.rules[0].succeededCount: Invalid value: 5: must be less than or equal to 4 (the number of indexes in the specified succeededIndexes field)',
     ],
-  ])('new: %j', (change, ...expected) => {
+  ])('validates create: %j', (change, ...expected) => {
     expect(job.refusals(change)).toEqual(expected);
   });
 
@@ -116,11 +116,11 @@ describe('jobs', () => {
     ],
     [{ 'spec.template.spec.nodeSelector': { a: 'b' } }, { 'spec.suspend': true }],
     [{ 'spec.template.spec.containers.0.resources': { limits: { cpu: '1' } } }, { 'spec.suspend': true }],
-  ])('changed: %j after %j', (change, before, ...expected) => {
+  ])('validates update: %j applied to %j', (change, before, ...expected) => {
     expect(job.updateRefusals(change, before)).toEqual(expected);
   });
 
-  it('have templates that stay once pods run', () => {
+  it('forbid template changes once they have started', () => {
     const [refusal] = job.updateRefusals({ 'spec.template.spec.nodeSelector': { a: 'b' } });
     expect(refusal).toMatch(
       /^spec.template: Invalid value: {"labels":{.*"NodeSelector":{"a":"b"}.*: field is immutable$/,
@@ -165,11 +165,11 @@ describe('jobs', () => {
       { ...indexed, 'spec.backoffLimitPerIndex': 1 },
       'status.failedIndexes: Invalid value: "3": failedIndexes and completedIndexes overlap at index: 3',
     ],
-  ])('reported: %j after %j', (change, before, ...expected) => {
+  ])('validates status update: %j applied to %j', (change, before, ...expected) => {
     expect(job.statusRefusals(change, before)).toEqual(expected);
   });
 
-  it('say how far they are', () => {
+  it('show their status, completions and duration in the table', () => {
     const cells = (change: Change): readonly unknown[] =>
       job.cells(change, Date.parse('2026-01-01T00:00:30Z')).slice(1, 4);
     expect(cells({})).toEqual(['Running', '0/1', '']);
@@ -197,7 +197,7 @@ describe('cron jobs', () => {
       { 'spec.jobTemplate.spec.manualSelector': true },
       'spec.jobTemplate.spec.manualSelector: Unsupported value: true: supported values: "nil", "false"',
     ],
-  ])('new: %j', (change, ...expected) => {
+  ])('validates create: %j', (change, ...expected) => {
     expect(cron.refusals(change)).toEqual(expected);
   });
 

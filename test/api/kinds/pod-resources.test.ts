@@ -9,7 +9,7 @@ const [a, b] = ['a', 'b'].map((name) => ({ name, image: 'i', resources: { limits
 const pod = new Trial(pods, { spec: { containers: [a, b] } });
 const first = 'spec.containers.0.resources';
 
-describe('the class of a pod', () => {
+describe('the QoS class of a pod', () => {
   it.each([
     [{}, 'Guaranteed'],
     [{ [`${first}.requests.cpu`]: '0' }, 'Burstable'],
@@ -22,8 +22,8 @@ describe('the class of a pod', () => {
   });
 });
 
-describe('the budget of a pod', () => {
-  it('has the huge pages of its containers', () => {
+describe('pod-level resources', () => {
+  it('default to the huge pages of the containers', () => {
     const made = pod.make({ 'spec.resources.limits.cpu': '2', [`${first}.limits.hugepages-2Mi`]: '4Mi' });
     expect((made as Pod).spec.resources).toEqual({
       limits: { cpu: '2', 'hugepages-2Mi': '4Mi' },
@@ -31,14 +31,14 @@ describe('the budget of a pod', () => {
     });
   });
 
-  it('is not for Windows', () => {
+  it('are forbidden for Windows pods', () => {
     expect(pod.refusals({ 'spec.os.name': 'windows', 'spec.resources.limits.cpu': '2' })).toEqual([
       'spec.resources: Forbidden: may not be set for a windows pod',
     ]);
   });
 });
 
-describe('a resize', () => {
+describe('the resize subresource', () => {
   const doubled = { [first]: { limits: { cpu: '2', memory: '2Gi' } } };
   const mirror = { 'metadata.annotations': { 'kubernetes.io/config.mirror': 'a' }, 'spec.nodeName': 'n' };
 
@@ -76,11 +76,11 @@ describe('a resize', () => {
     ],
     [doubled, mirror, ['[]: Forbidden: static pods cannot be resized']],
     [doubled, { 'spec.os.name': 'windows' }, ['[]: Forbidden: windows pods cannot be resized']],
-  ])('to %j of %j', (change, before, refusals) => {
+  ])('validates %j applied to %j', (change, before, refusals) => {
     expect(pod.partRefusals('resize', change, before)).toEqual(refusals);
   });
 
-  it('is as little for a static pod as a container to look at it', () => {
+  it('is not alone in rejecting static pods: so does ephemeralcontainers', () => {
     const change = { 'spec.ephemeralContainers': [{ name: 'c', image: 'i' }] };
     expect(pod.partRefusals('ephemeralcontainers', change, mirror)).toEqual([
       '[]: Forbidden: static pods do not support ephemeral containers',

@@ -133,7 +133,7 @@ describe('volumes', () => {
   ]);
 });
 
-describe('the pod as a whole', () => {
+describe('pod-level fields', () => {
   refuses([
     [
       spec({ restartPolicy: 'X', dnsPolicy: 'None' }),
@@ -167,7 +167,7 @@ describe('the pod as a whole', () => {
   ]);
 });
 
-describe('changes of pods', () => {
+describe('pod updates', () => {
   const fixed =
     'spec: Forbidden: pod updates may not change fields other than `spec.containers[*].image`,`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)';
   it.each<[Change, Change, ...string[]]>([
@@ -182,12 +182,12 @@ describe('changes of pods', () => {
     [container({ command: ['a'] }), {}, fixed],
     [spec({ nodeSelector: { a: 'b' } }), spec({ schedulingGates: [{ name: 'a' }] })],
     [spec({ nodeSelector: { a: 'b' } }), {}, fixed],
-  ])('%j after %j', (change, before, ...expected) => {
+  ])('%j applied to %j', (change, before, ...expected) => {
     expect(pod.updateRefusals(change, before).map((refusal) => refusal.split('\n')[0])).toEqual(expected);
   });
 });
 
-describe('warnings of pods', () => {
+describe('pod warnings', () => {
   it.each<[Change, ...string[]]>([
     [{}],
     [

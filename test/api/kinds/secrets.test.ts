@@ -56,7 +56,7 @@ describe('secrets', () => {
     ],
     [pem('CERTIFICATE'), pem('RSA PRIVATE KEY'), undefined],
   ] as const;
-  it.each(pairs)('warn of certificates without their keys: %s %s', (certificate, key, warning) => {
+  it.each(pairs)('warn about an invalid TLS key pair: %s %s', (certificate, key, warning) => {
     const data = { 'tls.crt': certificate, 'tls.key': key };
     const [first] = must(secrets.strategy.warningsOf)(created(secrets, { type: 'kubernetes.io/tls', data }));
     if (warning === undefined) expect(first).toBeUndefined();
@@ -75,7 +75,7 @@ describe('namespaces', () => {
     ],
   });
 
-  it('end only when they are deleted', () => {
+  it('may be Terminating only after deletion', () => {
     const old = created(namespaces, {});
     const next = { ...old, status: { phase: 'Terminating' } } as ApiObject;
     expect(must(namespaces.strategy.validateStatusUpdate)(next, old).map(fieldErrorText)).toEqual([
@@ -84,7 +84,7 @@ describe('namespaces', () => {
   });
 });
 
-it('warns of accounts that limit what may be mounted', () => {
+it('warns about service accounts that enforce mountable secrets', () => {
   const annotations = { 'kubernetes.io/enforce-mountable-secrets': 'true' };
   const account = created(serviceAccounts, { metadata: { annotations } });
   const warn = must(serviceAccounts.strategy.warningsOf);

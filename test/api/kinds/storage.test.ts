@@ -13,7 +13,7 @@ import { Trial } from './trial.ts';
 
 const topology = { matchLabelExpressions: [{ key: 'zone', values: ['a', 'b'] }] };
 
-describe('classes of storage', () => {
+describe('storage classes', () => {
   behaves(storageClasses, {
     takes: [{ provisioner: 'Ex.io/p', allowedTopologies: [topology], parameters: { a: 'b' } }],
     refuses: [
@@ -129,7 +129,7 @@ describe('drivers', () => {
     ],
     rows: [[{ spec: {} }, ['x', true, false, false, '<unset>', false, 'Persistent', '60s']]],
   });
-  it('counts the changes of a driver, not its making', () => {
+  it('increments the generation of a CSIDriver on spec changes but not on create', () => {
     const old = created(csiDrivers, { spec: {} });
     expect(old.metadata.generation).toBeUndefined();
     const { strategy } = csiDrivers;
@@ -171,7 +171,7 @@ describe('drivers', () => {
   });
 });
 
-it('lets a claim take back a class of attributes until its volume has got it', () => {
+it('lets a claim unset its volume attributes class until the class has been applied', () => {
   const spec = {
     accessModes: ['ReadWriteOnce'],
     resources: { requests: { storage: '1Gi' } },

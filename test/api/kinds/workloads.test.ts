@@ -27,7 +27,7 @@ type Name = keyof typeof trials;
 const unselected =
   'spec.template.metadata.labels: Invalid value: {"app":"x"}: `selector` does not match template `labels`';
 
-describe('new controllers', () => {
+describe('workload creation', () => {
   it.each<[Name, Change, ...string[]]>([
     ['deployment', {}],
     [
@@ -75,7 +75,7 @@ describe('new controllers', () => {
   });
 });
 
-describe('changed controllers', () => {
+describe('workload updates', () => {
   it.each<[Name, Change, ...string[]]>([
     ['deployment', { 'spec.replicas': 3 }],
     [
@@ -94,7 +94,7 @@ describe('changed controllers', () => {
   });
 });
 
-describe('reports of controllers', () => {
+describe('workload status updates', () => {
   it.each<[Name, Change, ...string[]]>([
     ['deployment', { 'status.replicas': 2, 'status.readyReplicas': 2, 'status.availableReplicas': 1 }],
     [

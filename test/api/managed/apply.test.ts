@@ -67,8 +67,8 @@ class Model {
   }
 }
 
-describe('applying to a map', () => {
-  it('does what a naive model does, conflict by conflict', () => {
+describe('server-side apply on a map', () => {
+  it('matches a reference model, including conflicts', () => {
     fc.assert(
       fc.property(steps, (list) => {
         const model = new Model();
@@ -108,14 +108,14 @@ describe('applying to a map', () => {
   });
 });
 
-describe('applying to lists', () => {
+describe('server-side apply on lists', () => {
   const container = (name: string, image: string, args?: readonly string[]): JsonMap => ({
     name,
     image,
     ...(args === undefined ? {} : { args }),
   });
 
-  it('merges items by their keys, keeps the order of both, and replaces what is atomic', () => {
+  it('merges items by key, preserves both orders and replaces atomic lists', () => {
     const live = {
       spec: { containers: [container('a', '1'), container('b', '1', ['x']), container('c', '1')] },
     };
@@ -135,7 +135,7 @@ describe('applying to lists', () => {
     });
   });
 
-  it('takes an item away when its last owner lets go, not before', () => {
+  it('removes an item only when its last owner stops applying it', () => {
     const applied = { spec: { containers: [container('a', '1'), container('b', '1')] } };
     const less = { spec: { containers: [container('a', '1')] } };
     const first = apply({}, applied, pod, new Map(), 'x Apply');
@@ -147,7 +147,7 @@ describe('applying to lists', () => {
     expect(fourth && fourth.ok && fourth.value.object).toEqual(less);
   });
 
-  it('knows a port without a protocol by the default one', () => {
+  it('keys a port without a protocol by the default protocol', () => {
     const set = fieldSetOf({ spec: { containers: [{ name: 'c', ports: [{ containerPort: 80 }] }] } }, pod);
     expect([...set.paths()].map(pathText)).toContain(
       '.spec.containers[name="c"].ports[containerPort=80,protocol="TCP"].containerPort',
@@ -155,9 +155,9 @@ describe('applying to lists', () => {
   });
 });
 
-it('owns what a create says, objects that were not there included', () => {
+it('gives the creator ownership of all fields, including their parent maps', () => {
   const canonical = canonicalize({ metadata: { labels: { a: '1' } }, data: { k: 'v' } }, configMap);
-  if (!canonical.ok) throw new Error('not canonical');
+  if (!canonical.ok) throw new Error('failed to canonicalize the test object');
   const [entry] = entriesOf(trackUpdate(undefined, canonical.value.value, configMap, writer('me')));
   expect(entry?.fieldsV1).toEqual({
     'f:data': { '.': {}, 'f:k': {} },

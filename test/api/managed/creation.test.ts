@@ -50,7 +50,7 @@ function thinned(value: unknown, keeps: () => boolean): unknown {
   );
 }
 
-it('says of a new object what comparing it with an empty one says', () => {
+it('computes the same fields for a new object as a comparison with an empty object', () => {
   const resource = builtinResources.find(({ kind }) => kind === 'Pod')!;
   const { schema } = resource;
   const empty = emptyObject(schema);

@@ -18,8 +18,8 @@ function textsOf(set: FieldSet): ReadonlySet<string> {
   return new Set([...set.paths()].map((path) => path.join(' ')));
 }
 
-describe('a set of fields', () => {
-  it('is a set of paths, whatever is done with it', () => {
+describe('a field set', () => {
+  it('behaves like a set of paths under every operation', () => {
     fc.assert(
       fc.property(paths, paths, (first, second) => {
         const [a, b] = [setOf(first), setOf(second)];
@@ -39,7 +39,7 @@ describe('a set of fields', () => {
     );
   });
 
-  it('survives FieldsV1, which is written in one order', () => {
+  it('round-trips through FieldsV1 with a deterministic key order', () => {
     fc.assert(
       fc.property(paths, (list) => {
         const set = setOf(list);
@@ -50,7 +50,7 @@ describe('a set of fields', () => {
     );
   });
 
-  it('is written and named as Kubernetes does', () => {
+  it('is serialized and printed as in Kubernetes', () => {
     const item = keyStep([
       ['protocol', 'TCP'],
       ['containerPort', 80],
@@ -71,7 +71,7 @@ describe('a set of fields', () => {
     ]);
   });
 
-  it('is not read from what is none', () => {
+  it('is not parsed from invalid FieldsV1', () => {
     for (const wrong of [null, 3, [], { x: {} }, { 'f:a': 1 }, { 'f:a': { 'q:b': {} } }]) {
       expect(fieldSetFromV1(wrong)).toBeUndefined();
     }

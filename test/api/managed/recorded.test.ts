@@ -39,7 +39,7 @@ const kinds: Readonly<Record<string, string>> = {
   roles: 'rbac.authorization.k8s.io/v1.Role',
 };
 
-describeRecorded('fields and their managers, as the real server tells them', () => {
+describeRecorded('managedFields compared with recorded kube-apiserver responses', () => {
   const answers = new Map(lines<Answer>('wire/golden.jsonl').map((answer) => [answer.id, answer]));
   const states = new Map<string, JsonMap>();
   let compared = 0;
@@ -98,7 +98,7 @@ describeRecorded('fields and their managers, as the real server tells them', () 
     });
   }
 
-  it('was compared often enough', () => {
+  it('compared more than ten responses', () => {
     expect(compared).toBeGreaterThan(10);
   });
 });
