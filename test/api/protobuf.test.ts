@@ -41,7 +41,7 @@ describeRecorded('protobuf bodies', () => {
   });
 
   it('reads negative numbers', () => {
-    // spec (2) { priority (25) = -1, as ten bytes } in an envelope of v1 Pod.
+    // Encodes spec (2) { priority (25) = -1, as a ten-byte varint } in a v1 Pod envelope.
     const minusOne = [...Array.from({ length: 9 }, () => 0xff), 0x01];
     const raw = [0x12, 12, 0xc8, 0x01, ...minusOne];
     const meta = [0x0a, 9, 0x0a, 2, ...Buffer.from('v1'), 0x12, 3, ...Buffer.from('Pod')];

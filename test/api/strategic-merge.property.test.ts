@@ -132,7 +132,7 @@ describe('a merge patch', () => {
   });
 });
 
-/** The pseudocode of the RFC's section 2; the real server goes into lists, too. */
+/** Implements the pseudocode in section 2 of the RFC. Like kube-apiserver, it also recurses into lists. */
 function naiveMerge(target: unknown, patch: unknown): unknown {
   if (Array.isArray(patch)) return patch.map((item) => naiveMerge({}, item));
   if (!isMap(patch)) return patch;

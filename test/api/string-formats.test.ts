@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import { hasStringFormat } from '../../src/api/formats/string-formats.ts';
 
-/** As a real server judged them. */
+/** Expected results were recorded from a real kube-apiserver. */
 const cases: readonly (readonly [format: string, good: readonly string[], bad: readonly string[]])[] = [
   ['hostname', ['a-b', 'a+b', 'my-host.com', 'é.fr'], ['my-host', 'a.b', '1.2.3.4', 'a..com', 'a.com.']],
   ['email', ['a@b', 'A B. <a@b.c>', '"a b"@c', 'a@[1.2.3.4]', 'a@b (c)'], ['a..b@c', 'a@b.', 'a@b,c@d']],

@@ -27,12 +27,12 @@ interface Answer {
   readonly body: Readonly<Record<string, unknown>>;
 }
 
-/** What the server adds after this folder's part is done: admission, allocation, identity. */
+/** Cases that depend on server steps outside src/api: admission, allocation and identity. */
 const elsewhere = new Set([
   'dfl-node',
   'dfl-svc-lb',
   'val-svc-clusterip-range',
-  // The scheme's name is hidden in the recording.
+  // The recording masks the name of the scheme.
   'lim-json-group',
 ]);
 
@@ -57,7 +57,7 @@ describeRecorded('creating what the real server was asked to create', () => {
   }
 });
 
-/** The pure part of a POST, in the order the registry does it. */
+/** Runs the side-effect-free steps of a POST in the same order as the registry. */
 function create(
   resource: Resource,
   one: Case,
@@ -84,7 +84,7 @@ function create(
   return { body: prepared, warnings: decoded.value.warnings };
 }
 
-/** Without what only the server as a whole knows. */
+/** Removes the fields that only a complete API server can fill in. */
 function comparableObject(value: unknown): unknown {
   const object = structuredClone(value) as Record<string, Record<string, unknown>>;
   for (const field of ['uid', 'resourceVersion', 'creationTimestamp', 'managedFields', 'selfLink']) {

@@ -4,14 +4,18 @@ import { encodeBase64 } from '../../../src/base/base64.ts';
 import { formatTime } from '../../../src/api/formats/time.ts';
 import type { FieldType, ScalarType, Struct } from '../../../src/api/schema/schema.ts';
 
-/** Random objects of any type of the schema, of the fields that protobuf has, as clients may send them: any order, zero values, nulls. */
+/**
+ * Generates random objects of any schema type, using only fields that have a protobuf number. Like client
+ * input, they can have fields in any order, zero values and nulls.
+ */
 
-/** Deeper than this only what must stand there does. */
+/** Objects at this depth or deeper are empty. */
 const depthMax = 4;
 
 export function arbitraryObject(struct: Struct, depth = 0): fc.Arbitrary<Record<string, unknown>> {
   if (depth >= depthMax) return fc.constant({});
-  // So many fields at once as show their order; all of PodSpec in every object would take for ever.
+  // Picks enough fields to exercise field ordering. Generating all of PodSpec for every object would be too
+  // slow.
   const fields = struct.fields.filter((field) => field.number !== undefined);
   return fc
     .subarray([...fields], { maxLength: Math.min(fields.length, depth === 0 ? 8 : 4) })

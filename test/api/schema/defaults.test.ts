@@ -19,7 +19,7 @@ it('leaves alone what lacks nothing, and what cannot be defaulted', () => {
   expect(withDefaults(whole, pod)).toBe(whole);
   const wrong = { spec: { containers: 'none', volumes: [3, null] } };
   expect(withDefaults(wrong, pod)).toBe(wrong);
-  // The zero value is what Go has already: it stays out of JSON.
+  // A default that equals the Go zero value is omitted from the JSON.
   expect(withDefaults({ spec: {} }, structNamed('autoscaling/v1.Scale'))).toEqual({ spec: {} });
 });
 
@@ -46,7 +46,7 @@ it('is idempotent, keeps what was said, and keeps canonical objects canonical', 
   );
 });
 
-/** A null says nothing: a default may take its place. */
+/** Removes null fields, because a default may replace them. */
 function withoutNulls(value: unknown): object {
   return JSON.parse(JSON.stringify(value), function (this: unknown, _key, item: unknown) {
     return item === null && !Array.isArray(this) ? undefined : item;

@@ -12,7 +12,7 @@ import { isMap } from '../../../src/api/formats/json.ts';
 import { describeRecorded, recordedBytes } from '../recorded.ts';
 import { arbitraryObject } from './arbitrary-object.ts';
 
-/** Types that protobuf does not carry, or that are read as parts of others only. */
+/** Types that have no protobuf encoding or are only decoded as part of other types. */
 const jsonOnly = /^meta\/v1\.(Table|TypeMeta$|ObjectMetaAccessor|InternalEvent)|^runtime\./;
 
 const types = allStructs().filter((struct) => !jsonOnly.test(struct.name));
@@ -41,7 +41,7 @@ function survives(struct: Struct): void {
       if (!once.ok) throw new Error(once.error);
       expect(once.value.unknownFields).toEqual([]);
       const twice = canonicalize(once.value.value, struct);
-      // Not merely equal: nothing is copied.
+      // Checks identity, not just equality: canonical input must not be copied.
       expect(twice.ok && twice.value.value).toBe(once.value.value);
       writeStruct(writer, struct, once.value.value);
       const read = readMessage(struct, writer.finish());
@@ -129,7 +129,10 @@ function sameBytes(path: string, type: string): void {
   expect(Buffer.from(again).equals(Buffer.from(bytes))).toBe(true);
 }
 
-/** Protobuf knows no difference between an empty list and none where Go writes both, nor between null and empty bytes. */
+/**
+ * Returns `value` as it looks after a protobuf round trip. Protobuf does not distinguish an empty list from a
+ * missing one, or null from empty bytes, although Go's JSON does.
+ */
 function asFromProtobuf(value: unknown, type: Struct | FieldType): unknown {
   if (!('kind' in type)) {
     if (!isMap(value)) return value;

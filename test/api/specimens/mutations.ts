@@ -3,7 +3,7 @@ import type { FieldType, Scalar, Struct } from '../../../src/api/schema/schema.t
 
 type Path = readonly (string | number)[];
 
-/** One place of an object, and what is put there; undefined takes away what is. */
+/** A path in an object and the value to set there. A value of undefined removes the field. */
 export interface Mutation {
   readonly path: Path;
   readonly value: unknown;
@@ -12,7 +12,10 @@ export interface Mutation {
 const integers = [-1, 0, 1, 101, 70_000];
 const anything = [{ a: 1 }, 'a'];
 
-/** On both sides of the bounds that rules usually have; and `constructor`, which every object of JavaScript seems to hold. */
+/**
+ * Values on both sides of common validation bounds. `constructor` is included because every JavaScript object
+ * inherits that property.
+ */
 const candidates: Readonly<Record<Scalar, readonly unknown[]>> = {
   string: ['', 'a', 'B_ c', '/a/../b', 'example.com/a', '192.0.2.7', '*', 'constructor', 'x'.repeat(300)],
   bool: [false, true],
@@ -32,7 +35,10 @@ const candidates: Readonly<Record<Scalar, readonly unknown[]>> = {
 const keys = ['constructor', 'B_ c'];
 const resourceNames = ['cpu', 'storage', 'hugepages-2Mi', 'hugepages-a', 'example.com/a', ...keys];
 
-/** Large types that many kinds hold: all their fields are gone through in one kind, and in the others those for which kinds have rules. */
+/**
+ * Large types that many kinds embed. All their fields are mutated in the `home` kind. Other kinds mutate only
+ * the fields in `elsewhere`, which have kind-specific rules.
+ */
 const sharedTypes: Readonly<
   Record<string, { readonly home: string; readonly elsewhere: readonly string[] }>
 > = {
@@ -48,7 +54,10 @@ const sharedTypes: Readonly<
   'meta/v1.ObjectMeta': { home: 'v1.ConfigMap', elsewhere: ['name', 'namespace', 'labels', 'finalizers'] },
 };
 
-/** Every field that the schema knows, at any depth, with each of its candidates; lists also empty, and with an item twice. */
+/**
+ * Returns a mutation for each candidate value of each schema field, at any depth. Lists are also emptied and
+ * given a duplicate item.
+ */
 export function mutationsOf(object: JsonMap, root: Struct): readonly Mutation[] {
   function* ofStruct(
     struct: Struct,
@@ -56,7 +65,7 @@ export function mutationsOf(object: JsonMap, root: Struct): readonly Mutation[] 
     path: Path,
     above: readonly Struct[],
   ): Generator<Mutation> {
-    // A type that holds itself ends where the object does.
+    // A recursive type is followed only as deep as the object goes.
     if (held === undefined && above.includes(struct)) return;
     const shared = sharedTypes[struct.name];
     for (const { name, type } of struct.fields) {
@@ -93,20 +102,20 @@ export function mutationsOf(object: JsonMap, root: Struct): readonly Mutation[] 
     }
   }
 
-  // With another kind it would be no mutation of this one.
+  // Changing kind or apiVersion would produce an object of a different type.
   return [...ofStruct(root, object, [], [])].filter(
     ({ path: [first] }) => first !== 'kind' && first !== 'apiVersion',
   );
 }
 
-/** Those of what the object says, and of the fields beside that. */
+/** Returns only the mutations of fields that the object sets and of their siblings. */
 export function nearMutationsOf(object: JsonMap, root: Struct): readonly Mutation[] {
   const has = (held: unknown, [step, ...path]: Path): boolean =>
     held !== undefined && (step === undefined || has((held as JsonMap)[step], path));
   return mutationsOf(object, root).filter(({ path }) => has(object, path.slice(0, -1)));
 }
 
-/** A copy with the mutation; what is missing on its way is made. */
+/** Returns a copy with the mutation applied, creating missing parents along the path. */
 export function mutated(held: unknown, { path: [step, ...path], value }: Mutation): unknown {
   if (step === undefined) return value;
   if (typeof step === 'string')

@@ -7,18 +7,18 @@ import { splitGroupVersion, type Resource } from '../../../src/api/meta/resource
 import { builtinResources } from '../../../src/api/meta/resources.ts';
 import { must } from '../../../src/base/assert.ts';
 
-/** A valid object, and where it belongs. */
+/** A valid object together with its resource and URL. */
 export interface Specimen {
-  /** No other has it. */
+  /** Unique among all specimens. */
   readonly name: string;
   readonly object: JsonMap;
   readonly resource: Resource;
-  /** `/apis/apps/v1/namespaces/default/deployments` */
+  /** Collection path, such as `/apis/apps/v1/namespaces/default/deployments`. */
   readonly collection: string;
 }
 
 export const specimens = specimensIn('specimens.yaml');
-/** Most have a status, which is written after them. */
+/** Objects that have been in use for a while. Most have a status, which tests write after creating them. */
 export const veterans = specimensIn('veterans.yaml', 'old-');
 
 function specimensIn(file: string, prefix = ''): readonly Specimen[] {
