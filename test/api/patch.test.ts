@@ -33,7 +33,7 @@ describe('merge patch', () => {
     expect(applyMergePatch(original, patch)).toEqual(expected);
   });
 
-  it('applied twice is applied once, and changes nothing in place', () => {
+  it('is idempotent and does not mutate the original', () => {
     fc.assert(
       fc.property(fc.jsonValue(), fc.jsonValue(), (original, patch) => {
         const before = JSON.stringify(original);
@@ -89,7 +89,7 @@ describe('JSON patch', () => {
     expect(json(original, operation)).toEqual(expected);
   });
 
-  it('behaves as the real server where that is laxer', () => {
+  it('matches kube-apiserver where it is more lenient than the RFC', () => {
     expect(json({ data: {} }, { op: 'replace', path: '/data/nosuch', value: 'x' })).toEqual({
       data: { nosuch: 'x' },
     });
@@ -101,7 +101,7 @@ describe('JSON patch', () => {
     expect(json({ a: {} }, { op: 'copy', from: '/a/b', path: '/a/c' })).toEqual({ a: { c: null } });
   });
 
-  it('lets no short patch make a huge object', () => {
+  it('limits the size that copy operations can add', () => {
     const twice = { op: 'copy', from: '/a', path: '/b/-' };
     const original = { a: 'x'.repeat(1024 * 1024), b: [] };
     expect(json(original, twice, twice)).not.toBe(refused);
@@ -148,7 +148,7 @@ describe('strategic merge patch', () => {
     ]);
   });
 
-  it('puts new items first, as the real server does', () => {
+  it('puts new items first, as kube-apiserver does', () => {
     expect(containers([{ name: 'z', image: 'i:3' }])).toEqual([
       { name: 'z', image: 'i:3' },
       ...pod.spec.containers,
@@ -164,7 +164,7 @@ describe('strategic merge patch', () => {
     ]);
   });
 
-  it('replaces lists that do not merge, and maps when told', () => {
+  it('replaces atomic lists and honours $patch directives on maps', () => {
     expect(spec({ tolerations: [{ key: 'n' }] })['tolerations']).toEqual([{ key: 'n' }]);
     expect(spec({ nodeSelector: { $patch: 'replace', n: 'm' } })['nodeSelector']).toEqual({ n: 'm' });
     expect(spec({ nodeSelector: { $patch: 'delete' } })['nodeSelector']).toEqual({});
@@ -203,7 +203,7 @@ describe('strategic merge patch', () => {
     expect(finalizers({ '$deleteFromPrimitiveList/finalizers': ['ex.io/a'] })).toEqual([]);
   });
 
-  it('needs the key', () => {
+  it('requires the merge key', () => {
     expect(strategic({ spec: { containers: [{ image: 'x' }] } })).toBe(
       'map: map[image:x] does not contain declared merge key: name',
     );
@@ -234,12 +234,12 @@ describe('strategic merge patch', () => {
     });
   });
 
-  it('of an empty patch is the object itself', () => {
+  it('leaves the object unchanged if the patch is empty', () => {
     expect(strategic({})).toEqual(pod);
   });
 });
 
-it('a JSON patch changes neither what it is given nor the source of a copy', () => {
+it('a JSON patch mutates neither its inputs nor the source of a copy', () => {
   const original = { a: { list: [1] } };
   const operations = [
     { op: 'add', path: '/a/list/-', value: { n: 2 } },
@@ -268,7 +268,7 @@ it('a strategic merge patch deletes items before it adds any', () => {
   expect(merged).toEqual({ ok: true, value: { env: [{ name: 'x', value: 'new' }] } });
 });
 
-it('a strategic merge patch does not make what it deletes', () => {
+it('a strategic merge patch does not create a field in order to delete it', () => {
   const merged = strategicMerge({}, { livenessProbe: { $patch: 'delete' } }, structNamed('v1.Container'));
   expect(merged).toEqual({ ok: true, value: {} });
 });

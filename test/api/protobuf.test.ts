@@ -11,7 +11,7 @@ describeRecorded('protobuf bodies', () => {
     ['pods', 'v1.PodList'],
     ['services', 'v1.ServiceList'],
   ] as const) {
-    it(`reads ${type} as the real server writes it in JSON`, () => {
+    it(`decodes ${type} to the JSON that kube-apiserver returns`, () => {
       const decoded = decodeProtobuf(recordedBytes(`recorded/golden/list-api-v1-${file}.pb`), type);
       expect(decoded.ok && decoded.value.object).toEqual(
         recordedJson(`recorded/golden/list-api-v1-${file}.json`),
@@ -19,13 +19,13 @@ describeRecorded('protobuf bodies', () => {
     });
   }
 
-  it('keeps the order of the real JSON', () => {
+  it('preserves the field order of kube-apiserver JSON', () => {
     const decoded = decodeProtobuf(recordedBytes('recorded/golden/list-api-v1-pods.pb'), 'v1.PodList');
     const text = JSON.stringify(decoded.ok && decoded.value.object);
     expect(text).toBe(JSON.stringify(recordedJson('recorded/golden/list-api-v1-pods.json')));
   });
 
-  it('reads what kubectl sends', () => {
+  it('decodes request bodies sent by kubectl', () => {
     const decoded = decodeProtobuf(bytesOf('pb-cm'), 'v1.ConfigMap');
     expect(decoded.ok && decoded.value.object).toEqual({
       kind: 'ConfigMap',
@@ -40,7 +40,7 @@ describeRecorded('protobuf bodies', () => {
     });
   });
 
-  it('reads negative numbers', () => {
+  it('decodes negative numbers', () => {
     // Encodes spec (2) { priority (25) = -1, as a ten-byte varint } in a v1 Pod envelope.
     const minusOne = [...Array.from({ length: 9 }, () => 0xff), 0x01];
     const raw = [0x12, 12, 0xc8, 0x01, ...minusOne];
@@ -50,7 +50,7 @@ describeRecorded('protobuf bodies', () => {
     expect(decoded.ok && decoded.value.object).toMatchObject({ spec: { priority: -1 } });
   });
 
-  it('refuses another kind and a body that ends early', () => {
+  it('rejects a different kind and a truncated body', () => {
     const wrong = decodeProtobuf(bytesOf('pb-wrong-kind'), 'v1.Secret');
     expect(!wrong.ok && wrong.error.message).toBe(
       'ConfigMap in version "v1" cannot be handled as a Secret: converting (v1.ConfigMap) to (core.Secret): unknown conversion',
@@ -61,7 +61,7 @@ describeRecorded('protobuf bodies', () => {
     );
   });
 
-  it('refuses every prefix of a body without throwing', () => {
+  it('does not throw on a body truncated at any point', () => {
     const whole = recordedBytes('recorded/golden/list-api-v1-namespaces.pb');
     for (let length = 0; length < whole.length; length += 7) {
       expect(() => decodeProtobuf(whole.subarray(0, length), 'v1.NamespaceList')).not.toThrow();

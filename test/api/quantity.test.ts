@@ -38,12 +38,12 @@ describe('quantities', () => {
     ['100Mi', '100Mi'],
     ['1023', '1023'],
     ['1100Mi', '1100Mi'],
-  ])('%s is written %s', (text, canonical) => {
+  ])('%s has the canonical form %s', (text, canonical) => {
     expect(canonicalQuantity(text)).toBe(canonical);
   });
 
   it.each(['', 'x', '1 Gi', '1gi', '--1', '1e', 'm', '1.2.3', '0x10', '1KI', 'Ki', '+', '.'])(
-    '%s is none',
+    '%s is not a valid quantity',
     (text) => {
       expect(parseQuantity(text).ok).toBe(false);
     },
@@ -56,7 +56,7 @@ describe('quantities', () => {
     ['1Gi', 2 ** 30, 2 ** 30 * 1000],
     ['-1500m', -1, -1500],
     ['1u', 1, 1],
-  ])('%s counts as %d whole and %d thousandths', (text, whole, thousandths) => {
+  ])('%s has the value %d and the milli-value %d', (text, whole, thousandths) => {
     expect(quantityValue(mustParseQuantity(text))).toBe(whole);
     expect(quantityMilliValue(mustParseQuantity(text))).toBe(thousandths);
   });
@@ -64,7 +64,7 @@ describe('quantities', () => {
   const suffix = fc.constantFrom('', 'n', 'u', 'm', 'k', 'M', 'G', 'Ki', 'Mi', 'Gi', 'e3', 'e-2');
   const text = fc.tuple(fc.integer({ min: -99_999, max: 99_999 }), suffix).map(([n, unit]) => `${n}${unit}`);
 
-  it('survive being written, and the canonical text is a fixed point', () => {
+  it('round-trip through their canonical form, which is stable', () => {
     fc.assert(
       fc.property(text, (one) => {
         const quantity = mustParseQuantity(one);

@@ -60,11 +60,11 @@ describe('label selectors', () => {
     ],
     ['a b', "unable to parse requirement: found 'b', expected: in, notin, =, ==, !=, gt, lt"],
     ['a=b,', "found '', expected: identifier after ','"],
-  ])('%s is refused', (text, sentence) => {
+  ])('%s is rejected', (text, sentence) => {
     expect(selects(text, {})).toEqual(sentence);
   });
 
-  it('agrees with the selectors in objects', () => {
+  it('agrees with structured LabelSelector objects', () => {
     const word = fc.constantFrom('a', 'b', 'c');
     const operator = fc.constantFrom('In', 'NotIn', 'Exists', 'DoesNotExist');
     fc.assert(
@@ -119,7 +119,7 @@ describe('field selectors', () => {
     expect(matcher.ok && matcher.value(pod)).toBe(expected);
   });
 
-  it('names what it does not know', () => {
+  it('reports unsupported fields and invalid syntax', () => {
     expect(parseFieldSelector('spec.bogus=1', pods)).toMatchObject({
       error: 'field label not supported: spec.bogus',
     });
@@ -132,7 +132,7 @@ describe('field selectors', () => {
     expect(parseFieldSelector('metadata.namespace=x', nodes).ok).toBe(false);
   });
 
-  it('are known kind by kind', () => {
+  it('depend on the kind', () => {
     expect(parseFieldSelector('metadata.namespace!=x', priorityClasses).ok).toBe(true);
     expect(parseFieldSelector('spec.host=x', jobs)).toMatchObject({
       error: 'field label "spec.host" not supported for Job',
@@ -142,7 +142,7 @@ describe('field selectors', () => {
   it.each([
     ['metadata.name=a\\', 'invalid escape sequence: \\'],
     ['metadata.name=a=b', 'unescaped character in value: 61'],
-  ])('%s is refused', (text, why) => {
+  ])('%s is rejected', (text, why) => {
     expect(parseFieldSelector(text, pods)).toMatchObject({ error: `invalid field selector: ${why}` });
   });
 });

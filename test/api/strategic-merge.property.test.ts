@@ -37,7 +37,7 @@ function containersOf(pod: JsonMap): readonly Item[] {
 }
 
 describe('a strategic merge patch of a list with keys', () => {
-  it('changes, adds and deletes what it names, as a map by key would', () => {
+  it('updates, adds and deletes items like a map indexed by merge key', () => {
     fc.assert(
       fc.property(items, patchItems, (live, patch) => {
         const model = new Map<string, JsonMap>(live.map((one) => [one.name, one]));
@@ -52,7 +52,7 @@ describe('a strategic merge patch of a list with keys', () => {
     );
   });
 
-  it('gives the order that $setElementOrder asks for, and keeps that of the others', () => {
+  it('follows $setElementOrder and preserves the order of unlisted items', () => {
     fc.assert(
       fc.property(items, fc.shuffledSubarray(names), (live, order) => {
         const patch = {
@@ -70,7 +70,7 @@ describe('a strategic merge patch of a list with keys', () => {
     );
   });
 
-  it('replaces all with $patch: replace, and takes out of scalar lists what it is told to', () => {
+  it('supports $patch: replace and $deleteFromPrimitiveList', () => {
     fc.assert(
       fc.property(
         items,
@@ -95,7 +95,7 @@ describe('a strategic merge patch of a list with keys', () => {
     );
   });
 
-  it('keeps of a map what $retainKeys names', () => {
+  it('retains only the keys listed in $retainKeys', () => {
     const keys = fc.uniqueArray(fc.constantFrom('emptyDir', 'hostPath', 'secret', 'name'));
     fc.assert(
       fc.property(keys, keys, (live, retained) => {
@@ -110,7 +110,7 @@ describe('a strategic merge patch of a list with keys', () => {
     );
   });
 
-  it('takes any patch without crashing, and is no more than a merge patch where there are no lists', () => {
+  it('never throws, and equals a merge patch if there are no lists or directives', () => {
     fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 4 }), fc.jsonValue({ maxDepth: 4 }), (original, patch) => {
         const result = strategicMerge({ spec: original }, { spec: patch }, structNamed('v1.Pod'));
@@ -123,7 +123,7 @@ describe('a strategic merge patch of a list with keys', () => {
 });
 
 describe('a merge patch', () => {
-  it('is RFC 7386, told by leaves', () => {
+  it('matches the reference algorithm of RFC 7386', () => {
     fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 3 }), fc.jsonValue({ maxDepth: 3 }), (original, patch) => {
         expect(applyMergePatch(original, patch)).toEqual(naiveMerge(original, patch));
@@ -151,7 +151,7 @@ function hasListOrDirective(value: unknown): boolean {
   );
 }
 
-it('takes a list that was not there as it comes: a port for two protocols', () => {
+it('adds a new list verbatim, even with duplicate merge keys such as one port for two protocols', () => {
   const dns = { name: 'dns', ports: ['TCP', 'UDP'].map((protocol) => ({ containerPort: 53, protocol })) };
   for (const containers of [[], [{ name: 'dns' }]]) {
     const merged = strategicMerge({ containers }, { containers: [dns] }, structNamed('v1.PodSpec'));

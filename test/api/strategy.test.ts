@@ -40,7 +40,7 @@ function update(resource: Resource, old: ApiObject, change: object): ApiObject {
 const onePod = { spec: { containers: [{ name: 'c', image: 'app:1' }] } };
 
 describe('every kind', () => {
-  it('is made with what Kubernetes adds', () => {
+  it('is created with the Kubernetes defaults', () => {
     expect(make(pods, onePod)).toEqual({
       kind: 'Pod',
       apiVersion: 'v1',
@@ -67,7 +67,7 @@ describe('every kind', () => {
     });
   });
 
-  it('has its key in the store', () => {
+  it('has its storage key', () => {
     expect(storageKey(pods, 'default', 'web')).toBe('/registry/pods/default/web');
     expect(storageKey(nodes, '', 'n1')).toBe('/registry/minions/n1');
     expect(storageKey(services, 'default', 'web')).toBe('/registry/services/specs/default/web');
@@ -76,7 +76,7 @@ describe('every kind', () => {
 
 describeRecorded('objects of a real cluster', () => {
   for (const name of ['events', 'namespaces', 'nodes', 'pods', 'services']) {
-    it(`${name} are complete, valid and stay as they are`, () => {
+    it(`${name} are fully defaulted, valid and unchanged by an update`, () => {
       const resource = builtinResources.find((one) => one.resource === name)!;
       const { items } = recordedJson(`recorded/golden/list-api-v1-${name}.json`) as { items: ApiObject[] };
       for (const item of items) {
@@ -91,7 +91,7 @@ describeRecorded('objects of a real cluster', () => {
 });
 
 describe('generation and status', () => {
-  it('a spec update counts, keeps the status, and a label update does not count', () => {
+  it('a spec update increments the generation and keeps the status; a label update does not increment it', () => {
     const old = make<Pod>(pods, onePod);
     const running = { ...old, status: { phase: 'Running' as const } };
     const changed = update(pods, running, {
@@ -125,7 +125,7 @@ describe('generation and status', () => {
     expect(stored.status).toEqual({ phase: 'Running', qosClass: 'BestEffort' });
   });
 
-  it("a pod's spec may hardly change", () => {
+  it("most of a pod's spec is immutable", () => {
     const old = make<Pod>(pods, onePod);
     const changed = update(pods, old, { spec: { ...old.spec, dnsPolicy: 'Default' } });
     expect(pods.strategy.validateUpdate(changed, old)).toMatchObject([{ type: 'Forbidden', field: 'spec' }]);
@@ -133,7 +133,7 @@ describe('generation and status', () => {
 });
 
 describe('pods', () => {
-  it('linger only while a kubelet must stop them', () => {
+  it('get a grace period only if a kubelet has to stop them', () => {
     const pod = make<Pod>(pods, onePod);
     const grace = (object: ApiObject, seconds?: number): number =>
       pods.strategy.gracefulDeletion!(object, seconds);
@@ -163,7 +163,7 @@ describe('pods', () => {
     ['registry:5000/app', 'Always'],
     ['registry:5000/app:1', 'IfNotPresent'],
     ['app@sha256:0', 'IfNotPresent'],
-  ])('pull %s %s', (image, policy) => {
+  ])('with image %s default to the pull policy %s', (image, policy) => {
     const pod = make<Pod>(pods, { spec: { containers: [{ name: 'c', image }] } });
     expect(pod.spec.containers[0]?.imagePullPolicy).toBe(policy);
   });
@@ -175,13 +175,13 @@ describe('replication controllers', () => {
     spec: { containers: [{ name: 'c', image: 'app:1' }] },
   };
 
-  it('take labels and selector from the template', () => {
+  it('default their labels and selector from the template', () => {
     const rc = make<ReplicationController>(replicationControllers, { spec: { template } });
     expect(rc.metadata.labels).toEqual({ a: 'b' });
     expect(rc.spec).toMatchObject({ replicas: 1, selector: { a: 'b' } });
   });
 
-  it('must select what they make', () => {
+  it('must have a selector that matches the template', () => {
     const rc = make(replicationControllers, { spec: { template, selector: { a: 'c' } } });
     expect(replicationControllers.strategy.validate(rc).map(fieldErrorText)).toEqual([
       'spec.template.metadata.labels: Invalid value: {"a":"b"}: `selector` does not match template `labels`',
@@ -196,7 +196,7 @@ describe('services', () => {
     spec: { ...service.spec, clusterIP: '10.0.0.7', clusterIPs: ['10.0.0.7'] },
   });
 
-  it('keep their address when an update does not name it, and may not change it', () => {
+  it('keep their cluster IP when an update omits it, and may not change it', () => {
     const old = allocated(make<Service>(services, { spec }));
     const same = update(services, old, { spec }) as Service;
     expect(same.spec.clusterIP).toBe('10.0.0.7');
@@ -207,7 +207,7 @@ describe('services', () => {
     ]);
   });
 
-  it('lose what another type does not have', () => {
+  it('drop fields that do not apply after a type change', () => {
     const old = allocated(
       make<Service>(services, {
         spec: { ...spec, type: 'NodePort', ports: [{ port: 80, nodePort: 30_080 }] },
@@ -236,7 +236,7 @@ describe('services', () => {
 });
 
 describe('namespaces', () => {
-  it('are let go through finalize only', () => {
+  it('change spec.finalizers only through the finalize subresource', () => {
     const old = make(namespaces, {});
     expect(old).toMatchObject({ spec: { finalizers: ['kubernetes'] }, status: { phase: 'Active' } });
     expect(update(namespaces, old, { spec: { finalizers: ['ex.io/z'] } })).toMatchObject({

@@ -14,6 +14,6 @@ const cases: readonly (readonly [format: string, good: readonly string[], bad: r
   ['date-time', ['2020-01-01t00:00:00,1z'], ['2020-01-01T24:00:00Z', '2020-02-30T00:00:00Z']],
 ];
 
-it.each(cases)('judges the format %s as the real server does', (format, good, bad) => {
+it.each(cases)('validates the format %s as kube-apiserver does', (format, good, bad) => {
   expect([...good, ...bad].filter((text) => hasStringFormat(format, text))).toEqual(good);
 });

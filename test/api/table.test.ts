@@ -75,14 +75,14 @@ describe('the status of a pod', () => {
     expect(row({ metadata, ...done })[2]).toBe('Completed');
   });
 
-  it('says when it was last restarted', () => {
+  it('shows the time since the last restart', () => {
     const lastState = { terminated: { exitCode: 1, finishedAt: '2026-01-01T00:58:00Z' } };
     expect(row(status({ restartCount: 3, lastState, ready: true, state: { running: {} } }))[3]).toBe(
       '3 (2m ago)',
     );
   });
 
-  it('tells of a pod that has come to its end', () => {
+  it('adds a Completed row condition for a finished pod', () => {
     const conditionsIn = (phase: string): unknown => {
       const pod = { metadata: { name: 'p' }, status: { phase } } as unknown as ApiObject;
       return toTable(pods, [pod], { includeObject: 'None', now }).rows[0]!.conditions;
@@ -93,7 +93,7 @@ describe('the status of a pod', () => {
     ]);
   });
 
-  it('carries the object as asked', () => {
+  it('includes the object according to includeObject', () => {
     const pod = {
       apiVersion: 'v1',
       kind: 'Pod',
@@ -130,7 +130,7 @@ describe('durations', () => {
     [9 * 86_400, '9d'],
     [800 * 86_400, '2y70d'],
     [9 * 365 * 86_400, '9y'],
-  ])('%d s are %s', (seconds, text) => {
+  ])('%d seconds are printed as %s', (seconds, text) => {
     expect(humanDuration(seconds * 1000)).toBe(text);
   });
 });

@@ -20,7 +20,7 @@ import { describeRecorded, recordedJson } from './recorded.ts';
 
 const pods = { group: '', resource: 'pods' };
 
-describeRecorded('error answers', () => {
+describeRecorded('error responses', () => {
   it.each([
     ['err-404', errors.unknownResource()],
     ['err-notfound', errors.notFound(pods, 'nope')],
@@ -32,7 +32,7 @@ describeRecorded('error answers', () => {
 });
 
 describe('errors', () => {
-  it('say what Kubernetes says', () => {
+  it('use the Kubernetes messages', () => {
     const web = { group: 'apps', resource: 'deployments' };
     expect(errors.notFound(web, 'web').message).toBe('deployments.apps "web" not found');
     expect(errors.conflict(web, 'web').message).toBe(
@@ -64,7 +64,7 @@ describe('names', () => {
   it.each(['a', 'web-1', 'x'.repeat(63)])('%s is a label', (name) =>
     expect(dnsLabelProblems(name)).toEqual([]),
   );
-  it.each(['', 'A', '-a', 'a-', 'a_b', 'x'.repeat(64)])('%s is no label', (name) => {
+  it.each(['', 'A', '-a', 'a-', 'a_b', 'x'.repeat(64)])('%s is not a valid label', (name) => {
     expect(dnsLabelProblems(name)).not.toEqual([]);
   });
   it('with dots are subdomains, and not labels', () => {
@@ -119,7 +119,7 @@ describe('base64', () => {
     ['***', 0],
     ['YW*=', 2],
     ['YWJ', 0],
-  ])('%s is wrong at %d', (text, at) => expect(base64Problem(text)).toBe(at));
+  ])('%s is invalid at offset %d', (text, at) => expect(base64Problem(text)).toBe(at));
 });
 
 describe('manifests', () => {
@@ -128,7 +128,7 @@ describe('manifests', () => {
     return result.ok ? result.value.map((one) => `${one.kind}/${one.metadata.name ?? ''}`) : result.error;
   };
 
-  it('hold several objects, lists among them', () => {
+  it('may contain several objects, including lists', () => {
     const text = `---
 apiVersion: v1
 kind: Namespace
@@ -164,11 +164,11 @@ items:
       '- 1',
       'web.yaml:1: expected an object with apiVersion, kind and metadata; remove this document or complete it',
     ],
-  ])('%j is refused', (text, sentence) => {
+  ])('%j is rejected', (text, sentence) => {
     expect(parse(text)).toBe(sentence);
   });
 
-  it('point at broken syntax', () => {
+  it('report the line of a syntax error', () => {
     expect(parse('apiVersion: v1\nkind: [')).toMatch(
       /^web\.yaml:\d+: not valid YAML \(unclosed \[\); fix the syntax there: close each bracket/,
     );

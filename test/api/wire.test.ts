@@ -36,7 +36,7 @@ const elsewhere = new Set([
   'lim-json-group',
 ]);
 
-describeRecorded('creating what the real server was asked to create', () => {
+describeRecorded('replaying create requests recorded from kube-apiserver', () => {
   const answers = new Map(lines<Answer>('wire/golden.jsonl').map((answer) => [answer.id, answer]));
   for (const one of lines<Case>('wire/cases.jsonl')) {
     const answer = answers.get(one.id);

@@ -6,14 +6,14 @@ import { withDefaults } from '../../../src/api/schema/defaults.ts';
 import { allStructs, structNamed } from '../../../src/api/schema/library.ts';
 import { arbitraryObject } from './arbitrary-object.ts';
 
-it('fills in what is declared, at any depth, in the order of the struct', () => {
+it('applies declared defaults at any depth, in struct order', () => {
   const service = { spec: { clusterIP: 'None', ports: [{ port: 80 }, { port: 81, protocol: 'UDP' }] } };
   expect(JSON.stringify(withDefaults(service, structNamed('v1.Service')))).toBe(
     '{"spec":{"ports":[{"protocol":"TCP","port":80},{"port":81,"protocol":"UDP"}],"clusterIP":"None"}}',
   );
 });
 
-it('leaves alone what lacks nothing, and what cannot be defaulted', () => {
+it('returns the same object if it is complete or malformed', () => {
   const pod = structNamed('v1.Pod');
   const whole = { spec: { containers: [{ name: 'c', ports: [{ containerPort: 1, protocol: 'UDP' }] }] } };
   expect(withDefaults(whole, pod)).toBe(whole);
@@ -23,7 +23,7 @@ it('leaves alone what lacks nothing, and what cannot be defaulted', () => {
   expect(withDefaults({ spec: {} }, structNamed('autoscaling/v1.Scale'))).toEqual({ spec: {} });
 });
 
-it('is idempotent, keeps what was said, and keeps canonical objects canonical', () => {
+it('is idempotent, preserves set fields and keeps canonical objects canonical', () => {
   const structs = allStructs().filter((struct) =>
     /v1\.(Pod|Service|Replication|Persistent)/.test(struct.name),
   );

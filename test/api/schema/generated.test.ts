@@ -12,7 +12,7 @@ import { describeRecorded, recordedJson } from '../recorded.ts';
 const folder = resolve(import.meta.dirname, '../../../src/api/schema/generated');
 
 describeRecorded('the generated schema', () => {
-  it('is what the facts give, file by file', () => {
+  it('matches the output of the generator, file by file', () => {
     const files = generate({
       types: recordedJson('types.json') as Source['types'],
       resources: recordedJson('resources.json') as Source['resources'],
@@ -24,7 +24,7 @@ describeRecorded('the generated schema', () => {
   });
 });
 
-it('reads every type, and every reference in it', () => {
+it('loads every type and resolves every reference', () => {
   for (const struct of allStructs()) {
     for (const [index, field] of struct.fields.entries()) {
       expect(field.index, `${struct.name}.${field.name}`).toBe(index);
@@ -33,7 +33,7 @@ it('reads every type, and every reference in it', () => {
   }
 });
 
-it('knows lists, patches, defaults and values', () => {
+it('includes list types, patch strategies, defaults and enum values', () => {
   const containers = structNamed('v1.PodSpec').byName.get('containers');
   expect(containers).toMatchObject({
     type: { kind: 'list', listType: 'map', listMapKeys: ['name'] },
@@ -55,7 +55,7 @@ it('knows lists, patches, defaults and values', () => {
   ]);
 });
 
-it('knows every resource that a default server serves', () => {
+it('includes every resource that kube-apiserver serves by default', () => {
   const all = allResourceInfos();
   expect(all.length).toBeGreaterThanOrEqual(68);
   for (const { group, version, kind, columns } of all) {

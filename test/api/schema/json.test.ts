@@ -15,7 +15,7 @@ function strict(text: string, type: string): string {
 }
 
 describe('a JSON body of any kind', () => {
-  it('of any values whatever is read or refused, never more', () => {
+  it('with arbitrary values is decoded or rejected with 400', () => {
     fc.assert(
       fc.property(
         fc
@@ -36,7 +36,7 @@ describe('a JSON body of any kind', () => {
     );
   });
 
-  it('of broken text is read or refused', () => {
+  it('with corrupted text is decoded or rejected with 400', () => {
     const pods = arbitraryObject(structNamed('v1.Pod')).map((object) => JSON.stringify(object));
     fc.assert(
       fc.property(pods, fc.nat(), fc.string({ maxLength: 3 }), (text, seed, inserted) => {
@@ -49,7 +49,7 @@ describe('a JSON body of any kind', () => {
     );
   });
 
-  it('says which fields came twice and which there are not, wherever they are', () => {
+  it('reports duplicate and unknown fields', () => {
     fc.assert(
       fc.property(fc.constantFrom(...kinds), fc.stringMatching(/^zz[a-z]{1,6}$/), (struct, name) => {
         expect(strict(`{"metadata":{"${name}":1}}`, struct.name)).toContain(

@@ -18,13 +18,13 @@ const jsonOnly = /^meta\/v1\.(Table|TypeMeta$|ObjectMetaAccessor|InternalEvent)|
 const types = allStructs().filter((struct) => !jsonOnly.test(struct.name));
 
 describe('every type', () => {
-  it('is one of hundreds', () => {
+  it('is covered: more than 600 in total', () => {
     expect(types.length).toBeGreaterThan(600);
   });
 
   const groupVersions = [...new Set(types.map(({ name }) => name.slice(0, name.lastIndexOf('.'))))];
   it.each(groupVersions)(
-    'of %s survives protobuf, and its canonical form is a fixed point',
+    'of %s round-trips through protobuf and has a stable canonical form',
     (groupVersion) => {
       const structs = types.filter(({ name }) => name.slice(0, name.lastIndexOf('.')) === groupVersion);
       for (const struct of structs) survives(struct);
@@ -52,30 +52,30 @@ function survives(struct: Struct): void {
   );
 }
 
-describeRecorded('what the real server wrote', () => {
+describeRecorded('recorded kube-apiserver responses', () => {
   it.each([
     ['events', 'v1.EventList'],
     ['namespaces', 'v1.NamespaceList'],
     ['nodes', 'v1.NodeList'],
     ['pods', 'v1.PodList'],
     ['services', 'v1.ServiceList'],
-  ])('%s: the same bytes again', (file, type) => {
+  ])('%s: re-encodes to the same bytes', (file, type) => {
     sameBytes(`recorded/golden/list-api-v1-${file}.pb`, type);
   });
 
-  it('deployments: the same bytes again', () => {
+  it('deployments: re-encodes to the same bytes', () => {
     sameBytes('recorded/golden/list-apis-apps-v1-deployments.pb', 'apps/v1.DeploymentList');
   });
 });
 
-it('writes maps in the order of their keys, also where JavaScript has another', () => {
+it('encodes maps in sorted key order, even where JavaScript orders keys differently', () => {
   const data = { '9': '[9]', '10': '[10]', a: '[a]' };
   expect(Object.keys(data)).toEqual(['9', '10', 'a']);
   const written = Buffer.from(encodeProtobuf({ data }, 'v1.ConfigMap')).toString('latin1');
   expect([...written.matchAll(/\[(\w+)\]/g)].map(([, key]) => key)).toEqual(['10', '9', 'a']);
 });
 
-describe('bytes of any kind', () => {
+describe('arbitrary bytes', () => {
   it('neither crash nor hang the reader', () => {
     fc.assert(
       fc.property(fc.constantFrom(...types), fc.uint8Array({ maxLength: 200 }), (struct, raw) => {
@@ -90,7 +90,7 @@ describe('bytes of any kind', () => {
     );
   });
 
-  it('of broken messages are refused or read, never more', () => {
+  it('in a corrupted message are decoded or rejected with 400', () => {
     const pod = { spec: { containers: [{ name: 'c', image: 'i', env: [{ name: 'A', value: 'b' }] }] } };
     const canonical = canonicalize(pod, 'v1.Pod');
     if (!canonical.ok) throw new Error(canonical.error);
@@ -107,7 +107,7 @@ describe('bytes of any kind', () => {
     );
   });
 
-  it('that nest without end are refused', () => {
+  it('that nest too deeply are rejected', () => {
     // JSONSchemaProps { not (28) { not { … } } }
     let schema: number[] = [];
     for (let depth = 0; depth < 200; depth++) schema = [0xe2, 0x01, ...varint(schema.length), ...schema];

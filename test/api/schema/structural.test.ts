@@ -54,7 +54,7 @@ const widget = structFromOpenApi(
 );
 
 describe('the schema of a custom resource', () => {
-  it('prunes, naming what it took', () => {
+  it('prunes unknown fields and reports their paths', () => {
     const object = {
       apiVersion: 'x/v1',
       kind: 'Widget',
@@ -84,7 +84,7 @@ describe('the schema of a custom resource', () => {
     expect(prune(value, widget).value).toBe(value);
   });
 
-  it('fills in defaults where there is an object to fill, and where null is none', () => {
+  it('applies defaults inside existing objects and to non-nullable nulls', () => {
     expect(
       withDefaults({ spec: { size: null, nothing: null, parts: [{ id: 'a' }], labels: { l: {} } } }, widget),
     ).toEqual({
@@ -93,7 +93,7 @@ describe('the schema of a custom resource', () => {
     expect(withDefaults({ metadata: { name: 'w' } }, widget)).toEqual({ metadata: { name: 'w' } });
   });
 
-  it('says how fields are owned, by the walkers of the built-in types', () => {
+  it('determines field ownership with the same code as built-in types', () => {
     const object = { spec: { size: 1, parts: [{ id: 'a', n: 1 }], free: { b: { c: [1, 2] } } } };
     expect([...fieldSetOf(object, widget).paths()].map(pathText)).toEqual([
       '.spec.free.b',
@@ -109,7 +109,7 @@ describe('the schema of a custom resource', () => {
     expect(second && !second.ok && [...second.error.keys()]).toEqual(['x']);
   });
 
-  it('takes any object without crashing, and pruning and defaulting are idempotent', () => {
+  it('accepts any object without throwing, and pruning and defaulting are idempotent', () => {
     fc.assert(
       fc.property(
         fc.dictionary(fc.constantFrom('spec', 'metadata', 'x'), fc.jsonValue(), { noNullPrototype: true }),
