@@ -46,7 +46,7 @@ export class ServedCluster {
   }
 
   /** Whether all members are serving and one is the leader. */
-  get whole(): boolean {
+  get ready(): boolean {
     return this.hosts.every((host) => this.service(host) !== undefined) && this.leader !== undefined;
   }
 

@@ -105,7 +105,7 @@ export class ClientFaultRun {
    */
   async run(forMillis: number): Promise<void> {
     const world = this.#world;
-    await this.#until('a first leader', () => this.#cluster.whole, 10_000);
+    await this.#until('a first leader', () => this.#cluster.ready, 10_000);
     for (const host of this.#clients) host.boot((platform) => this.#client(host, platform));
     await this.#until('the clients have started', () => this.#phase === 'faults', 10_000);
     const kinds = faultKinds.filter(() => this.#faults.chance(0.7));
@@ -118,7 +118,7 @@ export class ClientFaultRun {
       await this.#advance(this.#faults.between(50, pauseMillisMax));
     }
     this.#healAll();
-    await this.#until('all members are up again', () => this.#cluster.whole, 15_000);
+    await this.#until('all members are up again', () => this.#cluster.ready, 15_000);
     this.#phase = 'over';
     await this.#until('all clients have finished', () => this.#running === 0, 30_000);
     this.#violations.finish(this.#bus);

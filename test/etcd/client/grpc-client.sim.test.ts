@@ -31,7 +31,7 @@ class Fixture {
   static async start(): Promise<Fixture> {
     const fixture = new Fixture();
     fixture.user.boot();
-    await fixture.until('the cluster is serving', () => fixture.cluster.whole);
+    await fixture.until('the cluster is serving', () => fixture.cluster.ready);
     return fixture;
   }
 

@@ -47,11 +47,11 @@ describe('a store of three members', () => {
     const cluster = new StoreCluster(1, { tickMillis: 1000 });
     const leader = await cluster.elect();
     await cluster.put(leader, 'k', 'v');
-    const back = cluster.hosts.find((host) => host !== leader)!;
-    back.kill();
-    back.restart();
-    await cluster.until('the member has restarted', () => cluster.member(back) !== undefined);
-    await cluster.settle('read', () => cluster.member(back)!.linearizableRead(), 100);
+    const restarted = cluster.hosts.find((host) => host !== leader)!;
+    restarted.kill();
+    restarted.restart();
+    await cluster.until('the member has restarted', () => cluster.member(restarted) !== undefined);
+    await cluster.settle('read', () => cluster.member(restarted)!.linearizableRead(), 100);
   });
 
   it('continues after the leader loses power, and retains acknowledged writes', async () => {
@@ -193,9 +193,9 @@ describe('a store of three members', () => {
     let reason = '';
     await cluster.settle('stop and watch', async () => {
       await member.stop();
-      const nothing = () => {};
+      const noop = () => {};
       const closed = (end: { reason: string }) => (reason = end.reason);
-      member.watch({ key: 'k' }, { created: nothing, events: nothing, progress: nothing, closed });
+      member.watch({ key: 'k' }, { created: noop, events: noop, progress: noop, closed });
     });
     expect(reason).toBe('etcdserver: server stopped');
   });
@@ -288,7 +288,7 @@ describe('a store of three members', () => {
     await cluster.elect();
     const host = cluster.hosts[0]!;
     host.kill();
-    let refusal = '';
+    let startError = '';
     const { Member } = await import('../../../src/etcd/member/member.ts');
     host.boot(async (platform) => {
       try {
@@ -299,11 +299,11 @@ describe('a store of three members', () => {
           backends: new JournalBackends(platform),
         });
       } catch (error) {
-        refusal = String(error);
+        startError = String(error);
       }
     });
-    await cluster.until('the startup error', () => refusal !== '');
-    expect(refusal).toMatch(
+    await cluster.until('the startup error', () => startError !== '');
+    expect(startError).toMatch(
       /^DataDirectoryError: \/data holds data of cluster .* restore this member's own data directory$/,
     );
     host.kill();
@@ -318,10 +318,10 @@ describe('a store of three members', () => {
     });
     const claimed = cluster.member(cluster.hosts.find((host) => host !== leader)!)!;
     let ended = '';
-    let answer: unknown;
+    let response: unknown;
     intruder.boot(async (platform) => {
       const events = {
-        message: (message: unknown) => (answer = message),
+        message: (message: unknown) => (response = message),
         closed: (reason: string) => (ended = reason),
       };
       const link = await platform.network.links.connect({ host: leader.name, port: 2380 }, events);
@@ -331,7 +331,7 @@ describe('a store of three members', () => {
       link.send({ type: 'raft', packed: { ...vote, index: 99, logTerm: 99, transfer: true } });
     });
     await cluster.until('the link to close', () => ended !== '');
-    expect(answer).toMatchObject({
+    expect(response).toMatchObject({
       reason: expect.stringContaining('with the certificate of system:node:agent-1'),
     });
     await cluster.world.run({ forMillis: 2000 });
@@ -344,16 +344,16 @@ describe('a store of three members', () => {
       const cluster = new StoreCluster(12);
       const leader = await cluster.elect();
       const { clusterId, id: memberId } = cluster.member(leader)!;
-      let answer: unknown;
+      let response: unknown;
       cluster.world
         .addHost('stranger', { identity: { user: 'stranger', groups: [] } })
         .boot(async (platform) => {
-          const events = { message: (message: unknown) => (answer = message), closed: () => {} };
+          const events = { message: (message: unknown) => (response = message), closed: () => {} };
           const link = await platform.network.links.connect({ host: leader.name, port: 2380 }, events);
           link.send({ type: 'hello', protocol: peerProtocol, clusterId, memberId, [field]: { toString: 1 } });
         });
-      await cluster.until('a response', () => answer !== undefined);
-      expect(answer).toMatchObject({ type: 'refused' });
+      await cluster.until('a response', () => response !== undefined);
+      expect(response).toMatchObject({ type: 'refused' });
     },
   );
 

@@ -7,7 +7,7 @@ import type { Applied } from '../../../src/etcd/member/request.ts';
 import { term } from '../../../src/raft/types.ts';
 import { FakeClock, settle } from '../../client/fake-platform.ts';
 
-const answer: Applied = { response: null, revision: revision(2), raftTerm: 1 };
+const result: Applied = { response: null, revision: revision(2), raftTerm: 1 };
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 function add(proposals: Proposals, sequence: number, text: string): Promise<unknown> {
@@ -29,14 +29,14 @@ describe('proposals', () => {
   it('are passed to Raft only once, however often they are flushed', () => {
     const proposals = new Proposals(new FakeClock(), 1000);
     void add(proposals, 1, 'a');
-    const handed: string[] = [];
+    const passed: string[] = [];
     const propose = (data: Uint8Array): 'accepted' => {
-      handed.push(new TextDecoder().decode(data));
+      passed.push(new TextDecoder().decode(data));
       return 'accepted';
     };
     proposals.flush(term(1), propose);
     proposals.flush(term(2), propose);
-    expect(handed).toEqual(['a']);
+    expect(passed).toEqual(['a']);
   });
 
   it('wait for a leader and keep their order', () => {
@@ -44,19 +44,19 @@ describe('proposals', () => {
     void add(proposals, 1, 'a');
     void add(proposals, 2, 'b');
     proposals.flush(term(1), () => 'dropped');
-    const handed: string[] = [];
+    const passed: string[] = [];
     proposals.flush(term(2), (data) => {
-      handed.push(new TextDecoder().decode(data));
+      passed.push(new TextDecoder().decode(data));
       return 'accepted';
     });
-    expect(handed).toEqual(['a', 'b']);
+    expect(passed).toEqual(['a', 'b']);
   });
 
   it('complete once, when they are applied', async () => {
     const proposals = new Proposals(new FakeClock(), 1000);
     const seen = outcome(add(proposals, 1, 'a'));
-    proposals.applied(1, ok(answer));
-    proposals.applied(1, ok(answer));
+    proposals.applied(1, ok(result));
+    proposals.applied(1, ok(result));
     await settle();
     expect(seen.text).toBe('applied');
     expect(proposals.size).toBe(0);

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { decideVersion, releaseIncompatibility } from '../../../src/etcd/membership/cluster-version.ts';
 
 const none = { enabled: false, targetVersion: '' };
-const back = { enabled: true, targetVersion: '3.5.0' };
+const downgrading = { enabled: true, targetVersion: '3.5.0' };
 
 describe('the cluster version that the leader proposes', () => {
   it.each([
@@ -15,15 +15,15 @@ describe('the cluster version that the leader proposes', () => {
     ['compares versions numerically', '3.9.0', none, ['3.10.0'], '3.10.0'],
     ['is not proposed twice', '3.6.0', none, ['3.6.1'], undefined],
     ['never falls without a downgrade', '3.6.0', none, ['3.5.21'], undefined],
-    ['falls when a downgrade is enabled', '3.6.0', back, ['3.6.0', '3.6.0'], '3.5.0'],
-    ['stays down until all members are downgraded', '3.5.0', back, ['3.5.21', '3.6.0'], undefined],
+    ['falls when a downgrade is enabled', '3.6.0', downgrading, ['3.6.0', '3.6.0'], '3.5.0'],
+    ['stays down until all members are downgraded', '3.5.0', downgrading, ['3.5.21', '3.6.0'], undefined],
   ])('%s', (_what, version, downgrade, releases, expected) => {
-    const said = decideVersion({ version, downgrade }, releases);
-    expect(said).toEqual(expected && { type: 'cluster-version', version: expected });
+    const decision = decideVersion({ version, downgrade }, releases);
+    expect(decision).toEqual(expected && { type: 'cluster-version', version: expected });
   });
 
   it('ends a downgrade once all members are downgraded', () => {
-    expect(decideVersion({ version: '3.5.0', downgrade: back }, ['3.5.21', '3.5.9'])).toEqual({
+    expect(decideVersion({ version: '3.5.0', downgrade: downgrading }, ['3.5.21', '3.5.9'])).toEqual({
       type: 'downgrade',
       downgrade: none,
     });

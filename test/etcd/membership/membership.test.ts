@@ -148,21 +148,21 @@ describe('membership', () => {
     const leader = await cluster.elect();
     await cluster.world.run({ forMillis: 6000 });
     const at = cluster.member(leader)!;
-    const refusal = async (work: () => Promise<unknown>): Promise<string> =>
+    const errorOf = async (work: () => Promise<unknown>): Promise<string> =>
       await cluster.settle('refusal', work).then(
         () => 'accepted',
         (error: Error) => error.message,
       );
-    expect(await refusal(() => at.memberAdd([urlOf('a')], false))).toBe(
+    expect(await errorOf(() => at.memberAdd([urlOf('a')], false))).toBe(
       'etcdserver: Peer URLs already exists',
     );
-    expect(await refusal(() => at.memberRemove('abc' as never))).toBe('etcdserver: member not found');
-    expect(await refusal(() => at.memberPromote(at.id))).toBe(
+    expect(await errorOf(() => at.memberRemove('abc' as never))).toBe('etcdserver: member not found');
+    expect(await errorOf(() => at.memberPromote(at.id))).toBe(
       'etcdserver: can only promote a learner member',
     );
     const follower = cluster.hosts.find((host) => host !== leader)!;
     follower.kill();
     await cluster.world.run({ forMillis: 2000 });
-    expect(await refusal(() => at.memberAdd([urlOf('d')], false))).toBe('etcdserver: unhealthy cluster');
+    expect(await errorOf(() => at.memberAdd([urlOf('d')], false))).toBe('etcdserver: unhealthy cluster');
   });
 });

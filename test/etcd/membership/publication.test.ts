@@ -14,7 +14,7 @@ it('serves no client after a restart until it has caught up with what it served 
     if (failure !== undefined) throw failure.error;
     expect(reason, what).toBe('until');
   };
-  await until('all members are serving', () => cluster.whole);
+  await until('all members are serving', () => cluster.ready);
   const follower = must(cluster.hosts.find((host) => host !== cluster.leader));
   let written = 0;
   const { member } = must(cluster.service(must(cluster.leader)));
@@ -24,8 +24,8 @@ it('serves no client after a restart until it has caught up with what it served 
       void member.propose({ type: 'put', request }).then(() => written++);
     }
   });
-  const toldBy = (): number => must(cluster.service(follower)).member.store.revision;
-  await until('the follower has all writes', () => written === 50 && toldBy() === 51);
+  const followerRevision = (): number => must(cluster.service(follower)).member.store.revision;
+  await until('the follower has all writes', () => written === 50 && followerRevision() === 51);
   // Applied entries need not be in the backend yet. The log has them, but does not record that they are
   // committed.
   follower.crash();
@@ -35,5 +35,5 @@ it('serves no client after a restart until it has caught up with what it served 
   expect(cluster.service(follower)).toBeUndefined();
   world.healAll();
   await until('the follower is serving again', () => cluster.service(follower) !== undefined);
-  expect(toldBy()).toBe(51);
+  expect(followerRevision()).toBe(51);
 });

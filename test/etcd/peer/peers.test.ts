@@ -9,15 +9,15 @@ import { engine } from '../../sim/engine.ts';
  * Returns the removals that a member reports when the peer that it dials responds to its hello with
  * `response`.
  */
-async function removalsAfter(answer: unknown): Promise<unknown[]> {
+async function removalsAfter(response: unknown): Promise<unknown[]> {
   const world = new World({ seed: 1, engine });
   const address = { host: 'b', port: 2380 };
-  const [greeted, removed] = [vi.fn(), vi.fn<(reason: string) => void>()];
+  const [onHello, removed] = [vi.fn(), vi.fn<(reason: string) => void>()];
   world.addHost('b', { identity: { user: 'b', groups: [] } }).boot(async ({ network }) => {
     await network.links.listen(address, (link) => ({
       message() {
-        greeted();
-        link.send(answer);
+        onHello();
+        link.send(response);
       },
       closed() {},
     }));
@@ -43,7 +43,7 @@ async function removalsAfter(answer: unknown): Promise<unknown[]> {
     peers.setMembers(new Map([['b' as MemberId, { address, user: 'b' }]]));
   });
   await world.run({ forMillis: 1000 });
-  expect(greeted).toHaveBeenCalled();
+  expect(onHello).toHaveBeenCalled();
   return [...new Set(removed.mock.calls.flat())];
 }
 
@@ -57,6 +57,6 @@ it.each<[string, unknown, unknown[]]>([
     { type: 'refused', removed: true, reason: { toString: 1 } },
     [''],
   ],
-])('a dialled member responds with %s', async (_, answer, removals) => {
-  expect(await removalsAfter(answer)).toEqual(removals);
+])('a dialled member responds with %s', async (_, response, removals) => {
+  expect(await removalsAfter(response)).toEqual(removals);
 });

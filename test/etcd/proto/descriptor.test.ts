@@ -53,20 +53,20 @@ describe('descriptors built from the tables', () => {
 });
 
 /** Sends one reflection request. */
-function ask(version: typeof reflectionV1, question: object): { answer?: object; ended?: GrpcStatus } {
+function reflect(version: typeof reflectionV1, request: object): { response?: object; ended?: GrpcStatus } {
   const method = reflectionService().get(`/${version.service.name}/ServerReflectionInfo`) as StreamingMethod;
-  const result: { answer?: object; ended?: GrpcStatus } = {};
+  const result: { response?: object; ended?: GrpcStatus } = {};
   const call = {
     queuedBytes: 0,
     send: (message: Message) => {
-      result.answer = version.ServerReflectionResponse.decode(message as Uint8Array);
+      result.response = version.ServerReflectionResponse.decode(message as Uint8Array);
       return true;
     },
     end: (status: GrpcStatus) => {
       result.ended = status;
     },
   } as unknown as ServerCall;
-  method.open(call).message(version.ServerReflectionRequest.encode(question));
+  method.open(call).message(version.ServerReflectionRequest.encode(request));
   return result;
 }
 
@@ -75,9 +75,9 @@ describe.each([
   ['v1alpha', reflectionV1Alpha],
 ])('reflection %s', (_, version) => {
   it('lists the services', () => {
-    const { answer } = ask(version, { listServices: '' });
+    const { response } = reflect(version, { listServices: '' });
     const names = services.map(({ name }) => ({ name })).toSorted((a, b) => (a.name < b.name ? -1 : 1));
-    expect(answer).toMatchObject({ listServicesResponse: { service: names } });
+    expect(response).toMatchObject({ listServicesResponse: { service: names } });
   });
 
   it('returns the file of a symbol with all of its imports', () => {
@@ -88,9 +88,9 @@ describe.each([
       'etcdserverpb.RangeRequest.SortOrder',
     ];
     for (const symbol of symbols) {
-      const { answer } = ask(version, { fileContainingSymbol: symbol });
+      const { response } = reflect(version, { fileContainingSymbol: symbol });
       const { fileDescriptorProto } = (
-        answer as { fileDescriptorResponse: { fileDescriptorProto: Uint8Array[] } }
+        response as { fileDescriptorResponse: { fileDescriptorProto: Uint8Array[] } }
       ).fileDescriptorResponse;
       expect(fileDescriptorProto.length).toBe(3);
       rootOf(fileDescriptorProto).resolveAll();
@@ -98,15 +98,15 @@ describe.each([
   });
 
   it('reports unknown symbols and files', () => {
-    expect(ask(version, { fileContainingSymbol: 'etcdserverpb.Nope' }).answer).toMatchObject({
+    expect(reflect(version, { fileContainingSymbol: 'etcdserverpb.Nope' }).response).toMatchObject({
       errorResponse: { errorCode: 5, errorMessage: 'symbol not found: etcdserverpb.Nope' },
     });
-    expect(ask(version, { fileByFilename: 'nope.proto' }).answer).toMatchObject({
+    expect(reflect(version, { fileByFilename: 'nope.proto' }).response).toMatchObject({
       errorResponse: { errorCode: 5 },
     });
-    expect(ask(version, { fileByFilename: 'etcdserverpb.proto' }).answer).toHaveProperty(
+    expect(reflect(version, { fileByFilename: 'etcdserverpb.proto' }).response).toHaveProperty(
       'fileDescriptorResponse',
     );
-    expect(ask(version, {}).ended?.code).toBe(3);
+    expect(reflect(version, {}).ended?.code).toBe(3);
   });
 });

@@ -7,7 +7,7 @@ import * as pb from '../../../src/etcd/proto/rpc.ts';
 import * as requests from '../../../src/etcd/wire/requests.ts';
 
 /** Malformed inputs, with the error messages observed from a real etcd. */
-const sentences: readonly (readonly [bytes: string, inRange: string, inUserAdd: string])[] = [
+const cases: readonly (readonly [bytes: string, inRange: string, inUserAdd: string])[] = [
   ['\x0a', 'unexpected EOF', 'unexpected EOF'],
   ['\x0a\x05a', 'unexpected EOF', 'unexpected EOF'],
   [
@@ -44,14 +44,14 @@ const sentences: readonly (readonly [bytes: string, inRange: string, inUserAdd: 
 ];
 
 describe('malformed messages', () => {
-  it.each(sentences)('%j', (text, inRange, inUserAdd) => {
+  it.each(cases)('%j', (text, inRange, inUserAdd) => {
     const bytes = bytesOfByteString(text);
     expect(() => requests.decodeRangeRequest(bytes)).toThrow(new ProtoError(inRange));
     expect(() => pb.RangeRequest.decode(bytes)).toThrow(new ProtoError(inRange));
     expect(() => pb.AuthUserAddRequest.decode(bytes)).toThrow(new ProtoError(inUserAdd));
     // Google's protobuf ignores a field with the wrong wire type.
     const whole = inRange.includes('wireType = 0');
-    expect(refusal(() => HealthCheckRequest.decode(bytes))).toBe(
+    expect(errorOf(() => HealthCheckRequest.decode(bytes))).toBe(
       whole ? undefined : 'proto: cannot parse invalid wire-format data',
     );
   });
@@ -81,9 +81,9 @@ describe('malformed messages', () => {
     // Small values form tags of known fields, short lengths and groups.
     const bytes = fc.array(fc.oneof(fc.nat(20), fc.nat(255)), { maxLength: 30 });
     fc.assert(
-      fc.property(fc.constantFrom(...pairs), bytes, ([byHand, { decode }], list) => {
+      fc.property(fc.constantFrom(...pairs), bytes, ([handWritten, { decode }], list) => {
         const given = Uint8Array.from(list);
-        expect(refusal(() => byHand(given))).toBe(refusal(() => decode(given)));
+        expect(errorOf(() => handWritten(given))).toBe(errorOf(() => decode(given)));
       }),
       { numRuns: 20_000 },
     );
@@ -114,7 +114,7 @@ describe('comparisons with an unknown target or result', () => {
   });
 });
 
-function refusal(decode: () => unknown): string | undefined {
+function errorOf(decode: () => unknown): string | undefined {
   try {
     decode();
   } catch (error) {

@@ -14,16 +14,16 @@ import { services } from '../../../src/etcd/proto/services.ts';
 import { allMessages, valueOf } from './values.ts';
 
 /** The .proto files of etcd 3.4, from the npm client. The tables are compared with them. */
-const theirs = (() => {
-  const folder = join(dirname(createRequire(import.meta.url).resolve('etcd3/package.json')), 'proto');
+const upstream = (() => {
+  const directory = join(dirname(createRequire(import.meta.url).resolve('etcd3/package.json')), 'proto');
   const root = new protobuf.Root();
-  root.resolvePath = (_, target) => join(folder, target.split('/').at(-1)!);
+  root.resolvePath = (_, target) => join(directory, target.split('/').at(-1)!);
   root.loadSync(['rpc.proto', 'kv.proto', 'auth.proto'], { keepCase: true });
   return root;
 })();
 
-function theirType(type: MessageType<object>): protobuf.Type | undefined {
-  const found = theirs.lookup(type.name);
+function upstreamType(type: MessageType<object>): protobuf.Type | undefined {
+  const found = upstream.lookup(type.name);
   return found instanceof protobuf.Type ? found : undefined;
 }
 
@@ -32,11 +32,11 @@ function loose(json: object): string {
   return JSON.stringify(json).replaceAll('_', '').toUpperCase();
 }
 
-const shared = allMessages.filter((type) => theirType(type) !== undefined);
+const shared = allMessages.filter((type) => upstreamType(type) !== undefined);
 
 /** Excludes the messages that gained fields in 3.5 or later. */
 const ofBoth = shared.filter(({ name, fields }) =>
-  fields.every(({ protoName }) => theirs.lookupType(name).fields[protoName] !== undefined),
+  fields.every(({ protoName }) => upstream.lookupType(name).fields[protoName] !== undefined),
 );
 
 describe('the tables of etcd’s messages', () => {
@@ -47,9 +47,9 @@ describe('the tables of etcd’s messages', () => {
   it.each(shared.map((type) => [type.name, type] as const))(
     '%s has the same fields as in etcd',
     (_, type) => {
-      const their = theirType(type)!;
+      const expectedType = upstreamType(type)!;
       for (const { protoName, number, type: ours, repeated, oneof } of type.fields) {
-        const field = their.fields[protoName];
+        const field = expectedType.fields[protoName];
         if (field === undefined) continue;
         field.resolve();
         expect([protoName, field.id, field.repeated]).toEqual([protoName, number, repeated]);
@@ -62,15 +62,15 @@ describe('the tables of etcd’s messages', () => {
         } else expect(field.type).toBe(String(ours).replace('Id', ''));
       }
       const known = new Set(type.fields.map(({ protoName }) => protoName));
-      expect(Object.keys(their.fields).filter((field) => !known.has(field))).toEqual([]);
+      expect(Object.keys(expectedType.fields).filter((field) => !known.has(field))).toEqual([]);
     },
   );
 
   it('have the same methods, messages and streams as etcd', () => {
     for (const service of services) {
-      const their = theirs.lookup(service.name);
-      if (!(their instanceof protobuf.Service)) continue;
-      for (const [name, method] of Object.entries(their.methods)) {
+      const expectedType = upstream.lookup(service.name);
+      if (!(expectedType instanceof protobuf.Service)) continue;
+      for (const [name, method] of Object.entries(expectedType.methods)) {
         method.resolve();
         const ours = service.methods.find((each) => each.name === name);
         expect(ours, name).toBeDefined();
@@ -101,12 +101,12 @@ describe('the tables of etcd’s messages', () => {
   it.each(ofBoth.map((type) => [type.name, type] as const))(
     '%s has the same encoding and JSON as in protobufjs',
     (_, type) => {
-      const their = theirType(type)!;
+      const expectedType = upstreamType(type)!;
       fc.assert(
         fc.property(valueOf(type), (value) => {
-          const message = their.decode(type.encode(value));
-          expect(type.decode(new Uint8Array(their.encode(message).finish()))).toEqual(value);
-          const object = their.toObject(message, { longs: String, enums: String, bytes: String });
+          const message = expectedType.decode(type.encode(value));
+          expect(type.decode(new Uint8Array(expectedType.encode(message).finish()))).toEqual(value);
+          const object = expectedType.toObject(message, { longs: String, enums: String, bytes: String });
           expect(loose(toJson(type, value))).toBe(loose(object));
         }),
         { numRuns: 30 },

@@ -29,7 +29,7 @@ import {
 import { valueOf } from './values.ts';
 
 const header = new HeaderEncoder('cdf818194e3a8c32', '8e9e05c52164694d');
-const facts = fc.record({ revision: fc.nat(), raftTerm: fc.nat() });
+const headerFields = fc.record({ revision: fc.nat(), raftTerm: fc.nat() });
 const keys = fc.uint8Array({ maxLength: 12 }).map((bytes) => byteStringOf(bytes));
 const keyValues: fc.Arbitrary<KeyValue> = fc.record({
   key: keys,
@@ -49,7 +49,10 @@ function tableKeyValue(kv: KeyValue) {
 }
 
 /** Checks that a request survives a round trip through the hand-written codec, as decoded by the table. */
-function holdsFor<T extends object>(type: MessageType<T>, through: (bytes: Uint8Array) => Uint8Array): void {
+function expectRoundTrip<T extends object>(
+  type: MessageType<T>,
+  through: (bytes: Uint8Array) => Uint8Array,
+): void {
   fc.assert(
     fc.property(valueOf(type), (value) => {
       expect(type.decode(through(type.encode(value)))).toEqual(value);
@@ -67,15 +70,17 @@ function holdsEmptyOp({ success, failure }: TxnRequest): boolean {
 
 describe('the hand-written request codecs', () => {
   it('agree with the table on ranges', () => {
-    holdsFor(pb.RangeRequest, (bytes) => requests.encodeRangeRequest(requests.decodeRangeRequest(bytes)));
+    expectRoundTrip(pb.RangeRequest, (bytes) =>
+      requests.encodeRangeRequest(requests.decodeRangeRequest(bytes)),
+    );
   });
 
   it('agree with the tables on puts, deletes and compactions', () => {
-    holdsFor(pb.PutRequest, (bytes) => requests.encodePutRequest(requests.decodePutRequest(bytes)));
-    holdsFor(pb.DeleteRangeRequest, (bytes) =>
+    expectRoundTrip(pb.PutRequest, (bytes) => requests.encodePutRequest(requests.decodePutRequest(bytes)));
+    expectRoundTrip(pb.DeleteRangeRequest, (bytes) =>
       requests.encodeDeleteRangeRequest(requests.decodeDeleteRangeRequest(bytes)),
     );
-    holdsFor(pb.CompactionRequest, (bytes) =>
+    expectRoundTrip(pb.CompactionRequest, (bytes) =>
       requests.encodeCompactionRequest(requests.decodeCompactionRequest(bytes)),
     );
   });
@@ -212,7 +217,7 @@ describe('the hand-written response codecs', () => {
       more: fc.boolean(),
     });
     fc.assert(
-      fc.property(facts, range, (at, { kvs, count, more }) => {
+      fc.property(headerFields, range, (at, { kvs, count, more }) => {
         const records = kvs.map(encodeKeyValue);
         const bytes = responses.encodeRangeResponse(header, at, { records, count, more });
         const expected = { header: headerOf(at), kvs: kvs.map(tableKeyValue), count, more };
@@ -231,7 +236,7 @@ describe('the hand-written response codecs', () => {
 
   it('agree with the tables on puts and deletes, and round-trip them', () => {
     fc.assert(
-      fc.property(facts, fc.option(keyValues, { nil: undefined }), (at, prevKv) => {
+      fc.property(headerFields, fc.option(keyValues, { nil: undefined }), (at, prevKv) => {
         const put = prevKv === undefined ? {} : { prevKv };
         const bytes = responses.encodePutResponse(header, at, put);
         expect(pb.PutResponse.decode(bytes)).toEqual({
@@ -243,7 +248,7 @@ describe('the hand-written response codecs', () => {
       }),
     );
     fc.assert(
-      fc.property(facts, fc.nat(), fc.array(keyValues, { maxLength: 4 }), (at, deleted, prevKvs) => {
+      fc.property(headerFields, fc.nat(), fc.array(keyValues, { maxLength: 4 }), (at, deleted, prevKvs) => {
         const bytes = responses.encodeDeleteRangeResponse(header, at, { deleted, prevKvs });
         expect(pb.DeleteRangeResponse.decode(bytes)).toEqual({
           header: headerOf(at),
@@ -294,7 +299,7 @@ describe('the hand-written response codecs', () => {
     });
     expect(responses.decodeWatchResponse(bytes)).toMatchObject(expected);
     fc.assert(
-      fc.property(facts, fc.nat(), fc.boolean(), (at, watchId, fragment) => {
+      fc.property(headerFields, fc.nat(), fc.boolean(), (at, watchId, fragment) => {
         const head = responses.encodeWatchHead(header, at, watchId, fragment);
         expect(pb.WatchResponse.decode(head)).toMatchObject({ header: headerOf(at), watchId, fragment });
       }),
@@ -303,7 +308,7 @@ describe('the hand-written response codecs', () => {
 
   it('support any 64-bit watch ID', () => {
     fc.assert(
-      fc.property(facts, fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (at, id) => {
+      fc.property(headerFields, fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (at, id) => {
         const writer = new ProtoWriter();
         writer.big(1, id);
         const cancel = new ProtoWriter();
@@ -312,12 +317,12 @@ describe('the hand-written response codecs', () => {
         const { watchId } = call as { watchId: WatchId };
         expect(BigInt(watchId)).toBe(id);
         expect(typeof watchId).toBe(Number.isSafeInteger(Number(id)) ? 'number' : 'bigint');
-        const told = { header: headerOf(at) };
+        const expectedHeader = { header: headerOf(at) };
         for (const bytes of [
           responses.encodeWatchHead(header, at, watchId, true),
           responses.encodeWatchNotice(header, at, { watchId, fragment: true }),
         ]) {
-          expect(pb.WatchResponse.decode(bytes)).toMatchObject(told);
+          expect(pb.WatchResponse.decode(bytes)).toMatchObject(expectedHeader);
           const reader = new ProtoReader(bytes);
           let found = 0n;
           for (let field = reader.tag(); field !== 0; field = reader.tag()) {

@@ -193,9 +193,9 @@ describe('the JSON gateway', () => {
 
   it('cancels a unary call whose client disconnects before the response', async () => {
     let call: ServerCall | undefined;
-    const to = put((made) => (call = made));
+    const to = put((opened) => (call = opened));
     const leaving = new AbortController();
-    const answer = to.handle({
+    const responding = to.handle({
       method: 'POST',
       path: '/v3/kv/put',
       headers: {},
@@ -209,19 +209,19 @@ describe('the JSON gateway', () => {
     leaving.abort();
     expect([call!.cancelled, reasons]).toEqual([true, ['client disconnected']]);
     // The response is never read, but it must resolve to release the connection.
-    await answer;
+    await responding;
     call!.reply(PutResponse.encode({}));
   });
 
   it('applies the deadline in Grpc-Timeout', async () => {
     let call: ServerCall | undefined;
-    const to = put((made) => (call = made));
+    const to = put((opened) => (call = opened));
     const response = await post(to, '/v3/kv/put', '{}', { 'grpc-timeout': '20m' });
     expect(response.status).toBe(504);
     expect(await bodyOf(response)).toBe('{"code":4,"message":"context deadline exceeded"}');
     expect(call!.cancelled).toBe(true);
     expect(call!.deadlineMillis).toBeGreaterThan(0);
-    const quick = put((made) => made.reply(PutResponse.encode({})));
+    const quick = put((opened) => opened.reply(PutResponse.encode({})));
     expect((await post(quick, '/v3/kv/put', '{}', { 'grpc-timeout': '1S' })).status).toBe(200);
     for (const text of ['', '0S', '+1H', '2562047H'])
       expect((await post(quick, '/v3/kv/put', '{}', { 'grpc-timeout': text })).status).toBe(200);
@@ -229,9 +229,9 @@ describe('the JSON gateway', () => {
     for (const text of ['-1S', '1n', '2562048H'])
       expect((await post(quick, '/v3/kv/put', '{}', { 'grpc-timeout': text })).status).toBe(504);
     for (const text of ['1', 'S', '1s', '1 S', '9223372036854775808n']) {
-      const refused = await post(quick, '/v3/kv/put', '{}', { 'grpc-timeout': text });
-      expect(refused.status).toBe(400);
-      expect(await bodyOf(refused)).toBe(`{"code":3,"message":"invalid grpc-timeout: ${text}"}`);
+      const rejected = await post(quick, '/v3/kv/put', '{}', { 'grpc-timeout': text });
+      expect(rejected.status).toBe(400);
+      expect(await bodyOf(rejected)).toBe(`{"code":3,"message":"invalid grpc-timeout: ${text}"}`);
     }
   });
 
