@@ -54,7 +54,7 @@ describe('the gateway', () => {
     'rejects a named certificate if certificates identify clients: auth %s, by certificate %s, name %s → %i',
     async (enabled, byCertificate, user, status) => {
       const state = { auth: { enabled } as EtcdServer['auth'] };
-      const answer = await endpoints(state, byCertificate).handle({
+      const response = await endpoints(state, byCertificate).handle({
         method: 'POST',
         path: '/v3/no/such/thing',
         headers: {},
@@ -62,9 +62,9 @@ describe('the gateway', () => {
         remoteHost: '127.0.0.1',
         ...(user !== undefined && { identity: { user, groups: [] } }),
       });
-      expect(answer.status).toBe(status);
+      expect(response.status).toBe(status);
       if (status === 400) {
-        expect(decodeUtf8(answer.body as Uint8Array)).toBe(
+        expect(decodeUtf8(response.body as Uint8Array)).toBe(
           'CommonName of client sending a request against gateway will be ignored and not used as expected\n',
         );
       }
@@ -109,14 +109,14 @@ describe('/health', () => {
     ['/health?serializable=true', noLeader, 200, '{"health":"true","reason":""}'],
     ['/health', noQuorum, 503, '{"health":"false","reason":"RANGE ERROR:etcdserver: request timed out"}\n'],
   ])('%s', async (path, state, status, body) => {
-    const answer = await ask(endpoints(state).handle, path);
-    expect([answer.status, answer.body]).toEqual([status, body]);
-    expect(answer.headers['content-type']).toBe('text/plain; charset=utf-8');
+    const response = await ask(endpoints(state).handle, path);
+    expect([response.status, response.body]).toEqual([status, body]);
+    expect(response.headers['content-type']).toBe('text/plain; charset=utf-8');
   });
 
   it('accepts only GET', async () => {
-    const answer = await ask(endpoints().handle, '/health', 'POST');
-    expect(answer).toMatchObject({ status: 405, body: 'Method Not Allowed\n', headers: { allow: 'GET' } });
+    const response = await ask(endpoints().handle, '/health', 'POST');
+    expect(response).toMatchObject({ status: 405, body: 'Method Not Allowed\n', headers: { allow: 'GET' } });
   });
 });
 
@@ -146,8 +146,8 @@ describe('/livez and /readyz', () => {
     ['/livez/linearizable_read', {}, 404, '404 page not found\n'],
     ['/readyz/', {}, 404, '404 page not found\n'],
   ])('%s', async (path, state, status, body) => {
-    const answer = await ask(endpoints(state).handle, path);
-    expect([answer.status, answer.body]).toEqual([status, body]);
+    const response = await ask(endpoints(state).handle, path);
+    expect([response.status, response.body]).toEqual([status, body]);
   });
 });
 

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 
 import * as pb from '../../../src/etcd/proto/rpc.ts';
-import { Desk, settled } from './single-member.ts';
+import { TestServices, settled } from './single-member.ts';
 
 const grant = [pb.LeaseGrantRequest, pb.LeaseGrantResponse] as const;
 
 test('renewals wait while the client is not reading, and complete in order once it does', async () => {
-  const desk = new Desk();
-  for (const ID of [1n, 2n]) await desk.call('/etcdserverpb.Lease/LeaseGrant', grant, { ID, TTL: 60 });
-  const call = desk.open('/etcdserverpb.Lease/LeaseKeepAlive', pb.LeaseKeepAliveRequest, []);
+  const services = new TestServices();
+  for (const ID of [1n, 2n]) await services.call('/etcdserverpb.Lease/LeaseGrant', grant, { ID, TTL: 60 });
+  const call = services.open('/etcdserverpb.Lease/LeaseKeepAlive', pb.LeaseKeepAliveRequest, []);
   const ids = (): bigint[] => call.decoded(pb.LeaseKeepAliveResponse).map(({ ID }) => ID);
   const renew = (ID: bigint): void => call.send(pb.LeaseKeepAliveRequest.encode({ ID }));
   call.full = true;
@@ -27,8 +27,8 @@ test('renewals wait while the client is not reading, and complete in order once 
 });
 
 test('a stream with too many queued renewals is rejected', async () => {
-  const desk = new Desk();
-  const call = desk.open('/etcdserverpb.Lease/LeaseKeepAlive', pb.LeaseKeepAliveRequest, []);
+  const services = new TestServices();
+  const call = services.open('/etcdserverpb.Lease/LeaseKeepAlive', pb.LeaseKeepAliveRequest, []);
   call.full = true;
   for (let i = 0; i < 10_050; i++) call.send(pb.LeaseKeepAliveRequest.encode({ ID: 1n }));
   await expect(call.ended).rejects.toThrow('etcdserver: too many requests');

@@ -34,7 +34,7 @@ const confState = { voters: [id], votersOutgoing: [], learners: [], learnersNext
 /**
  * A state machine with a log that commits immediately: a single-member cluster without Raft, disk or timers.
  */
-export class LoneMember {
+export class SingleMember {
   readonly platform = { clock: new OsClock(), random: new OsRandom() };
   readonly id = id;
   readonly leader = id;
@@ -101,22 +101,22 @@ export class LoneMember {
 }
 
 /** Runs the services under test on a SingleMember, and calls them. */
-export class Desk {
-  readonly member = new LoneMember();
+export class TestServices {
+  readonly member = new SingleMember();
   readonly methods: GrpcMethods;
 
   constructor() {
     const tokens = new SimpleTokens(this.member, this.member.platform);
-    const callers = new Authenticator(this.member, tokens, true);
+    const authenticator = new Authenticator(this.member, tokens, true);
     const context: ServiceContext = {
       // The fake omits everything that these services do not use.
       member: this.member as unknown as EtcdServer,
       header: new HeaderEncoder('c1', 'a'),
-      authenticate: (call) => callers.authenticate(call),
+      authenticate: (call) => authenticator.authenticate(call),
       options: { txnOpsMax: 128, requestBytesMax: 1_572_864, progressNotifyMillis: 600_000 },
     };
     const passwords = new Passwords(inlineBcrypt, this.member.platform.random, 4);
-    this.methods = callers.admit(
+    this.methods = authenticator.admit(
       new Map([
         ...authService(context, { passwords, tokens }),
         ...leaseService(context),

@@ -47,13 +47,13 @@ async function apply(backend: Backend, metadata: SnapshotMetadata): Promise<void
 const termsOf = (log: DurableLog): string[] => log.entries().map((entry) => `${entry.term}/${entry.index}`);
 
 /** Runs each function as one incarnation of a host, with a power loss after each. */
-async function lives(...all: ((platform: Platform) => Promise<void>)[]): Promise<void> {
+async function incarnations(...all: ((platform: Platform) => Promise<void>)[]): Promise<void> {
   const world = new World({ seed: 1, engine, disk: { keptProbability: 0 } });
   const host = world.addHost('a');
-  for (const life of all) {
+  for (const incarnation of all) {
     let done = false;
     host.boot(async (platform) => {
-      await life(platform);
+      await incarnation(platform);
       done = true;
     });
     const { failure } = await world.run({ until: () => done, forMillis: 10_000 });
@@ -65,7 +65,7 @@ async function lives(...all: ((platform: Platform) => Promise<void>)[]): Promise
 
 describe('a durable log', () => {
   it('starts at index 1 with its founders, durably', async () => {
-    await lives(
+    await incarnations(
       async (platform) => {
         await open(platform);
       },
@@ -79,7 +79,7 @@ describe('a durable log', () => {
   });
 
   it('does not restore a tail that was overwritten by entries that have since been compacted', async () => {
-    await lives(
+    await incarnations(
       async (platform) => {
         const { log, backend } = await open(platform);
         await save(log, entries(1, 2, 10), 2);
@@ -106,7 +106,7 @@ describe('a durable log', () => {
   });
 
   it('retains applied entries for slow followers, even across a restart', async () => {
-    await lives(
+    await incarnations(
       async (platform) => {
         const { log, backend } = await open(platform);
         await save(log, entries(1, 2, 10), 10);
@@ -127,7 +127,7 @@ describe('a durable log', () => {
 
   it('restarts from a leader’s snapshot, and retains nothing from before it', async () => {
     const metadata = { index: index(20), term: term(3), confState };
-    await lives(
+    await incarnations(
       async (platform) => {
         const { log } = await open(platform);
         await save(log, entries(1, 2, 30), 2);
@@ -154,7 +154,7 @@ describe('a durable log', () => {
 
   it('discards a snapshot that was received but never installed', async () => {
     const metadata = { index: index(20), term: term(3), confState };
-    await lives(
+    await incarnations(
       async (platform) => {
         const { log } = await open(platform);
         await save(log, entries(1, 2, 3), 2);
@@ -170,7 +170,7 @@ describe('a durable log', () => {
   });
 
   it('reports a missing backend', async () => {
-    await lives(
+    await incarnations(
       async (platform) => {
         const { log } = await open(platform);
         await save(log, entries(1, 2, 3), 3);
@@ -186,7 +186,7 @@ describe('a durable log', () => {
   });
 
   it('rejects a backend that is ahead of its log', async () => {
-    await lives(
+    await incarnations(
       async (platform) => {
         const { log, backend } = await open(platform);
         await save(log, entries(1, 2, 3), 3);

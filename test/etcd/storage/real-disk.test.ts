@@ -73,12 +73,12 @@ interface Acknowledged {
 }
 
 /** Runs the program once, and kills it `killAfterMillis` after its first line of output. */
-async function live(
+async function runUntilKilled(
   directory: string,
-  life: number,
+  run: number,
   killAfterMillis: number,
 ): Promise<{ readonly started: Started | undefined; readonly acknowledged: readonly Acknowledged[] }> {
-  const child = spawn(process.execPath, ['--input-type=module', '-e', program, directory, String(life)]);
+  const child = spawn(process.execPath, ['--input-type=module', '-e', program, directory, String(run)]);
   let errors = '';
   child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()));
   const acknowledged: Acknowledged[] = [];
@@ -90,9 +90,9 @@ async function live(
   createInterface({ input: child.stdout }).on('line', (line) => {
     // The kill may truncate the last line.
     if (!line.endsWith('}')) return;
-    const fact = JSON.parse(line) as Started | Acknowledged;
-    if (fact.type === 'started') started = fact;
-    else acknowledged.push(fact);
+    const message = JSON.parse(line) as Started | Acknowledged;
+    if (message.type === 'started') started = message;
+    else acknowledged.push(message);
     timer ??= setTimeout(() => child.kill('SIGKILL'), killAfterMillis);
   });
   const giveUp = setTimeout(() => child.kill('SIGKILL'), 10_000);
@@ -109,9 +109,13 @@ it('retains every acknowledged write on a real disk when killed at any time', as
   const newest = new Map<string, Acknowledged>();
   let total = 0;
   try {
-    for (let life = 0; life <= kills; life++) {
-      const { started, acknowledged } = await live(join(directory, 'data'), life, 20 + ((life * 67) % 300));
-      expect(started, `run ${life} started`).toBeDefined();
+    for (let run = 0; run <= kills; run++) {
+      const { started, acknowledged } = await runUntilKilled(
+        join(directory, 'data'),
+        run,
+        20 + ((run * 67) % 300),
+      );
+      expect(started, `run ${run} started`).toBeDefined();
       const held = new Map(started!.held.map(([key, value, revision]) => [key, { value, revision }]));
       for (const { key, value, revision } of newest.values()) {
         expect(started!.revision).toBeGreaterThanOrEqual(revision);
