@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-import { addAgainCommand } from './again.ts';
+import { addAgainCommand } from './replay-recording.ts';
 import { addFgdCommand } from './fgd.ts';
 import { addPerfCommand } from './perf.ts';
 import { addPodsCommand } from './pods.ts';

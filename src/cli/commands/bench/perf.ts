@@ -6,7 +6,7 @@ import type { Throughput } from '../../../../bench/scheduling/experiments/perf/t
 import { perfWorkloads, type PerfWorkload } from '../../../../bench/scheduling/experiments/perf/workloads.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { textTable } from '../../output/tables.ts';
-import { withControlPlane } from './control-plane.ts';
+import { withControlPlane } from '../../../host/bench/control-plane.ts';
 
 interface PerfOptions {
   readonly workloads?: string;

@@ -11,7 +11,7 @@ import {
 import { must } from '../../../base/assert.ts';
 import { packageVersion } from '../../../host/program.ts';
 import { textTable } from '../../output/tables.ts';
-import { addRunOptions, plansOf, runAll, tracesHelp, type RunOptions, type Runs } from './runs.ts';
+import { addRunOptions, plansOf, runAll, tracesHelp, type RunOptions, type Runs } from './run-options.ts';
 
 /** Below it a difference is taken for more than chance. */
 const significant = 0.05;

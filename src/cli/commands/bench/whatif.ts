@@ -8,7 +8,7 @@ import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../../host/options.ts';
 import { loadPolicy } from '../../../../bench/scheduling/load-policy.ts';
 import { textTable } from '../../output/tables.ts';
-import { addRunOptions, plansOf, tracesHelp, type RunOptions } from './runs.ts';
+import { addRunOptions, plansOf, tracesHelp, type RunOptions } from './run-options.ts';
 
 interface WhatIfOptions extends RunOptions {
   readonly at: string;

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { ConsoleLogger } from '../../../platform/os/console-logger.ts';
-import { Scheduler } from '../../../scheduler/scheduler.ts';
-import { administratorFile } from '../../../host/pki/apiserver-administrator.ts';
-import { connect, type ApiConnection } from '../../../host/api-connection.ts';
-import { Children, tailOf, type Child } from '../../../host/supervisor/children.ts';
-import { UserError } from '../../../base/user-error.ts';
-import { freePorts } from '../../../host/ports.ts';
+import { ConsoleLogger } from '../../platform/os/console-logger.ts';
+import { Scheduler } from '../../scheduler/scheduler.ts';
+import { administratorFile } from '../pki/apiserver-administrator.ts';
+import { connect, type ApiConnection } from '../api-connection.ts';
+import { Children, tailOf, type Child } from '../supervisor/children.ts';
+import { UserError } from '../../base/user-error.ts';
+import { freePorts } from '../ports.ts';
 
 const readyMillisMax = 30_000;
 
