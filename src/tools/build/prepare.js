@@ -18,7 +18,9 @@ const isGitInstall = process.env._PACOTE_NO_PREPARE_ !== undefined;
 /** Runs npm on the project in `directory`, whatever location the calling npm installs to. */
 function npm(directory, ...args) {
   const flags = ['--global=false', '--location=project', '--ignore-scripts', '--no-audit', '--no-fund'];
-  execFileSync('npm', [...args, ...flags, '--prefix', directory], { cwd: directory, stdio: 'inherit' });
+  // The nested npm exports --include=dev, which would override --omit=dev, and --force.
+  const { npm_config_include: _include, npm_config_force: _force, ...env } = process.env;
+  execFileSync('npm', [...args, ...flags, '--prefix', directory], { cwd: directory, env, stdio: 'inherit' });
 }
 
 /** Returns the global installation's path if the nested npm has made it a link to this clone. */
