@@ -122,7 +122,7 @@ export async function runReplay(options: RunReplayOptions = {}): Promise<ReplayR
       profile: { ...profile, tieBreak: tieBreak ?? profile.tieBreak },
       seed,
       ...(faults && { faults: defaultFaults }),
-      ...(lateAfterMillis !== undefined && { patienceMillis: lateAfterMillis }),
+      ...(lateAfterMillis !== undefined && { lateAfterMillis: lateAfterMillis }),
     },
   );
   return result;

@@ -1,50 +1,35 @@
+/** The worker thread of replay/pool.ts. It runs one replay per message. */
+
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { parentPort } from 'node:worker_threads';
 
-import { runPlan, type RunPlan } from './replay/run.ts';
-import type { ReplayReport } from './replay/replay.ts';
+import { runPlan } from './replay/run.ts';
+import type { WorkerRequest, WorkerResponse } from './replay/pool.ts';
 import { must } from '../../src/base/assert.ts';
 import { UserError } from '../../src/base/user-error.ts';
-import { loadPolicy } from './load-policy.ts';
-
-/** What a thread is asked to do. */
-export interface BenchWork {
-  readonly plan: RunPlan;
-  /** Where the decision log goes. */
-  readonly decisionsFile?: string | undefined;
-}
-
-export type BenchAnswer =
-  | {
-      readonly report: ReplayReport;
-      readonly trace: { readonly nodes: number; readonly jobs: number; readonly sha256?: string | undefined };
-      readonly warnings: readonly string[];
-    }
-  /** A mistake of the user's. */
-  | { readonly problem: string; readonly exitCode: number };
 
 const port = must(parentPort);
 
-port.on('message', ({ plan, decisionsFile }: BenchWork) => {
+port.on('message', ({ plan, decisionsFile }: WorkerRequest) => {
   const file = decisionsFile === undefined ? undefined : openSync(decisionsFile, 'w');
   const warnings: string[] = [];
-  const answer = (sent: BenchAnswer): void => {
+  const respond = (response: WorkerResponse): void => {
     if (file !== undefined) closeSync(file);
-    port.postMessage(sent);
+    port.postMessage(response);
   };
-  void runPlan(plan, loadPolicy, {
+  void runPlan(plan, {
     warn: (line) => warnings.push(line),
     ...(file !== undefined && { write: (line: string) => void writeSync(file, line) }),
   }).then(
     ({ report, trace }) =>
-      answer({
+      respond({
         report,
         trace: { nodes: trace.nodes.length, jobs: trace.jobs.length, sha256: trace.sha256 },
         warnings,
       }),
     (error: unknown) => {
       if (!(error instanceof UserError)) throw error;
-      answer({ problem: error.message, exitCode: error.exitCode });
+      respond({ error: error.message, exitCode: error.exitCode });
     },
   );
 });

@@ -153,7 +153,7 @@ it('computes paired differences and the Holm correction', () => {
   expect(holm([0.01, 0.04, 0.03])).toEqual([0.03, 0.06, 0.06]);
 });
 
-it('writes identical results for identical runs', async () => {
+it('writes identical results for identical runs', () => {
   const reports = [runReplay(), runReplay({ profile: mostAllocated })];
   const manifest = {
     command: 'drydock bench replay',
@@ -168,7 +168,7 @@ it('writes identical results for identical runs', async () => {
   };
   const texts: string[] = [];
   for (const name of ['one', 'two']) {
-    await writeResults(join(directory, name), manifest, reports);
+    writeResults(join(directory, name), manifest, reports);
     texts.push(readFileSync(join(directory, name, 'report.html'), 'utf8'));
   }
   expect(texts[0]).toBe(texts[1]);

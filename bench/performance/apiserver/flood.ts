@@ -3,7 +3,7 @@ import { constants, setPriority } from 'node:os';
 import { Worker } from 'node:worker_threads';
 
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
-import { quantile } from '../../scheduling/replay/metrics.ts';
+import { quantile } from '../../scheduling/statistics/summary.ts';
 import type { Context, Figure } from './case.ts';
 import { Http2Client, type BufferedResponse, type LoadClient } from './client.ts';
 

@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
-import { quantile } from '../../scheduling/replay/metrics.ts';
+import { quantile } from '../../scheduling/statistics/summary.ts';
 import { callAll, type Context, type Figure } from './case.ts';
 
 /**

@@ -18,6 +18,7 @@ import {
 } from './requests.ts';
 import { Store, type Contestant } from './store.ts';
 import { watchLoad } from './watch-load.ts';
+import { quantile } from '../../scheduling/statistics/summary.ts';
 
 /** What is aimed at: a ratio drydock ÷ etcd, or a figure of drydock's own. */
 export interface Target {
@@ -307,9 +308,7 @@ const putOne: BenchCase = {
       inFlight: 1,
       latencies: true,
     });
-    const sorted = latencies.toSorted((a, b) => a - b);
-    const at = (share: number): number => sorted[Math.floor(sorted.length * share)]!;
-    return { 'put-one': at(0.5), 'put-one-p99': at(0.99) };
+    return { 'put-one': quantile(latencies, 0.5), 'put-one-p99': quantile(latencies, 0.99) };
   },
 };
 

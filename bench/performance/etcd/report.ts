@@ -2,6 +2,7 @@ import Table from 'cli-table3';
 
 import { stdoutColors as colors } from '../../../src/host/terminal/colors.ts';
 import type { BenchCase, Figures, Row, Target } from './cases.ts';
+import { median } from '../../scheduling/statistics/summary.ts';
 
 /** A row as it is stored: bench/results/etcd.json. */
 export interface MeasuredRow {
@@ -45,12 +46,6 @@ export function measuredRows({ name, rows }: BenchCase, rounds: Rounds): Measure
 function judged(target: Target, ratio: number, drydock: number): Target & { readonly met: boolean } {
   const figure = target.of === 'ratio' ? ratio : drydock;
   return { ...target, met: target.bound === 'at least' ? figure >= target.value : figure <= target.value };
-}
-
-export function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b);
-  const middle = sorted.length >> 1;
-  return sorted.length % 2 === 1 ? sorted[middle]! : (sorted[middle - 1]! + sorted[middle]!) / 2;
 }
 
 export function renderTable(rows: readonly MeasuredRow[]): string {

@@ -14,6 +14,7 @@ import { NftablesBackend } from '../../../src/proxy/nftables-backend.ts';
 import { buildProxyTable, diffProxyTables } from '../../../src/proxy/proxy-table.ts';
 import type { BuiltRules, ProxyTable } from '../../../src/proxy/proxy-table.ts';
 import { UserspaceBackend } from '../../../src/proxy/userspace-backend.ts';
+import { quantile } from '../../scheduling/statistics/summary.ts';
 
 /**
  * Measures Services on this machine: how long a change of one among thousands takes through nftables, and what a connection costs by
@@ -67,8 +68,7 @@ function sliceAt(index: number, addresses: readonly string[]): EndpointSlice {
 
 /** Milliseconds by the share of values that are not above. */
 function quantiles(values: readonly number[]): readonly string[] {
-  const sorted = values.toSorted((a, b) => a - b);
-  return [0.5, 0.99].map((share) => sorted[Math.floor(share * (sorted.length - 1))]!.toFixed(2));
+  return [0.5, 0.99].map((share) => quantile(values, share).toFixed(2));
 }
 
 /** From the first packet to the answer. Each way has a client of its own: two connections of one would meet at the endpoint. */

@@ -11,6 +11,7 @@ import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
 import type { Runtime } from '../../../src/kubelet/runtime/runtime.ts';
 import { ConsoleLogger } from '../../../src/platform/os/console-logger.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import { median } from '../../scheduling/statistics/summary.ts';
 
 /**
  * Measures how long a container runtime takes for a pod: its sandbox, creating its container and starting it, one pod after another and
@@ -50,8 +51,9 @@ await new Command('bench:runtimes')
       const { runtimeName, runtimeVersion } = await runtime.version();
       console.log(`${runtimeName} ${runtimeVersion}, ms: median (fastest–slowest) of ${options.pods}`);
       for (const [step, millis] of samples) {
-        const sorted = millis.toSorted((a, b) => a - b).map(Math.round);
-        const [low, middle, high] = [sorted[0], sorted[sorted.length >> 1], sorted.at(-1)];
+        const [low, middle, high] = [Math.min(...millis), median(millis), Math.max(...millis)].map(
+          Math.round,
+        );
         console.log(`  ${step.padEnd(8)} ${middle} (${low}–${high})`);
       }
       const startedAtMillis = performance.now();

@@ -1,4 +1,4 @@
-import { meanOf } from '../statistics/paired-difference.ts';
+import { meanOf, quantile } from '../statistics/summary.ts';
 import type { UtilizationMeans } from './utilization.ts';
 
 /** The outcome of one job. Times are in milliseconds of simulated time. */
@@ -24,7 +24,7 @@ export interface ReplayOutcome {
   /** The pod-milliseconds of work that restarts discarded. */
   readonly wastedPodMillis: number;
   /** A job that waits longer than this is late. */
-  readonly patienceMillis: number;
+  readonly lateAfterMillis: number;
 }
 
 export interface Metric {
@@ -109,8 +109,8 @@ export const metrics: readonly Metric[] = [
     unit: '% of jobs',
     about: 'jobs that waited longer than --late-after or never started',
     better: 'less',
-    of: ({ jobs, patienceMillis }) =>
-      (100 * jobs.filter((job) => !hasStarted(job) || waitOf(job) * 1000 > patienceMillis).length) /
+    of: ({ jobs, lateAfterMillis }) =>
+      (100 * jobs.filter((job) => !hasStarted(job) || waitOf(job) * 1000 > lateAfterMillis).length) /
       jobs.length,
   },
   {
@@ -200,12 +200,4 @@ function completedJobsMetric(
 
 function largest(values: readonly number[]): number {
   return values.reduce((most, value) => Math.max(most, value), -Infinity);
-}
-
-/**
- * Returns the nearest-rank quantile: the smallest value that at least `share` of the values do not exceed.
- */
-export function quantile(values: readonly number[], share: number): number {
-  const sorted = values.toSorted((a, b) => a - b);
-  return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)]!;
 }

@@ -23,11 +23,11 @@ export interface ReplayOptions {
   /** A change to the cluster or the policy, applied before the decision with index `atDecision`. */
   readonly change?: {
     readonly atDecision: number;
-    readonly news?: readonly News[];
+    readonly events?: readonly News[];
     readonly profile?: Profile;
   };
   /** A job that waits longer than this is late. Defaults to five minutes. */
-  readonly patienceMillis?: number;
+  readonly lateAfterMillis?: number;
   /** Receives the decision log, one line at a time. */
   readonly write?: (line: string) => void;
   /** Receives an explanation of each decision, which slows the replay down. */
@@ -55,7 +55,7 @@ export interface ReplayReport {
 
 const samplesMax = 400;
 const jobsPerProgress = 100;
-const patienceMillisDefault = 300_000;
+const lateAfterMillisDefault = 300_000;
 /** Pods that are still pending this long after the last change are considered unschedulable. */
 const quietMillisMax = 600_000;
 
@@ -172,7 +172,7 @@ class Replay {
   }
 
   #report(): ReplayReport {
-    const { profile, seed, patienceMillis = patienceMillisDefault } = this.#options;
+    const { profile, seed, lateAfterMillis = lateAfterMillisDefault } = this.#options;
     const jobs = this.#runs.map(({ job, startMillis, endMillis, restarts }): JobRecord => {
       const { name, tenant, podCount, submitMillis } = job;
       return { name, tenant, podCount, submitMillis, startMillis, endMillis, restarts };
@@ -182,7 +182,7 @@ class Replay {
       means: this.#means ?? this.#utilization.means(this.#nowMillis),
       preemptions: this.#preemptions,
       wastedPodMillis: this.#wastedPodMillis,
-      patienceMillis,
+      lateAfterMillis,
     };
     const values = metrics.flatMap((metric): [string, number][] => {
       const value = metric.of(outcome);
@@ -325,15 +325,15 @@ class Replay {
     this.#sendDelayed({ type: 'node-gone', name });
   }
 
-  #sendDelayed(news: News): void {
+  #sendDelayed(event: News): void {
     const lagMillis = this.#options.faults?.watchLagMillis ?? 0;
-    if (lagMillis === 0) this.#send(news);
-    else this.#at(this.#nowMillis + lagMillis, () => this.#send(news));
+    if (lagMillis === 0) this.#send(event);
+    else this.#at(this.#nowMillis + lagMillis, () => this.#send(event));
   }
 
-  #send(news: News): readonly Action[] {
+  #send(event: News): readonly Action[] {
     const startedMillis = performance.now();
-    const actions = this.#core.step({ ...news, atMillis: this.#nowMillis });
+    const actions = this.#core.step({ ...event, atMillis: this.#nowMillis });
     this.#coreMillis += performance.now() - startedMillis;
     return actions;
   }
@@ -344,7 +344,7 @@ class Replay {
       if (change?.atDecision === this.#decisions) {
         if (change.profile !== undefined)
           this.#core.useProfiles(new Map([['default-scheduler', change.profile]]));
-        for (const news of change.news ?? []) this.#send(news);
+        for (const event of change.events ?? []) this.#send(event);
       }
       const actions = this.#send({ type: 'decide' });
       if (actions.length === 0) return;

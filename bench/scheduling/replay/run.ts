@@ -1,5 +1,6 @@
 import type { Profile } from '../../../src/scheduler/framework.ts';
 import type { DecisionRecord } from '../../../src/scheduler/decision-record.ts';
+import { loadPolicy } from '../load-policy.ts';
 import { readTraceSource, type TraceSource } from '../traces/registry.ts';
 import { defaultFaults } from './faults.ts';
 import { replay, type ReplayOptions, type ReplayReport } from './replay.ts';
@@ -13,7 +14,7 @@ export interface RunPlan {
   readonly tieBreak?: Profile['tieBreak'] | undefined;
   readonly seed: number;
   readonly withFaults: boolean;
-  readonly patienceMillis?: number | undefined;
+  readonly lateAfterMillis?: number | undefined;
 }
 
 export interface RunHooks extends Pick<ReplayOptions, 'write' | 'onProgress' | 'change'> {
@@ -26,8 +27,7 @@ let last: { readonly key: string; readonly trace: Trace } | undefined;
 
 /** Runs the replay that the plan describes. @throws UserError if the trace or the policy cannot be loaded */
 export async function runPlan(
-  { trace: source, policy, tieBreak, seed, withFaults, patienceMillis }: RunPlan,
-  loadPolicy: (name: string) => Promise<Profile>,
+  { trace: source, policy, tieBreak, seed, withFaults, lateAfterMillis }: RunPlan,
   { warn, ...hooks }: RunHooks,
 ): Promise<{ readonly report: ReplayReport; readonly trace: Trace }> {
   const key = JSON.stringify([source, seed]);
@@ -39,7 +39,7 @@ export async function runPlan(
     profile: tieBreak === undefined ? profile : { ...profile, tieBreak },
     seed,
     ...(withFaults && { faults: defaultFaults }),
-    ...(patienceMillis !== undefined && { patienceMillis }),
+    ...(lateAfterMillis !== undefined && { lateAfterMillis }),
   });
   return { report, trace };
 }

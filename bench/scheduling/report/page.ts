@@ -1,6 +1,6 @@
 import { metrics } from '../replay/metrics.ts';
 import type { ReplayReport } from '../replay/replay.ts';
-import { meanOf } from '../statistics/paired-difference.ts';
+import { meanOf } from '../statistics/summary.ts';
 import { chartsOf } from './charts.ts';
 import { escapeHtml } from './escape-html.ts';
 import { renderLineChart } from './line-chart.ts';
@@ -33,12 +33,12 @@ export function renderReportPage(manifest: Manifest, reports: readonly ReplayRep
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>${escapeHtml(manifest.trace)}</title><style>${style}</style></head><body>
 <h1>${escapeHtml(manifest.trace)}</h1>
-<p>${manifest.nodes} nodes, ${manifest.jobs} jobs; seeds ${manifest.seeds.join(', ')}${manifest.withFaults ? '; with faults' : ''}. Means over the seeds.</p>
+<p>${manifest.nodes} nodes, ${manifest.jobs} jobs; seeds ${manifest.seeds.join(', ')}${manifest.withFaults ? '; with faults' : ''}. Values are means over the seeds.</p>
 <table><tr><th></th>${policies.map((policy) => `<th>${escapeHtml(policy)}</th>`).join('')}</tr>
 ${rows.join('\n')}
 </table>
 ${figures.join('\n')}
-<h2>To have it again</h2><pre>${escapeHtml(manifest.command)}</pre>
+<h2>Command to reproduce this report</h2><pre>${escapeHtml(manifest.command)}</pre>
 </body></html>
 `;
 }

@@ -1,4 +1,5 @@
 import { RandomStream } from './random-stream.ts';
+import { meanOf } from './summary.ts';
 
 /** The difference between two samples whose values are paired by seed. */
 export interface PairedDifference {
@@ -64,15 +65,4 @@ export function holm(ps: readonly number[]): readonly number[] {
     corrected[index] = most;
   }
   return corrected;
-}
-
-export function meanOf(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
-}
-
-/** Returns the sample standard deviation, or 0 for a single value. */
-export function standardDeviation(values: readonly number[]): number {
-  if (values.length < 2) return 0;
-  const mean = meanOf(values);
-  return Math.sqrt(values.reduce((sum, value) => sum + (value - mean) ** 2, 0) / (values.length - 1));
 }

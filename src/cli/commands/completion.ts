@@ -34,7 +34,9 @@ function wordsAfter(command: Command): string {
 function bashScript(program: Command, shell: 'bash' | 'zsh'): string {
   // `bench replay` must precede `bench`, because the first matching pattern wins.
   const cases = program.commands.flatMap((command) => [
-    ...command.commands.map((one) => [`${command.name()}\\ ${one.name()}`, wordsAfter(one)] as const),
+    ...command.commands.flatMap((one) =>
+      [one.name(), ...one.aliases()].map((name) => [`${command.name()}\\ ${name}`, wordsAfter(one)] as const),
+    ),
     [`${command.name()}\\ *`, wordsAfter(command)] as const,
   ]);
   const lines = cases.map(([pattern, words]) => `    ${pattern}) words="${words}" ;;`).join('\n');

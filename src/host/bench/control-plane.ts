@@ -14,23 +14,23 @@ import { freePorts } from '../ports.ts';
 const readyMillisMax = 30_000;
 
 /**
- * An API server before a real disk, and a scheduler before it. `together`: the store is in the API server's process and the scheduler in
- * this one; else each is a process of its own.
+ * Starts a temporary control plane on a real disk for `drydock bench perf`, and calls `use`. With `embedded`,
+ * the store runs in the API server's process and the scheduler in this one. Otherwise each has its own process.
  */
 export async function withControlPlane<T>(
-  together: boolean,
+  embedded: boolean,
   use: (connection: ApiConnection) => Promise<T>,
 ): Promise<T> {
-  const folder = mkdtempSync(join(tmpdir(), 'drydock-bench-'));
-  const children = new Children(folder);
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-bench-'));
+  const children = new Children(directory);
   const stop = new AbortController();
   try {
     const [port = 0, clients = 0, peers = 0] = await freePorts(3);
     const store = `http://127.0.0.1:${clients}`;
-    if (!together) {
+    if (!embedded) {
       children.start('etcd', [
         'etcd',
-        `--data-dir=${folder}/store`,
+        `--data-dir=${directory}/store`,
         `--listen-client-urls=${store}`,
         `--advertise-client-urls=${store}`,
         `--listen-peer-urls=http://127.0.0.1:${peers}`,
@@ -40,18 +40,21 @@ export async function withControlPlane<T>(
     }
     const server = children.start('apiserver', [
       'apiserver',
-      `--cert-dir=${folder}`,
+      `--cert-dir=${directory}`,
       '--bind-address=127.0.0.1',
       `--secure-port=${port}`,
-      together ? `--data-dir=${folder}/store` : `--etcd-servers=${store}`,
-      // Nobody makes service accounts here, and no kubelet says that nodes are ready.
+      embedded ? `--data-dir=${directory}/store` : `--etcd-servers=${store}`,
+      // No controller creates service accounts here, and no kubelet marks nodes as ready.
       '--disable-admission-plugins=ServiceAccount,TaintNodesByCondition',
     ]);
-    const kubeconfig = join(folder, administratorFile);
-    const connection = await connected(server, kubeconfig);
+    const kubeconfig = join(directory, administratorFile);
+    const connection = await connectWhenReady(server, kubeconfig);
     let scheduling = Promise.resolve();
-    if (together) {
-      const { platform, client } = connect({ ...access(kubeconfig), userAgent: 'drydock-scheduler' });
+    if (embedded) {
+      const { platform, client } = connect({
+        ...connectionOptions(kubeconfig),
+        userAgent: 'drydock-scheduler',
+      });
       scheduling = new Scheduler(platform, { client, identity: 'bench', lease: 'none' }).run(stop.signal);
     } else {
       const flags = [`--kubeconfig=${kubeconfig}`, '--leader-elect=false', '--secure-port=0'];
@@ -64,21 +67,21 @@ export async function withControlPlane<T>(
   } finally {
     stop.abort();
     await children.stopAll();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
-function access(kubeconfig: string) {
+function connectionOptions(kubeconfig: string) {
   return { flag: 'kubeconfig', kubeconfig, logger: new ConsoleLogger({ level: 'error' }) };
 }
 
-async function connected(server: Child, kubeconfig: string): Promise<ApiConnection> {
+async function connectWhenReady(server: Child, kubeconfig: string): Promise<ApiConnection> {
   const endMillis = performance.now() + readyMillisMax;
   let connection: ApiConnection | undefined;
   while (performance.now() < endMillis && server.exitStatus === undefined) {
     await sleep(50);
     if (!existsSync(kubeconfig) || readFileSync(kubeconfig).length === 0) continue;
-    connection ??= connect({ ...access(kubeconfig), userAgent: 'drydock-bench' });
+    connection ??= connect({ ...connectionOptions(kubeconfig), userAgent: 'drydock-bench' });
     if ((await connection.client.read('/api/v1/namespaces/default').catch(() => undefined)) !== undefined)
       return connection;
   }

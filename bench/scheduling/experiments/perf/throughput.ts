@@ -1,4 +1,4 @@
-import { quantile } from '../../replay/metrics.ts';
+import { quantile } from '../../statistics/summary.ts';
 
 /** Pods bound per wall-clock second, with the statistics that scheduler_perf reports. */
 export interface Throughput {

@@ -3,31 +3,14 @@ import { writeFileSync } from 'node:fs';
 import { SingleBar } from 'cli-progress';
 import type { Command } from 'commander';
 
-import {
-  prepareTrace,
-  runFgd,
-  type FgdRun,
-} from '../../../../bench/scheduling/experiments/fgd/experiment.ts';
-import {
-  distance,
-  readPublishedRuns,
-  type PublishedRun,
-} from '../../../../bench/scheduling/experiments/fgd/published.ts';
-import { standardDeviation, meanOf } from '../../../../bench/scheduling/statistics/paired-difference.ts';
-import {
-  nodeListPath,
-  openbPodLists,
-  podListPath,
-  readOpenbNodes,
-  readOpenbPods,
-} from '../../../../bench/scheduling/traces/openb.ts';
-import type { Rows } from '../../../../bench/scheduling/traces/rows.ts';
+import { sweepFgd, type NamedRun } from '../../../../bench/scheduling/experiments/fgd/sweep.ts';
+import { distance } from '../../../../bench/scheduling/experiments/fgd/published.ts';
+import { standardDeviation, meanOf } from '../../../../bench/scheduling/statistics/summary.ts';
 import type { Profile } from '../../../scheduler/framework.ts';
-import { UserError } from '../../../base/user-error.ts';
 import { policiesNamed, policyNames } from '../../../../bench/scheduling/load-policy.ts';
-import { seedCount, parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
+import { parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
 import { textTable } from '../../output/tables.ts';
-import { tieBreakNamed, tieBreakOption } from './tie-break-option.ts';
+import { parseTieBreak, tieBreakOption } from './tie-break-option.ts';
 
 interface FgdOptions {
   readonly trace: string;
@@ -40,44 +23,40 @@ interface FgdOptions {
   readonly json?: boolean;
 }
 
-/** One run, and what the authors had for it. */
-interface NamedRun extends FgdRun {
-  readonly list: string;
-  readonly policy: string;
-  readonly seed: number;
-  readonly published: PublishedRun | undefined;
-}
-
 const gpuPolicies = 'random,dot-product,gpu-clustering,gpu-packing,best-fit,fgd';
 
-/** `drydock bench fgd`: a published experiment, to be had again or to be changed. */
+/** Adds `drydock bench fgd`. */
 export function addFgdCommand(bench: Command): void {
   bench
     .command('fgd')
     .description(
-      'how much of its GPUs a cluster can give away: the experiment of "Beware of Fragmentation" (ATC 2023)',
+      'measure GPU allocation and fragmentation with the experiment of "Beware of Fragmentation" (ATC 2023)',
     )
-    .requiredOption('--trace <dir>', 'where the tables openb_*.csv of the cluster trace gpu-v2023 are')
-    .option('--lists <names>', 'lists of pods in it: default, cpu050 …, or all', 'default')
-    .option('--policies <names>', `which policies, of ${policyNames}`, gpuPolicies)
+    .requiredOption('--trace <dir>', "directory with the openb_*.csv files of Alibaba's gpu-v2023 trace")
+    .option(
+      '--lists <names>',
+      'comma-separated pod lists of the trace, such as default or cpu050, or all',
+      'default',
+    )
+    .option('--policies <names>', `comma-separated built-in policies: ${policyNames}`, gpuPolicies)
     .option(
       '--seeds <range>',
-      'each makes an order in which pods come; 42..51 are those of the paper',
+      'range of seeds, which determine the arrival order; the paper uses 42..51',
       '42..42',
     )
     .option(...tieBreakOption)
-    .option('--published <dir>', 'compare with the results of the authors, analysis_*_discrete.csv')
-    .option('--csv <file>', 'write all curves there')
+    .option('--published <dir>', 'directory with the published analysis_*_discrete.csv files to compare with')
+    .option('--csv <file>', 'write all curves to this CSV file')
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
       `
-Pods come one by one until they have asked for 130 % of the GPUs, and stay; those that do not fit are dropped.
+Pods arrive one at a time until they request 130% of the GPUs, and never leave. A pod that does not fit is dropped.
 
 Examples:
   drydock bench fgd --trace openb
   drydock bench fgd --trace openb --lists all --seeds 42..51 --csv curves.csv
-  drydock bench fgd --trace openb --policies fgd,best-fit --tie-break random    # what remains of it by the usual tie-break`,
+  drydock bench fgd --trace openb --policies fgd,best-fit --tie-break random    # break ties as kube-scheduler does`,
     )
     .action((options: FgdOptions) => {
       const runs = runAll(options);
@@ -89,61 +68,32 @@ Examples:
     });
 }
 
-function runAll({ trace: folder, ...options }: FgdOptions): readonly NamedRun[] {
-  const tieBreak = tieBreakNamed(options.tieBreak);
+function runAll(options: FgdOptions): readonly NamedRun[] {
+  const tieBreak = parseTieBreak(options.tieBreak);
   const policies = policiesNamed(options.policies).map((policy): Profile => ({
     ...policy,
     tieBreak: tieBreak ?? policy.tieBreak,
   }));
-  const seeds = parseSeeds(options.seeds, undefined);
-  const known = openbPodLists(folder);
-  const lists = options.lists === 'all' ? known : options.lists.split(',').map((name) => name.trim());
-  const missing = lists.find((name) => !known.includes(name));
-  if (missing !== undefined) {
-    throw new UserError(
-      `${folder} has no list of pods ${JSON.stringify(missing)}: choose from ${known.join(', ')}`,
-      {
-        exitCode: 2,
-      },
-    );
-  }
-  const published = options.published === undefined ? [] : readPublishedRuns(options.published);
-  const nodes = goodRowsOf(readOpenbNodes, nodeListPath(folder, 'gpu'));
-  // All of them first: nobody wants to hear of a bad one after an hour.
-  const podLists = lists.map((list) => [list, goodRowsOf(readOpenbPods, podListPath(folder, list))] as const);
   const bar = process.stderr.isTTY
-    ? new SingleBar({ format: '{name} {bar} {percentage} %, {eta_formatted} to go', clearOnComplete: true })
+    ? new SingleBar({ format: '{name} {bar} {percentage} %, {eta_formatted} left', clearOnComplete: true })
     : undefined;
-  const runs: NamedRun[] = [];
-  bar?.start(lists.length * policies.length * seedCount(seeds), 0, { name: '' });
   try {
-    for (const [list, pods] of podLists) {
-      const trace = prepareTrace(nodes, pods);
-      for (const policy of policies) {
-        for (const seed of seedsIn(seeds)) {
-          bar?.update(runs.length, { name: `${list} ${policy.name} ${seed}` });
-          const theirs = published.find(
-            (each) => each.list === list && each.policy === policy.name && each.seed === seed,
-          );
-          runs.push({ list, policy: policy.name, seed, ...runFgd(trace, policy, seed), published: theirs });
-        }
-      }
-    }
+    return sweepFgd({
+      directory: options.trace,
+      lists: options.lists,
+      policies,
+      seeds: [...seedsIn(parseSeeds(options.seeds, undefined))],
+      publishedDirectory: options.published,
+      onWarning: (line) => process.stderr.write(`${line}\n`),
+      onProgress: (name, done, total) =>
+        done === 0 ? bar?.start(total, 0, { name }) : bar?.update(done, { name }),
+    });
   } finally {
     bar?.stop();
   }
-  return runs;
 }
 
-/** Says what is left out. */
-function goodRowsOf<T>(read: (path: string) => Rows<T>, path: string): readonly T[] {
-  const { rows, bad } = read(path);
-  if (bad.count > 0)
-    process.stderr.write(`${path}: ${bad.count} bad rows are left out: ${bad.examples.join('; ')}\n`);
-  return rows;
-}
-
-/** A line for each list and policy: means over the seeds. */
+/** Renders one row per pod list and policy, with means over the seeds. */
 function render(runs: readonly NamedRun[]): string {
   const nameOf = ({ list, policy }: NamedRun): string => `${list} ${policy}`;
   const groups = [...new Set(runs.map(nameOf))].map((name) => runs.filter((run) => nameOf(run) === name));
@@ -158,22 +108,22 @@ function render(runs: readonly NamedRun[]): string {
       withSpread(group.map(({ columns }) => columns.at(-1)?.fragmentedPercent ?? 0)),
     ];
     if (!isCompared) return row;
-    const theirs = group.flatMap(({ published }) => published ?? []);
-    const last = theirs.flatMap(({ curves }) => [...curves.allocatedPercent.values()].at(-1) ?? []);
-    const off = group.flatMap(({ columns, published }) =>
+    const publishedRuns = group.flatMap(({ published }) => published ?? []);
+    const last = publishedRuns.flatMap(({ curves }) => [...curves.allocatedPercent.values()].at(-1) ?? []);
+    const distances = group.flatMap(({ columns, published }) =>
       published === undefined ? [] : [distance(columns, published, 'allocatedPercent')],
     );
     return [
       ...row,
       last.length === 0 ? '-' : withSpread(last),
-      off.length === 0 ? '-' : Math.max(...off).toFixed(3),
+      distances.length === 0 ? '-' : Math.max(...distances).toFixed(3),
     ];
   });
-  const head = ['PODS', 'POLICY', 'RUNS', 'GPUS GIVEN %', 'OF NO USE %'];
-  return textTable(isCompared ? [...head, 'PUBLISHED %', 'CURVES APART BY'] : head, rows);
+  const head = ['PODS', 'POLICY', 'RUNS', 'ALLOCATED %', 'FRAGMENTED %'];
+  return textTable(isCompared ? [...head, 'PUBLISHED %', 'MAX DISTANCE'] : head, rows);
 }
 
-/** `95.39 ± 0.08`: mean and standard deviation. */
+/** Formats the mean and standard deviation, as in `95.39 ± 0.08`. */
 function withSpread(values: readonly number[]): string {
   const mean = meanOf(values).toFixed(2);
   return values.length === 1 ? mean : `${mean} ± ${standardDeviation(values).toFixed(2)}`;

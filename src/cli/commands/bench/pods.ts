@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 
 import { measurePodStart } from '../../../../bench/scheduling/experiments/pods/pod-start.ts';
+import { quantile } from '../../../../bench/scheduling/statistics/summary.ts';
 import { ConsoleLogger } from '../../../platform/os/console-logger.ts';
 import { connect } from '../../../host/api-connection.ts';
 import { textTable } from '../../output/tables.ts';
@@ -13,16 +14,16 @@ interface PodsOptions {
 
 const counts = [1, 10, 100];
 
-/** `drydock bench pods`: how long a pod takes from the API write to Running, in a cluster that runs. */
+/** Adds `drydock bench pods`. */
 export function addPodsCommand(bench: Command): void {
   bench
     .command('pods')
     .description(
-      'how long pods take from being asked for to Running, 1, 10 and 100 at once, in a cluster that runs',
+      'measure the time from pod creation to Running on a real cluster, for 1, 10 and 100 pods at once',
     )
-    .option('--kubeconfig <file>', 'of the cluster', '.drydock/kubeconfig')
-    .option('--image <name>', 'with a program `sleep`', 'host')
-    .option('--rounds <n>', 'of one pod alone', '20')
+    .option('--kubeconfig <file>', 'kubeconfig of the cluster', '.drydock/kubeconfig')
+    .option('--image <name>', 'image of the pods, which must contain `sleep`', 'host')
+    .option('--rounds <n>', 'number of measurements of a single pod', '20')
     .action(async ({ kubeconfig, image, rounds }: PodsOptions) => {
       const { platform, client } = connect({
         flag: 'kubeconfig',
@@ -37,9 +38,8 @@ export function addPodsCommand(bench: Command): void {
           const options = { atOnce, image, command: ['sleep', '1000'] };
           millis.push(...(await measurePodStart(platform, client, options)));
         }
-        millis.sort((a, b) => a - b);
         const at = (share: number): string =>
-          `${Math.round(millis[Math.ceil(millis.length * share) - 1] ?? 0)} ms`;
+          `${millis.length === 0 ? 0 : Math.round(quantile(millis, share))} ms`;
         table.push([atOnce, millis.length, at(0.5), at(0.99)]);
       }
       process.stdout.write(`${textTable(['AT ONCE', 'STARTED', 'P50', 'P99'], table)}\n`);

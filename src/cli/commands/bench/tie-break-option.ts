@@ -3,15 +3,17 @@ import { UserError } from '../../../base/user-error.ts';
 
 const rules = tieBreaks.join(', ');
 
-/** For `command.option`. */
+/** The arguments of `command.option`. */
 export const tieBreakOption = [
   '--tie-break <rule>',
-  `of nodes that are equally good: ${rules}; else as the policy says`,
+  `how to choose among nodes with equal scores: ${rules} (default: the policy's rule)`,
 ] as const;
 
-/** undefined when nobody says. @throws UserError, exit code 2, for a rule that there is not */
-export function tieBreakNamed(rule: string | undefined): TieBreak | undefined {
+/** Returns undefined if the flag is absent. @throws UserError (exit code 2) for an unknown rule */
+export function parseTieBreak(rule: string | undefined): TieBreak | undefined {
   const tieBreak = tieBreaks.find((each) => each === rule);
   if (rule === undefined || tieBreak !== undefined) return tieBreak;
-  throw new UserError(`--tie-break ${rule}: choose from ${rules}`, { exitCode: 2 });
+  throw new UserError(`invalid --tie-break ${JSON.stringify(rule)}: expected one of ${rules}`, {
+    exitCode: 2,
+  });
 }
