@@ -6,15 +6,15 @@ import { encodeUtf8 } from '../../src/base/bytes.ts';
 import type { Backend, BackendReader } from '../../src/mvcc/backend.ts';
 import { recordKeyBytes } from '../../src/mvcc/memory-backend.ts';
 
-/** Where a suite opens its backends. */
+/** The place where a test opens its backend. */
 export interface BackendWorld {
-  /** Opens the one backend of this world, or opens it again after `close`. */
+  /** Opens the backend, or reopens it after `close`. */
   open(): Promise<Backend>;
   remove(): Promise<void>;
 }
 
 export interface BackendTraits {
-  /** What it holds survives `close`. */
+  /** Whether the contents survive `close`. */
   readonly durable: boolean;
   readonly runs: number;
 }
@@ -30,7 +30,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
     weight: 12,
     arbitrary: fc.record({
       do: fc.constant('put' as const),
-      // 0: another sub-revision of the same main.
+      // How far to advance the main revision. 0 adds a sub revision instead.
       mains: fc.nat(3),
       length: fc.oneof(fc.nat(40), fc.nat(400), fc.nat(20_000)),
     }),
@@ -55,7 +55,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 
 const names = ['a', 'b', 'lease/1', 'lease/10', 'lease/2', 'leases'];
 
-/** Whole tables, copied whenever they are needed later. */
+/** The reference model: plain tables that are copied whenever an earlier state is needed. */
 class NaiveBackend {
   records: (readonly [main: number, sub: number, record: Uint8Array])[] = [];
   named = new Map<string, Uint8Array>();
@@ -81,7 +81,7 @@ function scanned(reader: BackendReader, from: number, end: number): [number, num
   return found;
 }
 
-/** That all readers of `reader` say what the model says. */
+/** Checks that every read method of `reader` agrees with the model. */
 export function expectSame(reader: BackendReader, model: NaiveBackend): void {
   expect(scanned(reader, 0, Infinity)).toEqual(model.records);
   const last = model.records.at(-1)?.[0] ?? 0;
@@ -95,7 +95,7 @@ export function expectSame(reader: BackendReader, model: NaiveBackend): void {
   }
   for (const [main, sub, record] of model.records) {
     expect(reader.get(main, sub)).toEqual(record);
-    // Neighbours that are not there.
+    // Also checks the next sub revision, which may not exist.
     const after = model.records.find((other) => other[0] === main && other[1] === sub + 1);
     expect(reader.get(main, sub + 1)).toEqual(after?.[2]);
   }
@@ -108,7 +108,7 @@ export function expectSame(reader: BackendReader, model: NaiveBackend): void {
   }
 }
 
-/** What every Backend must do. */
+/** Tests the guarantees of every Backend. The labels B1 to B4 are defined in src/mvcc/backend.ts. */
 export function backendCompliance(
   name: string,
   make: () => Promise<BackendWorld>,
@@ -281,7 +281,8 @@ export function backendCompliance(
                   await new Promise((resolve) => void setTimeout(resolve, 1));
                   break;
                 case 'view':
-                  // A table in memory shows the present: it has nothing else.
+                  // A view of the memory backend includes uncommitted writes, because it has no committed
+                  // copy.
                   views.push({ view: backend.view(), model: traits.durable ? committed : model.copy() });
                   break;
                 case 'reopen':
@@ -290,7 +291,7 @@ export function backendCompliance(
                   await backend.close();
                   backend = await world.open();
                   model = committed.copy();
-                  // What the lost step had taken may be taken again, or not.
+                  // Skips a revision, because the uncommitted step may or may not have used the current one.
                   main++;
                   sub = 0;
                   break;

@@ -8,13 +8,16 @@ import type { LeaseId, RequestOp } from '../../src/mvcc/types.ts';
 import { EtcdProcess } from '../e2e/etcd-process.ts';
 import { requires } from '../requirements.ts';
 
-/** The same commands to a real etcd, by its JSON gateway, and to a store. */
+/** Sends the same commands to a real etcd, through its JSON gateway, and to a store. */
 class Both {
   readonly etcd: EtcdProcess;
   readonly store = new Store(new MemoryBackend());
-  /** etcd answers the newest ten of these from what it remembers of the compaction itself (storage/mvcc/hash.go, hashStorage). */
+  /**
+   * The revisions compacted so far. For the latest ten, etcd returns the compaction's own hash (hashStorage
+   * in storage/mvcc/hash.go).
+   */
   readonly compactions: number[] = [];
-  /** How many of these have been compared. */
+  /** The number of compaction hashes that have been compared. */
   known = 0;
 
   constructor(etcd: EtcdProcess) {
@@ -63,7 +66,8 @@ class Both {
 
   async compare(revision: number): Promise<void> {
     const known = this.store.compactionHash(revision);
-    // The store has not scrubbed every compaction to its end, so it remembers others.
+    // Skips revisions that only one side has a hash for, because the store does not finish scrubbing every
+    // compaction.
     if ((known !== undefined) !== this.compactions.slice(-10).includes(revision)) return;
     const theirs = await this.ask('maintenance/hashkv', { revision: String(revision) });
     const wanted = {
@@ -88,7 +92,7 @@ class Both {
 
   async compareAll(): Promise<void> {
     await this.compare(0);
-    // Before the compaction there is nothing but what compactions have hashed.
+    // Before the compacted revision, only the hashes of earlier compactions are available.
     for (let at = Math.max(-1, this.store.compactRevision - 20); at <= this.store.revision + 1; at++) {
       await this.compare(at);
     }
@@ -134,7 +138,7 @@ describe('HashKV of a real etcd', requires('etcd'), () => {
       ),
       fc.nat(4).map((back) => () => both.compact(both.store.revision - back)),
     );
-    // One history, for it is one etcd.
+    // Uses one long history, because there is only one etcd process.
     const steps = fc.sample(step, { numRuns: 300, seed: 20 });
     for (const [i, take] of steps.entries()) {
       await take();

@@ -22,7 +22,7 @@ backendCompliance(
   { durable: true, runs: 60 },
 );
 
-/** Time passes when the test says so. */
+/** A clock whose timers fire only when the test calls `fireAll`. */
 class ManualClock implements Clock {
   #timers: { fire: () => void; live: boolean }[] = [];
 

@@ -3,11 +3,11 @@ import { expect, it } from 'vitest';
 
 import { KeyHistory } from '../../src/mvcc/key-index.ts';
 
-/** A history against a list of its changes, while the oldest are forgotten one by one or many at once. */
+/** Compares a history with a plain list of its changes, while the oldest are compacted singly or in bulk. */
 it('knows its changes, however many of the oldest are forgotten', () => {
   const step = fc.oneof(
     fc.record({
-      // 0: once more in the same revision.
+      // How far to advance the revision. 0 adds another change to the same one.
       ahead: fc.integer({ min: 0, max: 5 }),
       sub: fc.constantFrom(0, 0, 0, 2),
       tombstone: fc.constantFrom(false, false, true),

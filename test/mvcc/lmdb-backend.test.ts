@@ -28,7 +28,10 @@ backendCompliance(
 const build = resolve(import.meta.dirname, '../../dist/src');
 const kept = 50;
 
-/** Step n puts revision n, deletes revision n - 50, and says so under `applied`; tells of what was flushed. */
+/**
+ * Step n puts revision n, deletes revision n - 50, and records n under `applied`. The program prints each
+ * flush.
+ */
 const program = `
 import { writeSync } from 'node:fs';
 import { LmdbBackends } from ${JSON.stringify(pathToFileURL(join(build, 'platform/os/lmdb-backend.js')).href)};
@@ -67,7 +70,10 @@ interface Fact {
   readonly refused?: string;
 }
 
-/** Runs the program on `directory`, under `prefix` of a shell, until `end` says so of its facts. */
+/**
+ * Runs the program on `directory` after the shell commands in `prefix`. `end` sees each message and may kill
+ * it.
+ */
 async function run(
   directory: string,
   prefix: string,
@@ -87,7 +93,7 @@ async function run(
   const giveUp = setTimeout(() => child.kill('SIGKILL'), 10_000);
   await new Promise((resolve) => void child.once('close', resolve));
   clearTimeout(giveUp);
-  // LMDB itself tells of failed writes.
+  // LMDB itself prints failed writes, so stderr is checked only without the file size limit.
   if (prefix === '') expect(errors).toBe('');
   return facts;
 }
@@ -97,7 +103,7 @@ describe('LMDB on a real disk', () => {
   beforeEach(() => (directory = mkdtempSync(join(tmpdir(), 'drydock-lmdb-'))));
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-  /** That it is exactly as one step left it, and which. */
+  /** Checks that the database is exactly in the state of one step, and returns that step. */
   const check = async (): Promise<number> => {
     const backend = await new LmdbBackends().open(`${directory}/db`);
     const applied = backend.value('applied');
@@ -119,7 +125,7 @@ describe('LMDB on a real disk', () => {
     for (let life = 0; life < 8; life++) {
       let isDoomed = false;
       const facts = await run(`${directory}/db`, '', (fact, kill) => {
-        // However slow the machine is, there is something to lose by then.
+        // Waits for the first flush, so that there is something to lose however slow the machine is.
         if (fact.flushed === undefined || isDoomed) return;
         isDoomed = true;
         setTimeout(kill, (life * 53) % 150);
@@ -132,7 +138,7 @@ describe('LMDB on a real disk', () => {
 
   it('says that the disk is full, and keeps what it had flushed', async () => {
     expect(existsSync(build), 'run `npm run build` first').toBe(true);
-    // 512-byte blocks: the file may have 80 KiB, and what is beyond fails with EFBIG.
+    // The limit is in 512-byte blocks: writes beyond 80 KiB fail with EFBIG.
     const facts = await run(`${directory}/db`, "trap '' XFSZ; ulimit -f 160;", (fact, kill) => {
       if ((fact.flushed ?? 0) > 100_000) kill();
     });

@@ -37,11 +37,11 @@ export interface NaiveRevision {
   readonly event: Event;
 }
 
-/** etcd's data model as slowly and plainly as it can be said: one whole array of kvs for each revision. */
+/** A deliberately naive model of etcd's data model, with a full array of kvs for each revision. */
 export class NaiveStore {
-  /** states[r] is everything at revision r, in key order. */
+  /** states[r] has all kvs at revision r, in key order. */
   readonly states: KeyValue[][] = [[], []];
-  /** events[r] is what happened in revision r, in order. */
+  /** events[r] has the events of revision r, in order. */
   readonly events: Event[][] = [[], []];
   readonly leases = new Map<LeaseId, Lease>();
   compacted = -1;
@@ -59,7 +59,7 @@ export class NaiveStore {
 
   put(request: PutRequest): Answer<ResponseOp> {
     const txn: TxnRequest = { compare: [], success: [{ type: 'put', request }], failure: [] };
-    // Alone, its lease is looked at first; in a transaction, its key.
+    // A lone put checks its lease first. In a transaction, the key is checked first.
     if (this.#staticProblem(txn) === undefined && this.#leaseMissing(request))
       return refuse('lease-not-found');
     const answer = this.txn(txn);
@@ -111,7 +111,7 @@ export class NaiveStore {
     return accept(undefined);
   }
 
-  /** What a watcher of `range` from `start` must have seen by now; `prevKv` is left to the caller. */
+  /** Returns the events that a watcher of `range` from `start` must have seen so far, without `prevKv`. */
   eventsSince(range: KeyRange, start: number): Event[] {
     return this.events
       .slice(start)
@@ -124,8 +124,8 @@ export class NaiveStore {
   }
 
   /**
-   * The revisions that count for HashKV at `at`, by etcd's rules: all after the compaction; before it those in force at `at`,
-   * or if no key exists there, those in force at the compaction.
+   * Returns the revisions that HashKV at `at` covers in etcd: all after the compaction, and before it those
+   * that are current at `at`. If no key exists at `at`, it uses those that are current at the compaction.
    */
   hashed(at: number): NaiveRevision[] {
     const inForce = this.states[at]!.length > 0 ? this.states[at]! : (this.states[this.compacted] ?? []);
@@ -137,7 +137,10 @@ export class NaiveStore {
     );
   }
 
-  /** The revisions that count for the hash that a compaction at `at` takes, when `previous` is the one before and complete. */
+  /**
+   * Returns the revisions that a compaction at `at` hashes, given that the compaction at `previous` has
+   * finished.
+   */
   hashedByCompaction(at: number, previous: number): NaiveRevision[] {
     const kept = this.#left(at);
     return this.#history(at).filter(
@@ -145,7 +148,9 @@ export class NaiveStore {
     );
   }
 
-  /** What a compaction leaves at or before it: of each key the last change, unless it is a deletion before. */
+  /**
+   * Returns what a compaction at `at` retains: each key's last change, unless that is a delete before `at`.
+   */
   #left(at: number): NaiveRevision[] {
     const history = this.#history(at);
     return history.filter(
@@ -189,29 +194,33 @@ export class NaiveStore {
     return undefined;
   }
 
-  /** Tries every pair of a put and another write that both may happen in one run, wherever they stand. */
+  /** Checks every pair of a put and another write that can both run, at any depth. */
   #overlaps(ops: readonly RequestOp[]): boolean {
     const writes = this.#writes(ops, []);
     return writes.some((put) =>
       writes.some((other) => {
         if (put === other || put.op.type !== 'put') return false;
         const { key } = put.op.request;
-        // Where their ways part: at two ops of one list, or at the two branches of one transaction.
+        // Finds where their paths diverge: at two operations of one list, or at the two branches of a
+        // transaction.
         const fork = put.way.findIndex((at, i) => at !== other.way[i]);
         if (fork % 2 === 1) return false;
         if (other.op.type === 'put') return other.op.request.key === key;
         if (other.op.type !== 'delete-range') return false;
         const { key: from, rangeEnd } = other.op.request;
-        // etcd takes '\0' for the least of keys here, not for no end.
+        // Here etcd treats '\0' as the smallest key instead of as unbounded.
         if (rangeEnd ? key < from || key >= rangeEnd : key !== from) return false;
-        // What a later sibling deletes, etcd overlooks when both are nested.
+        // If both are nested, etcd overlooks a delete by a later sibling.
         const nested = put.way.length > fork + 1 && other.way.length > fork + 1;
         return !nested || other.way[fork]! < put.way[fork]!;
       }),
     );
   }
 
-  /** All ops that are no transactions, each with its way: place in a list, branch (0 or 1), place in a list, … */
+  /**
+   * Returns all operations except transactions. Each path alternates between a list position and a branch (0
+   * or 1).
+   */
   #writes(ops: readonly RequestOp[], way: readonly number[]): { op: RequestOp; way: readonly number[] }[] {
     return ops.flatMap((op, i) =>
       op.type === 'txn'
@@ -222,7 +231,7 @@ export class NaiveStore {
     );
   }
 
-  /** All ops that would run, in order. */
+  /** Returns the operations that would run, in order. */
   #run(txn: TxnRequest): RequestOp[] {
     const branch = this.#holds(txn, this.states[this.revision]!) ? txn.success : txn.failure;
     return branch.flatMap((op) => (op.type === 'txn' ? this.#run(op.request) : [op]));
@@ -360,7 +369,7 @@ export class NaiveStore {
       request.maxModRevision ||
       request.minCreateRevision ||
       request.maxCreateRevision;
-    // etcd sorts what its limit has let through, when no order was asked for.
+    // Without a sort order, etcd applies the limit before sorting.
     if (order === 'none' && !filtered && (request.limit ?? 0) > 0) kvs = kvs.slice(0, request.limit! + 1);
     kvs = kvs.toSorted((a, b) => (order === 'descend' ? -1 : 1) * orders[target](a, b));
     const limit = request.limit && request.limit > 0 ? request.limit : kvs.length;

@@ -14,7 +14,7 @@ import { noLease, type RangeRuns } from '../../src/mvcc/types.ts';
 const keyOf = (i: number): string => `k${String(i).padStart(4, '0')}`;
 const everything = { key: '\0', rangeEnd: '\0' };
 
-/** Counts what is read from it. */
+/** Counts the reads of single records. */
 class CountingBackend extends MemoryBackend {
   gets = 0;
 
@@ -24,7 +24,7 @@ class CountingBackend extends MemoryBackend {
   }
 }
 
-/** `toEqual` takes minutes for megabytes. */
+/** Compares bytes directly, because `toEqual` takes minutes on megabytes. */
 function expectBytes(runs: readonly Uint8Array[], expected: Uint8Array): void {
   expect(Buffer.compare(concatBytes([emptyBytes, ...runs]), expected)).toBe(0);
 }
@@ -35,7 +35,7 @@ function runsOf(store: Store, request: object): RangeRuns {
   return answer.value;
 }
 
-/** The same by the plain writer, from records one by one. */
+/** Returns the expected encoding, built record by record with ProtoWriter. */
 function expectedOf(store: Store, request: object): Uint8Array {
   const answer = store.range({ ...everything, ...request });
   if (!answer.ok) throw new Error(answer.error.code);

@@ -12,19 +12,19 @@ import type { Key, KeyRange, LeaseId, RequestOp } from '../../../src/mvcc/types.
 const { read, write, readWrite } = permissionTypes;
 const noLeases: LeaseKeys = { leaseKeys: () => undefined };
 
-/** A store on a backend, with the short cuts of the tests. */
+/** An auth store on a backend, with helpers for the tests. */
 class World {
   readonly backend = new MemoryBackend();
   store = new AuthStore(this.backend);
   #index = 0;
 
-  /** The refusal, or the token. */
+  /** Applies a request, and returns its error code or its token. */
   apply(request: AuthRequest): string {
     const result = this.store.apply(request, ++this.#index);
     return result.ok ? result.value.token : result.error;
   }
 
-  /** Applies what must succeed. */
+  /** Applies requests that must succeed. */
   all(...requests: readonly AuthRequest[]): void {
     for (const request of requests) expect(this.apply(request)).toBe('');
   }
@@ -171,7 +171,7 @@ describe('users, roles and the switch, as etcd 3.5 answers', () => {
 });
 
 describe('who may do what', () => {
-  /** u may read [b, d), write e, and everything with x. */
+  /** User u may read [b, d), write e, and read and write x. */
   function world(): World {
     const world = new World();
     world.enable();
@@ -275,7 +275,7 @@ describe('who may do what', () => {
     expect(store.checkRequest(disable, u, noLeases)).toBe('permission-denied');
     expect(store.checkRequest(disable, undefined, noLeases)).toBe('user-name-empty');
     expect(store.checkRequest(disable, { ...u, username: 'ghost' }, noLeases)).toBe('user-not-found');
-    // As in etcd the age of the rules does not matter here.
+    // As in etcd, the auth revision does not matter here.
     expect(store.checkRequest(disable, { username: 'root', authRevision: 1 }, noLeases)).toBeUndefined();
     const authenticate = { type: 'authenticate', name: 'u', tokenPrefix: '' } as const;
     expect(store.checkRequest({ type: 'auth', request: authenticate }, undefined, noLeases)).toBeUndefined();
@@ -303,8 +303,8 @@ function compare(key: Key): { key: Key; result: 'equal'; target: 'version'; vers
 }
 
 /**
- * Every key of up to three bytes over this alphabet, and what a range holds of them, said once more without spans or ends. The
- * bytes are chosen so that the ends of ranges are keys and successors of keys.
+ * The model enumerates every key of up to three bytes over this alphabet, and tests range membership
+ * directly. The bytes are chosen so that range ends include both keys and their successors.
  */
 const alphabet = ['\0', 'a', 'b', '\xff'];
 const keys = alphabet.flatMap((x) => [
@@ -319,7 +319,7 @@ function isIn(key: Key, { key: from, rangeEnd = '' }: KeyRange): boolean {
 }
 
 const aKey = fc.constantFrom(...probes);
-/** One key, from a key on, everything, and all ordered and unordered pairs. */
+/** A single key, an unbounded range, all keys, or any ordered or reversed pair. */
 const aRange: fc.Arbitrary<{ key: Key; rangeEnd: Key }> = fc.oneof(
   fc.record({ key: aKey, rangeEnd: fc.constant('') }),
   fc.record({ key: aKey, rangeEnd: fc.constant('\0') }),
@@ -347,7 +347,7 @@ describe('A5: permissions against a naive model, every encoding of a range', () 
               { type: 'user-grant-role', name: 'u', role: `r${i}` },
             );
             for (const permission of permissions) {
-              // Ranges without a key in them are refused.
+              // Empty ranges are rejected.
               world.apply({ type: 'role-grant-permission', name: `r${i}`, permission });
             }
           }
@@ -361,7 +361,8 @@ describe('A5: permissions against a naive model, every encoding of a range', () 
             const info = world.as('u');
             const mayRead = world.store.checkRead(range, info) === undefined;
             const mayWrite = world.store.permissionsOf(info).write(range) === undefined;
-            // The model sees keys of three bytes only: spans may know better, and then only deny.
+            // The model has only keys of up to three bytes, so the store may deny a range that the model
+            // allows.
             if (mayRead) expect(mayAll(read, readWrite), JSON.stringify(range)).toBe(true);
             if (mayWrite) expect(mayAll(write, readWrite), JSON.stringify(range)).toBe(true);
             if (range.rangeEnd === '') {
@@ -425,12 +426,12 @@ describe('A5: permissions against a naive model, every encoding of a range', () 
     const allowed = ends.filter(
       (rangeEnd) => world.store.checkRead({ key: 'k', rangeEnd }, world.as('u')) === undefined,
     );
-    // The last two hold no key at all.
+    // The ends `k` and `a` give empty ranges.
     expect(allowed).toEqual(['', 'k', 'k\0', 'a']);
   });
 });
 
-/** Whether `outer`, alone, holds all of the non-empty `inner`. */
+/** Reports whether `outer` alone contains all of the non-empty range `inner`. */
 function contains(outer: KeyRange, inner: { key: Key; rangeEnd: Key }): boolean {
   if (outer.rangeEnd === '\0') return true;
   if (outer.rangeEnd === undefined || outer.rangeEnd === '') {
