@@ -134,7 +134,7 @@ export function backendCompliance(
         await backend.flush();
       }));
 
-    it('gives back at once what was put, committed or not (B1)', () =>
+    it('reads back a write immediately, whether or not it is committed (B1)', () =>
       inWorld(async (backend) => {
         backend.put(2, 0, bytes('one'));
         backend.setValue('a', bytes('1'));
@@ -150,7 +150,7 @@ export function backendCompliance(
         expect([backend.recordCount, backend.liveBytes]).toEqual([0, 0]);
       }));
 
-    it('ends a scan when the visitor has seen enough', () =>
+    it('ends a scan when the visitor returns false', () =>
       inWorld(async (backend) => {
         for (let main = 2; main < 200; main++) backend.put(main, 0, bytes(`record ${main}`));
         backend.commit();
@@ -187,7 +187,7 @@ export function backendCompliance(
         view.close();
       }));
 
-    it('refuses to delete what is not there, and to put what is not newest', () =>
+    it('rejects deleting a missing record, and putting one out of order', () =>
       inWorld(async (backend) => {
         backend.put(5, 1, bytes('x'));
         expect(() => backend.delete(5, 0)).toThrow(AssertionError);
@@ -197,7 +197,7 @@ export function backendCompliance(
         expect(() => backend.put(4, 0, bytes('x'))).toThrow(AssertionError);
       }));
 
-    it('keeps views as they were while everything is written anew (B3)', () =>
+    it('leaves views unchanged while everything is rewritten (B3)', () =>
       inWorld(async (backend) => {
         const model = new NaiveBackend();
         for (let main = 2; main < 400; main++) {
@@ -223,7 +223,7 @@ export function backendCompliance(
         late.close();
       }));
 
-    it('does what a naive table does, whatever happens in which order (B1-B3)', () =>
+    it('behaves like the naive model for any sequence of operations (B1-B3)', () =>
       fc.assert(
         fc.asyncProperty(fc.array(step, { maxLength: 120 }), async (steps) => {
           const world = await make();
@@ -312,7 +312,7 @@ export function backendCompliance(
       ));
 
     if (traits.durable)
-      it('is found again as the last commit left it (B2)', () =>
+      it('reopens at its last commit (B2)', () =>
         inWorld(async (backend, world) => {
           for (let main = 2; main < 300; main++)
             backend.put(main, 0, bytes(`record ${main}`.repeat(main % 20)));
@@ -338,7 +338,7 @@ export function backendCompliance(
           await again.close();
         }));
 
-    it('takes any number of steps between two flushes, and lets the owner wait for the disk', () =>
+    it('accepts any number of commits between two flushes, and lets the caller wait for the disk', () =>
       inWorld(async (backend) => {
         const record = new Uint8Array(100_000).fill(1);
         for (let main = 2; main < 600; main++) {

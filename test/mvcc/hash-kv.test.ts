@@ -112,7 +112,7 @@ describe('HashKV of a real etcd', requires('etcd'), () => {
 
   afterAll(() => etcd.close());
 
-  it('is ours, for any history, at every revision', async () => {
+  it('equals the store’s at every revision of a random history', async () => {
     const both = new Both(etcd);
     for (const id of [1n, -3n]) {
       await both.ask('lease/grant', { TTL: '1000', ID: String(id) });

@@ -58,7 +58,7 @@ function takeStep(backend: Awaited<ReturnType<JournalBackends['open']>>, n: numb
 }
 
 describe('a journal', () => {
-  it('is after a power loss as some step left it, never older than the last flush (B2)', () =>
+  it('recovers to some commit after a power loss, never older than the last flush (B2 in backend.ts)', () =>
     fc.assert(
       fc.asyncProperty(
         fc.integer({ min: 0, max: 120 }),
@@ -102,7 +102,7 @@ describe('a journal', () => {
       { numRuns: 300 },
     ));
 
-  it('survives crashes of a simulated host at any moment, the same way for the same seed (B2, J3)', async () => {
+  it('survives crashes of a simulated host at any time, deterministically for a seed', async () => {
     const play = async (seed: number): Promise<{ lives: number[]; flushed: number[] }> => {
       const world = new World({ seed, engine });
       const host = world.addHost('a');
@@ -141,7 +141,7 @@ describe('a journal', () => {
     }
   });
 
-  it('says that the disk failed, and that nothing is durable from then on', async () => {
+  it('reports a disk failure, and fails every later flush', async () => {
     const disk = new MemoryDisk();
     const clock = new ManualClock();
     const backend = await new JournalBackends({ disk, clock }).open(directory);
@@ -155,7 +155,7 @@ describe('a journal', () => {
     await expect(backend.flush()).rejects.toThrow('EIO');
   });
 
-  it('stays small: it is written anew when most of it is garbage', async () => {
+  it('stays small by rewriting itself when it is mostly garbage', async () => {
     const disk = new MemoryDisk();
     const clock = new ManualClock();
     const backends = new JournalBackends({ disk, clock }, { checkpointBytes: 4096 });

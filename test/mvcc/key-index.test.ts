@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { KeyHistory } from '../../src/mvcc/key-index.ts';
 
 /** Compares a history with a plain list of its changes, while the oldest are compacted singly or in bulk. */
-it('knows its changes, however many of the oldest are forgotten', () => {
+it('tracks its changes however many of the oldest are compacted', () => {
   const step = fc.oneof(
     fc.record({
       // How far to advance the revision. 0 adds another change to the same one.

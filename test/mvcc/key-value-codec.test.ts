@@ -17,7 +17,7 @@ import { type LeaseId, revision } from '../../src/mvcc/types.ts';
 const lease = (id: bigint): LeaseId => id as LeaseId;
 
 describe('a record', () => {
-  it('is the KeyValue message as etcd writes it: fields in order, zeros left out', () => {
+  it('is the KeyValue message as etcd writes it, with fields in order and zeros omitted', () => {
     const record = encodeRecord('a\xff', 2, 300, 5, Uint8Array.of(0, 255), lease(1n));
     expect(toHex(record)).toBe('0a0261ff100218ac0220052a0200ff3001');
     expect(toHex(encodeRecord('a', 2, 2, 1, emptyBytes, lease(0n)))).toBe('0a0161100218022001');
@@ -30,7 +30,7 @@ describe('a record', () => {
     expect(decodeKeyValue(record, 2 ** 53 - 1)).toMatchObject({ createRevision: 2 ** 40, lease: -1n });
   });
 
-  it('comes back as it was put, whole or in part', () => {
+  it('decodes to what was encoded, in whole or in part', () => {
     const byteString = fc.string({
       unit: fc.nat(255).map((unit) => String.fromCharCode(unit)),
       maxLength: 300,

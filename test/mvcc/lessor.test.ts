@@ -7,7 +7,7 @@ import type { LeaseId } from '../../src/mvcc/types.ts';
 const id = (n: number): LeaseId => BigInt(n) as LeaseId;
 
 describe('LeaseExpiry', () => {
-  it('reports a lease when its time is over, again and again until it is revoked', () => {
+  it('keeps reporting an expired lease until it is revoked', () => {
     const expiry = new LeaseExpiry();
     expiry.granted(id(1), 5, 1000);
     expect(expiry.expired(5999, 10)).toEqual([]);
@@ -20,7 +20,7 @@ describe('LeaseExpiry', () => {
     expect(expiry.remainingMillis(id(1), 9000)).toBeUndefined();
   });
 
-  it('renews a lease that lives, and neither an expired nor an unknown one', () => {
+  it('renews a live lease, but not an expired or unknown one', () => {
     const expiry = new LeaseExpiry();
     expiry.granted(id(1), 5, 0);
     expect(expiry.renew(id(1), 4000)).toBe(5);
@@ -30,7 +30,7 @@ describe('LeaseExpiry', () => {
     expect(expiry.renew(id(2), 0)).toBeUndefined();
   });
 
-  it('takes the first to expire when there are too many, and sorts by id', () => {
+  it('returns the first to expire if there are too many, sorted by ID', () => {
     const expiry = new LeaseExpiry();
     expiry.granted(id(9), 1, 0);
     expiry.granted(id(3), 2, 0);
@@ -39,7 +39,7 @@ describe('LeaseExpiry', () => {
     expect(expiry.expired(10_000, 0)).toEqual([]);
   });
 
-  it('gives every lease its full time and the extension on promotion, and forgets all on demotion', () => {
+  it('gives every lease its full TTL plus the extension on promotion, and clears them on demotion', () => {
     const expiry = new LeaseExpiry();
     expiry.granted(id(7), 1, 0);
     expiry.promote([{ id: id(1), ttlSeconds: 10, remainingTtlSeconds: 0 }], 50_000, 1500);
@@ -52,7 +52,7 @@ describe('LeaseExpiry', () => {
     expect(expiry.renew(id(1), 50_000)).toBeUndefined();
   });
 
-  it('gives a lease what remained at its last checkpoint on promotion', () => {
+  it('gives a lease its checkpointed TTL on promotion', () => {
     const expiry = new LeaseExpiry();
     expiry.promote([{ id: id(1), ttlSeconds: 1000, remainingTtlSeconds: 7 }], 0, 0);
     expect(expiry.remainingMillis(id(1), 0)).toBe(7000);
@@ -60,7 +60,7 @@ describe('LeaseExpiry', () => {
     expect(expiry.remainingMillis(id(1), 1000)).toBe(1_000_000);
   });
 
-  it('says every five minutes what remains of the leases that last longer, a thousand at a time', () => {
+  it('checkpoints leases longer than five minutes at that interval, a thousand at a time', () => {
     const expiry = new LeaseExpiry();
     for (let i = 1; i <= 1500; i++) expiry.granted(id(i), 600, 0);
     expiry.granted(id(2000), 300, 0);
@@ -75,7 +75,7 @@ describe('LeaseExpiry', () => {
     expect(expiry.checkpointsDue(600_000)).toEqual([{ id: 3n, remainingTtlSeconds: 599 }]);
   });
 
-  it('says once of each checkpoint that a renewal has to undo it', () => {
+  it('reports once per checkpoint that a renewal must clear it', () => {
     const expiry = new LeaseExpiry();
     expiry.granted(id(1), 600, 0);
     expect(expiry.takeShortened(id(1))).toBe(false);
@@ -89,7 +89,7 @@ describe('LeaseExpiry', () => {
     expect(expiry.takeShortened(id(1))).toBe(false);
   });
 
-  it('spreads the expiries out on promotion when there are many', () => {
+  it('spreads out the expiries of many leases on promotion', () => {
     const expiry = new LeaseExpiry();
     const leases = Array.from({ length: 3 * expiriesPerSecondMax }, (_, i) => ({
       id: id(i + 1),
@@ -102,7 +102,7 @@ describe('LeaseExpiry', () => {
     expect(expiry.expired(12_000, 1e6)).toHaveLength(3 * expiriesPerSecondMax);
   });
 
-  it('names the lease that ends next first, and those of unknown time last', () => {
+  it('sorts leases by expiry, with untracked ones last', () => {
     const expiry = new LeaseExpiry();
     const leases = [1, 2, 3, 4].map((n) => ({ id: id(n), ttlSeconds: 10, remainingTtlSeconds: 0 }));
     expect(expiry.soonestFirst(leases)).toEqual(leases);
@@ -120,7 +120,7 @@ describe('LeaseExpiry', () => {
     expect(expiry.soonestFirst(leases).map((lease) => lease.id)).toEqual([1n, 4n, 2n, 3n]);
   });
 
-  it('starts anew when an id is granted again', () => {
+  it('starts afresh when an ID is granted again', () => {
     const expiry = new LeaseExpiry();
     expiry.granted(id(1), 1, 0);
     expiry.revoked(id(1));
@@ -129,7 +129,7 @@ describe('LeaseExpiry', () => {
     expect(expiry.expired(10_500, 10)).toEqual([1n]);
   });
 
-  it('expires exactly the leases that a list of deadlines says', () => {
+  it('expires exactly the leases that a model of deadlines does', () => {
     const step = fc.record({
       what: fc.constantFrom('grant', 'renew', 'revoke', 'expired'),
       lease: fc.integer({ min: 1, max: 6 }),

@@ -120,7 +120,7 @@ describe('LMDB on a real disk', () => {
     return step;
   };
 
-  it('is, after a kill at any moment, as some step left it, and never older than the last flush (B2)', async () => {
+  it('recovers to some commit after a kill at any time, never older than the last flush (B2 in backend.ts)', async () => {
     expect(existsSync(build), 'run `npm run build` first').toBe(true);
     for (let life = 0; life < 8; life++) {
       let isDoomed = false;
@@ -136,7 +136,7 @@ describe('LMDB on a real disk', () => {
     expect(await check()).toBeGreaterThan(100);
   });
 
-  it('says that the disk is full, and keeps what it had flushed', async () => {
+  it('reports a full disk, and retains what it had flushed', async () => {
     expect(existsSync(build), 'run `npm run build` first').toBe(true);
     // The limit is in 512-byte blocks: writes beyond 80 KiB fail with EFBIG.
     const facts = await run(`${directory}/db`, "trap '' XFSZ; ulimit -f 160;", (fact, kill) => {
@@ -173,7 +173,7 @@ describe('LMDB on a real disk', () => {
     }
   };
 
-  it('closes the views that are open when it is closed', async () => {
+  it('closes its open views when it is closed', async () => {
     await filled();
     const backend = await new LmdbBackends().open(`${directory}/db`);
     const view = backend.view();
@@ -184,14 +184,14 @@ describe('LMDB on a real disk', () => {
     expect(await failure()).toBeUndefined();
   });
 
-  it('refuses a folder that is open already', async () => {
+  it('rejects a directory that is already open', async () => {
     const backend = await new LmdbBackends().open(`${directory}/db`);
     await expect(new LmdbBackends().open(`${directory}/db`)).rejects.toMatchObject({ code: 'ELOCKED' });
     await backend.close();
     expect(await failure()).toBeUndefined();
   });
 
-  it('refuses what is cut short, foreign or changed, with the file and the remedy, and never dies of it', async () => {
+  it('rejects a truncated, foreign or modified file with its path and the remedy, without crashing', async () => {
     const file = await filled();
     const whole = readFileSync(file);
     expect(await failure()).toBeUndefined();
@@ -231,7 +231,7 @@ describe('LMDB on a real disk', () => {
     await expect(backend.close()).rejects.toThrow(/cannot unlock/);
   });
 
-  it('uses freed pages again: the file stops growing when what is alive does', async () => {
+  it('reuses freed pages, so the file stops growing when the live data does', async () => {
     const backend = await new LmdbBackends({ commitMillis: 1 }).open(`${directory}/db`);
     const record = new Uint8Array(300).fill(1);
     const sizes: number[] = [];

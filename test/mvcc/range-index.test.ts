@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { unboundedEnd } from '../../src/mvcc/key-range.ts';
 import { RangeIndex } from '../../src/mvcc/range-index.ts';
 
-it('finds what a list of ranges finds', () => {
+it('finds the same items as a linear search', () => {
   const key = fc.integer({ min: 0, max: 30 }).map((n) => String(n).padStart(2, '0'));
   const end = fc.oneof({ weight: 9, arbitrary: key }, { weight: 1, arbitrary: fc.constant(unboundedEnd) });
   fc.assert(

@@ -55,7 +55,7 @@ function filled(count: number, backend = new CountingBackend(), cacheBytesMax?: 
 }
 
 describe('runs of records', () => {
-  it('are what the records are, through any writes and reads, whatever fits into the cache', () => {
+  it('match the individual records for any writes, reads and cache size', () => {
     const key = fc.nat(299);
     const step = fc.oneof(
       fc.record({ type: fc.constant('put' as const), key, bytes: fc.constantFrom(0, 5, 130, 9_000) }),
@@ -90,7 +90,7 @@ describe('runs of records', () => {
     );
   });
 
-  it('are the same arrays again while nothing is written, and all but one after a write', () => {
+  it('are reused while nothing is written, and all but one after a write', () => {
     const store = filled(1_000);
     const first = runsOf(store, {}).runs;
     expect(first.length).toBeLessThan(1_000 / 20);
@@ -100,7 +100,7 @@ describe('runs of records', () => {
     expect(again(runsOf(store, {}).runs)).toBe(first.length - 1);
   });
 
-  it('read again only what was written: the rest is taken from the run before', () => {
+  it('reread only the changed records, and copy the rest from the previous run', () => {
     const backend = new CountingBackend();
     const store = filled(1_000, backend);
     runsOf(store, {});
@@ -114,14 +114,14 @@ describe('runs of records', () => {
     expect(backend.gets - before).toBe(2);
   });
 
-  it('are not made for a few of their records', () => {
+  it('are not built for a read of a few records', () => {
     const backend = new CountingBackend();
     const store = filled(1_000, backend);
     runsOf(store, { limit: 3 });
     expect(backend.gets).toBe(3);
   });
 
-  it('are not made of long records', () => {
+  it('are not built from large records', () => {
     const store = filled(100);
     for (let i = 0; i < 100; i++) store.put({ key: keyOf(i), value: new Uint8Array(100_000) });
     const { runs } = runsOf(store, {});
@@ -147,7 +147,7 @@ describe('RecordCache', () => {
     return { index, cache, read, list };
   }
 
-  it('stays within its bound, with records and runs', () => {
+  it('stays within its size limit, with both records and runs', () => {
     const bytesMax = 100_000;
     const { index, cache, read, list } = fullOf(bytesMax, 2_000);
     for (let round = 0; round < 3; round++) {
@@ -162,7 +162,7 @@ describe('RecordCache', () => {
     expect(cache.bytes).toBeGreaterThan(bytesMax / 2);
   });
 
-  it('counts nothing for what is gone', () => {
+  it('counts no bytes for dropped records', () => {
     const { index, cache, list } = fullOf(1 << 20, 500);
     list();
     expect(cache.bytes).toBeGreaterThan(500 * recordBytes);
@@ -170,7 +170,7 @@ describe('RecordCache', () => {
     expect(cache.bytes).toBe(0);
   });
 
-  it('keeps a record once: the run takes over those that were read one by one', () => {
+  it('holds each record once, because a run replaces individually cached records', () => {
     const { index, cache, read, list } = fullOf(1 << 20, 500);
     for (let i = 0; i < 500; i++) cache.add(must(index.get(keyOf(i))), read(must(index.get(keyOf(i)))));
     list();

@@ -13,7 +13,7 @@ describe('the digest of a record', () => {
     );
   });
 
-  it('differs when one bit, the order or the length does', () => {
+  it('changes with any bit, the order or the length', () => {
     const seen = new Map<number, string>();
     const note = (record: Uint8Array): void => {
       const digest = digestOf(record);
@@ -35,7 +35,7 @@ describe('the digest of a record', () => {
     expect(seen.size).toBeGreaterThan(6000);
   });
 
-  it('is counted in and out in any order', () => {
+  it('can be added and removed in any order', () => {
     const digest = fc.integer({ min: 0, max: 2 ** 48 - 1 });
     fc.assert(
       fc.property(fc.array(digest), fc.array(digest), (kept, gone) => {

@@ -50,8 +50,8 @@ function grant(name: string, type: number, key: Key, rangeEnd: Key = ''): AuthRe
   return { type: 'role-grant-permission', name, permission: { type, key, rangeEnd } };
 }
 
-describe('users, roles and the switch, as etcd 3.5 answers', () => {
-  test('switching on needs the user root with the role root, and leaves the revision', () => {
+describe('users, roles and enabling auth, as in etcd 3.5', () => {
+  test('enabling requires the user root with the role root, and does not change the revision', () => {
     const world = new World();
     expect(world.store.revision).toBe(1);
     expect(world.apply({ type: 'enable' })).toBe('root-user-not-found');
@@ -69,7 +69,7 @@ describe('users, roles and the switch, as etcd 3.5 answers', () => {
     expect(world.store.revision).toBe(4);
   });
 
-  test('while it is on nobody can take root away', () => {
+  test('root cannot be removed while auth is enabled', () => {
     const world = new World();
     world.enable();
     world.all({ type: 'role-add', name: 'root' });
@@ -82,7 +82,7 @@ describe('users, roles and the switch, as etcd 3.5 answers', () => {
     world.all({ type: 'disable' }, ...takeAway.toReversed());
   });
 
-  test('every refusal', () => {
+  test('each invalid request is rejected without a change', () => {
     const world = new World();
     world.all(addUser('a'), { type: 'role-add', name: 'r' });
     const refusals: readonly (readonly [AuthRequest, string])[] = [
@@ -112,7 +112,7 @@ describe('users, roles and the switch, as etcd 3.5 answers', () => {
     expect(world.store.revision, 'A1').toBe(before);
   });
 
-  test('a deleted role is gone from its users, and roles stand in byte order', () => {
+  test('a deleted role is removed from its users, and roles are in byte order', () => {
     const world = new World();
     for (const name of ['\u{1f600}', 'b', '\uff5e', 'a']) {
       world.all({ type: 'role-add', name }, ...(name === 'b' ? [addUser('u')] : []));
@@ -127,10 +127,10 @@ describe('users, roles and the switch, as etcd 3.5 answers', () => {
     expect(world.store.user('u')?.roles).toEqual(['a', '\uff5e', '\u{1f600}']);
     const before = world.store.revision;
     world.all({ type: 'user-grant-role', name: 'u', role: 'a' });
-    expect(world.store.revision, 'granted before: nothing changes').toBe(before);
+    expect(world.store.revision, 'granting a role twice changes nothing').toBe(before);
   });
 
-  test('permissions: by key, a range granted again gets its new type when it is the first of its key', () => {
+  test('permissions are ordered by key, and a repeated grant replaces only the first entry for its key', () => {
     const world = new World();
     world.all({ type: 'role-add', name: 'r' });
     world.all(grant('r', read, 'b', '\0'), grant('r', write, 'b', 'c'), grant('r', 7, 'a'));
@@ -145,7 +145,7 @@ describe('users, roles and the switch, as etcd 3.5 answers', () => {
     expect(world.store.role('r')?.permissions).toHaveLength(2);
   });
 
-  test('a user without a password stays without, and cannot authenticate', () => {
+  test('a user without a password cannot be given one, and cannot authenticate', () => {
     const world = new World();
     world.enable();
     world.all(addUser('cn', true), { type: 'user-change-password', name: 'cn', passwordHash: 'x' });
@@ -153,7 +153,7 @@ describe('users, roles and the switch, as etcd 3.5 answers', () => {
     expect(world.apply({ type: 'authenticate', name: 'cn', tokenPrefix: 'p' })).toBe('authentication-failed');
   });
 
-  test('tokens carry the index of their entry, and end with the password, the user and the switch', () => {
+  test('tokens carry their log index, and are invalidated by a password change, user deletion and disabling auth', () => {
     const world = new World();
     const seen: string[] = [];
     world.store.observer = {
@@ -170,7 +170,7 @@ describe('users, roles and the switch, as etcd 3.5 answers', () => {
   });
 });
 
-describe('who may do what', () => {
+describe('authorization', () => {
   /** User u may read [b, d), write e, and read and write x. */
   function world(): World {
     const world = new World();
@@ -182,7 +182,7 @@ describe('who may do what', () => {
   }
   const value = emptyBytes;
 
-  test('without a name, with an unknown one, with one from before the last change', () => {
+  test('rejects an anonymous caller, an unknown user, and an outdated auth revision', () => {
     const { store } = world();
     const request = { type: 'put', request: { key: 'e', value } } as const;
     expect(store.checkRequest(request, undefined, noLeases)).toBe('user-name-empty');
@@ -194,7 +194,7 @@ describe('who may do what', () => {
     expect(store.checkRequest(request, { ...old, authRevision: store.revision }, noLeases)).toBeUndefined();
   });
 
-  test('puts and deletes need to write, and to read where they show what was', () => {
+  test('puts and deletes need write permission, and read permission to return previous values', () => {
     const { store } = world();
     const info = { username: 'u', authRevision: store.revision };
     const put = (key: Key, prevKv: boolean): string | undefined =>
@@ -215,7 +215,7 @@ describe('who may do what', () => {
     expect(remove({ key: 'e', rangeEnd: '\0' }, false)).toBe('permission-denied');
   });
 
-  test('a transaction needs what all its parts need, however deep (GHSA-rfx7-8w68-q57q, GHSA-x35m-3gp4-4fh5)', () => {
+  test('a transaction needs the permissions of all its operations, at any depth (GHSA-rfx7-8w68-q57q, GHSA-x35m-3gp4-4fh5)', () => {
     const { store } = world();
     const info = { username: 'u', authRevision: store.revision };
     const lease = 7n as LeaseId;
@@ -250,7 +250,7 @@ describe('who may do what', () => {
     }
   });
 
-  test('leases: who may not write all the keys may not end them; root and the cluster itself may', () => {
+  test('revoking a lease needs write permission for all of its keys, except for root', () => {
     const { store } = world();
     const leases: LeaseKeys = {
       leaseKeys: (id) => (id === 1n ? ['e', 'x'] : id === 2n ? ['e', 'b'] : undefined),
@@ -268,7 +268,7 @@ describe('who may do what', () => {
     expect(store.checkLeaseKeys(2n as LeaseId, u, leases)).toBe('permission-denied');
   });
 
-  test('only root changes users and roles; one may look at oneself and at one’s own roles', () => {
+  test('only root may change users and roles, but a user may read itself and its own roles', () => {
     const { store } = world();
     const u = { username: 'u', authRevision: store.revision };
     const disable = { type: 'auth', request: { type: 'disable' } } as const;
@@ -289,7 +289,7 @@ describe('who may do what', () => {
     ]);
   });
 
-  test('while it is off, everybody may do everything', () => {
+  test('everything is allowed while auth is disabled', () => {
     const { store } = new World();
     const put = { type: 'put', request: { key: 'a', value } } as const;
     expect(store.checkRequest(put, undefined, noLeases)).toBeUndefined();
@@ -330,8 +330,8 @@ const aPermission: fc.Arbitrary<Permission> = fc
   .tuple(aRange, fc.constantFrom<number>(read, write, readWrite, 5))
   .map(([range, type]) => ({ ...range, type }));
 
-describe('A5: permissions against a naive model, every encoding of a range', () => {
-  test('a read or a write is allowed when each key that it reaches is', () => {
+describe('permissions compared with a naive model, for every form of range (A5 in auth-store.ts)', () => {
+  test('a read or write is allowed if every key that it reaches is', () => {
     fc.assert(
       fc.property(
         fc.array(fc.array(aPermission, { maxLength: 4 }), { maxLength: 3 }),
@@ -372,7 +372,7 @@ describe('A5: permissions against a naive model, every encoding of a range', () 
             const holder = all.find(
               (p) => (p.type === read || p.type === readWrite) && p.key <= range.key && contains(p, range),
             );
-            if (holder !== undefined) expect(mayRead, 'one permission is enough').toBe(true);
+            if (holder !== undefined) expect(mayRead, 'a single covering permission must suffice').toBe(true);
           }
         },
       ),
@@ -380,7 +380,7 @@ describe('A5: permissions against a naive model, every encoding of a range', () 
     );
   });
 
-  test('touching permissions are as good as one', () => {
+  test('adjacent permissions are merged', () => {
     const world = new World();
     world.enable();
     world.all(addUser('u'), { type: 'role-add', name: 'r' }, { type: 'role-add', name: 's' });
@@ -396,7 +396,7 @@ describe('A5: permissions against a naive model, every encoding of a range', () 
     expect(world.store.checkRead({ key: 'a', rangeEnd: 'c' }, world.as('u'))).toBeUndefined();
   });
 
-  test('a range without keys is allowed as etcd allows it: like its first key', () => {
+  test('an empty range is authorized like its first key, as in etcd', () => {
     const world = new World();
     world.enable();
     world.all(
@@ -413,7 +413,7 @@ describe('A5: permissions against a naive model, every encoding of a range', () 
     expect(denied.map((range) => check(range[0]!, range[2]!))).toEqual(denied.map(() => 'permission-denied'));
   });
 
-  test('one key to read is one key, however the range is written (GHSA-xg4h-6gfc-h4m8)', () => {
+  test('permission for one key covers only that key, in every form of range (GHSA-xg4h-6gfc-h4m8)', () => {
     const world = new World();
     world.enable();
     world.all(
@@ -458,7 +458,7 @@ const aRequest: fc.Arbitrary<AuthRequest> = fc.oneof(
     .map(([name, range]): AuthRequest => ({ type: 'role-revoke-permission', name, ...range })),
 );
 
-test('A3, A4: a store opened anywhere in a history goes on as the one that stayed', () => {
+test('a store reopened at any point behaves like one that stayed open (A3 and A4 in auth-store.ts)', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(aRequest, fc.boolean()), { maxLength: 40 }), (history) => {
       const stayed = new World();
