@@ -26,7 +26,7 @@ import type {
 import type { StoreWatchRequest, Watcher, WatchSink } from '../../src/mvcc/watcher.ts';
 import { type NaiveRevision, NaiveStore } from './naive-store.ts';
 
-/** Random calls, made to the store and to the naive one; everything either can say is compared. */
+/** Makes random calls to both the store and the naive model, and compares everything observable. */
 
 const someKey = fc.constantFrom('a', 'a\0', 'ab', 'b', 'c', '\xff');
 const anyKey = fc.oneof({ weight: 30, arbitrary: someKey }, { weight: 1, arbitrary: fc.constant('') });
@@ -38,7 +38,7 @@ const keyRange: fc.Arbitrary<KeyRange> = fc.oneof(
 const value = fc.constantFrom('', 'x', 'y', 'zz').map((text) => new TextEncoder().encode(text));
 const lease = fc.constantFrom(0n, 0n, 0n, 1n, 2n, -3n).map((id) => id as LeaseId);
 const small = fc.integer({ min: 0, max: 12 });
-/** Relative to the newest revision when it is used, so that most are readable. */
+/** An offset from the current revision at the time of use, so that most revisions are readable. */
 const back = fc.oneof(fc.constant(undefined), fc.integer({ min: -2, max: 8 }));
 const flag = fc.constantFrom(false, false, true);
 
@@ -130,7 +130,10 @@ const { txn } = fc.letrec<{ txn: Made<TxnRequest>; op: Made<RequestOp> }>((tie) 
     })),
 }));
 
-/** Puts and deletes the same keys in one transaction, in the ways that etcd lets through; other ops may stand between. */
+/**
+ * A transaction that puts and deletes the same keys in ways that etcd accepts, possibly with other operations
+ * between.
+ */
 const repeated: fc.Arbitrary<Made<TxnRequest>> = fc
   .record({
     puts: fc.uniqueArray(putRequest, { selector: ({ key }) => key, minLength: 1, maxLength: 3 }),
@@ -324,14 +327,17 @@ class Observer implements WatchSink {
     this.start = request.startRevision || world.naive.revision + 1;
   }
 
-  /** All it must ever see, up to now. */
+  /** Returns all events that it should have seen so far. */
   expected(): Event[] {
     return this.#world.naive
       .eventsSince(this.request, this.start)
       .filter((event) => !this.request.filters?.includes(event.type === 'put' ? 'no-put' : 'no-delete'));
   }
 
-  /** What it has not heard of, but for what was undone in a compacted revision by an event that it does not want. */
+  /**
+   * Returns the events not yet received, except those undone within the compacted revision by a filtered
+   * event.
+   */
   missing(): readonly Event[] {
     const { naive } = this.#world;
     const all = naive.eventsSince(this.request, this.start);
@@ -348,7 +354,7 @@ class Observer implements WatchSink {
 
   events(events: readonly StoreEvent[], revision: number): void {
     expect(this.paused).toBe(false);
-    // The naive store has made the call already.
+    // The call has already been applied to the naive store.
     const expected = this.expected();
     const due = this.#survivors(expected, events);
     expect(this.ended).toBe(false);
@@ -358,13 +364,13 @@ class Observer implements WatchSink {
     expect(events.map(({ encoded }) => decodeEvent(encoded))).toEqual(wanted);
     expect(revision).toBe(events.at(-1)!.kv.modRevision);
     this.seen = expected.indexOf(due.at(-1)!) + 1;
-    // No revision is divided between two deliveries.
+    // No revision is split between two deliveries.
     expect(expected[this.seen]?.kv.modRevision).not.toBe(revision);
   }
 
   /**
-   * As many of the next ones. What a transaction did and undid is gone when just its revision has been compacted: who is behind hears
-   * of the end alone.
+   * Returns the expected events that correspond to `events`. If a revision is exactly the compacted one, a
+   * lagging watcher sees only the last change that its transaction made to each key.
    */
   #survivors(expected: readonly Event[], events: readonly StoreEvent[]): readonly Event[] {
     const rest = expected.slice(this.seen);
@@ -383,7 +389,10 @@ class Observer implements WatchSink {
     expect(this.watcher?.synced).toBe(false);
   }
 
-  /** `prevKv` depends on what is compacted when the event is delivered. A create has none, even if its revision deleted one. */
+  /**
+   * Adds the expected `prevKv`, which depends on what is compacted at delivery. A create has none, even if
+   * its revision deleted the key first.
+   */
   #withPrevKv(event: Event): Event {
     if (!this.request.prevKv || event.kv.createRevision === event.kv.modRevision) return event;
     const { naive } = this.#world;
@@ -397,7 +406,7 @@ function plainEvent({ type, kv, prevKv }: StoreEvent): Event {
   return prevKv === undefined ? { type, kv } : { type, kv, prevKv };
 }
 
-/** An mvccpb.Event, read as a client reads it. */
+/** Decodes an mvccpb.Event as a client does. */
 function decodeEvent(encoded: Uint8Array): Event {
   const reader = new ProtoReader(encoded);
   let type: Event['type'] = 'put';
@@ -421,13 +430,13 @@ function decodeWire(record: Uint8Array): KeyValue {
   return decodeKeyValue(record, modRevision);
 }
 
-/** etcd's hash over these revisions. */
+/** Computes etcd's hash of these revisions. */
 function sumOf(revisions: readonly NaiveRevision[]): number {
   let crc = crc32c(encodeUtf8('key'));
   for (const { main, sub, event } of revisions) {
     const tombstone = event.type === 'delete';
     crc = crc32c(revisionKey(main, sub, tombstone), crc);
-    // A tombstone's record is its key and nothing else.
+    // A tombstone's record has only its key.
     const { key } = event.kv;
     const record = tombstone
       ? Uint8Array.of(10, key.length, ...Array.from(key, (unit) => unit.charCodeAt(0)))
@@ -437,7 +446,7 @@ function sumOf(revisions: readonly NaiveRevision[]): number {
   return crc;
 }
 
-/** The answer's `kvs` as they are to be sent. */
+/** Returns the encoded `kvs` of a range response. */
 function runsOf(store: Store, request: RangeRequest): Uint8Array {
   const answer = store.rangeRuns(request);
   if (!answer.ok) throw new Error(answer.error.code);
@@ -447,14 +456,14 @@ function runsOf(store: Store, request: RangeRequest): Uint8Array {
   return bytes;
 }
 
-/** RangeResponse.kvs, by the plain writer. */
+/** Encodes RangeResponse.kvs with ProtoWriter. */
 function kvsField(records: readonly Uint8Array[]): Uint8Array {
   const writer = new ProtoWriter();
   for (const record of records) writer.elementBytes(2, record);
   return writer.finish();
 }
 
-/** A record's place in etcd's key bucket. */
+/** Returns a record's key in etcd's key bucket. */
 function revisionKey(main: number, sub: number, tombstone: boolean): Uint8Array {
   const key = new Uint8Array(tombstone ? 18 : 17);
   const view = new DataView(key.buffer);
@@ -557,7 +566,7 @@ class World {
     this.#hashing = { hash, revision: at, compactRevision: previous };
   }
 
-  /** The hash of a compaction is there when it is complete, and it stays. */
+  /** Scrubs one batch, and checks that the hashes of the last ten finished compactions are available. */
   scrub(recordsMax: number): boolean {
     const more = this.store.scrub(recordsMax);
     if (!more) {
@@ -624,7 +633,7 @@ class World {
     );
   }
 
-  /** As after a restart, but the watchers go on. */
+  /** Reopens the store as after a restart, but keeps the watchers. */
   reopen(): void {
     const hash = this.store.hash();
     const reopened = this.#open();
@@ -640,7 +649,7 @@ class World {
     expect(actual).toEqual(expected);
   }
 
-  /** What must hold after each call. */
+  /** Checks what must hold after each call. */
   check(): void {
     const { naive, store } = this;
     store.checkInvariants();
@@ -658,7 +667,7 @@ class World {
     expect(store.watcherCount).toBe(this.observers.filter(({ ended }) => !ended).length);
   }
 
-  /** At the end: every readable revision reads right, and all who watch get the rest. */
+  /** Checks that every readable revision is correct, and that all watchers receive their remaining events. */
   finish(): void {
     for (let at = Math.max(1, this.naive.compacted); at <= this.naive.revision; at++) {
       this.range(() => ({ key: '\0', rangeEnd: '\0', revision: at }));
@@ -677,7 +686,10 @@ function responseOf(op: { readonly response: unknown }): unknown {
   return op.response;
 }
 
-/** Hands out bytes that are used again for others as soon as the promises of the port allow, as pages are. */
+/**
+ * A backend that overwrites the bytes it returns as early as the Backend interface allows, as reused pages
+ * would.
+ */
 class ReusingBackend implements Backend {
   readonly #memory = new MemoryBackend();
   readonly failed = this.#memory.failed;
@@ -745,7 +757,7 @@ class ReusingBackend implements Backend {
 
 const kinds: (Kind & { readonly numRuns: number })[] = [
   { kind: 'memory', newBackend: () => new MemoryBackend(), cacheBytesMax: 1 << 20, numRuns: 300 },
-  // Four records fit, so that there is always something to evict.
+  // The cache holds four records, so that it always has something to evict.
   { kind: 'reusing', newBackend: () => new ReusingBackend(), cacheBytesMax: 900, numRuns: 200 },
   { kind: 'uncached', newBackend: () => new ReusingBackend(), cacheBytesMax: 0, numRuns: 50 },
 ];

@@ -15,7 +15,7 @@ import type {
   TxnRequest,
 } from '../../src/mvcc/types.ts';
 
-/** etcd's behaviour, case by case, as probed on the real one. */
+/** These cases follow the behaviour observed on a real etcd. */
 
 const bytes = encodeUtf8;
 const leaseId = (n: bigint): LeaseId => n as LeaseId;
@@ -108,7 +108,7 @@ describe('Range', () => {
     expect(keysOf(store, { ...everything, limit: 1, sort: { target: 'key', order: 'descend' } })).toEqual([
       'c',
     ]);
-    // Without an order, the limit and one more are looked at, and of these the least come first.
+    // Without an order, only the first limit + 1 keys are sorted, in ascending order.
     const unordered = { ...everything, sort: { target: 'value', order: 'none' } } as const;
     expect(keysOf(store, unordered).join('')).toBe('bca');
     expect(keysOf(store, { ...unordered, limit: 1 }).join('')).toBe('b');
@@ -119,7 +119,7 @@ describe('Range', () => {
   });
 
   it('reads the past down to the compacted revision itself', () => {
-    const store = storeWith('a', 'b', 'c'); // 2, 3, 4
+    const store = storeWith('a', 'b', 'c'); // Revisions 2, 3 and 4.
     store.compact(3);
     expect(keysOf(store, { ...everything, revision: 3 })).toEqual(['a', 'b']);
     expect(store.range({ ...everything, revision: 2 })).toEqual(refusal('compacted'));
@@ -257,14 +257,14 @@ describe('Txn', () => {
     const fill = puts(0, 27);
     expect(checkTxn(txnOf(...fill, nested(puts(100, 100))))).toBeUndefined();
     expect(checkTxn(txnOf(...fill, nested(puts(100, 101))))).toBe('too-many-ops');
-    // The store itself takes what the door let in: members may have been told different limits.
+    // The store itself applies no limit, because members may be configured with different ones.
     expect(new Store().txn(txnOf(...puts(0, txnOpsMax + 1)))).toMatchObject({ ok: true });
   });
 
   it('checks everything that would run before it writes anything', () => {
     const store = storeWith('a', 'b');
     store.compact(3);
-    // The revision it would get itself is the future too.
+    // The transaction's own revision also counts as a future revision.
     expect(store.txn(txnOf(put('x'), get('a', 4)))).toEqual(refusal('future-revision'));
     const cases: [RequestOp, MvccErrorCode][] = [
       [get('a', 99), 'future-revision'],
@@ -336,15 +336,15 @@ describe('Compact', () => {
   it('keeps what is in force, and a tombstone only at the compacted revision', () => {
     const backend = new MemoryBackend();
     const store = new Store(backend);
-    for (const key of ['a', 'a', 'b']) store.put({ key, value: emptyBytes }); // 2, 3, 4
-    store.deleteRange({ key: 'b' }); // 5
+    for (const key of ['a', 'a', 'b']) store.put({ key, value: emptyBytes }); // Revisions 2, 3 and 4.
+    store.deleteRange({ key: 'b' }); // Revision 5.
     store.compact(5);
     expect(recordsIn(backend)).toEqual(['a2', 'a3', 'b4', 'b5']);
     expect(store.scrub(100)).toBe(false);
     expect(recordsIn(backend)).toEqual(['a3', 'b5']);
-    store.put({ key: 'c', value: emptyBytes }); // 6
+    store.put({ key: 'c', value: emptyBytes }); // Revision 6.
     store.compact(6);
-    // First it hashes what the one before has left.
+    // The first step only hashes what the previous compaction retained.
     expect(store.scrub(100)).toBe(true);
     expect(recordsIn(backend)).toEqual(['a3', 'b5', 'c6']);
     expect(store.scrub(100)).toBe(false);
@@ -383,8 +383,8 @@ describe('Compact', () => {
     const backend = new MemoryBackend();
     const store = new Store(backend);
     for (const key of ['a', 'b', 'a', 'b', 'a']) store.put({ key, value: emptyBytes });
-    store.deleteRange({ key: 'a' }); // 7
-    store.put({ key: 'c', value: emptyBytes }); // 8
+    store.deleteRange({ key: 'a' }); // Revision 7.
+    store.put({ key: 'c', value: emptyBytes }); // Revision 8.
     store.compact(8);
     expect(store.scrub(3)).toBe(true);
     const reopened = new Store(backend);

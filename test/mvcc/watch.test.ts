@@ -9,7 +9,7 @@ import type { WatchSink } from '../../src/mvcc/watcher.ts';
 
 const everything = { key: '\0', rangeEnd: '\0' };
 
-/** Writes down what it is told: `2 +a -b` is a delivery up to revision 2, `compacted 5` the end. */
+/** Records its callbacks as text: `2 +a -b` is a delivery up to revision 2, and `compacted 5` is the end. */
 class Diary implements WatchSink {
   readonly lines: string[] = [];
   readonly all: Event[] = [];
@@ -146,7 +146,7 @@ describe('a synced watcher', () => {
 describe('a watcher from the past', () => {
   it('catches up in windows, and then goes on', () => {
     const store = new Store();
-    put(store, 'a', 'b', 'c', 'd', 'e'); // 2..6
+    put(store, 'a', 'b', 'c', 'd', 'e'); // Revisions 2 to 6.
     const diary = new Diary();
     const watcher = store.watch({ ...everything, startRevision: 2 }, diary);
     expect(watcher.synced).toBe(false);
@@ -186,13 +186,13 @@ describe('a watcher from the past', () => {
   it('sees a delete at the compacted revision itself', () => {
     const store = new Store();
     put(store, 'a', 'b');
-    store.deleteRange({ key: 'a' }); // 4
+    store.deleteRange({ key: 'a' }); // Revision 4.
     store.compact(4);
     const diary = new Diary();
     store.watch({ ...everything, startRevision: 4, prevKv: true }, diary);
     store.syncWatchers();
     expect(diary.lines).toEqual(['4 -a']);
-    // Revision 3 is gone, and with it what was there.
+    // Revision 3, which had the previous value, is compacted.
     expect(diary.all[0]?.prevKv).toBeUndefined();
   });
 

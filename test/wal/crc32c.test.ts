@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { crc32c } from '../../src/base/crc32c.ts';
 
-/** Bit by bit, as the definition has it. */
+/** Computes the checksum bit by bit, following the definition. */
 function naive(bytes: Uint8Array): number {
   let crc = 0xffffffff;
   for (const byte of bytes) {

@@ -11,7 +11,7 @@ it('makes the names of all folders on the way survive a power loss', async () =>
   host.boot(async ({ disk }) => {
     found = await disk.exists('/var/lib/drydock/etcd');
     await makeDurableDirectory(disk, '/var/lib/drydock/etcd');
-    // A second time it is there already.
+    // The second call finds the directory already there.
     await makeDurableDirectory(disk, '/var/lib/drydock/etcd');
   });
   await world.run({ forMillis: 100 });

@@ -7,7 +7,7 @@ type Change =
   | { readonly type: 'write'; readonly offset: number; readonly bytes: Uint8Array }
   | { readonly type: 'truncate'; readonly length: number };
 
-/** A file's contents: what is durable, and the changes since, oldest first. */
+/** A file's durable contents and its unsynced changes, oldest first. */
 class Inode {
   durable = new Uint8Array(0);
   changes: Change[] = [];
@@ -26,7 +26,7 @@ function applyChange(bytes: Uint8Array<ArrayBuffer>, change: Change): Uint8Array
   return next;
 }
 
-/** What happened to names since the last sync of their folder. */
+/** A change to a directory entry since the directory was last synced. */
 type NameChange =
   | { readonly type: 'create'; readonly path: string; readonly inode: Inode }
   | { readonly type: 'rename'; readonly from: string; readonly to: string }
@@ -43,8 +43,9 @@ function applyNameChange(names: Map<string, Inode>, change: NameChange): void {
 }
 
 /**
- * A Disk in memory that can lose power. Folders exist as soon as they are named. Names, like contents,
- * become durable only when synced; all folders are synced as one. After `failAfter(n)` operations every further one fails with EIO.
+ * An in-memory Disk that can lose power. Directories exist implicitly. Directory entries, like contents,
+ * become durable only when synced, and syncing one directory syncs all. After `failAfter(n)` and n
+ * operations, every further one fails with EIO.
  */
 export class MemoryDisk implements Disk {
   #names = new Map<string, Inode>();
@@ -55,23 +56,23 @@ export class MemoryDisk implements Disk {
   operations = 0;
   syncs = 0;
 
-  /** Lets `count` more changing operations (write, truncate, sync, rename, remove, …) succeed. */
+  /** Lets `count` more mutating operations (write, truncate, sync, rename, remove, …) succeed. */
   failAfter(count: number): void {
     this.#operationsLeft = count;
   }
 
-  /** One change of the file fails with EIO, after so many that succeed. */
+  /** Fails one operation on the file with EIO, after `after` operations on it have succeeded. */
   refuse(path: string, after: number): void {
     this.#refused = { path, after };
   }
 
   /**
-   * Power is lost and comes back: of each file's unsynced changes a part survives, chosen by `draw`, which
-   * returns an integer in [0, bound). A write may survive in part, from its start or in its later pages only.
+   * Returns the disk after a power loss. `random`, which returns an integer in [0, bound), selects which
+   * unsynced changes survive. A write may survive in part: only its start, or only its end.
    */
   crash(draw: (bound: number) => number): MemoryDisk {
     const next = new MemoryDisk();
-    // Each unsynced name change survives or not, whatever became of the others.
+    // Each unsynced change to a directory entry survives independently of the others.
     const names = new Map(this.#durableNames);
     for (const change of this.#nameChanges) if (draw(2) === 1) applyNameChange(names, change);
     for (const [path, inode] of names) {
@@ -97,7 +98,7 @@ export class MemoryDisk implements Disk {
     return next;
   }
 
-  /** What a file holds, for tests that look at or damage it. */
+  /** Returns a file's current contents, for tests that inspect or corrupt it. */
   peek(path: string): Uint8Array {
     return this.#inode(path).current();
   }
@@ -155,7 +156,7 @@ export class MemoryDisk implements Disk {
     return { release: async () => {} };
   }
 
-  /** Counts an operation that changes something, and fails it when the test wants so. */
+  /** Counts a mutating operation, and fails it if the test has arranged that. */
   change(path: string): void {
     this.operations++;
     if (path === this.#refused?.path && this.#refused.after-- <= 0) {
@@ -197,7 +198,7 @@ class MemoryFile implements DiskFile {
   }
 
   async write(offset: number, bytes: Uint8Array): Promise<void> {
-    // Noted even when it fails: a failed write may have reached the disk in part.
+    // The write is recorded even if it fails, because a failed write may have partly reached the disk.
     this.#inode.changes.push({ type: 'write', offset, bytes: bytes.slice() });
     this.#disk.change(this.path);
   }

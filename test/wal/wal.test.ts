@@ -9,7 +9,7 @@ import { MemoryDisk } from './memory-disk.ts';
 
 const directory = 'member/wal';
 const metadata = encodeUtf8('cluster 1, member a');
-/** Small enough that a test cuts segments. */
+/** Small enough that the tests span several segments. */
 const small = { segmentBytes: 400, preallocateBytes: 64 };
 
 function entry(index: number, text = `entry ${index}`): WalRecord {
@@ -22,10 +22,10 @@ function texts(records: readonly WalRecord[]): string[] {
   return records.map((record) => decodeUtf8(record.payload));
 }
 
-/** All that was begun in the background has ended: no work of a MemoryDisk waits for anything but promises. */
+/** Waits for all background work, which on a MemoryDisk depends only on promises. */
 const settled = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
-/** Where the bytes of `text` are. */
+/** Returns the offset of `text` in `bytes`. */
 function offsetOf(bytes: Uint8Array, text: string): number {
   const wanted = encodeUtf8(text);
   return bytes.findIndex((_, at) => wanted.every((byte, i) => bytes[at + i] === byte));
@@ -40,7 +40,7 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
   return (failure as WalError).code;
 }
 
-/** A log with `count` entries, each synced by itself. */
+/** Returns a log with `count` entries, each synced separately. */
 async function filled(count: number): Promise<{ disk: MemoryDisk; wal: Wal }> {
   const disk = new MemoryDisk();
   const wal = await Wal.create(disk, directory, { metadata, ...small });
@@ -86,7 +86,7 @@ describe('a log', () => {
       wal.append([entry(++last)]);
       await wal.sync();
     }
-    // The same again, stopped right after the rename: create, write, sync, rename.
+    // Repeats the same steps, failing right after the rename: create, write, sync, rename.
     for (let more = 1; ; more++) {
       const again = await filled(last - 1);
       again.wal.append([entry(last)]);
@@ -290,7 +290,7 @@ describe('release', () => {
     first.append([state('term 0'), state('term 1')]);
     await first.sync();
     await first.close();
-    // The next life knows the state from the log itself.
+    // After reopening, the log recovers the header record from its own contents.
     const { wal } = await Wal.open(disk, directory, options);
     for (let i = 1; i <= 20; i++) {
       wal.append([entry(i)]);
@@ -309,7 +309,7 @@ describe('release', () => {
     wal.append([state('old'), entry(1, 'x'.repeat(100))]);
     await wal.sync();
     wal.append([entry(2), state('entry 2 is committed')]);
-    // Enough operations to begin the segment, not enough to write the records.
+    // Enough operations to start the segment, but not to write the records.
     disk.failAfter(5);
     expect(await codeOf(wal.sync())).toBe('broken');
     const { records } = await Wal.open(
@@ -412,7 +412,8 @@ describe('damage', () => {
     const path = `${directory}/${(await disk.list(directory))[0]}`;
     const ours = disk.peek(path).slice();
     const theirs = other.peek(path);
-    // The middle frames are intact in their place, and of one length; only the chain tells them apart.
+    // Both middle frames are intact, at the same offset and of the same length. Only the checksum chain
+    // distinguishes them.
     const start = offsetOf(ours, 'entry 2') - 32;
     ours.set(theirs.subarray(start, start + 40), start);
     disk.poke(path, ours);
@@ -472,7 +473,10 @@ describe('a crash at any point', () => {
         async (lives, numbers) => {
           const draw = (bound: number): number => Number(numbers.next().value) % bound;
           let disk = new MemoryDisk();
-          /** What must be there, then what may be there; the first index that may be missing from the front. */
+          /**
+           * The first `syncedCount` appended records must survive, and the rest may. Those up to
+           * `releasedIndex` may be gone.
+           */
           let appended: WalRecord[] = [];
           let syncedCount = 0;
           let releasedIndex = 0;
