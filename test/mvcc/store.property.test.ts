@@ -741,7 +741,7 @@ class ReusingBackend implements Backend {
   }
 
   commit(): void {
-    throw new Error('a store does not commit');
+    throw new Error('store must not commit its backend');
   }
 
   async flush(): Promise<void> {}
@@ -762,7 +762,7 @@ const kinds: (Kind & { readonly numRuns: number })[] = [
   { kind: 'uncached', newBackend: () => new ReusingBackend(), cacheBytesMax: 0, numRuns: 50 },
 ];
 
-it.each(kinds)('answers every call as the naive store does, on a $kind backend', ({ numRuns, ...kind }) => {
+it.each(kinds)('matches the naive store on every call, with a $kind backend', ({ numRuns, ...kind }) => {
   fc.assert(
     fc.property(fc.array(call, { maxLength: 40, size: 'max' }), (calls) => {
       const world = new World(kind);

@@ -44,7 +44,7 @@ const txnOf = (...success: RequestOp[]): TxnRequest => ({ compare: [], success, 
 const refusal = (code: MvccErrorCode) => ({ ok: false, error: { code } });
 
 describe('Range', () => {
-  it('reads a new store at revision 1: legal and empty', () => {
+  it('reads a new store at revision 1 as empty', () => {
     const store = new Store();
     expect(store.range({ ...everything, revision: 1 })).toEqual({
       ok: true,
@@ -67,7 +67,7 @@ describe('Range', () => {
     expect(keysOf(storeWith('b', 'd', 'a', 'c'), request)).toEqual(keys);
   });
 
-  it('counts all matching keys whatever the limit and the filters say', () => {
+  it('counts all keys in the range, regardless of the limit and the filters', () => {
     const store = storeWith('a', 'b', 'c', 'd');
     expect(store.range({ ...everything, limit: 2 })).toMatchObject({ value: { count: 4, more: true } });
     expect(store.range({ ...everything, limit: 4 })).toMatchObject({ value: { count: 4, more: false } });
@@ -88,7 +88,7 @@ describe('Range', () => {
     });
   });
 
-  it('sorts by any target, and by value even if only keys are wanted', () => {
+  it('sorts by any target, including by value with keysOnly', () => {
     const store = new Store();
     for (const [key, text] of [
       ['a', '3'],
@@ -118,7 +118,7 @@ describe('Range', () => {
     expect(result.ok && result.value.kvs[0]?.value).toEqual(emptyBytes);
   });
 
-  it('reads the past down to the compacted revision itself', () => {
+  it('reads past revisions down to and including the compacted one', () => {
     const store = storeWith('a', 'b', 'c'); // Revisions 2, 3 and 4.
     store.compact(3);
     expect(keysOf(store, { ...everything, revision: 3 })).toEqual(['a', 'b']);
@@ -142,7 +142,7 @@ describe('Put', () => {
     });
   });
 
-  it('refuses what makes no sense, and spends no revision on it', () => {
+  it('rejects invalid requests without consuming a revision', () => {
     const store = storeWith('a');
     const cases: [Parameters<Store['put']>[0], MvccErrorCode][] = [
       [{ key: '', value: emptyBytes }, 'key-not-provided'],
@@ -156,7 +156,7 @@ describe('Put', () => {
     expect(store.revision).toBe(2);
   });
 
-  it('keeps the value or the lease when asked to, and returns the previous kv', () => {
+  it('keeps the value or the lease on request, and returns the previous kv', () => {
     const store = storeWith('a');
     store.leaseGrant(leaseId(5n), 60);
     store.put({ key: 'a', value: emptyBytes, ignoreValue: true, lease: leaseId(5n) });
@@ -168,7 +168,7 @@ describe('Put', () => {
 });
 
 describe('DeleteRange', () => {
-  it('spends no revision on nothing', () => {
+  it('consumes no revision if it deletes nothing', () => {
     const store = storeWith('a');
     expect(store.deleteRange({ key: 'x' })).toEqual({ ok: true, value: { deleted: 0, prevKvs: [] } });
     expect(store.deleteRange({ key: 'c', rangeEnd: 'b' })).toMatchObject({ value: { deleted: 0 } });
@@ -186,7 +186,7 @@ describe('DeleteRange', () => {
 });
 
 describe('Txn', () => {
-  it('shares one revision among its ops, and each sees the ones before', () => {
+  it('shares one revision among its operations, and each sees the earlier ones', () => {
     const store = new Store();
     const result = store.txn(txnOf(get('a'), put('a', '1'), get('a'), put('b'), del('c')));
     expect(result).toMatchObject({
@@ -204,7 +204,7 @@ describe('Txn', () => {
     expect(store.revision).toBe(2);
   });
 
-  it('spends no revision when nothing changes', () => {
+  it('consumes no revision if nothing changes', () => {
     const store = storeWith('a');
     expect(store.txn(txnOf())).toEqual({ ok: true, value: { succeeded: true, responses: [] } });
     store.txn(txnOf(get('a'), del('x')));
@@ -219,9 +219,9 @@ describe('Txn', () => {
     ['a nested put of the same key', txnOf(put('a'), nested([put('a')])), 'duplicate-key'],
     ['a nested put on the branch not taken', txnOf(put('a'), nested([], [put('a')])), 'duplicate-key'],
     ['a nested delete of a put key', txnOf(nested([del('a', 'c')]), put('b')), 'duplicate-key'],
-    ['a put before all that follow are deleted', txnOf(put('b'), del('a', '\0')), undefined],
-    ['a put after all that follow are deleted', txnOf(del('a', '\0'), put('b')), undefined],
-    ['an end before the key', txnOf(put('b'), del('c', 'a')), undefined],
+    ['a put before an unbounded delete', txnOf(put('b'), del('a', '\0')), undefined],
+    ['a put after an unbounded delete', txnOf(del('a', '\0'), put('b')), undefined],
+    ['a delete whose end is before its key', txnOf(put('b'), del('c', 'a')), undefined],
     ['two nested siblings', txnOf(nested([put('a')]), nested([put('a')])), 'duplicate-key'],
     ['a nested put that a later sibling deletes', txnOf(nested([put('a')]), nested([del('a')])), undefined],
     [
@@ -243,13 +243,13 @@ describe('Txn', () => {
       { compare: [], success: [], failure: [get('')] },
       'key-not-provided',
     ],
-  ])('judges %s', (_, request, code) => {
+  ])('validates %s', (_, request, code) => {
     const store = storeWith('a');
     expect(store.txn(request)).toMatchObject(code === undefined ? { ok: true } : refusal(code));
     if (code !== undefined) expect(store.revision).toBe(2);
   });
 
-  it('counts its ops at the door, and gives a nested one what is left', () => {
+  it('limits its operations at validation, and gives a nested transaction the remainder', () => {
     const puts = (from: number, count: number) =>
       Array.from({ length: count }, (_, i) => put(`k${from + i}`));
     expect(checkTxn(txnOf(...puts(0, txnOpsMax)))).toBeUndefined();
@@ -261,7 +261,7 @@ describe('Txn', () => {
     expect(new Store().txn(txnOf(...puts(0, txnOpsMax + 1)))).toMatchObject({ ok: true });
   });
 
-  it('checks everything that would run before it writes anything', () => {
+  it('validates everything that would run before it writes anything', () => {
     const store = storeWith('a', 'b');
     store.compact(3);
     // The transaction's own revision also counts as a future revision.
@@ -288,7 +288,7 @@ describe('Txn', () => {
     return result.ok && result.value.succeeded;
   };
 
-  it('compares a missing key as 0, and its value never', () => {
+  it('compares a missing key as 0, and fails every comparison of its value', () => {
     expect(compares({ key: 'x', result: 'equal', target: 'version', version: 0 })).toBe(true);
     expect(compares({ key: 'x', result: 'less', target: 'create', createRevision: 1 })).toBe(true);
     expect(compares({ key: 'x', result: 'equal', target: 'mod', modRevision: 0 })).toBe(true);
@@ -299,14 +299,14 @@ describe('Txn', () => {
     }
   });
 
-  it('compares a range only as a whole', () => {
+  it('requires a comparison to hold for every key in a range', () => {
     const compare = { ...everything, result: 'greater', target: 'mod', modRevision: 2 } as const;
     expect(compares(compare, 'a', 'b')).toBe(false);
     expect(compares({ ...compare, key: 'b' }, 'a', 'b')).toBe(true);
     expect(compares({ ...compare, key: 'x' }, 'a', 'b')).toBe(false);
   });
 
-  it('takes all its decisions on the state before the first op', () => {
+  it('evaluates all compares against the state before the first operation', () => {
     const store = new Store();
     const missing: Compare = { key: 'a', result: 'equal', target: 'version', version: 0 };
     const result = store.txn(txnOf(put('a'), nested([put('b')], [put('c')], [missing])));
@@ -314,7 +314,7 @@ describe('Txn', () => {
     expect(keysOf(store, everything)).toEqual(['a', 'b']);
   });
 
-  it('knows which transactions cannot write', () => {
+  it('detects read-only transactions', () => {
     expect(isReadOnly(txnOf(get('a'), nested([get('b')])))).toBe(true);
     expect(isReadOnly({ compare: [], success: [], failure: [put('a')] })).toBe(false);
     expect(isReadOnly(txnOf(nested([], [del('a')])))).toBe(false);
@@ -322,7 +322,7 @@ describe('Txn', () => {
 });
 
 describe('Compact', () => {
-  it('refuses the future, the past and the same again', () => {
+  it('rejects a future revision, an earlier one, and the same one twice', () => {
     const store = storeWith('a', 'b');
     expect(store.compact(4)).toEqual(refusal('future-revision'));
     expect(store.compact(0)).toMatchObject({ ok: true });
@@ -333,7 +333,7 @@ describe('Compact', () => {
     expect(store.compactRevision).toBe(3);
   });
 
-  it('keeps what is in force, and a tombstone only at the compacted revision', () => {
+  it('retains current records, and a tombstone only at the compacted revision', () => {
     const backend = new MemoryBackend();
     const store = new Store(backend);
     for (const key of ['a', 'a', 'b']) store.put({ key, value: emptyBytes }); // Revisions 2, 3 and 4.
@@ -352,7 +352,7 @@ describe('Compact', () => {
     store.checkInvariants();
   });
 
-  it('removes in slices, however often one key has changed', () => {
+  it('deletes in batches, however often one key has changed', () => {
     const backend = new MemoryBackend();
     const store = new Store(backend);
     for (let i = 0; i < 1000; i++) store.put({ key: 'hot', value: emptyBytes });
@@ -379,7 +379,7 @@ describe('Compact', () => {
     expect(new Store(backend).revision).toBe(3);
   });
 
-  it('goes on after a restart in the middle of the removal', () => {
+  it('resumes scrubbing after a restart', () => {
     const backend = new MemoryBackend();
     const store = new Store(backend);
     for (const key of ['a', 'b', 'a', 'b', 'a']) store.put({ key, value: emptyBytes });
@@ -403,7 +403,7 @@ function recordsIn(backend: MemoryBackend): string[] {
 }
 
 describe('Lease', () => {
-  it('refuses a duplicate, a time too long, and an unknown one to revoke', () => {
+  it('rejects a duplicate ID, an excessive TTL, and revoking an unknown lease', () => {
     const store = new Store();
     expect(store.leaseGrant(leaseId(1n), 9_000_000_000)).toMatchObject({ ok: true });
     expect(store.leaseGrant(leaseId(1n), 5)).toEqual(refusal('lease-exists'));
@@ -414,7 +414,7 @@ describe('Lease', () => {
     expect(() => store.leaseGrant(leaseId(0n), 5)).toThrow(AssertionError);
   });
 
-  it('moves with puts: attached, moved, detached', () => {
+  it('is attached, replaced and detached by puts', () => {
     const store = new Store();
     store.leaseGrant(leaseId(2n), 60);
     store.leaseGrant(leaseId(1n), 60);
@@ -432,7 +432,7 @@ describe('Lease', () => {
     store.checkInvariants();
   });
 
-  it('takes its keys along in one revision, in key order', () => {
+  it('deletes its keys in one revision and in key order when revoked', () => {
     const store = new Store();
     store.leaseGrant(leaseId(1n), 60);
     for (const key of ['c', 'a', 'b']) store.put({ key, value: emptyBytes, lease: leaseId(1n) });
@@ -449,7 +449,7 @@ describe('Lease', () => {
 });
 
 describe('hash', () => {
-  it('is that of the state, however it came about', () => {
+  it('depends only on the state', () => {
     const one = storeWith('a', 'b');
     const other = storeWith('a', 'b');
     expect(other.hash()).toEqual(one.hash());
@@ -463,7 +463,7 @@ describe('hash', () => {
     expect(one.hash(9)).toEqual(refusal('future-revision'));
   });
 
-  it('is the same for the newest revision whether kept or computed', () => {
+  it('is the same whether maintained incrementally or recomputed', () => {
     const store = storeWith('a', 'b');
     const kept = store.hash();
     store.put({ key: 'z', value: emptyBytes });

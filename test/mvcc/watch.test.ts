@@ -31,7 +31,7 @@ function put(store: Store, ...keys: string[]): void {
 }
 
 describe('a synced watcher', () => {
-  it('gets the next changes, each transaction whole, at once', () => {
+  it('receives each new transaction whole and synchronously', () => {
     const store = new Store();
     put(store, 'a');
     const diary = new Diary();
@@ -53,9 +53,9 @@ describe('a synced watcher', () => {
   it.each([
     ['one key', { key: 'b' }, ['+b']],
     ['an interval', { key: 'b', rangeEnd: 'd' }, ['+b', '+c']],
-    ['from a key on', { key: 'c', rangeEnd: '\0' }, ['+c', '+d']],
+    ['an unbounded range', { key: 'c', rangeEnd: '\0' }, ['+c', '+d']],
     ['a prefix', { key: 'b', rangeEnd: prefixEnd('b') }, ['+b']],
-    ['an empty key, which is the least key', { key: '', rangeEnd: '\0' }, ['+a', '+b', '+c', '+d']],
+    ['an empty key, which is the smallest key', { key: '', rangeEnd: '\0' }, ['+a', '+b', '+c', '+d']],
     ['an empty interval', { key: 'c', rangeEnd: 'b' }, []],
   ])('of %s sees only that', (_, range, changes) => {
     const store = new Store();
@@ -65,7 +65,7 @@ describe('a synced watcher', () => {
     expect(diary.lines.map((line) => line.split(' ')[1])).toEqual(changes);
   });
 
-  it('with a start in the future stays silent until then', () => {
+  it('with a future start revision receives nothing until then', () => {
     const store = new Store();
     const diary = new Diary();
     expect(store.watch({ ...everything, startRevision: 4 }, diary).synced).toBe(true);
@@ -73,7 +73,7 @@ describe('a synced watcher', () => {
     expect(diary.lines).toEqual(['4 +c', '5 +d']);
   });
 
-  it('hears nothing after it was cancelled, not even what another sink cancelled in the same delivery', () => {
+  it('receives nothing after it is cancelled, even by another sink in the same delivery', () => {
     const store = new Store();
     const second = new Diary();
     const first = new Diary();
@@ -112,7 +112,7 @@ describe('a synced watcher', () => {
     expect(() => put(store, 'c')).toThrow(AssertionError);
   });
 
-  it('leaves out what it filters', () => {
+  it('omits filtered events', () => {
     const store = new Store();
     const puts = new Diary();
     const deletes = new Diary();
@@ -143,8 +143,8 @@ describe('a synced watcher', () => {
   });
 });
 
-describe('a watcher from the past', () => {
-  it('catches up in windows, and then goes on', () => {
+describe('a watcher that starts in the past', () => {
+  it('catches up in windows, and then receives new events', () => {
     const store = new Store();
     put(store, 'a', 'b', 'c', 'd', 'e'); // Revisions 2 to 6.
     const diary = new Diary();
@@ -173,7 +173,7 @@ describe('a watcher from the past', () => {
     expect([filtered.lines, elsewhere.lines]).toEqual([[], []]);
   });
 
-  it('takes turns with the others: one far behind does not hold up one that is close', () => {
+  it('is served round-robin, so that one far behind does not delay one that is close', () => {
     const store = new Store();
     for (let i = 0; i < 100; i++) put(store, 'a');
     const far = store.watch({ key: 'a', startRevision: 2 }, new Diary());
@@ -196,7 +196,7 @@ describe('a watcher from the past', () => {
     expect(diary.all[0]?.prevKv).toBeUndefined();
   });
 
-  it('is told once when its next revision is compacted away, and only by syncWatchers', () => {
+  it('is notified once, by syncWatchers, when its next revision is compacted', () => {
     const store = new Store();
     put(store, 'a', 'b', 'c');
     const diary = new Diary();
@@ -212,7 +212,7 @@ describe('a watcher from the past', () => {
     expect(store.watcherCount).toBe(0);
   });
 
-  it('is not told of a compaction behind it', () => {
+  it('is unaffected by a compaction behind its position', () => {
     const store = new Store();
     put(store, 'a', 'b', 'c', 'd');
     const diary = new Diary();
@@ -225,7 +225,7 @@ describe('a watcher from the past', () => {
 });
 
 describe('watchers of a store that is replaced by a snapshot', () => {
-  it('go on where they were: no gap, no repetition', () => {
+  it('resume without gaps or duplicates', () => {
     const backend = new MemoryBackend();
     put(new Store(backend), 'a', 'b', 'c', 'd');
     const lagging = new Store();
@@ -240,7 +240,7 @@ describe('watchers of a store that is replaced by a snapshot', () => {
     expect(diary.lines).toEqual(['5 +c +d', '6 +e']);
   });
 
-  it('that were ahead stay silent until it is reached', () => {
+  it('that were ahead receive nothing until the store reaches them', () => {
     const ahead = new Store();
     put(ahead, 'a', 'b', 'c');
     const diary = new Diary();

@@ -4,7 +4,7 @@ import { World } from '../../sim/core/world.ts';
 import { makeDurableDirectory } from '../../src/wal/durable-directory.ts';
 import { engine } from '../sim/engine.ts';
 
-it('makes the names of all folders on the way survive a power loss', async () => {
+it('makes every directory on the path survive a power loss', async () => {
   const world = new World({ seed: 1, engine, disk: { keptProbability: 0 } });
   const host = world.addHost('server');
   let found: boolean | undefined;
@@ -21,7 +21,7 @@ it('makes the names of all folders on the way survive a power loss', async () =>
   expect(found).toBe(true);
 });
 
-it('makes durable also what an attempt that was killed has left', async () => {
+it('also makes durable the directories left by a killed attempt', async () => {
   for (let micros = 0; micros < 4000; micros += 50) {
     const world = new World({ seed: micros, engine, disk: { keptProbability: 0 } });
     const host = world.addHost('server');

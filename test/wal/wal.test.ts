@@ -52,7 +52,7 @@ async function filled(count: number): Promise<{ disk: MemoryDisk; wal: Wal }> {
 }
 
 describe('a log', () => {
-  it('gives back one sync of more records than a function takes arguments', async () => {
+  it('recovers a sync that has more records than a call can take arguments', async () => {
     const disk = new MemoryDisk();
     const wal = await Wal.create(disk, directory, { metadata });
     wal.append(Array.from({ length: 200_000 }, (_, i) => entry(i + 1, '')));
@@ -61,7 +61,7 @@ describe('a log', () => {
     expect((await Wal.open(disk, directory)).records).toHaveLength(200_000);
   });
 
-  it('makes durable what it gives back of a process that died before its sync', async () => {
+  it('makes durable the unsynced records that it recovers from a crashed process', async () => {
     const { disk, wal } = await filled(2);
     wal.append([entry(3)]);
     disk.failAfter(1);
@@ -77,7 +77,7 @@ describe('a log', () => {
     expect(texts(afterPowerLoss.records)).toEqual(['entry 1', 'entry 2', 'entry 3']);
   });
 
-  it('makes durable the name of a segment that was just begun', async () => {
+  it('makes durable the name of a segment that was just started', async () => {
     const { disk, wal } = await filled(0);
     let last = 0;
     const segments = async (): Promise<string[]> =>
@@ -107,7 +107,7 @@ describe('a log', () => {
     }
   });
 
-  it('makes the next segment ahead, and begins it without a stop to fill it', async () => {
+  it('preallocates the next segment, and switches to it without pausing to fill it', async () => {
     const { disk, wal } = await filled(1);
     let last = 1;
     const spare = `${directory}/0000000000000002.wal.tmp`;
@@ -130,7 +130,7 @@ describe('a log', () => {
     expect(records.map(({ index }) => index)).toEqual(Array.from({ length: last }, (_, i) => i + 1));
   });
 
-  it('goes on when the disk refused the segment ahead, and leaves none behind', async () => {
+  it('continues if preallocation fails, and leaves no temporary file', async () => {
     for (let failing = 0; failing < 3; failing++) {
       const { disk, wal } = await filled(1);
       const spare = `${directory}/0000000000000002.wal.tmp`;
@@ -157,7 +157,7 @@ describe('a log', () => {
     expect(Object.keys(records[0]!)).not.toContain('head');
   });
 
-  it('gives back what was synced, with its metadata', async () => {
+  it('recovers synced records and the metadata', async () => {
     const { disk, wal } = await filled(0);
     const records = [
       { type: 7, index: 2 ** 53 - 1, payload: new Uint8Array(0) },
@@ -173,7 +173,7 @@ describe('a log', () => {
     expect(opened.cutBytes).toBe(0);
   });
 
-  it('goes on where it ended, over many lives and segments', async () => {
+  it('continues where it ended, across many restarts and segments', async () => {
     const disk = new MemoryDisk();
     await (await Wal.create(disk, directory, { metadata, ...small })).close();
     for (let life = 0; life < 12; life++) {
@@ -190,7 +190,7 @@ describe('a log', () => {
     expect((await disk.list(directory)).length).toBeGreaterThan(2);
   });
 
-  it('is made once and opened only when it is there', async () => {
+  it('can be created only once, and opened only if it exists', async () => {
     const disk = new MemoryDisk();
     expect(await codeOf(Wal.open(disk, directory))).toBe('missing');
     expect(await Wal.exists(disk, directory)).toBe(false);
@@ -199,7 +199,7 @@ describe('a log', () => {
     expect(await codeOf(Wal.create(disk, directory, { metadata }))).toBe('exists');
   });
 
-  it('shares one fsync among all who ask in a turn, and one more among all who ask while it runs', async () => {
+  it('shares one fsync among concurrent callers, and a second among those that arrive during it', async () => {
     const disk = new MemoryDisk();
     const wal = await Wal.create(disk, directory, { metadata });
     const before = disk.syncs;
@@ -234,7 +234,7 @@ describe('a log', () => {
     await first;
   });
 
-  it('refuses what is not a record', async () => {
+  it('rejects invalid records, and appends after closing', async () => {
     const { wal } = await filled(0);
     expect(() => wal.append([{ type: 0x10000, index: 1, payload: metadata }])).toThrow(AssertionError);
     expect(() => wal.append([{ type: 1, index: -1, payload: metadata }])).toThrow(AssertionError);
@@ -272,7 +272,7 @@ describe('release', () => {
     expect(await disk.list(directory)).toEqual(before.slice(1));
   });
 
-  it('leaves no gap when power is lost on the way', async () => {
+  it('leaves no gap after a power loss during the release', async () => {
     for (let survivors = 0; survivors < 256; survivors++) {
       const { disk, wal } = await filled(60);
       disk.failAfter(survivors % 9);
@@ -302,7 +302,7 @@ describe('release', () => {
     expect(texts(opened.records)[0]).toBe('term 1');
   });
 
-  it('never begins a segment with state whose own sync is not written', async () => {
+  it('never starts a segment with state from a sync that is not yet written', async () => {
     const disk = new MemoryDisk();
     const options = { segmentBytes: 100, headerType: 2 };
     const wal = await Wal.create(disk, directory, { metadata, ...options });
@@ -321,7 +321,7 @@ describe('release', () => {
     expect(await disk.list(directory)).toHaveLength(2);
   });
 
-  it('can be asked for again when the disk failed', async () => {
+  it('can be retried after a disk failure', async () => {
     const { disk, wal } = await filled(20);
     const before = (await disk.list(directory)).length;
     disk.failAfter(1);
@@ -334,7 +334,7 @@ describe('release', () => {
 });
 
 describe('a failing disk', () => {
-  it('breaks the log for ever', async () => {
+  it('breaks the log permanently', async () => {
     const { disk, wal } = await filled(3);
     disk.failAfter(1);
     wal.append([entry(4)]);
@@ -354,7 +354,7 @@ describe('a failing disk', () => {
 });
 
 describe('damage', () => {
-  it('cuts a torn end, and appends behind it', async () => {
+  it('at the tail is truncated, and the log appends after it', async () => {
     const { disk, wal } = await filled(2);
     await wal.close();
     const [name] = await disk.list(directory);
@@ -371,7 +371,7 @@ describe('damage', () => {
     expect(texts((await Wal.open(disk, directory)).records)).toEqual(['entry 1', 'again']);
   });
 
-  it('says which file and byte are damaged and what to do', async () => {
+  it('is reported with the file, the offset and the remedy', async () => {
     const { disk } = await filled(3);
     const [name] = await disk.list(directory);
     const path = `${directory}/${name}`;
@@ -387,7 +387,7 @@ describe('damage', () => {
     await expect(Wal.open(disk, directory)).rejects.toThrow(/at byte \d+: .*replace this member/);
   });
 
-  it('is found when a segment is missing, or cut short at a frame', async () => {
+  it('is detected if a segment is missing or truncated at a frame boundary', async () => {
     const { disk, wal } = await filled(40);
     await wal.close();
     const names = await disk.list(directory);
@@ -401,7 +401,7 @@ describe('damage', () => {
     expect(await codeOf(Wal.open(disk, directory))).toBe('damaged');
   });
 
-  it('is found when a record of another history stands among ours', async () => {
+  it('is detected if a frame comes from another history', async () => {
     const { disk } = await filled(3);
     const other = new MemoryDisk();
     const wal = await Wal.create(other, directory, { metadata, ...small });
@@ -420,7 +420,7 @@ describe('damage', () => {
     await expect(Wal.open(disk, directory)).rejects.toThrow('does not follow the one before it');
   });
 
-  it('of any one bit is refused, or costs at most the newest sync', async () => {
+  it('to any single bit is rejected, or loses at most the newest sync', async () => {
     const { disk, wal } = await filled(14);
     await wal.close();
     const names = await disk.list(directory);
@@ -465,7 +465,7 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
 );
 
 describe('a crash at any point', () => {
-  it('keeps all that was synced, and at most a prefix of the rest', async () => {
+  it('retains everything that was synced, and at most a prefix of the rest', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.record({ steps, crashAfter: fc.nat(80) }), { minLength: 1, maxLength: 3 }),
