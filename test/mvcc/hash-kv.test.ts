@@ -9,7 +9,7 @@ import { EtcdProcess } from '../e2e/etcd-process.ts';
 import { requires } from '../requirements.ts';
 
 /** Sends the same commands to a real etcd, through its JSON gateway, and to a store. */
-class Both {
+class EtcdAndStore {
   readonly etcd: EtcdProcess;
   readonly store = new Store(new MemoryBackend());
   /**
@@ -24,7 +24,7 @@ class Both {
     this.etcd = etcd;
   }
 
-  async ask(path: string, body: unknown): Promise<Record<string, unknown>> {
+  async post(path: string, body: unknown): Promise<Record<string, unknown>> {
     const response = await fetch(`${this.etcd.clientUrl}/v3/${path}`, {
       method: 'POST',
       body: JSON.stringify(body),
@@ -33,18 +33,18 @@ class Both {
   }
 
   async put(key: string, value: string, lease = 0n): Promise<void> {
-    await this.ask('kv/put', { key: btoa(key), value: btoa(value), lease: String(lease) });
+    await this.post('kv/put', { key: btoa(key), value: btoa(value), lease: String(lease) });
     must(this.store.put({ key, value: bytesOf(value), lease: lease as LeaseId }).ok || undefined);
   }
 
   async delete(key: string, rangeEnd: string): Promise<void> {
-    await this.ask('kv/deleterange', { key: btoa(key), range_end: btoa(rangeEnd) });
+    await this.post('kv/deleterange', { key: btoa(key), range_end: btoa(rangeEnd) });
     this.store.deleteRange({ key, rangeEnd });
   }
 
   /** Puts all of `keys` and deletes all of `deleted`, in one revision. */
   async txn(keys: readonly string[], deleted: readonly string[], value: string): Promise<void> {
-    await this.ask('kv/txn', {
+    await this.post('kv/txn', {
       success: [
         ...keys.map((key) => ({ request_put: { key: btoa(key), value: btoa(value) } })),
         ...deleted.map((key) => ({ request_delete_range: { key: btoa(key) } })),
@@ -58,7 +58,7 @@ class Both {
   }
 
   async compact(at: number): Promise<void> {
-    await this.ask('kv/compaction', { revision: String(at), physical: true });
+    await this.post('kv/compaction', { revision: String(at), physical: true });
     if (this.store.compact(at).ok) this.compactions.push(at);
     this.store.scrub(3);
     if (at % 3 > 0) while (this.store.scrub(3));
@@ -69,10 +69,10 @@ class Both {
     // Skips revisions that only one side has a hash for, because the store does not finish scrubbing every
     // compaction.
     if ((known !== undefined) !== this.compactions.slice(-10).includes(revision)) return;
-    const theirs = await this.ask('maintenance/hashkv', { revision: String(revision) });
+    const fromEtcd = await this.post('maintenance/hashkv', { revision: String(revision) });
     const wanted = {
-      hash: Number(theirs['hash'] ?? 0),
-      compact: Number(theirs['compact_revision'] ?? 0),
+      hash: Number(fromEtcd['hash'] ?? 0),
+      compact: Number(fromEtcd['compact_revision'] ?? 0),
       revision: revision === 0 && known === undefined ? this.store.revision : revision,
     };
     if (known !== undefined) {
@@ -80,10 +80,10 @@ class Both {
       expect({ hash: known.hash, compact: known.compactRevision, revision: known.revision }).toEqual(wanted);
       return;
     }
-    const begun = this.store.hashKv(revision);
-    expect(Number(theirs['code'] ?? 0)).toBe(begun.ok ? 0 : 11);
-    if (!begun.ok) return;
-    const run = begun.value;
+    const started = this.store.hashKv(revision);
+    expect(Number(fromEtcd['code'] ?? 0)).toBe(started.ok ? 0 : 11);
+    if (!started.ok) return;
+    const run = started.value;
     while (run.step(2));
     const ours = { hash: run.hash, compact: run.compactRevision, revision: run.revision };
     run.close();
@@ -113,39 +113,39 @@ describe('HashKV of a real etcd', requires('etcd'), () => {
   afterAll(() => etcd.close());
 
   it('equals the store’s at every revision of a random history', async () => {
-    const both = new Both(etcd);
+    const pair = new EtcdAndStore(etcd);
     for (const id of [1n, -3n]) {
-      await both.ask('lease/grant', { TTL: '1000', ID: String(id) });
-      both.store.leaseGrant(id as LeaseId, 1000);
+      await pair.post('lease/grant', { TTL: '1000', ID: String(id) });
+      pair.store.leaseGrant(id as LeaseId, 1000);
     }
-    await both.compareAll();
+    await pair.compareAll();
 
     const key = fc.constantFrom('a', 'b', 'c\0', '\xff');
     const value = fc.constantFrom('', 'x', 'y'.repeat(200));
     const keys = fc.uniqueArray(key, { maxLength: 3 });
     const step: fc.Arbitrary<() => Promise<void>> = fc.oneof(
-      fc.tuple(key, value, fc.constantFrom(0n, 0n, 1n, -3n)).map((args) => () => both.put(...args)),
-      fc.tuple(key, fc.constantFrom('', 'c', '\0')).map((args) => () => both.delete(...args)),
-      fc.constant(() => both.delete('\0', '\0')),
+      fc.tuple(key, value, fc.constantFrom(0n, 0n, 1n, -3n)).map((args) => () => pair.put(...args)),
+      fc.tuple(key, fc.constantFrom('', 'c', '\0')).map((args) => () => pair.delete(...args)),
+      fc.constant(() => pair.delete('\0', '\0')),
       fc.tuple(keys, keys, value).map(
         ([put, gone, text]) =>
           () =>
-            both.txn(
+            pair.txn(
               put,
               gone.filter((one) => !put.includes(one)),
               text,
             ),
       ),
-      fc.nat(4).map((back) => () => both.compact(both.store.revision - back)),
+      fc.nat(4).map((back) => () => pair.compact(pair.store.revision - back)),
     );
     // Uses one long history, because there is only one etcd process.
     const steps = fc.sample(step, { numRuns: 300, seed: 20 });
     for (const [i, take] of steps.entries()) {
       await take();
-      await both.compare(0);
-      if (i % 10 === 0) await both.compareAll();
+      await pair.compare(0);
+      if (i % 10 === 0) await pair.compareAll();
     }
-    await both.compareAll();
-    expect(both.known).toBeGreaterThan(30);
+    await pair.compareAll();
+    expect(pair.known).toBeGreaterThan(30);
   }, 60_000);
 });

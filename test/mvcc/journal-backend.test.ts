@@ -103,16 +103,16 @@ describe('a journal', () => {
     ));
 
   it('survives crashes of a simulated host at any time, deterministically for a seed', async () => {
-    const play = async (seed: number): Promise<{ lives: number[]; flushed: number[] }> => {
+    const simulate = async (seed: number): Promise<{ lives: number[]; flushed: number[] }> => {
       const world = new World({ seed, engine });
       const host = world.addHost('a');
-      const lives: number[] = [];
+      const startSteps: number[] = [];
       const flushed: number[] = [];
       host.boot(async (platform) => {
         const backend = await new JournalBackends(platform, { checkpointBytes: 3000 }).open('/member/db');
         const applied = backend.value('applied');
         let step = applied === undefined ? 0 : Number(decodeUtf8(applied));
-        lives.push(step);
+        startSteps.push(step);
         flushed.push(step);
         for (;;) {
           await platform.clock.sleep(7);
@@ -120,24 +120,24 @@ describe('a journal', () => {
           if (step % 5 !== 0) continue;
           const before = step;
           await backend.flush();
-          flushed[lives.length - 1] = before;
+          flushed[startSteps.length - 1] = before;
         }
       });
-      for (let life = 0; life < 12; life++) {
-        await world.run({ forMillis: 150 + ((seed * 31 + life * 97) % 400) });
+      for (let incarnation = 0; incarnation < 12; incarnation++) {
+        await world.run({ forMillis: 150 + ((seed * 31 + incarnation * 97) % 400) });
         host.crash();
         host.restart();
       }
       await world.run({ forMillis: 50 });
-      return { lives, flushed };
+      return { lives: startSteps, flushed };
     };
     for (let seed = 1; seed <= 5; seed++) {
-      const { lives, flushed } = await play(seed);
-      expect(lives.length).toBeGreaterThan(8);
-      for (const [life, step] of lives.slice(1).entries())
-        expect(step).toBeGreaterThanOrEqual(flushed[life]!);
-      expect(lives.at(-1)).toBeGreaterThan(50);
-      expect(await play(seed)).toEqual({ lives, flushed });
+      const { lives: startSteps, flushed } = await simulate(seed);
+      expect(startSteps.length).toBeGreaterThan(8);
+      for (const [incarnation, step] of startSteps.slice(1).entries())
+        expect(step).toBeGreaterThanOrEqual(flushed[incarnation]!);
+      expect(startSteps.at(-1)).toBeGreaterThan(50);
+      expect(await simulate(seed)).toEqual({ lives: startSteps, flushed });
     }
   });
 

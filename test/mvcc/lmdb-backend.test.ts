@@ -63,7 +63,7 @@ for (;;) {
 }
 `;
 
-interface Fact {
+interface Report {
   readonly started?: number;
   readonly flushed?: number;
   readonly failed?: string;
@@ -77,25 +77,25 @@ interface Fact {
 async function run(
   directory: string,
   prefix: string,
-  end: (fact: Fact, kill: () => void) => void,
-): Promise<readonly Fact[]> {
+  end: (report: Report, kill: () => void) => void,
+): Promise<readonly Report[]> {
   const script = `${prefix} exec "$0" --input-type=module -e "$1" "$2"`;
   const child = spawn('/bin/sh', ['-c', script, process.execPath, program, directory]);
-  const facts: Fact[] = [];
+  const reports: Report[] = [];
   let errors = '';
   child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()));
   createInterface({ input: child.stdout }).on('line', (line) => {
     if (!line.endsWith('}')) return;
-    const fact = JSON.parse(line) as Fact;
-    facts.push(fact);
-    end(fact, () => child.kill('SIGKILL'));
+    const report = JSON.parse(line) as Report;
+    reports.push(report);
+    end(report, () => child.kill('SIGKILL'));
   });
   const giveUp = setTimeout(() => child.kill('SIGKILL'), 10_000);
   await new Promise((resolve) => void child.once('close', resolve));
   clearTimeout(giveUp);
   // LMDB itself prints failed writes, so stderr is checked only without the file size limit.
   if (prefix === '') expect(errors).toBe('');
-  return facts;
+  return reports;
 }
 
 describe('LMDB on a real disk', () => {
@@ -122,15 +122,15 @@ describe('LMDB on a real disk', () => {
 
   it('recovers to some commit after a kill at any time, never older than the last flush (B2 in backend.ts)', async () => {
     expect(existsSync(build), 'run `npm run build` first').toBe(true);
-    for (let life = 0; life < 8; life++) {
-      let isDoomed = false;
-      const facts = await run(`${directory}/db`, '', (fact, kill) => {
+    for (let attempt = 0; attempt < 8; attempt++) {
+      let killScheduled = false;
+      const reports = await run(`${directory}/db`, '', (report, kill) => {
         // Waits for the first flush, so that there is something to lose however slow the machine is.
-        if (fact.flushed === undefined || isDoomed) return;
-        isDoomed = true;
-        setTimeout(kill, (life * 53) % 150);
+        if (report.flushed === undefined || killScheduled) return;
+        killScheduled = true;
+        setTimeout(kill, (attempt * 53) % 150);
       });
-      const flushed = facts.findLast((fact) => fact.flushed !== undefined)?.flushed ?? 0;
+      const flushed = reports.findLast((report) => report.flushed !== undefined)?.flushed ?? 0;
       expect(await check()).toBeGreaterThanOrEqual(flushed);
     }
     expect(await check()).toBeGreaterThan(100);
@@ -139,14 +139,14 @@ describe('LMDB on a real disk', () => {
   it('reports a full disk, and retains what it had flushed', async () => {
     expect(existsSync(build), 'run `npm run build` first').toBe(true);
     // The limit is in 512-byte blocks: writes beyond 80 KiB fail with EFBIG.
-    const facts = await run(`${directory}/db`, "trap '' XFSZ; ulimit -f 160;", (fact, kill) => {
-      if ((fact.flushed ?? 0) > 100_000) kill();
+    const reports = await run(`${directory}/db`, "trap '' XFSZ; ulimit -f 160;", (report, kill) => {
+      if ((report.flushed ?? 0) > 100_000) kill();
     });
-    expect(facts.some(({ failed }) => failed?.includes(`cannot write the database ${directory}/db`))).toBe(
+    expect(reports.some(({ failed }) => failed?.includes(`cannot write the database ${directory}/db`))).toBe(
       true,
     );
-    expect(facts.at(-1)?.refused).toContain('mend the disk and restart this member');
-    const flushed = facts.findLast((fact) => fact.flushed !== undefined)?.flushed ?? 0;
+    expect(reports.at(-1)?.refused).toContain('mend the disk and restart this member');
+    const flushed = reports.findLast((report) => report.flushed !== undefined)?.flushed ?? 0;
     expect(await check()).toBeGreaterThanOrEqual(flushed);
   });
 

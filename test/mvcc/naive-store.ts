@@ -19,11 +19,11 @@ import type {
 } from '../../src/mvcc/types.ts';
 import { noLease } from '../../src/mvcc/types.ts';
 
-type Answer<T> =
+type Outcome<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: { code: MvccErrorCode } };
 
-const refuse = (code: MvccErrorCode) => ({ ok: false, error: { code } }) as const;
+const reject = (code: MvccErrorCode) => ({ ok: false, error: { code } }) as const;
 const accept = <T>(value: T) => ({ ok: true, value }) as const;
 
 export function inRange(key: string, range: KeyRange): boolean {
@@ -50,50 +50,50 @@ export class NaiveStore {
     return this.states.length - 1;
   }
 
-  range(request: RangeRequest): Answer<RangeResponse> {
-    if (request.key === '') return refuse('key-not-provided');
+  range(request: RangeRequest): Outcome<RangeResponse> {
+    if (request.key === '') return reject('key-not-provided');
     const code = this.#revisionProblem(request);
-    if (code !== undefined) return refuse(code);
+    if (code !== undefined) return reject(code);
     return accept(this.#read(request, this.states[this.revision]!));
   }
 
-  put(request: PutRequest): Answer<ResponseOp> {
+  put(request: PutRequest): Outcome<ResponseOp> {
     const txn: TxnRequest = { compare: [], success: [{ type: 'put', request }], failure: [] };
     // A lone put checks its lease first. In a transaction, the key is checked first.
     if (this.#staticProblem(txn) === undefined && this.#leaseMissing(request))
-      return refuse('lease-not-found');
-    const answer = this.txn(txn);
-    return answer.ok ? accept(answer.value.responses[0]!) : answer;
+      return reject('lease-not-found');
+    const outcome = this.txn(txn);
+    return outcome.ok ? accept(outcome.value.responses[0]!) : outcome;
   }
 
-  deleteRange(request: DeleteRangeRequest): Answer<ResponseOp> {
-    const answer = this.txn({ compare: [], success: [{ type: 'delete-range', request }], failure: [] });
-    return answer.ok ? accept(answer.value.responses[0]!) : answer;
+  deleteRange(request: DeleteRangeRequest): Outcome<ResponseOp> {
+    const outcome = this.txn({ compare: [], success: [{ type: 'delete-range', request }], failure: [] });
+    return outcome.ok ? accept(outcome.value.responses[0]!) : outcome;
   }
 
-  txn(request: TxnRequest): Answer<TxnResponse> {
+  txn(request: TxnRequest): Outcome<TxnResponse> {
     const code =
       this.#staticProblem(request) ??
       (this.#overlaps(request.success) || this.#overlaps(request.failure) ? 'duplicate-key' : undefined) ??
       this.#stateProblem(request);
-    if (code !== undefined) return refuse(code);
+    if (code !== undefined) return reject(code);
     const before = this.states[this.revision]!;
     const working = { kvs: before, events: [] as Event[] };
-    const response = this.#play(request, before, working);
+    const response = this.#execute(request, before, working);
     this.#end(working);
     return accept(response);
   }
 
-  compact(at: number): Answer<undefined> {
-    if (at > this.revision) return refuse('future-revision');
-    if (at <= this.compacted) return refuse('compacted');
+  compact(at: number): Outcome<undefined> {
+    if (at > this.revision) return reject('future-revision');
+    if (at <= this.compacted) return reject('compacted');
     this.compacted = at;
     return accept(undefined);
   }
 
-  leaseGrant(id: LeaseId, ttlSeconds: number): Answer<Lease> {
-    if (ttlSeconds > 9_000_000_000) return refuse('lease-ttl-too-large');
-    if (this.leases.has(id)) return refuse('lease-exists');
+  leaseGrant(id: LeaseId, ttlSeconds: number): Outcome<Lease> {
+    if (ttlSeconds > 9_000_000_000) return reject('lease-ttl-too-large');
+    if (this.leases.has(id)) return reject('lease-exists');
     this.leases.set(id, { id, ttlSeconds, remainingTtlSeconds: 0 });
     return accept({ id, ttlSeconds, remainingTtlSeconds: 0 });
   }
@@ -103,8 +103,8 @@ export class NaiveStore {
     if (lease !== undefined) this.leases.set(id, { ...lease, remainingTtlSeconds });
   }
 
-  leaseRevoke(id: LeaseId): Answer<undefined> {
-    if (!this.leases.delete(id)) return refuse('lease-not-found');
+  leaseRevoke(id: LeaseId): Outcome<undefined> {
+    if (!this.leases.delete(id)) return reject('lease-not-found');
     const working = { kvs: this.states[this.revision]!, events: [] as Event[] };
     for (const kv of working.kvs.filter((candidate) => candidate.lease === id)) this.#drop(kv, working);
     this.#end(working);
@@ -128,12 +128,12 @@ export class NaiveStore {
    * that are current at `at`. If no key exists at `at`, it uses those that are current at the compaction.
    */
   hashed(at: number): NaiveRevision[] {
-    const inForce = this.states[at]!.length > 0 ? this.states[at]! : (this.states[this.compacted] ?? []);
+    const current = this.states[at]!.length > 0 ? this.states[at]! : (this.states[this.compacted] ?? []);
     return this.#history(at).filter(
       ({ main, event }) =>
         main > this.compacted ||
         (event.type === 'put' &&
-          inForce.some(({ key, modRevision }) => key === event.kv.key && modRevision === main)),
+          current.some(({ key, modRevision }) => key === event.kv.key && modRevision === main)),
     );
   }
 
@@ -142,7 +142,7 @@ export class NaiveStore {
    * finished.
    */
   hashedByCompaction(at: number, previous: number): NaiveRevision[] {
-    const kept = this.#left(at);
+    const kept = this.#retainedBy(at);
     return this.#history(at).filter(
       (one) => one.main > previous || kept.some(({ main, sub }) => main === one.main && sub === one.sub),
     );
@@ -151,7 +151,7 @@ export class NaiveStore {
   /**
    * Returns what a compaction at `at` retains: each key's last change, unless that is a delete before `at`.
    */
-  #left(at: number): NaiveRevision[] {
+  #retainedBy(at: number): NaiveRevision[] {
     const history = this.#history(at);
     return history.filter(
       ({ main, event }, i) =>
@@ -203,7 +203,7 @@ export class NaiveStore {
         const { key } = put.op.request;
         // Finds where their paths diverge: at two operations of one list, or at the two branches of a
         // transaction.
-        const fork = put.way.findIndex((at, i) => at !== other.way[i]);
+        const fork = put.path.findIndex((at, i) => at !== other.path[i]);
         if (fork % 2 === 1) return false;
         if (other.op.type === 'put') return other.op.request.key === key;
         if (other.op.type !== 'delete-range') return false;
@@ -211,8 +211,8 @@ export class NaiveStore {
         // Here etcd treats '\0' as the smallest key instead of as unbounded.
         if (rangeEnd ? key < from || key >= rangeEnd : key !== from) return false;
         // If both are nested, etcd overlooks a delete by a later sibling.
-        const nested = put.way.length > fork + 1 && other.way.length > fork + 1;
-        return !nested || other.way[fork]! < put.way[fork]!;
+        const nested = put.path.length > fork + 1 && other.path.length > fork + 1;
+        return !nested || other.path[fork]! < put.path[fork]!;
       }),
     );
   }
@@ -221,13 +221,13 @@ export class NaiveStore {
    * Returns all operations except transactions. Each path alternates between a list position and a branch (0
    * or 1).
    */
-  #writes(ops: readonly RequestOp[], way: readonly number[]): { op: RequestOp; way: readonly number[] }[] {
+  #writes(ops: readonly RequestOp[], path: readonly number[]): { op: RequestOp; path: readonly number[] }[] {
     return ops.flatMap((op, i) =>
       op.type === 'txn'
         ? [op.request.success, op.request.failure].flatMap((branch, b) =>
-            this.#writes(branch, [...way, i, b]),
+            this.#writes(branch, [...path, i, b]),
           )
-        : [{ op, way: [...way, i] }],
+        : [{ op, path: [...path, i] }],
     );
   }
 
@@ -292,14 +292,14 @@ export class NaiveStore {
     ];
   }
 
-  #play(
+  #execute(
     txn: TxnRequest,
     before: readonly KeyValue[],
     working: { kvs: KeyValue[]; events: Event[] },
   ): TxnResponse {
     const succeeded = this.#holds(txn, before);
     const responses = (succeeded ? txn.success : txn.failure).map((op): ResponseOp => {
-      if (op.type === 'txn') return { type: 'txn', response: this.#play(op.request, before, working) };
+      if (op.type === 'txn') return { type: 'txn', response: this.#execute(op.request, before, working) };
       if (op.type === 'range') return { type: 'range', response: this.#read(op.request, working.kvs) };
       if (op.type === 'delete-range') {
         const gone = working.kvs.filter((kv) => inRange(kv.key, op.request));

@@ -30,17 +30,17 @@ function expectBytes(runs: readonly Uint8Array[], expected: Uint8Array): void {
 }
 
 function runsOf(store: Store, request: object): RangeRuns {
-  const answer = store.rangeRuns({ ...everything, ...request });
-  if (!answer.ok) throw new Error(answer.error.code);
-  return answer.value;
+  const result = store.rangeRuns({ ...everything, ...request });
+  if (!result.ok) throw new Error(result.error.code);
+  return result.value;
 }
 
 /** Returns the expected encoding, built record by record with ProtoWriter. */
 function expectedOf(store: Store, request: object): Uint8Array {
-  const answer = store.range({ ...everything, ...request });
-  if (!answer.ok) throw new Error(answer.error.code);
+  const result = store.range({ ...everything, ...request });
+  if (!result.ok) throw new Error(result.error.code);
   const writer = new ProtoWriter();
-  for (const { key } of answer.value.kvs) {
+  for (const { key } of result.value.kvs) {
     const single = store.rangeRecords({ key });
     if (!single.ok) throw new Error(single.error.code);
     writer.elementBytes(2, must(single.value.records[0]));

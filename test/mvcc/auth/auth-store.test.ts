@@ -13,7 +13,7 @@ const { read, write, readWrite } = permissionTypes;
 const noLeases: LeaseKeys = { leaseKeys: () => undefined };
 
 /** An auth store on a backend, with helpers for the tests. */
-class World {
+class Fixture {
   readonly backend = new MemoryBackend();
   store = new AuthStore(this.backend);
   #index = 0;
@@ -52,7 +52,7 @@ function grant(name: string, type: number, key: Key, rangeEnd: Key = ''): AuthRe
 
 describe('users, roles and enabling auth, as in etcd 3.5', () => {
   test('enabling requires the user root with the role root, and does not change the revision', () => {
-    const world = new World();
+    const world = new Fixture();
     expect(world.store.revision).toBe(1);
     expect(world.apply({ type: 'enable' })).toBe('root-user-not-found');
     world.all(addUser('root'));
@@ -70,22 +70,22 @@ describe('users, roles and enabling auth, as in etcd 3.5', () => {
   });
 
   test('root cannot be removed while auth is enabled', () => {
-    const world = new World();
+    const world = new Fixture();
     world.enable();
     world.all({ type: 'role-add', name: 'root' });
-    const takeAway: readonly AuthRequest[] = [
+    const removals: readonly AuthRequest[] = [
       { type: 'user-delete', name: 'root' },
       { type: 'role-delete', name: 'root' },
       { type: 'user-revoke-role', name: 'root', role: 'root' },
     ];
-    for (const request of takeAway) expect(world.apply(request)).toBe('auth-management-invalid');
-    world.all({ type: 'disable' }, ...takeAway.toReversed());
+    for (const request of removals) expect(world.apply(request)).toBe('auth-management-invalid');
+    world.all({ type: 'disable' }, ...removals.toReversed());
   });
 
   test('each invalid request is rejected without a change', () => {
-    const world = new World();
+    const world = new Fixture();
     world.all(addUser('a'), { type: 'role-add', name: 'r' });
-    const refusals: readonly (readonly [AuthRequest, string])[] = [
+    const rejections: readonly (readonly [AuthRequest, string])[] = [
       [addUser(''), 'user-name-empty'],
       [addUser('a'), 'user-exists'],
       [{ type: 'user-delete', name: 'x' }, 'user-not-found'],
@@ -107,13 +107,13 @@ describe('users, roles and enabling auth, as in etcd 3.5', () => {
       [{ type: 'authenticate', name: 'a', tokenPrefix: 'p' }, 'auth-not-enabled'],
     ];
     const before = world.store.revision;
-    for (const [request, refusal] of refusals)
-      expect([request, world.apply(request)]).toEqual([request, refusal]);
+    for (const [request, code] of rejections)
+      expect([request, world.apply(request)]).toEqual([request, code]);
     expect(world.store.revision, 'A1').toBe(before);
   });
 
   test('a deleted role is removed from its users, and roles are in byte order', () => {
-    const world = new World();
+    const world = new Fixture();
     for (const name of ['\u{1f600}', 'b', '\uff5e', 'a']) {
       world.all({ type: 'role-add', name }, ...(name === 'b' ? [addUser('u')] : []));
     }
@@ -131,7 +131,7 @@ describe('users, roles and enabling auth, as in etcd 3.5', () => {
   });
 
   test('permissions are ordered by key, and a repeated grant replaces only the first entry for its key', () => {
-    const world = new World();
+    const world = new Fixture();
     world.all({ type: 'role-add', name: 'r' });
     world.all(grant('r', read, 'b', '\0'), grant('r', write, 'b', 'c'), grant('r', 7, 'a'));
     world.all(grant('r', readWrite, 'b', '\0'), grant('r', read, 'b', 'c'));
@@ -146,7 +146,7 @@ describe('users, roles and enabling auth, as in etcd 3.5', () => {
   });
 
   test('a user without a password cannot be given one, and cannot authenticate', () => {
-    const world = new World();
+    const world = new Fixture();
     world.enable();
     world.all(addUser('cn', true), { type: 'user-change-password', name: 'cn', passwordHash: 'x' });
     expect(world.store.user('cn')).toEqual({ name: 'cn', passwordHash: '', noPassword: true, roles: [] });
@@ -154,7 +154,7 @@ describe('users, roles and enabling auth, as in etcd 3.5', () => {
   });
 
   test('tokens carry their log index, and are invalidated by a password change, user deletion and disabling auth', () => {
-    const world = new World();
+    const world = new Fixture();
     const seen: string[] = [];
     world.store.observer = {
       assigned: (token, username) => seen.push(`${username} ${token}`),
@@ -172,8 +172,8 @@ describe('users, roles and enabling auth, as in etcd 3.5', () => {
 
 describe('authorization', () => {
   /** User u may read [b, d), write e, and read and write x. */
-  function world(): World {
-    const world = new World();
+  function world(): Fixture {
+    const world = new Fixture();
     world.enable();
     world.all(addUser('u'), { type: 'role-add', name: 'r' }, addUser('nobody'));
     world.all({ type: 'user-grant-role', name: 'u', role: 'r' });
@@ -290,7 +290,7 @@ describe('authorization', () => {
   });
 
   test('everything is allowed while auth is disabled', () => {
-    const { store } = new World();
+    const { store } = new Fixture();
     const put = { type: 'put', request: { key: 'a', value } } as const;
     expect(store.checkRequest(put, undefined, noLeases)).toBeUndefined();
     expect(store.checkAdmin(undefined)).toBeUndefined();
@@ -338,7 +338,7 @@ describe('permissions compared with a naive model, for every form of range (A5 i
         fc.array(aRange, { minLength: 1, maxLength: 8 }),
         fc.boolean(),
         (roles, ranges, reopen) => {
-          const world = new World();
+          const world = new Fixture();
           world.enable();
           world.all(addUser('u'));
           for (const [i, permissions] of roles.entries()) {
@@ -381,7 +381,7 @@ describe('permissions compared with a naive model, for every form of range (A5 i
   });
 
   test('adjacent permissions are merged', () => {
-    const world = new World();
+    const world = new Fixture();
     world.enable();
     world.all(addUser('u'), { type: 'role-add', name: 'r' }, { type: 'role-add', name: 's' });
     world.all(
@@ -397,7 +397,7 @@ describe('permissions compared with a naive model, for every form of range (A5 i
   });
 
   test('an empty range is authorized like its first key, as in etcd', () => {
-    const world = new World();
+    const world = new Fixture();
     world.enable();
     world.all(
       addUser('u'),
@@ -414,7 +414,7 @@ describe('permissions compared with a naive model, for every form of range (A5 i
   });
 
   test('permission for one key covers only that key, in every form of range (GHSA-xg4h-6gfc-h4m8)', () => {
-    const world = new World();
+    const world = new Fixture();
     world.enable();
     world.all(
       addUser('u'),
@@ -461,13 +461,13 @@ const aRequest: fc.Arbitrary<AuthRequest> = fc.oneof(
 test('a store reopened at any point behaves like one that stayed open (A3 and A4 in auth-store.ts)', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(aRequest, fc.boolean()), { maxLength: 40 }), (history) => {
-      const stayed = new World();
-      const reopened = new World();
+      const stayed = new Fixture();
+      const reopened = new Fixture();
       for (const [request, reopen] of history) {
         const before = stayed.store.revision;
-        const answer = stayed.apply(request);
-        expect(reopened.apply(request)).toBe(answer);
-        expect(stayed.store.revision - before).toBeLessThanOrEqual(answer === '' ? 1 : 0);
+        const result = stayed.apply(request);
+        expect(reopened.apply(request)).toBe(result);
+        expect(stayed.store.revision - before).toBeLessThanOrEqual(result === '' ? 1 : 0);
         if (reopen) reopened.reopen();
         expect(stateOf(reopened.store)).toEqual(stateOf(stayed.store));
         expect(reopened.backend.values('auth/')).toEqual(stayed.backend.values('auth/'));
