@@ -108,8 +108,8 @@ const compare: fc.Arbitrary<Compare> = fc
       }) as Compare,
   );
 
-type Made<T> = (revision: number) => T;
-const { txn } = fc.letrec<{ txn: Made<TxnRequest>; op: Made<RequestOp> }>((tie) => ({
+type AtRevision<T> = (revision: number) => T;
+const { txn } = fc.letrec<{ txn: AtRevision<TxnRequest>; op: AtRevision<RequestOp> }>((tie) => ({
   op: fc.oneof(
     { maxDepth: 3, depthIdentifier: 'txn' },
     putRequest.map((request) => () => ({ type: 'put', request }) as const),
@@ -134,7 +134,7 @@ const { txn } = fc.letrec<{ txn: Made<TxnRequest>; op: Made<RequestOp> }>((tie) 
  * A transaction that puts and deletes the same keys in ways that etcd accepts, possibly with other operations
  * between.
  */
-const repeated: fc.Arbitrary<Made<TxnRequest>> = fc
+const repeated: fc.Arbitrary<AtRevision<TxnRequest>> = fc
   .record({
     puts: fc.uniqueArray(putRequest, { selector: ({ key }) => key, minLength: 1, maxLength: 3 }),
     wide: fc.array(fc.constantFrom('\0', 'a', 'b'), { minLength: 1, maxLength: 3 }),
@@ -179,137 +179,137 @@ const watchRequest = fc
   }));
 
 /** One call, made to both sides. */
-type Call = (world: World) => void;
+type Call = (fixture: Fixture) => void;
 
 const call: fc.Arbitrary<Call> = fc.oneof(
   {
     weight: 8,
     arbitrary: putRequest.map(
       (request): Call =>
-        (world) =>
-          world.put(request),
+        (fixture) =>
+          fixture.put(request),
     ),
   },
   {
     weight: 3,
     arbitrary: deleteRequest.map(
       (request): Call =>
-        (world) =>
-          world.deleteRange(request),
+        (fixture) =>
+          fixture.deleteRange(request),
     ),
   },
   {
     weight: 6,
     arbitrary: txn.map(
       (make): Call =>
-        (world) =>
-          world.txn(make),
+        (fixture) =>
+          fixture.txn(make),
     ),
   },
   {
     weight: 3,
     arbitrary: repeated.map(
       (make): Call =>
-        (world) =>
-          world.txn(make),
+        (fixture) =>
+          fixture.txn(make),
     ),
   },
   {
     weight: 5,
     arbitrary: rangeRequest.map(
       (make): Call =>
-        (world) =>
-          world.range(make),
+        (fixture) =>
+          fixture.range(make),
     ),
   },
   {
     weight: 2,
     arbitrary: fc.integer({ min: -1, max: 6 }).map(
       (n): Call =>
-        (world) =>
-          world.compact(n),
+        (fixture) =>
+          fixture.compact(n),
     ),
   },
   {
     weight: 2,
-    arbitrary: fc.integer({ min: 0, max: 3 }).map((n): Call => (world) => {
-      world.compact(n);
-      while (world.scrub(3));
+    arbitrary: fc.integer({ min: 0, max: 3 }).map((n): Call => (fixture) => {
+      fixture.compact(n);
+      while (fixture.scrub(3));
     }),
   },
   {
     weight: 2,
     arbitrary: lease.map(
       (id): Call =>
-        (world) =>
-          world.leaseGrant(id),
+        (fixture) =>
+          fixture.leaseGrant(id),
     ),
   },
   {
     weight: 1,
     arbitrary: lease.map(
       (id): Call =>
-        (world) =>
-          world.leaseRevoke(id),
+        (fixture) =>
+          fixture.leaseRevoke(id),
     ),
   },
   {
     weight: 3,
     arbitrary: watchRequest.map(
       (make): Call =>
-        (world) =>
-          world.watch(make),
+        (fixture) =>
+          fixture.watch(make),
     ),
   },
   {
     weight: 1,
     arbitrary: fc.nat(20).map(
       (n): Call =>
-        (world) =>
-          world.cancelWatch(n),
+        (fixture) =>
+          fixture.cancelWatch(n),
     ),
   },
   {
     weight: 3,
     arbitrary: fc.integer({ min: 1, max: 4 }).map(
       (n): Call =>
-        (world) =>
-          world.sync(n),
+        (fixture) =>
+          fixture.sync(n),
     ),
   },
   {
     weight: 2,
     arbitrary: fc.integer({ min: 1, max: 4 }).map(
       (n): Call =>
-        (world) =>
-          void world.scrub(n),
+        (fixture) =>
+          void fixture.scrub(n),
     ),
   },
   {
     weight: 1,
     arbitrary: fc.tuple(lease, small).map(
       ([id, remaining]): Call =>
-        (world) =>
-          world.leaseCheckpoint(id, remaining),
+        (fixture) =>
+          fixture.leaseCheckpoint(id, remaining),
     ),
   },
   {
     weight: 2,
     arbitrary: fc.nat(20).map(
       (n): Call =>
-        (world) =>
-          world.pauseOrResume(n),
+        (fixture) =>
+          fixture.pauseOrResume(n),
     ),
   },
   {
     weight: 2,
     arbitrary: small.map(
       (back): Call =>
-        (world) =>
-          world.hashKv(back),
+        (fixture) =>
+          fixture.hashKv(back),
     ),
   },
-  { weight: 1, arbitrary: fc.constant<Call>((world) => world.reopen()) },
+  { weight: 1, arbitrary: fc.constant<Call>((fixture) => fixture.reopen()) },
 );
 
 class Observer implements WatchSink {
@@ -319,12 +319,12 @@ class Observer implements WatchSink {
   seen = 0;
   ended = false;
   paused = false;
-  readonly #world: World;
+  readonly #world: Fixture;
 
-  constructor(world: World, request: StoreWatchRequest) {
-    this.#world = world;
+  constructor(fixture: Fixture, request: StoreWatchRequest) {
+    this.#world = fixture;
     this.request = { ...request, key: request.key === '' ? '\0' : request.key };
-    this.start = request.startRevision || world.naive.revision + 1;
+    this.start = request.startRevision || fixture.naive.revision + 1;
   }
 
   /** Returns all events that it should have seen so far. */
@@ -448,9 +448,9 @@ function sumOf(revisions: readonly NaiveRevision[]): number {
 
 /** Returns the encoded `kvs` of a range response. */
 function runsOf(store: Store, request: RangeRequest): Uint8Array {
-  const answer = store.rangeRuns(request);
-  if (!answer.ok) throw new Error(answer.error.code);
-  const { runs, length } = answer.value;
+  const result = store.rangeRuns(request);
+  if (!result.ok) throw new Error(result.error.code);
+  const { runs, length } = result.value;
   const bytes = concatBytes([emptyBytes, ...runs]);
   expect(bytes.length).toBe(length);
   return bytes;
@@ -480,7 +480,7 @@ interface Kind {
   readonly cacheBytesMax: number;
 }
 
-class World {
+class Fixture {
   store: Store;
   readonly #kind: Kind;
   readonly #backend: Backend;
@@ -515,22 +515,22 @@ class World {
     );
   }
 
-  txn(make: Made<TxnRequest>): void {
+  txn(make: AtRevision<TxnRequest>): void {
     const request = make(this.naive.revision);
     const expected = this.naive.txn(request);
     this.same(this.store.txn(request), expected);
   }
 
-  range(make: Made<RangeRequest>): void {
+  range(make: AtRevision<RangeRequest>): void {
     const request = make(this.naive.revision);
     const expected = this.naive.range(request);
     this.same(this.store.range(request), expected);
-    const answer = this.store.rangeRecords(request);
-    if (!answer.ok) {
-      this.same(answer, expected);
+    const result = this.store.rangeRecords(request);
+    if (!result.ok) {
+      this.same(result, expected);
       return;
     }
-    const { records, ...rest } = answer.value;
+    const { records, ...rest } = result.value;
     this.same({ ok: true, value: { kvs: records.map(decodeWire), ...rest } }, expected);
     if (expected.ok) expect(records).toEqual(expected.value.kvs.map(encodeKeyValue));
     expect(this.store.rangeRuns(request)).toMatchObject({
@@ -542,13 +542,13 @@ class World {
 
   hashKv(back: number): void {
     const at = this.naive.revision - back;
-    const begun = this.store.hashKv(Math.max(0, at));
+    const started = this.store.hashKv(Math.max(0, at));
     if (at > 0 && at < this.naive.compacted) {
-      this.same(begun, { ok: false, error: { code: 'compacted' } });
+      this.same(started, { ok: false, error: { code: 'compacted' } });
       return;
     }
-    if (!begun.ok) throw new Error(begun.error.code);
-    const run = begun.value;
+    if (!started.ok) throw new Error(started.error.code);
+    const run = started.value;
     while (run.step(2));
     const hashed = at > 0 ? at : this.naive.revision;
     const crc = sumOf(this.naive.hashed(hashed));
@@ -595,7 +595,7 @@ class World {
     this.same(this.store.leaseRevoke(id), expected);
   }
 
-  watch(make: Made<StoreWatchRequest>): void {
+  watch(make: AtRevision<StoreWatchRequest>): void {
     const request = make(this.naive.revision);
     const observer = new Observer(this, request);
     this.observers.push(observer);
@@ -721,9 +721,9 @@ class ReusingBackend implements Backend {
   scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub?: number): void {
     const lend: VisitRecord = (main, sub, record) => {
       const lent = record.slice();
-      const goOn = visit(main, sub, lent);
+      const proceed = visit(main, sub, lent);
       lent.fill(0xff);
-      return goOn;
+      return proceed;
     };
     this.#memory.scan(fromMain, endMain, lend, fromSub);
   }
@@ -765,12 +765,12 @@ const kinds: (Kind & { readonly numRuns: number })[] = [
 it.each(kinds)('matches the naive store on every call, with a $kind backend', ({ numRuns, ...kind }) => {
   fc.assert(
     fc.property(fc.array(call, { maxLength: 40, size: 'max' }), (calls) => {
-      const world = new World(kind);
+      const fixture = new Fixture(kind);
       for (const make of calls) {
-        make(world);
-        world.check();
+        make(fixture);
+        fixture.check();
       }
-      world.finish();
+      fixture.finish();
     }),
     { numRuns },
   );

@@ -10,7 +10,7 @@ import type { WatchSink } from '../../src/mvcc/watcher.ts';
 const everything = { key: '\0', rangeEnd: '\0' };
 
 /** Records its callbacks as text: `2 +a -b` is a delivery up to revision 2, and `compacted 5` is the end. */
-class Diary implements WatchSink {
+class RecordingSink implements WatchSink {
   readonly lines: string[] = [];
   readonly all: Event[] = [];
 
@@ -34,8 +34,8 @@ describe('a synced watcher', () => {
   it('receives each new transaction whole and synchronously', () => {
     const store = new Store();
     put(store, 'a');
-    const diary = new Diary();
-    const watcher = store.watch(everything, diary);
+    const sink = new RecordingSink();
+    const watcher = store.watch(everything, sink);
     expect(watcher.synced).toBe(true);
     put(store, 'b');
     store.txn({
@@ -46,7 +46,7 @@ describe('a synced watcher', () => {
       ],
       failure: [],
     });
-    expect(diary.lines).toEqual(['3 +b', '4 +d -a -b']);
+    expect(sink.lines).toEqual(['3 +b', '4 +d -a -b']);
     store.checkInvariants();
   });
 
@@ -59,24 +59,24 @@ describe('a synced watcher', () => {
     ['an empty interval', { key: 'c', rangeEnd: 'b' }, []],
   ])('of %s sees only that', (_, range, changes) => {
     const store = new Store();
-    const diary = new Diary();
-    store.watch(range, diary);
+    const sink = new RecordingSink();
+    store.watch(range, sink);
     put(store, 'a', 'b', 'c', 'd');
-    expect(diary.lines.map((line) => line.split(' ')[1])).toEqual(changes);
+    expect(sink.lines.map((line) => line.split(' ')[1])).toEqual(changes);
   });
 
   it('with a future start revision receives nothing until then', () => {
     const store = new Store();
-    const diary = new Diary();
-    expect(store.watch({ ...everything, startRevision: 4 }, diary).synced).toBe(true);
+    const sink = new RecordingSink();
+    expect(store.watch({ ...everything, startRevision: 4 }, sink).synced).toBe(true);
     put(store, 'a', 'b', 'c', 'd');
-    expect(diary.lines).toEqual(['4 +c', '5 +d']);
+    expect(sink.lines).toEqual(['4 +c', '5 +d']);
   });
 
   it('receives nothing after it is cancelled, even by another sink in the same delivery', () => {
     const store = new Store();
-    const second = new Diary();
-    const first = new Diary();
+    const second = new RecordingSink();
+    const first = new RecordingSink();
     const later = store.watch(everything, {
       events: () => victim.cancel(),
       compacted: () => {},
@@ -95,27 +95,27 @@ describe('a synced watcher', () => {
 
   it('may start a watch from its sink, but not write', () => {
     const store = new Store();
-    const diary = new Diary();
+    const sink = new RecordingSink();
     const watcher = store.watch(
       { key: 'a' },
       {
         events: () => {
           watcher.cancel();
-          store.watch(everything, diary);
+          store.watch(everything, sink);
         },
         compacted: () => {},
       },
     );
     put(store, 'a', 'b');
-    expect(diary.lines).toEqual(['3 +b']);
+    expect(sink.lines).toEqual(['3 +b']);
     store.watch({ key: 'c' }, { events: () => put(store, 'd'), compacted: () => {} });
     expect(() => put(store, 'c')).toThrow(AssertionError);
   });
 
   it('omits filtered events', () => {
     const store = new Store();
-    const puts = new Diary();
-    const deletes = new Diary();
+    const puts = new RecordingSink();
+    const deletes = new RecordingSink();
     store.watch({ ...everything, filters: ['no-delete'] }, puts);
     store.watch({ ...everything, filters: ['no-put'] }, deletes);
     put(store, 'a');
@@ -126,13 +126,13 @@ describe('a synced watcher', () => {
 
   it('gets the previous kv of updates and deletes, not of creates', () => {
     const store = new Store();
-    const diary = new Diary();
-    store.watch({ ...everything, prevKv: true }, diary);
+    const sink = new RecordingSink();
+    store.watch({ ...everything, prevKv: true }, sink);
     put(store, 'a', 'a');
     store.deleteRange({ key: 'a' });
     put(store, 'a');
-    expect(diary.all.map(({ prevKv }) => prevKv?.modRevision)).toEqual([undefined, 2, 3, undefined]);
-    expect(diary.all[2]?.kv).toEqual({
+    expect(sink.all.map(({ prevKv }) => prevKv?.modRevision)).toEqual([undefined, 2, 3, undefined]);
+    expect(sink.all[2]?.kv).toEqual({
       key: 'a',
       value: emptyBytes,
       createRevision: 0,
@@ -147,25 +147,25 @@ describe('a watcher that starts in the past', () => {
   it('catches up in windows, and then receives new events', () => {
     const store = new Store();
     put(store, 'a', 'b', 'c', 'd', 'e'); // Revisions 2 to 6.
-    const diary = new Diary();
-    const watcher = store.watch({ ...everything, startRevision: 2 }, diary);
+    const sink = new RecordingSink();
+    const watcher = store.watch({ ...everything, startRevision: 2 }, sink);
     expect(watcher.synced).toBe(false);
     expect(store.syncWatchers(2)).toBe(true);
     put(store, 'f');
-    expect(diary.lines).toEqual(['3 +a +b']);
+    expect(sink.lines).toEqual(['3 +a +b']);
     expect(store.syncWatchers(2)).toBe(true);
     expect(store.syncWatchers(2)).toBe(false);
     expect(watcher.synced).toBe(true);
     put(store, 'g');
-    expect(diary.lines).toEqual(['3 +a +b', '5 +c +d', '7 +e +f', '8 +g']);
+    expect(sink.lines).toEqual(['3 +a +b', '5 +c +d', '7 +e +f', '8 +g']);
     expect(store.syncWatchers()).toBe(false);
   });
 
   it('advances over what it filters out or does not watch', () => {
     const store = new Store();
     put(store, 'a', 'b', 'c');
-    const filtered = new Diary();
-    const elsewhere = new Diary();
+    const filtered = new RecordingSink();
+    const elsewhere = new RecordingSink();
     const first = store.watch({ ...everything, startRevision: 1, filters: ['no-put'] }, filtered);
     const second = store.watch({ key: 'x', startRevision: 1 }, elsewhere);
     expect(store.syncWatchers()).toBe(false);
@@ -176,8 +176,8 @@ describe('a watcher that starts in the past', () => {
   it('is served round-robin, so that one far behind does not delay one that is close', () => {
     const store = new Store();
     for (let i = 0; i < 100; i++) put(store, 'a');
-    const far = store.watch({ key: 'a', startRevision: 2 }, new Diary());
-    const near = store.watch({ key: 'a', startRevision: 100 }, new Diary());
+    const far = store.watch({ key: 'a', startRevision: 2 }, new RecordingSink());
+    const near = store.watch({ key: 'a', startRevision: 100 }, new RecordingSink());
     store.syncWatchers(10);
     store.syncWatchers(10);
     expect([far.synced, near.synced]).toEqual([false, true]);
@@ -188,39 +188,39 @@ describe('a watcher that starts in the past', () => {
     put(store, 'a', 'b');
     store.deleteRange({ key: 'a' }); // Revision 4.
     store.compact(4);
-    const diary = new Diary();
-    store.watch({ ...everything, startRevision: 4, prevKv: true }, diary);
+    const sink = new RecordingSink();
+    store.watch({ ...everything, startRevision: 4, prevKv: true }, sink);
     store.syncWatchers();
-    expect(diary.lines).toEqual(['4 -a']);
+    expect(sink.lines).toEqual(['4 -a']);
     // Revision 3, which had the previous value, is compacted.
-    expect(diary.all[0]?.prevKv).toBeUndefined();
+    expect(sink.all[0]?.prevKv).toBeUndefined();
   });
 
   it('is notified once, by syncWatchers, when its next revision is compacted', () => {
     const store = new Store();
     put(store, 'a', 'b', 'c');
-    const diary = new Diary();
-    const watcher = store.watch({ ...everything, startRevision: 2 }, diary);
+    const sink = new RecordingSink();
+    const watcher = store.watch({ ...everything, startRevision: 2 }, sink);
     store.compact(3);
-    expect(diary.lines).toEqual([]);
+    expect(sink.lines).toEqual([]);
     expect(store.syncWatchers()).toBe(false);
     expect(watcher.synced).toBe(false);
     store.syncWatchers();
     put(store, 'd');
     watcher.cancel();
-    expect(diary.lines).toEqual(['compacted 3']);
+    expect(sink.lines).toEqual(['compacted 3']);
     expect(store.watcherCount).toBe(0);
   });
 
   it('is unaffected by a compaction behind its position', () => {
     const store = new Store();
     put(store, 'a', 'b', 'c', 'd');
-    const diary = new Diary();
-    store.watch({ ...everything, startRevision: 2 }, diary);
+    const sink = new RecordingSink();
+    store.watch({ ...everything, startRevision: 2 }, sink);
     store.syncWatchers(2);
     store.compact(4);
     store.syncWatchers();
-    expect(diary.lines).toEqual(['3 +a +b', '5 +c +d']);
+    expect(sink.lines).toEqual(['3 +a +b', '5 +c +d']);
   });
 });
 
@@ -230,26 +230,26 @@ describe('watchers of a store that is replaced by a snapshot', () => {
     put(new Store(backend), 'a', 'b', 'c', 'd');
     const lagging = new Store();
     put(lagging, 'a', 'b');
-    const diary = new Diary();
-    lagging.watch(everything, diary);
+    const sink = new RecordingSink();
+    lagging.watch(everything, sink);
     const restored = new Store(backend);
     restored.adoptWatchers(lagging);
     expect(restored.syncWatchers()).toBe(false);
     put(restored, 'e');
     put(lagging, 'x');
-    expect(diary.lines).toEqual(['5 +c +d', '6 +e']);
+    expect(sink.lines).toEqual(['5 +c +d', '6 +e']);
   });
 
   it('that were ahead receive nothing until the store reaches them', () => {
     const ahead = new Store();
     put(ahead, 'a', 'b', 'c');
-    const diary = new Diary();
-    const watcher = ahead.watch(everything, diary);
+    const sink = new RecordingSink();
+    const watcher = ahead.watch(everything, sink);
     const restored = new Store();
     restored.adoptWatchers(ahead);
     expect(watcher.synced).toBe(true);
     put(restored, 'a', 'b', 'c', 'd');
-    expect(diary.lines).toEqual(['5 +d']);
+    expect(sink.lines).toEqual(['5 +d']);
     watcher.cancel();
     expect(restored.watcherCount).toBe(0);
   });

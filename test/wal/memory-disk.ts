@@ -52,7 +52,7 @@ export class MemoryDisk implements Disk {
   #durableNames = new Map<string, Inode>();
   #nameChanges: NameChange[] = [];
   #operationsLeft = Number.POSITIVE_INFINITY;
-  #refused: { readonly path: string; after: number } | undefined;
+  #failOnce: { readonly path: string; after: number } | undefined;
   operations = 0;
   syncs = 0;
 
@@ -62,31 +62,31 @@ export class MemoryDisk implements Disk {
   }
 
   /** Fails one operation on the file with EIO, after `after` operations on it have succeeded. */
-  refuse(path: string, after: number): void {
-    this.#refused = { path, after };
+  failOnce(path: string, after: number): void {
+    this.#failOnce = { path, after };
   }
 
   /**
    * Returns the disk after a power loss. `random`, which returns an integer in [0, bound), selects which
    * unsynced changes survive. A write may survive in part: only its start, or only its end.
    */
-  crash(draw: (bound: number) => number): MemoryDisk {
+  crash(random: (bound: number) => number): MemoryDisk {
     const next = new MemoryDisk();
     // Each unsynced change to a directory entry survives independently of the others.
     const names = new Map(this.#durableNames);
-    for (const change of this.#nameChanges) if (draw(2) === 1) applyNameChange(names, change);
+    for (const change of this.#nameChanges) if (random(2) === 1) applyNameChange(names, change);
     for (const [path, inode] of names) {
       const copy = new Inode();
       let bytes: Uint8Array<ArrayBuffer> = inode.durable;
       for (const change of inode.changes) {
-        const fate = draw(4);
+        const fate = random(4);
         if (fate === 0) continue;
         if (fate === 1 || change.type === 'truncate') bytes = applyChange(bytes, change);
         else if (fate === 2) {
-          const kept = draw(change.bytes.length + 1);
+          const kept = random(change.bytes.length + 1);
           bytes = applyChange(bytes, { ...change, bytes: change.bytes.subarray(0, kept) });
         } else {
-          const lost = draw(change.bytes.length + 1);
+          const lost = random(change.bytes.length + 1);
           const kept = change.bytes.subarray(lost);
           bytes = applyChange(bytes, { ...change, offset: change.offset + lost, bytes: kept });
         }
@@ -159,8 +159,8 @@ export class MemoryDisk implements Disk {
   /** Counts a mutating operation, and fails it if the test has arranged that. */
   change(path: string): void {
     this.operations++;
-    if (path === this.#refused?.path && this.#refused.after-- <= 0) {
-      this.#refused = undefined;
+    if (path === this.#failOnce?.path && this.#failOnce.after-- <= 0) {
+      this.#failOnce = undefined;
       throw error('EIO', path);
     }
     if (--this.#operationsLeft < 0) throw error('EIO', path);

@@ -134,7 +134,7 @@ describe('a log', () => {
     for (let failing = 0; failing < 3; failing++) {
       const { disk, wal } = await filled(1);
       const spare = `${directory}/0000000000000002.wal.tmp`;
-      disk.refuse(spare, failing);
+      disk.failOnce(spare, failing);
       for (let index = 2; index <= 40; index++) {
         wal.append([entry(index)]);
         await wal.sync();
@@ -176,14 +176,14 @@ describe('a log', () => {
   it('continues where it ended, across many restarts and segments', async () => {
     const disk = new MemoryDisk();
     await (await Wal.create(disk, directory, { metadata, ...small })).close();
-    for (let life = 0; life < 12; life++) {
+    for (let incarnation = 0; incarnation < 12; incarnation++) {
       const { wal, records } = await Wal.open(disk, directory, small);
       expect(records.map((record) => record.index)).toEqual(
-        Array.from({ length: life * 3 }, (_, i) => i + 1),
+        Array.from({ length: incarnation * 3 }, (_, i) => i + 1),
       );
-      wal.append([entry(life * 3 + 1), entry(life * 3 + 2)]);
+      wal.append([entry(incarnation * 3 + 1), entry(incarnation * 3 + 2)]);
       await wal.sync();
-      wal.append([entry(life * 3 + 3)]);
+      wal.append([entry(incarnation * 3 + 3)]);
       await wal.sync();
       await wal.close();
     }
@@ -277,8 +277,8 @@ describe('release', () => {
       const { disk, wal } = await filled(60);
       disk.failAfter(survivors % 9);
       await wal.release(1000).catch(() => {});
-      let drawn = 0;
-      const next = disk.crash((bound) => (survivors >> (drawn++ % 8)) % bound);
+      let calls = 0;
+      const next = disk.crash((bound) => (survivors >> (calls++ % 8)) % bound);
       expect((await Wal.open(next, directory)).records.at(-1)!.index).toBe(60);
     }
   });
@@ -470,8 +470,8 @@ describe('a crash at any point', () => {
       fc.asyncProperty(
         fc.array(fc.record({ steps, crashAfter: fc.nat(80) }), { minLength: 1, maxLength: 3 }),
         fc.infiniteStream(fc.nat(2 ** 30)),
-        async (lives, numbers) => {
-          const draw = (bound: number): number => Number(numbers.next().value) % bound;
+        async (incarnations, numbers) => {
+          const random = (bound: number): number => Number(numbers.next().value) % bound;
           let disk = new MemoryDisk();
           /**
            * The first `syncedCount` appended records must survive, and the rest may. Those up to
@@ -481,9 +481,9 @@ describe('a crash at any point', () => {
           let syncedCount = 0;
           let releasedIndex = 0;
 
-          for (const life of lives) {
+          for (const incarnation of incarnations) {
             const isNew = !(await Wal.exists(disk, directory));
-            disk.failAfter(life.crashAfter);
+            disk.failAfter(incarnation.crashAfter);
             let isAlive = true;
             try {
               let wal: Wal;
@@ -500,7 +500,7 @@ describe('a crash at any point', () => {
                 wal = opened.wal;
               }
               const running: Promise<unknown>[] = [];
-              for (const step of life.steps) {
+              for (const step of incarnation.steps) {
                 if (step.type === 'append') {
                   const records = step.sizes.map((size, i) => ({
                     type: 1,
@@ -526,12 +526,12 @@ describe('a crash at any point', () => {
                   await Promise.all(running);
                 }
               }
-              for (let i = 0; i < draw(20); i++) await Promise.resolve();
+              for (let i = 0; i < random(20); i++) await Promise.resolve();
             } catch (error) {
               if (!(error instanceof Error && error.name === 'DiskError')) throw error;
             }
             isAlive = false;
-            disk = disk.crash(draw);
+            disk = disk.crash(random);
           }
           if (await Wal.exists(disk, directory)) {
             const { records } = await Wal.open(disk, directory, small);
