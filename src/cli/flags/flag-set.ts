@@ -2,8 +2,8 @@ import { Option, type Command } from 'commander';
 
 import type { Flag } from './flag.ts';
 import { usageError } from '../../host/options.ts';
-import { readTextFile } from '../../host/pki/tls-files.ts';
 import { parseDurationMillis } from '../../base/duration.ts';
+import { readTextFile } from '../../host/files/input-file.ts';
 
 export interface FlagGroup<Name extends string> {
   /** Heading of the group in the help. */

@@ -3,8 +3,8 @@ import { parse, YAMLParseError } from 'yaml';
 import { isMap, type JsonMap } from '../../api/formats/json.ts';
 import type { ExplicitFlags } from './flag-set.ts';
 import type { FlagName } from './proxy-flag-table.ts';
-import { readTextFile } from '../../host/pki/tls-files.ts';
 import { usageError } from '../../host/options.ts';
+import { readTextFile } from '../../host/files/input-file.ts';
 
 const apiVersion = 'kubeproxy.config.k8s.io/v1alpha1';
 const kind = 'KubeProxyConfiguration';

@@ -12,8 +12,8 @@ import { UserError } from '../../base/user-error.ts';
 import { durationMillis, type FlagValues, type ExplicitFlags } from './flag-set.ts';
 import { electionTiming } from './kube-command.ts';
 import type { FlagName } from './scheduler-flag-table.ts';
-import { readTextFile } from '../../host/pki/tls-files.ts';
 import { usageError } from '../../host/options.ts';
+import { readTextFile } from '../../host/files/input-file.ts';
 
 /** Builds the scheduler configuration from `--config` or `--policy` and the other flags. @throws UserError */
 export function readSchedulerConfiguration(

@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+
 import { readTextIfExists } from './config-file.ts';
 import { UserError } from '../../base/user-error.ts';
 import { isEnvironmentError } from '../environment-error.ts';
@@ -13,5 +15,14 @@ export function readInput(path: string): string | undefined {
   } catch (error) {
     if (!isEnvironmentError(error)) throw error;
     throw new UserError(`${error.message}; specify a readable file`, { exitCode: 2, cause: error });
+  }
+}
+
+/** Reads the text file given as the value of `flag`. @throws UserError */
+export function readTextFile(flag: string, path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    throw new UserError(`failed to read --${flag} ${path}: ${(error as Error).message}`, { cause: error });
   }
 }

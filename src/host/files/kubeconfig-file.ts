@@ -5,8 +5,8 @@ import { dirname, join, resolve } from 'node:path';
 import { parse } from 'yaml';
 
 import { listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
-import { readTextFile } from '../pki/tls-files.ts';
 import { usageError } from '../options.ts';
+import { readTextFile } from './input-file.ts';
 
 /** The cluster and user of a kubeconfig's current context. */
 export interface KubeconfigContext {

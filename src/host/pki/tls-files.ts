@@ -43,15 +43,6 @@ export function ciphersOf(flag: string, suites: readonly string[]): string {
   return [...tls13Suites, ...names].join(':');
 }
 
-/** Reads the text file given as the value of `flag`. @throws UserError */
-export function readTextFile(flag: string, path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch (error) {
-    throw new UserError(`failed to read --${flag} ${path}: ${(error as Error).message}`, { cause: error });
-  }
-}
-
 /**
  * Validates TLS material at startup, because a later handshake failure would not identify the faulty file.
  *

@@ -9,9 +9,9 @@ import type { AdmissionOptions } from '../../../apiserver/admission/admission.ts
 import { admissionPlugins } from '../../../apiserver/admission/plugins.ts';
 import { listValue } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
-import { readTextFile } from '../../../host/pki/tls-files.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 import type { PodSecurityOptions } from '../../../apiserver/admission/pod-security-options.ts';
+import { readTextFile } from '../../../host/files/input-file.ts';
 
 const fileFlag = 'admission-control-config-file';
 const secondsMax = 2 ** 31 - 1;

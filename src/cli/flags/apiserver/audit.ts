@@ -9,9 +9,9 @@ import { durationMillis } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
 import { RotatingFile } from '../../../host/files/rotating-file.ts';
 import type { Rotation } from '../../../host/files/rotating-file.ts';
-import { readTextFile } from '../../../host/pki/tls-files.ts';
 import { readWebhook } from '../webhook-config.ts';
 import type { ApiServerFlags } from './flag-table.ts';
+import { readTextFile } from '../../../host/files/input-file.ts';
 
 type WebhookFlag =
   Extract<FlagName, `audit-webhook-${string}`> extends `audit-webhook-${infer Name}` ? Name : never;

@@ -6,11 +6,11 @@ import type { AuthenticationConfiguration } from '../../../apiserver/authenticat
 import { verifyToken } from '../../../platform/os/os-token-verifier.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
-import { readTextFile } from '../../../host/pki/tls-files.ts';
 import { readWebhook } from '../webhook-config.ts';
 import { usageError } from '../../../host/options.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 import type { OpenIdIssuer } from '../../../apiserver/authentication/openid/issuer.ts';
+import { readTextFile } from '../../../host/files/input-file.ts';
 
 const algorithms = /^(RS|ES|PS)(256|384|512)$/;
 const oidcFlags = [

@@ -5,15 +5,10 @@ import type { ServerTls } from '../../../platform/http.ts';
 import type { Address, TlsMaterial, TlsPolicy } from '../../../platform/network.ts';
 import { keepAdministrator } from '../../../host/pki/apiserver-administrator.ts';
 import { listValue } from '../flag-set.ts';
-import {
-  certificateHosts,
-  checkTlsParts,
-  ciphersOf,
-  ensureSelfSigned,
-  readTextFile,
-} from '../../../host/pki/tls-files.ts';
+import { certificateHosts, checkTlsParts, ciphersOf, ensureSelfSigned } from '../../../host/pki/tls-files.ts';
 import { usageError } from '../../../host/options.ts';
 import type { ApiServerFlags } from './flag-table.ts';
+import { readTextFile } from '../../../host/files/input-file.ts';
 
 /** One year, like the self-signed certificates of kube-apiserver. */
 const selfSignedDays = 365;

@@ -5,9 +5,9 @@ import { parseTokenTable } from '../../../apiserver/authentication/tokens/token-
 import type { ServiceAccountOptions } from '../../../apiserver/authentication/tokens/service-account-tokens.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
-import { readTextFile } from '../../../host/pki/tls-files.ts';
 import { keepTokenKey, keyRingOf } from '../../../host/pki/token-key.ts';
 import type { ApiServerFlags } from './flag-table.ts';
+import { readTextFile } from '../../../host/files/input-file.ts';
 
 const defaultIssuer = 'https://kubernetes.default.svc.cluster.local';
 

@@ -7,7 +7,7 @@ import { processFacts } from '../../../platform/os/process-facts.ts';
 import { readAutoCompaction, readInitialCluster, readUrls, type EtcdFlags, type EtcdUrl } from './flags.ts';
 import { durationMillis } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
-import { readTextFile } from '../../../host/pki/tls-files.ts';
+import { readTextFile } from '../../../host/files/input-file.ts';
 
 /** Values that the command has already derived from the flags. */
 interface MemberSetup {

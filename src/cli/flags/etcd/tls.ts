@@ -6,13 +6,8 @@ import type { TlsMaterial } from '../../../platform/os/tls.ts';
 import type { EtcdFlags, EtcdUrl } from './flags.ts';
 import { listValue } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
-import {
-  certificateHosts,
-  checkTlsParts,
-  ciphersOf,
-  ensureSelfSigned,
-  readTextFile,
-} from '../../../host/pki/tls-files.ts';
+import { certificateHosts, checkTlsParts, ciphersOf, ensureSelfSigned } from '../../../host/pki/tls-files.ts';
+import { readTextFile } from '../../../host/files/input-file.ts';
 
 const daysPerYear = 365;
 
