@@ -43,12 +43,12 @@ Examples:
     )
     .option('--entrypoint <command>', 'entrypoint, as space-separated words or a JSON array', parseWords)
     .option('--cmd <args>', 'default arguments, in the same form as --entrypoint', parseWords)
-    .option('--env <name=value>', 'environment variable; repeatable', collect, [])
+    .option('--env <name=value>', 'environment variable; repeatable', collect)
     .option('--user <user>', 'user name or UID to run as, optionally followed by :GROUP (default: root)')
     .option('--workdir <path>', 'working directory (default: /)')
     .option('--stop-signal <signal>', 'signal that stops the container (default: SIGTERM)')
     .action(async (directory: string, options: BuildOptions) => {
-      const { tag, output, entrypoint, cmd, env, user, workdir, stopSignal } = options;
+      const { tag, output, entrypoint, cmd, env = [], user, workdir, stopSignal } = options;
       const malformed = env.find((variable) => !/^[^=]+=/.test(variable));
       if (malformed !== undefined) throw new UserError(`invalid --env "${malformed}": expected NAME=VALUE`);
       const config = {
@@ -98,13 +98,13 @@ interface BuildOptions {
   readonly output?: string;
   readonly entrypoint?: readonly string[];
   readonly cmd?: readonly string[];
-  readonly env: readonly string[];
+  readonly env?: readonly string[];
   readonly user?: string;
   readonly workdir?: string;
   readonly stopSignal?: string;
 }
 
-function collect(value: string, previous: readonly string[]): readonly string[] {
+function collect(value: string, previous: readonly string[] = []): readonly string[] {
   return [...previous, value];
 }
 

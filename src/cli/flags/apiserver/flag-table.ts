@@ -223,7 +223,7 @@ const authentication = [
   list(
     'api-audiences',
     undefined,
-    'audiences of the API server; a token must be bound to at least one of them',
+    'audiences of the API server; a token must be bound to at least one of them (default: the issuers)',
   ),
   text(
     'authentication-config',
