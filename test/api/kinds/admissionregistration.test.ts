@@ -7,8 +7,8 @@ import {
 import { mutatingPolicies } from '../../../src/api/kinds/mutatingadmissionpolicies.ts';
 import { validatingPolicies } from '../../../src/api/kinds/validatingadmissionpolicies.ts';
 import { mutatingWebhooks, validatingWebhooks } from '../../../src/api/kinds/webhookconfigurations.ts';
-import { behaves } from './behaviour.ts';
-import type { Snippet } from './behaviour.ts';
+import { behaves } from './kind-cases.ts';
+import type { Snippet } from './kind-cases.ts';
 
 const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] };
 

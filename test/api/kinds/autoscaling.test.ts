@@ -6,8 +6,8 @@ import {
 } from '../../../src/api/kinds/horizontalpodautoscalers.ts';
 import { podDisruptionBudgets } from '../../../src/api/kinds/poddisruptionbudgets.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
-import { Trial } from './trial.ts';
-import type { Change } from './trial.ts';
+import { Trial } from './kind-tester.ts';
+import type { Change } from './kind-tester.ts';
 
 const target = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'd' };
 const spec = { scaleTargetRef: target, maxReplicas: 3 };

@@ -4,7 +4,7 @@ import { fieldErrorText } from '../../../src/api/validation/field-error.ts';
 import { certificateSigningRequests } from '../../../src/api/kinds/certificatesigningrequests.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
-import { behaves, created } from './behaviour.ts';
+import { behaves, created } from './kind-cases.ts';
 
 const request = btoa('-----BEGIN CERTIFICATE REQUEST-----\nMAA=\n-----END CERTIFICATE REQUEST-----\n');
 const spec = { request, signerName: 'ex.io/signer', usages: ['client auth'] };

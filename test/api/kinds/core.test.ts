@@ -8,7 +8,7 @@ import { persistentVolumes } from '../../../src/api/kinds/persistentvolumes.ts';
 import { priorityClasses } from '../../../src/api/kinds/priorityclasses.ts';
 import { resourceQuotas } from '../../../src/api/kinds/resourcequotas.ts';
 import { services } from '../../../src/api/kinds/services.ts';
-import { behaves } from './behaviour.ts';
+import { behaves } from './kind-cases.ts';
 
 describe('priority classes', () => {
   behaves(priorityClasses, {

@@ -1,8 +1,8 @@
 import { describe } from 'vitest';
 
 import { customResourceDefinitions } from '../../../src/api/kinds/customresourcedefinitions.ts';
-import { behaves } from './behaviour.ts';
-import type { Snippet } from './behaviour.ts';
+import { behaves } from './kind-cases.ts';
+import type { Snippet } from './kind-cases.ts';
 
 /**
  * Returns a CRD for `foos` with one version that has `schema`. `version` and `spec` add or override fields.

@@ -6,8 +6,8 @@ import { resourceClaims, resourceClaimTemplates } from '../../../src/api/kinds/r
 import { resourceSlices } from '../../../src/api/kinds/resourceslices.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
-import { behaves, created } from './behaviour.ts';
-import type { Snippet } from './behaviour.ts';
+import { behaves, created } from './kind-cases.ts';
+import type { Snippet } from './kind-cases.ts';
 
 const selector = (expression: string): Snippet => ({ cel: { expression } });
 const opaque = { driver: 'd.io', parameters: { a: 1 } };

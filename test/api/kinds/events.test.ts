@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { events, eventsV1 } from '../../../src/api/kinds/events.ts';
 import { must } from '../../../src/base/assert.ts';
-import { behaves, created } from './behaviour.ts';
+import { behaves, created } from './kind-cases.ts';
 
 const involvedObject = { kind: 'Pod', namespace: 'default', name: 'p' };
 const eventTime = '2026-01-01T00:00:00.000000Z';

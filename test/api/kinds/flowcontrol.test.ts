@@ -4,8 +4,8 @@ import { flowSchemas } from '../../../src/api/kinds/flowschemas.ts';
 import { priorityLevelConfigurations } from '../../../src/api/kinds/prioritylevelconfigurations.ts';
 import { runtimeClasses } from '../../../src/api/kinds/runtimeclasses.ts';
 import { flowControlObjects } from '../../../src/apiserver/flow-control/default-objects.ts';
-import { behaves } from './behaviour.ts';
-import type { Snippet } from './behaviour.ts';
+import { behaves } from './kind-cases.ts';
+import type { Snippet } from './kind-cases.ts';
 
 describe('flow schemas', () => {
   const subject = { kind: 'User', user: { name: 'u' } };

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { scheduleProblem } from '../../../src/api/jobs/schedule.ts';
 import { cronJobs } from '../../../src/api/kinds/cronjobs.ts';
 import { jobs } from '../../../src/api/kinds/jobs.ts';
-import { Trial } from './trial.ts';
-import type { Change } from './trial.ts';
+import { Trial } from './kind-tester.ts';
+import type { Change } from './kind-tester.ts';
 
 const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'app:1' }] } };
 const job = new Trial(jobs, { spec: { template } });

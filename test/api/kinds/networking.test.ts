@@ -5,8 +5,8 @@ import { ingresses } from '../../../src/api/kinds/ingresses.ts';
 import { ipAddresses } from '../../../src/api/kinds/ipaddresses.ts';
 import { networkPolicies } from '../../../src/api/kinds/networkpolicies.ts';
 import { serviceCidrs } from '../../../src/api/kinds/servicecidrs.ts';
-import { behaves } from './behaviour.ts';
-import type { Snippet } from './behaviour.ts';
+import { behaves } from './kind-cases.ts';
+import type { Snippet } from './kind-cases.ts';
 
 const service = { name: 's', port: { number: 80 } };
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { pods } from '../../../src/api/kinds/pods.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { Trial } from './trial.ts';
+import { Trial } from './kind-tester.ts';
 
 const whole = { cpu: '1', memory: '1Gi' };
 const [a, b] = ['a', 'b'].map((name) => ({ name, image: 'i', resources: { limits: { ...whole } } }));

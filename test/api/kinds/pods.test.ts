@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import { pods } from '../../../src/api/kinds/pods.ts';
-import { Trial } from './trial.ts';
-import type { Change } from './trial.ts';
+import { Trial } from './kind-tester.ts';
+import type { Change } from './kind-tester.ts';
 
 const pod = new Trial(pods, { spec: { containers: [{ name: 'c', image: 'app:1' }] } });
 

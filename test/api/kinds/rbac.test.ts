@@ -3,7 +3,7 @@ import { describe } from 'vitest';
 import { clusterRoles } from '../../../src/api/kinds/clusterroles.ts';
 import { clusterRoleBindings, roleBindings } from '../../../src/api/kinds/rolebindings.ts';
 import { roles } from '../../../src/api/kinds/roles.ts';
-import { behaves } from './behaviour.ts';
+import { behaves } from './kind-cases.ts';
 
 const get = { verbs: ['get'], apiGroups: [''], resources: ['pods'] };
 const view = { kind: 'ClusterRole', name: 'view' };

@@ -6,7 +6,7 @@ import { secrets } from '../../../src/api/kinds/secrets.ts';
 import { serviceAccounts } from '../../../src/api/kinds/serviceaccounts.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
-import { behaves, created } from './behaviour.ts';
+import { behaves, created } from './kind-cases.ts';
 
 const pem = (type: string): string => btoa(`-----BEGIN ${type}-----\nMAA=\n-----END ${type}-----\n`);
 

@@ -7,9 +7,9 @@ import { persistentVolumeClaims } from '../../../src/api/kinds/persistentvolumec
 import { storageClasses } from '../../../src/api/kinds/storageclasses.ts';
 import { volumeAttachments } from '../../../src/api/kinds/volumeattachments.ts';
 import { volumeAttributesClasses } from '../../../src/api/kinds/volumeattributesclasses.ts';
-import { behaves, created } from './behaviour.ts';
-import type { Snippet } from './behaviour.ts';
-import { Trial } from './trial.ts';
+import { behaves, created } from './kind-cases.ts';
+import type { Snippet } from './kind-cases.ts';
+import { Trial } from './kind-tester.ts';
 
 const topology = { matchLabelExpressions: [{ key: 'zone', values: ['a', 'b'] }] };
 

@@ -7,8 +7,8 @@ import { podTemplates } from '../../../src/api/kinds/podtemplates.ts';
 import { replicaSets } from '../../../src/api/kinds/replicasets.ts';
 import { statefulSets } from '../../../src/api/kinds/statefulsets.ts';
 import type { Resource } from '../../../src/api/meta/resource.ts';
-import { Trial } from './trial.ts';
-import type { Change } from './trial.ts';
+import { Trial } from './kind-tester.ts';
+import type { Change } from './kind-tester.ts';
 
 const labels = { app: 'x' };
 const template = { metadata: { labels }, spec: { containers: [{ name: 'c', image: 'app:1' }] } };

@@ -1,8 +1,8 @@
 import { fieldErrorText } from '../../../src/api/validation/field-error.ts';
 import type { Resource } from '../../../src/api/meta/resource.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
-import { created } from './behaviour.ts';
-import type { Snippet } from './behaviour.ts';
+import { created } from './kind-cases.ts';
+import type { Snippet } from './kind-cases.ts';
 
 /**
  * Values to set on the base object, by dotted path, such as `{ 'spec.containers.0.image': '' }`. A value of
