@@ -28,10 +28,12 @@ export interface TotalsOptions {
 export function podTotals(
   spec: JsonMap,
   part: 'requests' | 'limits',
-  { withOverhead = true, missingDefaults: unsaid = new Map() }: TotalsOptions = {},
+  { withOverhead = true, missingDefaults = new Map() }: TotalsOptions = {},
 ): Totals {
   const amountsFor = (container: unknown): Totals =>
-    unsaid.size === 0 ? amountsOf(container, part) : new Map([...unsaid, ...amountsOf(container, part)]);
+    missingDefaults.size === 0
+      ? amountsOf(container, part)
+      : new Map([...missingDefaults, ...amountsOf(container, part)]);
   const totals = new Map<string, Quantity>();
   for (const container of listOf(spec['containers'])) add(totals, amountsFor(container));
   const sidecars = new Map<string, Quantity>();
