@@ -43,8 +43,8 @@ describe('a JSON body', () => {
       'strict decoding error: unknown field "spec.bogus", unknown field "spec.containers[0].x"',
     ],
     ['{"spec":{},"spec":{}}', 'strict decoding error: duplicate field "spec"'],
-  ])('%s is rejected', (text, sentence) => {
-    expect(decode(text)).toBe(`Pod in version "v1" cannot be handled as a Pod: ${sentence}`);
+  ])('%s is rejected', (text, message) => {
+    expect(decode(text)).toBe(`Pod in version "v1" cannot be handled as a Pod: ${message}`);
   });
 
   it('is decoded as an options type, with errors that name no object', () => {
@@ -116,8 +116,8 @@ describe('the JSON reader', () => {
     ['"a\nb"', "invalid character '\\x0a' in string literal"],
     ['-', 'unexpected end of JSON input'],
     ['['.repeat(10_050), "invalid character '[' exceeded max depth"],
-  ])('%.20s: %s', (text, sentence) => {
-    expect(readJson(text)).toEqual({ ok: false, error: sentence });
+  ])('%.20s: %s', (text, message) => {
+    expect(readJson(text)).toEqual({ ok: false, error: message });
   });
 
   it('agrees with JSON.parse and reports every duplicate key', () => {

@@ -85,12 +85,12 @@ describe('the components of a custom resource', () => {
   });
 
   it('drop example and externalDocs, but keep properties with those names', () => {
-    const told = { example: 'a', externalDocs: { url: 'https://example.com' } };
+    const docs = { example: 'a', externalDocs: { url: 'https://example.com' } };
     const schema = (more: JsonMap): JsonMap => ({
       ...more,
       properties: { example: { type: 'string', ...more, oneOf: [{ pattern: 'a', ...more }] } },
     });
-    expect(mapOf(boxOf(holding(schema(told)), v3)['properties'])['part']).toEqual(schema({}));
+    expect(mapOf(boxOf(holding(schema(docs)), v3)['properties'])['part']).toEqual(schema({}));
   });
 
   it('expand int-or-string to anyOf in v3, without duplicating it', () => {

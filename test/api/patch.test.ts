@@ -45,11 +45,11 @@ describe('merge patch', () => {
   });
 });
 
-const refused = 'refused';
+const rejected = 'rejected';
 
 function json(original: unknown, ...operations: unknown[]): unknown {
   const result = applyOperations(original, operations);
-  return result === undefined ? refused : result.value;
+  return result === undefined ? rejected : result.value;
 }
 
 describe('JSON patch', () => {
@@ -67,24 +67,24 @@ describe('JSON patch', () => {
     ],
     [{ foo: ['a', 'b', 'c'] }, { op: 'move', from: '/foo/0', path: '/foo/2' }, { foo: ['b', 'c', 'a'] }],
     [{ a: [1, { x: 2 }] }, { op: 'test', path: '/a/1/x', value: 2 }, { a: [1, { x: 2 }] }],
-    [{ baz: 'qux' }, { op: 'test', path: '/baz', value: 'bar' }, refused],
+    [{ baz: 'qux' }, { op: 'test', path: '/baz', value: 'bar' }, rejected],
     [
       { foo: 'bar' },
       { op: 'add', path: '/child', value: { grand: {} } },
       { foo: 'bar', child: { grand: {} } },
     ],
-    [{ foo: 'bar' }, { op: 'add', path: '/baz/bat', value: 'qux' }, refused],
+    [{ foo: 'bar' }, { op: 'add', path: '/baz/bat', value: 'qux' }, rejected],
     [
       { '/': 9, '~1': 10 },
       { op: 'test', path: '/~01', value: 10 },
       { '/': 9, '~1': 10 },
     ],
-    [{ '/': 9, '~1': 10 }, { op: 'test', path: '/~01', value: '10' }, refused],
+    [{ '/': 9, '~1': 10 }, { op: 'test', path: '/~01', value: '10' }, rejected],
     [{ foo: ['bar'] }, { op: 'add', path: '/foo/-', value: ['x'] }, { foo: ['bar', ['x']] }],
-    [{ foo: [1] }, { op: 'add', path: '/foo/3', value: 1 }, refused],
-    [{ foo: [1] }, { op: 'remove', path: '/foo/1' }, refused],
-    [{ foo: [1] }, { op: 'remove', path: '/foo/x' }, refused],
-    [{ foo: [1] }, { op: 'add', path: '', value: 1 }, refused],
+    [{ foo: [1] }, { op: 'add', path: '/foo/3', value: 1 }, rejected],
+    [{ foo: [1] }, { op: 'remove', path: '/foo/1' }, rejected],
+    [{ foo: [1] }, { op: 'remove', path: '/foo/x' }, rejected],
+    [{ foo: [1] }, { op: 'add', path: '', value: 1 }, rejected],
   ])('%j with %j is %j', (original, operation, expected) => {
     expect(json(original, operation)).toEqual(expected);
   });
@@ -94,7 +94,7 @@ describe('JSON patch', () => {
       data: { nosuch: 'x' },
     });
     expect(json({}, { op: 'add', path: 'data/a', value: 'v' })).toEqual({ a: 'v' });
-    expect(json({}, { op: 'frob', path: '/a' })).toBe(refused);
+    expect(json({}, { op: 'frob', path: '/a' })).toBe(rejected);
     expect(json({ a: [1, 2] }, { op: 'remove', path: '/a/-1' })).toEqual({ a: [1] });
     expect(json({ a: [1, 2] }, { op: 'add', path: '/a/-1', value: 3 })).toEqual({ a: [1, 2, 3] });
     expect(json({ a: {} }, { op: 'add', path: '/a/b' })).toEqual({ a: { b: null } });
@@ -104,8 +104,8 @@ describe('JSON patch', () => {
   it('limits the size that copy operations can add', () => {
     const twice = { op: 'copy', from: '/a', path: '/b/-' };
     const original = { a: 'x'.repeat(1024 * 1024), b: [] };
-    expect(json(original, twice, twice)).not.toBe(refused);
-    expect(json(original, twice, twice, twice)).toBe(refused);
+    expect(json(original, twice, twice)).not.toBe(rejected);
+    expect(json(original, twice, twice, twice)).toBe(rejected);
   });
 });
 

@@ -60,8 +60,8 @@ describe('label selectors', () => {
     ],
     ['a b', "unable to parse requirement: found 'b', expected: in, notin, =, ==, !=, gt, lt"],
     ['a=b,', "found '', expected: identifier after ','"],
-  ])('%s is rejected', (text, sentence) => {
-    expect(selects(text, {})).toEqual(sentence);
+  ])('%s is rejected', (text, message) => {
+    expect(selects(text, {})).toEqual(message);
   });
 
   it('agrees with structured LabelSelector objects', () => {

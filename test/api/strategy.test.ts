@@ -246,7 +246,7 @@ describe('namespaces', () => {
 });
 
 describe('immutable data', () => {
-  it('stays', () => {
+  it('cannot be updated', () => {
     const old = make(configMaps, { data: { a: '1' }, immutable: true });
     const changed = update(configMaps, old, { data: { a: '2' }, immutable: true });
     expect(configMaps.strategy.validateUpdate(changed, old).map(fieldErrorText)).toEqual([

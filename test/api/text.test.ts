@@ -85,8 +85,8 @@ describe('names', () => {
     expect(portNameProblems('a--b')).toEqual(['must not contain consecutive hyphens']);
   });
   it('are generated within 63 characters', () => {
-    let draws = 0;
-    const name = generateName('x'.repeat(80), (below) => draws++ % below);
+    let calls = 0;
+    const name = generateName('x'.repeat(80), (below) => calls++ % below);
     expect(name).toBe('x'.repeat(58) + suffixAlphabet.slice(0, 5));
   });
 });
@@ -164,8 +164,8 @@ items:
       '- 1',
       'web.yaml:1: expected an object with apiVersion, kind and metadata; remove this document or complete it',
     ],
-  ])('%j is rejected', (text, sentence) => {
-    expect(parse(text)).toBe(sentence);
+  ])('%j is rejected', (text, message) => {
+    expect(parse(text)).toBe(message);
   });
 
   it('report the line of a syntax error', () => {

@@ -20,7 +20,7 @@ interface Case {
   readonly pick?: readonly string[];
 }
 
-interface Answer {
+interface RecordedResponse {
   readonly id: string;
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
@@ -28,7 +28,7 @@ interface Answer {
 }
 
 /** Cases that depend on server steps outside src/api: admission, allocation and identity. */
-const elsewhere = new Set([
+const skippedCases = new Set([
   'dfl-node',
   'dfl-svc-lb',
   'val-svc-clusterip-range',
@@ -37,21 +37,24 @@ const elsewhere = new Set([
 ]);
 
 describeRecorded('replaying create requests recorded from kube-apiserver', () => {
-  const answers = new Map(lines<Answer>('wire/golden.jsonl').map((answer) => [answer.id, answer]));
+  const responses = new Map(
+    lines<RecordedResponse>('wire/golden.jsonl').map((response) => [response.id, response]),
+  );
   for (const one of lines<Case>('wire/cases.jsonl')) {
-    const answer = answers.get(one.id);
+    const response = responses.get(one.id);
     const resource = one.method === 'POST' ? resourceAt(one.path) : undefined;
-    const known = resource !== undefined && answer !== undefined && !elsewhere.has(one.id);
+    const known = resource !== undefined && response !== undefined && !skippedCases.has(one.id);
     const hasBody = one.body !== undefined || one.text !== undefined;
-    const comparable = known && hasBody && one.pick === undefined && [201, 400, 422].includes(answer.status);
-    if (!comparable || answer.body === undefined || !/^(dfl|val|fv|lim|crud)-/.test(one.id)) continue;
+    const comparable =
+      known && hasBody && one.pick === undefined && [201, 400, 422].includes(response.status);
+    if (!comparable || response.body === undefined || !/^(dfl|val|fv|lim|crud)-/.test(one.id)) continue;
     it(one.id, () => {
       const created = create(resource, one);
-      if (answer.status === 201) {
-        expect(comparableObject(created.body)).toEqual(comparableObject(answer.body));
-        expect(created.warnings).toEqual(warningsOf(answer));
+      if (response.status === 201) {
+        expect(comparableObject(created.body)).toEqual(comparableObject(response.body));
+        expect(created.warnings).toEqual(warningsOf(response));
       } else {
-        expect(created.body).toEqual(answer.body);
+        expect(created.body).toEqual(response.body);
       }
     });
   }
@@ -101,8 +104,8 @@ function comparableObject(value: unknown): unknown {
   return object;
 }
 
-function warningsOf(answer: Answer): string[] {
-  const header = answer.headers['warning'];
+function warningsOf(response: RecordedResponse): string[] {
+  const header = response.headers['warning'];
   if (header === undefined) return [];
   return [...header.matchAll(/299 - ("(?:[^"\\]|\\.)*")/g)].map((match) => JSON.parse(match[1]!) as string);
 }

@@ -9,7 +9,7 @@ import { dyn } from '../../../src/api/cel/types.ts';
 
 const environment = environmentOf({ x: { type: dyn } });
 
-function complaint(source: string): string {
+function compileError(source: string): string {
   const program = compile(source, environment);
   return program.ok ? '' : program.error;
 }
@@ -23,21 +23,21 @@ describe('compiling', () => {
       `[1]${`.map(a, ${'['.repeat(100)}a${']'.repeat(100)})`.repeat(150)}`,
     ],
   ])('rejects %s', (_, source) => {
-    expect(complaint(source)).toMatch(/^ERROR: <input>:1:1: expression is too complex/);
+    expect(compileError(source)).toMatch(/^ERROR: <input>:1:1: expression is too complex/);
   });
 
   it('rejects an expression that is too long', () => {
-    expect(complaint(`'${'a'.repeat(100_000)}'`)).toContain('exceeds limit: size: 100002, limit 100000');
+    expect(compileError(`'${'a'.repeat(100_000)}'`)).toContain('exceeds limit: size: 100002, limit 100000');
   });
 
   it('accepts expressions that are large but within the limits', () => {
-    expect(complaint(`x.?a${'.optMap(a, a)'.repeat(6)}`)).toBe('');
-    expect(complaint(`${'['.repeat(200)}${']'.repeat(200)}`)).toBe('');
-    expect(complaint(`[${'x == x, '.repeat(3000)}]`)).toBe('');
+    expect(compileError(`x.?a${'.optMap(a, a)'.repeat(6)}`)).toBe('');
+    expect(compileError(`${'['.repeat(200)}${']'.repeat(200)}`)).toBe('');
+    expect(compileError(`[${'x == x, '.repeat(3000)}]`)).toBe('');
   });
 
   it('does not repeat a long expression in each of its errors', () => {
-    const lines = complaint(`[${'nope,               '.repeat(1000)}]`).split('\n');
+    const lines = compileError(`[${'nope,               '.repeat(1000)}]`).split('\n');
     expect(lines).toHaveLength(101);
     expect(lines.at(-1)).toBe('900 more errors were truncated');
   });

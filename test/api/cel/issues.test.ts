@@ -24,7 +24,7 @@ const self = declarationOf(
 )!;
 
 /** Returns the first compile error with its line and column, or '' if there is none. */
-function complaint(source: string, isStrict = false): string {
+function compileError(source: string, isStrict = false): string {
   const program = compile(source, environmentOf({ self }, { isStrict }));
   return program.ok ? '' : program.error.split('\n')[0]!.replace('ERROR: <input>:', '');
 }
@@ -67,7 +67,7 @@ describe('compile errors', () => {
     ["duration('1 hour') == duration('1h')", '1:10: invalid duration argument'],
     ['self.size ==\n  self.nope', "2:7: undefined field 'nope'"],
   ])('%s', (source, message) => {
-    expect(complaint(source)).toBe(message);
+    expect(compileError(source)).toBe(message);
   });
 
   it('accepts dynamically typed fields and escaped field names', () => {
@@ -77,7 +77,7 @@ describe('compile errors', () => {
       "self.__namespace__ == ''",
       'self.__var__ == self.var',
     ]) {
-      expect(complaint(source)).toBe('');
+      expect(compileError(source)).toBe('');
     }
   });
 
@@ -132,7 +132,7 @@ describe('errors that only strict mode reports', () => {
     ["'%'.format([1])", '1:11: unexpected end of string'],
     ["'%% %d %.1f %s'.format([self.port, 1.0, [1, self.port]])", ''],
   ])('%s', (source, expected) => {
-    expect([complaint(source, true), complaint(source)]).toEqual([expected, '']);
+    expect([compileError(source, true), compileError(source)]).toEqual([expected, '']);
   });
 });
 

@@ -7,7 +7,7 @@ import {
 import { mutatingPolicies } from '../../../src/api/kinds/mutatingadmissionpolicies.ts';
 import { validatingPolicies } from '../../../src/api/kinds/validatingadmissionpolicies.ts';
 import { mutatingWebhooks, validatingWebhooks } from '../../../src/api/kinds/webhookconfigurations.ts';
-import { behaves } from './kind-cases.ts';
+import { testKind } from './kind-cases.ts';
 import type { Snippet } from './kind-cases.ts';
 
 const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] };
@@ -20,13 +20,13 @@ describe('webhooks', () => {
     clientConfig: { url: 'https://a.b/c' },
   };
   const withHook = (change: Snippet): Snippet => ({ webhooks: [{ ...hook, ...change }] });
-  behaves(validatingWebhooks, {
-    takes: [
+  testKind(validatingWebhooks, {
+    accepts: [
       {},
       withHook({ rules: [rule] }),
       withHook({ matchConditions: [{ name: 'a', expression: 'true' }] }),
     ],
-    refuses: [
+    rejects: [
       [
         withHook({ name: 'a', sideEffects: undefined, admissionReviewVersions: ['v9'] }),
         'webhooks[0].name: Invalid value: "a": should be a domain with at least three segments separated by dots',
@@ -68,8 +68,8 @@ describe('webhooks', () => {
     ],
     rows: [[withHook({}), ['x', 1, '60s']]],
   });
-  behaves(mutatingWebhooks, {
-    refuses: [
+  testKind(mutatingWebhooks, {
+    rejects: [
       [
         withHook({ reinvocationPolicy: 'Often' }),
         'webhooks[0].reinvocationPolicy: Unsupported value: "Often": supported values: "IfNeeded", "Never"',
@@ -83,8 +83,8 @@ describe('policies', () => {
   const policy = (change: Snippet): Snippet => ({
     spec: { matchConstraints: { resourceRules: [rule] }, validations: [{ expression: 'true' }], ...change },
   });
-  behaves(validatingPolicies, {
-    takes: [
+  testKind(validatingPolicies, {
+    accepts: [
       policy({
         variables: [{ name: 'n', expression: 'size(object.data)' }],
         validations: [
@@ -99,7 +99,7 @@ describe('policies', () => {
         validations: [{ expression: 'params == null' }],
       }),
     ],
-    refuses: [
+    rejects: [
       [policy({ matchConstraints: null }), 'spec.matchConstraints: Required value'],
       [
         policy({ validations: [] }),
@@ -136,9 +136,9 @@ describe('policies', () => {
     mutating({ patchType: 'JSONPatch', jsonPatch: { expression } });
   const applying = (expression: string): Snippet =>
     mutating({ patchType: 'ApplyConfiguration', applyConfiguration: { expression } });
-  behaves(mutatingPolicies, {
-    takes: [applying("Object{spec: Object.spec{a: jsonpatch.escapeKey('/')}}")],
-    refuses: [
+  testKind(mutatingPolicies, {
+    accepts: [applying("Object{spec: Object.spec{a: jsonpatch.escapeKey('/')}}")],
+    rejects: [
       [
         patching('[]'),
         'spec.mutations[0].jsonPatch.expression: Invalid value: "[]": must evaluate to list(JSONPatch) but got list(dyn)',
@@ -157,9 +157,9 @@ describe('policies', () => {
       ],
     ],
   });
-  behaves(mutatingPolicies, {
-    takes: [policy({ reinvocationPolicy: 'Never', mutations: [mutation] })],
-    refuses: [
+  testKind(mutatingPolicies, {
+    accepts: [policy({ reinvocationPolicy: 'Never', mutations: [mutation] })],
+    rejects: [
       [
         {
           spec: {
@@ -175,9 +175,9 @@ describe('policies', () => {
       ],
     ],
   });
-  behaves(validatingPolicyBindings, {
-    takes: [{ spec: { policyName: 'p', validationActions: ['Deny', 'Audit'] } }],
-    refuses: [
+  testKind(validatingPolicyBindings, {
+    accepts: [{ spec: { policyName: 'p', validationActions: ['Deny', 'Audit'] } }],
+    rejects: [
       [
         { spec: { paramRef: {}, validationActions: ['Deny', 'Warn'] } },
         'spec.policyName: Required value',
@@ -188,5 +188,5 @@ describe('policies', () => {
     ],
     rows: [[{ spec: { policyName: 'p', paramRef: { name: 'a' } } }, ['x', 'p', '*/a', '60s']]],
   });
-  behaves(mutatingPolicyBindings, { takes: [{ spec: { policyName: 'p' } }] });
+  testKind(mutatingPolicyBindings, { accepts: [{ spec: { policyName: 'p' } }] });
 });

@@ -6,13 +6,13 @@ import {
 } from '../../../src/api/kinds/horizontalpodautoscalers.ts';
 import { podDisruptionBudgets } from '../../../src/api/kinds/poddisruptionbudgets.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
-import { Trial } from './kind-tester.ts';
+import { KindTester } from './kind-tester.ts';
 import type { Change } from './kind-tester.ts';
 
 const target = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'd' };
 const spec = { scaleTargetRef: target, maxReplicas: 3 };
-const autoscaler = new Trial(horizontalPodAutoscalers, { spec });
-const old = new Trial(horizontalPodAutoscalersV1, { spec });
+const autoscaler = new KindTester(horizontalPodAutoscalers, { spec });
+const old = new KindTester(horizontalPodAutoscalersV1, { spec });
 
 describe('horizontal pod autoscalers', () => {
   it.each<[Change, ...string[]]>([
@@ -54,12 +54,12 @@ describe('horizontal pod autoscalers', () => {
       'spec.behavior.scaleDown.policies[0].periodSeconds: Invalid value: 1801: must be less than or equal to 1800',
     ],
   ])('validates create: %j', (change, ...expected) => {
-    expect(autoscaler.refusals(change)).toEqual(expected);
+    expect(autoscaler.createErrors(change)).toEqual(expected);
   });
 
   it('accept an update that leaves an invalid target unchanged', () => {
     const change = { 'spec.maxReplicas': 5 };
-    expect(autoscaler.updateRefusals(change, { 'spec.scaleTargetRef.apiVersion': '' })).toEqual([]);
+    expect(autoscaler.updateErrors(change, { 'spec.scaleTargetRef.apiVersion': '' })).toEqual([]);
   });
 
   const metrics = [
@@ -100,7 +100,7 @@ describe('horizontal pod autoscalers', () => {
 
   it('round-trip between v1 and v2', () => {
     const { toStored, fromStored } = horizontalPodAutoscalersV1.storedAs!;
-    const made = autoscaler.make({
+    const created = autoscaler.make({
       'metadata.annotations': { a: 'b' },
       'spec.metrics': metrics,
       'spec.behavior': { scaleDown: { tolerance: '50m' } },
@@ -116,7 +116,7 @@ describe('horizontal pod autoscalers', () => {
       ],
       conditions: [{ type: 'AbleToScale', status: 'True', lastTransitionTime: '2026-01-01T00:00:00Z' }],
     };
-    const stored = { ...made, status: state } as unknown as ApiObject;
+    const stored = { ...created, status: state } as unknown as ApiObject;
     const shown = fromStored(stored);
     expect(shown).toMatchObject({
       apiVersion: 'autoscaling/v1',
@@ -136,27 +136,27 @@ describe('horizontal pod autoscalers', () => {
   });
 
   it('in v1 get the default metric and ignore malformed annotations', () => {
-    const made = old.make({
+    const created = old.make({
       'metadata.annotations': {
         'autoscaling.alpha.kubernetes.io/metrics': '[{"type":1}]',
         'autoscaling.alpha.kubernetes.io/behavior': '{',
       },
     });
-    expect(made).toMatchObject({
+    expect(created).toMatchObject({
       apiVersion: 'autoscaling/v1',
       kind: 'HorizontalPodAutoscaler',
       metadata: { name: 'x' },
       spec: { scaleTargetRef: target, minReplicas: 1, maxReplicas: 3, targetCPUUtilizationPercentage: 80 },
       status: { currentReplicas: 0, desiredReplicas: 0 },
     });
-    expect(made.metadata).not.toHaveProperty('annotations');
-    expect(old.refusals({ 'spec.targetCPUUtilizationPercentage': 0 })).toEqual([
+    expect(created.metadata).not.toHaveProperty('annotations');
+    expect(old.createErrors({ 'spec.targetCPUUtilizationPercentage': 0 })).toEqual([
       'spec.metrics[0].resource.target.averageUtilization: Invalid value: 0: must be greater than 0',
     ]);
   });
 });
 
-const budget = new Trial(podDisruptionBudgets, {
+const budget = new KindTester(podDisruptionBudgets, {
   spec: { minAvailable: 1, selector: { matchLabels: { a: 'b' } } },
 });
 
@@ -173,12 +173,12 @@ describe('pod disruption budgets', () => {
       'spec.unhealthyPodEvictionPolicy: Unsupported value: "X": supported values: "AlwaysAllow", "IfHealthyBudget"',
     ],
   ])('validates create: %j', (change, ...expected) => {
-    expect(budget.refusals(change)).toEqual(expected);
+    expect(budget.createErrors(change)).toEqual(expected);
   });
 
   it('validate their status and its conditions', () => {
     expect(
-      budget.statusRefusals({
+      budget.statusErrors({
         'status.disruptionsAllowed': -1,
         'status.conditions': [{ type: 'A', status: 'Yes', reason: '-', lastTransitionTime: null }],
       }),

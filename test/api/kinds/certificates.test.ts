@@ -4,15 +4,15 @@ import { fieldErrorText } from '../../../src/api/validation/field-error.ts';
 import { certificateSigningRequests } from '../../../src/api/kinds/certificatesigningrequests.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
-import { behaves, created } from './kind-cases.ts';
+import { testKind, created } from './kind-cases.ts';
 
 const request = btoa('-----BEGIN CERTIFICATE REQUEST-----\nMAA=\n-----END CERTIFICATE REQUEST-----\n');
 const spec = { request, signerName: 'ex.io/signer', usages: ['client auth'] };
 
 describe('certificate signing requests', () => {
-  behaves(certificateSigningRequests, {
-    takes: [{ spec }, { metadata: { name: 'Any Name' }, spec: { ...spec, username: 'me' } }],
-    refuses: [
+  testKind(certificateSigningRequests, {
+    accepts: [{ spec }, { metadata: { name: 'Any Name' }, spec: { ...spec, username: 'me' } }],
+    rejects: [
       [
         {
           spec: {

@@ -8,12 +8,12 @@ import { persistentVolumes } from '../../../src/api/kinds/persistentvolumes.ts';
 import { priorityClasses } from '../../../src/api/kinds/priorityclasses.ts';
 import { resourceQuotas } from '../../../src/api/kinds/resourcequotas.ts';
 import { services } from '../../../src/api/kinds/services.ts';
-import { behaves } from './kind-cases.ts';
+import { testKind } from './kind-cases.ts';
 
 describe('priority classes', () => {
-  behaves(priorityClasses, {
-    takes: [{ value: 5 }, { metadata: { name: 'system-node-critical' }, value: 2_000_001_000 }],
-    refuses: [
+  testKind(priorityClasses, {
+    accepts: [{ value: 5 }, { metadata: { name: 'system-node-critical' }, value: 2_000_001_000 }],
+    rejects: [
       [
         { metadata: { name: 'system-x' }, value: 1 },
         "metadata.name: Forbidden: priority class names with 'system-' prefix are reserved for system use only. error: system-x is not a known system priority class",
@@ -34,9 +34,9 @@ describe('priority classes', () => {
 
 describe('limits and quotas', () => {
   const limits = (...list: readonly object[]): object => ({ limits: list });
-  behaves(limitRanges, {
-    takes: [{ spec: limits({ type: 'Pod', max: { cpu: '1' }, min: { cpu: '1m' } }) }],
-    refuses: [
+  testKind(limitRanges, {
+    accepts: [{ spec: limits({ type: 'Pod', max: { cpu: '1' }, min: { cpu: '1m' } }) }],
+    rejects: [
       [
         { spec: limits({ type: 'PersistentVolumeClaim', max: { cpu: '1' } }) },
         'spec.limits[0].limits: Required value: either minimum or maximum storage value is required, but neither was provided',
@@ -59,11 +59,11 @@ describe('limits and quotas', () => {
       ],
     ],
   });
-  behaves(resourceQuotas, {
-    takes: [
+  testKind(resourceQuotas, {
+    accepts: [
       { spec: { hard: { 'count/a.b': '1', 'requests.example.com/gpu': '2' }, scopes: ['BestEffort'] } },
     ],
-    refuses: [
+    rejects: [
       [
         { spec: { hard: { cpu: '1' }, scopes: ['BestEffort', 'NotBestEffort'] } },
         'spec.scopes: Invalid value: ["BestEffort","NotBestEffort"]: unsupported scope applied to resource',
@@ -81,8 +81,8 @@ describe('limits and quotas', () => {
 });
 
 describe('endpoints', () => {
-  behaves(endpoints, {
-    refuses: [
+  testKind(endpoints, {
+    rejects: [
       [{ subsets: [{}] }, 'subsets[0]: Required value: must specify `addresses` or `notReadyAddresses`'],
     ],
     defaults: [
@@ -118,8 +118,8 @@ describe('endpoints', () => {
 
 describe('volumes and claims', () => {
   const volume = { accessModes: ['ReadWriteOnce'], capacity: { storage: '1Gi' }, hostPath: { path: '/x' } };
-  behaves(persistentVolumes, {
-    refuses: [
+  testKind(persistentVolumes, {
+    rejects: [
       [
         { spec: { ...volume, nfs: { server: 's', path: '/' } } },
         'spec.nfs: Forbidden: may not specify more than 1 volume type',
@@ -144,7 +144,7 @@ describe('volumes and claims', () => {
     ],
   });
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '2Gi' } } };
-  behaves(persistentVolumeClaims, {
+  testKind(persistentVolumeClaims, {
     changes: [
       [{ spec: claim }, { spec: { ...claim, volumeName: 'v', storageClassName: 's' } }],
       [
@@ -163,14 +163,14 @@ describe('volumes and claims', () => {
 });
 
 describe('nodes', () => {
-  behaves(nodes, {
+  testKind(nodes, {
     defaults: [
       [
         { spec: { podCIDR: '10.0.0.0/24' }, status: { capacity: { cpu: '1' } } },
         { spec: { podCIDRs: ['10.0.0.0/24'] }, status: { allocatable: { cpu: '1' } } },
       ],
     ],
-    refuses: [
+    rejects: [
       [
         { spec: { podCIDRs: ['10.0.0.0/24', '10.0.1.0/24'] } },
         'spec.podCIDRs: Invalid value: ["10.0.0.0/24","10.0.1.0/24"]: may specify no more than one CIDR for each IP family',
@@ -188,8 +188,8 @@ describe('nodes', () => {
 
 describe('services', () => {
   const ports = [{ port: 80 }];
-  behaves(services, {
-    refuses: [
+  testKind(services, {
+    rejects: [
       [
         {
           spec: {

@@ -1,7 +1,7 @@
 import { describe } from 'vitest';
 
 import { customResourceDefinitions } from '../../../src/api/kinds/customresourcedefinitions.ts';
-import { behaves } from './kind-cases.ts';
+import { testKind } from './kind-cases.ts';
 import type { Snippet } from './kind-cases.ts';
 
 /**
@@ -30,7 +30,7 @@ const rule = (source: string, more: Snippet = {}): Snippet => ({
 });
 
 describe('customresourcedefinitions', () => {
-  behaves(customResourceDefinitions, {
+  testKind(customResourceDefinitions, {
     defaults: [
       [
         foos({ type: 'object' }),
@@ -43,7 +43,7 @@ describe('customresourcedefinitions', () => {
         },
       ],
     ],
-    takes: [
+    accepts: [
       withA({ ...text, default: 'x' }),
       withA({ 'x-kubernetes-int-or-string': true, anyOf: [{ type: 'integer' }, { type: 'string' }] }),
       withA({ type: 'array', items: text, 'x-kubernetes-list-type': 'set' }),
@@ -52,7 +52,7 @@ describe('customresourcedefinitions', () => {
       withA({ type: 'object', properties: { b: text }, anyOf: [{ required: ['b'] }] }),
       foos({ type: 'object' }, {}, { preserveUnknownFields: false }),
     ],
-    refuses: [
+    rejects: [
       [
         { ...foos({ type: 'object' }), metadata: { name: 'bars.example.com' } },
         'metadata.name: Invalid value: "bars.example.com": must be spec.names.plural+"."+spec.group',
@@ -148,12 +148,12 @@ describe('customresourcedefinitions', () => {
 
 describe('validation rules on untyped fields', () => {
   const anything = { 'x-kubernetes-preserve-unknown-fields': true };
-  const refusal = `${schema}.properties[a].x-kubernetes-validations: Internal error: internal error: failed to construct type information...`;
-  behaves(customResourceDefinitions, {
-    takes: [withA({ type: 'object', ...anything, ...rule('true') })],
-    refuses: [
-      [withA({ ...anything, ...rule('true') }), refusal],
-      [withA({ type: 'array', items: anything, ...rule('true') }), refusal],
+  const error = `${schema}.properties[a].x-kubernetes-validations: Internal error: internal error: failed to construct type information...`;
+  testKind(customResourceDefinitions, {
+    accepts: [withA({ type: 'object', ...anything, ...rule('true') })],
+    rejects: [
+      [withA({ ...anything, ...rule('true') }), error],
+      [withA({ type: 'array', items: anything, ...rule('true') }), error],
     ],
   });
 });
@@ -168,9 +168,9 @@ describe('defaults are checked against validation rules', () => {
     `${schema}.properties[a].${field}: Invalid value: ${value}: failed rule: ${source}`;
   const holding = (b: Snippet, value: Snippet): Snippet =>
     withA({ type: 'object', properties: { b }, default: value });
-  behaves(customResourceDefinitions, {
-    takes: [withA(one('self == oldSelf')), holding(one('self > 0'), { b: 2 })],
-    refuses: [
+  testKind(customResourceDefinitions, {
+    accepts: [withA(one('self == oldSelf')), holding(one('self > 0'), { b: 2 })],
+    rejects: [
       [withA(one('self > oldSelf')), failed('default', 'self > oldSelf')],
       [withA(one('oldSelf.hasValue()', { optionalOldSelf: true })), failed('default', 'oldSelf.hasValue()')],
       [holding(one('self > 0'), { b: 0 }), failed('default.b', 'self > 0', 0)],
@@ -181,11 +181,11 @@ describe('defaults are checked against validation rules', () => {
 });
 
 describe('new validation rules are compiled in strict mode', () => {
-  const refusal = `${schema}.properties[a].x-kubernetes-validations[0].rule: Invalid value: ...`;
-  behaves(customResourceDefinitions, {
-    refuses: [
-      [withA({ ...text, maxLength: 9, ...rule("'%d'.format([self]) != ''") }), refusal],
-      [withA({ ...text, ...rule("int('a') > 0") }), refusal],
+  const error = `${schema}.properties[a].x-kubernetes-validations[0].rule: Invalid value: ...`;
+  testKind(customResourceDefinitions, {
+    rejects: [
+      [withA({ ...text, maxLength: 9, ...rule("'%d'.format([self]) != ''") }), error],
+      [withA({ ...text, ...rule("int('a') > 0") }), error],
     ],
   });
 });

@@ -6,7 +6,7 @@ import { resourceClaims, resourceClaimTemplates } from '../../../src/api/kinds/r
 import { resourceSlices } from '../../../src/api/kinds/resourceslices.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
-import { behaves, created } from './kind-cases.ts';
+import { testKind, created } from './kind-cases.ts';
 import type { Snippet } from './kind-cases.ts';
 
 const selector = (expression: string): Snippet => ({ cel: { expression } });
@@ -18,12 +18,12 @@ describe('claims', () => {
   });
   const exactly = { deviceClassName: 'gpu' };
   const at = 'spec.devices.requests[0]';
-  behaves(resourceClaims, {
-    takes: [
+  testKind(resourceClaims, {
+    accepts: [
       claim({ exactly: { ...exactly, selectors: [selector('device.driver == "d.io"')] } }),
       claim({ firstAvailable: [{ name: 'a', ...exactly }] }, { config: [{ requests: ['r/a'], opaque }] }),
     ],
-    refuses: [
+    rejects: [
       [
         claim({
           exactly: {
@@ -66,40 +66,40 @@ describe('claims', () => {
     ],
     rows: [[claim({ exactly }), ['x', 'pending', '60s']]],
   });
-  behaves(resourceClaimTemplates, {
-    takes: [{ spec: claim({ exactly }) }],
-    refuses: [[{ spec: claim({}) }, 'spec.spec.devices.requests[0]: Required value: ...']],
+  testKind(resourceClaimTemplates, {
+    accepts: [{ spec: claim({ exactly }) }],
+    rejects: [[{ spec: claim({}) }, 'spec.spec.devices.requests[0]: Required value: ...']],
   });
 
   it('validate their status and forbid changing an allocation', () => {
     const old = created(resourceClaims, claim({ exactly }));
     const withStatus = (status: object): ApiObject => ({ ...old, status }) as ApiObject;
-    const refusals = (status: object, before = old): readonly string[] =>
+    const errors = (status: object, before = old): readonly string[] =>
       must(resourceClaims.strategy.validateStatusUpdate)(withStatus(status), before).map(fieldErrorText);
     const device = { driver: 'd.io', pool: 'p', device: 'g' };
     const allocation = { devices: { results: [{ request: 'r', ...device }] } };
     const user = { resource: 'pods', name: 'p', uid: 'u' };
-    expect(refusals({ allocation, reservedFor: [user], devices: [device] })).toEqual([]);
-    expect(refusals({ reservedFor: [user], devices: [device] })).toEqual([
+    expect(errors({ allocation, reservedFor: [user], devices: [device] })).toEqual([]);
+    expect(errors({ reservedFor: [user], devices: [device] })).toEqual([
       'status.devices[0]: Invalid value: "d.io/p/g": must be an allocated device in the claim',
       'status.reservedFor: Forbidden: may not be specified when `allocated` is not set',
     ]);
     const shared = (shareID: string): readonly string[] =>
-      refusals({ allocation: { devices: { results: [{ request: 'r', ...device, shareID }] } } });
+      errors({ allocation: { devices: { results: [{ request: 'r', ...device, shareID }] } } });
     expect(shared('abcdef01-2345-6789-abcd-ef0123456789')).toEqual([]);
     expect(shared('ABCDEF01-2345-6789-abcd-ef0123456789')).toEqual([
       expect.stringContaining('normalized form'),
     ]);
     expect(shared('a')).toEqual([expect.stringContaining('invalid UUID length: 1')]);
     const changed = { devices: { results: [{ request: 'r', ...device, device: 'h' }] } };
-    expect(refusals({ allocation: changed }, withStatus({ allocation }))).toHaveLength(1);
+    expect(errors({ allocation: changed }, withStatus({ allocation }))).toHaveLength(1);
   });
 });
 
 describe('devices', () => {
-  behaves(deviceClasses, {
-    takes: [{ spec: { selectors: [selector('device.driver == "d.io"')], config: [{ opaque }] } }],
-    refuses: [
+  testKind(deviceClasses, {
+    accepts: [{ spec: { selectors: [selector('device.driver == "d.io"')], config: [{ opaque }] } }],
+    rejects: [
       [
         { spec: { config: [{}], extendedResourceName: 'cpu' } },
         'spec.config[0].opaque: Required value',
@@ -111,9 +111,9 @@ describe('devices', () => {
   const slice = (change: Snippet): Snippet => ({
     spec: { driver: 'd.io', pool: { name: 'p', resourceSliceCount: 1 }, nodeName: 'n', ...change },
   });
-  behaves(resourceSlices, {
-    takes: [slice({ devices: [{ name: 'g', attributes: { model: { string: 'a' } } }] })],
-    refuses: [
+  testKind(resourceSlices, {
+    accepts: [slice({ devices: [{ name: 'g', attributes: { model: { string: 'a' } } }] })],
+    rejects: [
       [
         slice({ nodeName: undefined, pool: { name: 'P' } }),
         'spec.pool.name: Invalid value: "P": a lowercase ...',

@@ -2,21 +2,21 @@ import { describe, expect, it } from 'vitest';
 
 import { events, eventsV1 } from '../../../src/api/kinds/events.ts';
 import { must } from '../../../src/base/assert.ts';
-import { behaves, created } from './kind-cases.ts';
+import { testKind, created } from './kind-cases.ts';
 
 const involvedObject = { kind: 'Pod', namespace: 'default', name: 'p' };
 const eventTime = '2026-01-01T00:00:00.000000Z';
-const happened = { eventTime, action: 'A', reason: 'R', reportingInstance: 'i' };
+const requiredFields = { eventTime, action: 'A', reason: 'R', reportingInstance: 'i' };
 
 describe('events', () => {
-  behaves(events, {
-    takes: [
+  testKind(events, {
+    accepts: [
       { involvedObject },
       {},
-      { involvedObject, ...happened, reportingComponent: 'c.io/x' },
+      { involvedObject, ...requiredFields, reportingComponent: 'c.io/x' },
       { metadata: { name: 'Not a domain' }, involvedObject },
     ],
-    refuses: [
+    rejects: [
       [
         { involvedObject: { namespace: 'other' } },
         'involvedObject.namespace: Invalid value: "other": does not match event.namespace',
@@ -32,10 +32,15 @@ describe('events', () => {
       ],
     ],
   });
-  const event = { regarding: involvedObject, ...happened, type: 'Normal', reportingController: 'c.io/x' };
-  behaves(eventsV1, {
-    takes: [event, { ...event, series: { count: 2, lastObservedTime: eventTime } }],
-    refuses: [
+  const event = {
+    regarding: involvedObject,
+    ...requiredFields,
+    type: 'Normal',
+    reportingController: 'c.io/x',
+  };
+  testKind(eventsV1, {
+    accepts: [event, { ...event, series: { count: 2, lastObservedTime: eventTime } }],
+    rejects: [
       [
         { ...event, type: 'Odd', series: { count: 1 }, deprecatedCount: 1 },
         'series.count: Invalid value: "": should be at least 2',

@@ -4,7 +4,7 @@ import { flowSchemas } from '../../../src/api/kinds/flowschemas.ts';
 import { priorityLevelConfigurations } from '../../../src/api/kinds/prioritylevelconfigurations.ts';
 import { runtimeClasses } from '../../../src/api/kinds/runtimeclasses.ts';
 import { flowControlObjects } from '../../../src/apiserver/flow-control/default-objects.ts';
-import { behaves } from './kind-cases.ts';
+import { testKind } from './kind-cases.ts';
 import type { Snippet } from './kind-cases.ts';
 
 describe('flow schemas', () => {
@@ -16,9 +16,9 @@ describe('flow schemas', () => {
       rules: [{ subjects: [subject], resourceRules: [resource], ...rule }],
     },
   });
-  behaves(flowSchemas, {
-    takes: [schema({}), schema({ nonResourceRules: [{ verbs: ['*'], nonResourceURLs: ['/healthz/*'] }] })],
-    refuses: [
+  testKind(flowSchemas, {
+    accepts: [schema({}), schema({ nonResourceRules: [{ verbs: ['*'], nonResourceURLs: ['/healthz/*'] }] })],
+    rejects: [
       [
         { spec: { matchingPrecedence: 1, distinguisherMethod: { type: 'ByMood' } } },
         "spec.matchingPrecedence: Invalid value: 1: only the schema named 'exempt' may have matchingPrecedence 1",
@@ -50,9 +50,9 @@ describe('priority levels', () => {
   const limited = (limitResponse: Snippet, more: Snippet = {}): Snippet => ({
     spec: { type: 'Limited', limited: { limitResponse, ...more } },
   });
-  behaves(priorityLevelConfigurations, {
-    takes: [limited({ type: 'Reject' }), limited({ type: 'Queue', queuing: {} })],
-    refuses: [
+  testKind(priorityLevelConfigurations, {
+    accepts: [limited({ type: 'Reject' }), limited({ type: 'Queue', queuing: {} })],
+    rejects: [
       [{ spec: {} }, 'spec.type: Required value'],
       [
         { spec: { type: 'Exempt' } },
@@ -76,9 +76,9 @@ describe('priority levels', () => {
 });
 
 describe('runtime classes', () => {
-  behaves(runtimeClasses, {
-    takes: [{ handler: 'runc', overhead: { podFixed: { cpu: '100m' } } }],
-    refuses: [
+  testKind(runtimeClasses, {
+    accepts: [{ handler: 'runc', overhead: { podFixed: { cpu: '100m' } } }],
+    rejects: [
       [{}, 'handler: Required value'],
       [
         { handler: 'A', scheduling: { tolerations: [{ operator: 'Exists', value: 'a' }] } },
@@ -94,6 +94,6 @@ describe('runtime classes', () => {
 describe('bootstrap objects', () => {
   for (const resource of [flowSchemas, priorityLevelConfigurations]) {
     const objects = flowControlObjects.filter(({ place }) => place.resource === resource.resource);
-    behaves(resource, { takes: objects.map(({ metadata, fields }) => ({ metadata, ...fields })) });
+    testKind(resource, { accepts: objects.map(({ metadata, fields }) => ({ metadata, ...fields })) });
   }
 });

@@ -3,16 +3,16 @@ import { describe, expect, it } from 'vitest';
 import { scheduleProblem } from '../../../src/api/jobs/schedule.ts';
 import { cronJobs } from '../../../src/api/kinds/cronjobs.ts';
 import { jobs } from '../../../src/api/kinds/jobs.ts';
-import { Trial } from './kind-tester.ts';
+import { KindTester } from './kind-tester.ts';
 import type { Change } from './kind-tester.ts';
 
 const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'app:1' }] } };
-const job = new Trial(jobs, { spec: { template } });
+const job = new KindTester(jobs, { spec: { template } });
 const indexed = { 'spec.completionMode': 'Indexed', 'spec.completions': 5 };
 
 describe('jobs', () => {
   it('generate a selector and labels that match only their own pods', () => {
-    const made = job.make({ 'spec.template.metadata': { labels: { app: 'x' } } });
+    const object = job.make({ 'spec.template.metadata': { labels: { app: 'x' } } });
     const labels = {
       app: 'x',
       'batch.kubernetes.io/controller-uid': 'u',
@@ -20,7 +20,7 @@ describe('jobs', () => {
       'controller-uid': 'u',
       'job-name': 'x',
     };
-    expect(made).toMatchObject({
+    expect(object).toMatchObject({
       metadata: { generation: 1, labels },
       spec: {
         parallelism: 1,
@@ -95,7 +95,7 @@ describe('jobs', () => {
       'spec.successPolicy.rules[0].succeededCount: Invalid value: 5: must be less than or equal to 4 (the number of indexes in the specified succeededIndexes field)',
     ],
   ])('validates create: %j', (change, ...expected) => {
-    expect(job.refusals(change)).toEqual(expected);
+    expect(job.createErrors(change)).toEqual(expected);
   });
 
   it.each<[Change, Change, ...string[]]>([
@@ -117,16 +117,16 @@ describe('jobs', () => {
     [{ 'spec.template.spec.nodeSelector': { a: 'b' } }, { 'spec.suspend': true }],
     [{ 'spec.template.spec.containers.0.resources': { limits: { cpu: '1' } } }, { 'spec.suspend': true }],
   ])('validates update: %j applied to %j', (change, before, ...expected) => {
-    expect(job.updateRefusals(change, before)).toEqual(expected);
+    expect(job.updateErrors(change, before)).toEqual(expected);
   });
 
   it('forbid template changes once they have started', () => {
-    const [refusal] = job.updateRefusals({ 'spec.template.spec.nodeSelector': { a: 'b' } });
-    expect(refusal).toMatch(
+    const [error] = job.updateErrors({ 'spec.template.spec.nodeSelector': { a: 'b' } });
+    expect(error).toMatch(
       /^spec.template: Invalid value: {"labels":{.*"NodeSelector":{"a":"b"}.*: field is immutable$/,
     );
     const started = { 'spec.suspend': true, 'status.startTime': '2026-01-01T00:00:00Z' };
-    expect(job.updateRefusals({ 'spec.template.spec.nodeSelector': { a: 'b' } }, started)).toHaveLength(1);
+    expect(job.updateErrors({ 'spec.template.spec.nodeSelector': { a: 'b' } }, started)).toHaveLength(1);
   });
 
   const times = {
@@ -166,7 +166,7 @@ describe('jobs', () => {
       'status.failedIndexes: Invalid value: "3": failedIndexes and completedIndexes overlap at index: 3',
     ],
   ])('validates status update: %j applied to %j', (change, before, ...expected) => {
-    expect(job.statusRefusals(change, before)).toEqual(expected);
+    expect(job.statusErrors(change, before)).toEqual(expected);
   });
 
   it('show their status, completions and duration in the table', () => {
@@ -185,7 +185,9 @@ describe('jobs', () => {
   });
 });
 
-const cron = new Trial(cronJobs, { spec: { schedule: '0 * * * *', jobTemplate: { spec: { template } } } });
+const cron = new KindTester(cronJobs, {
+  spec: { schedule: '0 * * * *', jobTemplate: { spec: { template } } },
+});
 
 describe('cron jobs', () => {
   it.each<[Change, ...string[]]>([
@@ -198,7 +200,7 @@ describe('cron jobs', () => {
       'spec.jobTemplate.spec.manualSelector: Unsupported value: true: supported values: "nil", "false"',
     ],
   ])('validates create: %j', (change, ...expected) => {
-    expect(cron.refusals(change)).toEqual(expected);
+    expect(cron.createErrors(change)).toEqual(expected);
   });
 
   it.each([

@@ -9,11 +9,11 @@ import type { ApiObject } from '../../../src/api/types/meta.ts';
 export type Snippet = Readonly<Record<string, unknown>>;
 
 /** Test cases for one kind. */
-export interface Expected {
+export interface KindCases {
   /** Snippets that pass validation. */
-  readonly takes?: readonly Snippet[];
+  readonly accepts?: readonly Snippet[];
   /** A snippet and its expected errors, in order. An error that ends in `...` is matched as a prefix. */
-  readonly refuses?: readonly (readonly [snippet: Snippet, ...errors: string[]])[];
+  readonly rejects?: readonly (readonly [snippet: Snippet, ...errors: string[]])[];
   /** An old object, a new object and the expected errors of the update. No errors means that it is valid. */
   readonly changes?: readonly (readonly [from: Snippet, to: Snippet, ...errors: string[]])[];
   /** A snippet and a subset of the object that is stored for it. */
@@ -23,16 +23,16 @@ export interface Expected {
 }
 
 /** Registers one test for each case in `expected`. */
-export function behaves(resource: Resource, expected: Expected): void {
-  const say = (snippet: Snippet): string => `${resource.resource} ${JSON.stringify(snippet)}`;
-  for (const snippet of expected.takes ?? []) {
-    it(`accepts ${say(snippet)}`, () => expect(errorsOf(resource, snippet)).toEqual([]));
+export function testKind(resource: Resource, expected: KindCases): void {
+  const label = (snippet: Snippet): string => `${resource.resource} ${JSON.stringify(snippet)}`;
+  for (const snippet of expected.accepts ?? []) {
+    it(`accepts ${label(snippet)}`, () => expect(errorsOf(resource, snippet)).toEqual([]));
   }
-  for (const [snippet, ...errors] of expected.refuses ?? []) {
-    it(`rejects ${say(snippet)}`, () => expectErrors(errorsOf(resource, snippet), errors));
+  for (const [snippet, ...errors] of expected.rejects ?? []) {
+    it(`rejects ${label(snippet)}`, () => expectErrors(errorsOf(resource, snippet), errors));
   }
   for (const [from, to, ...errors] of expected.changes ?? []) {
-    it(`${errors.length === 0 ? 'allows' : 'forbids'} updating ${say(from)} to ${JSON.stringify(to)}`, () => {
+    it(`${errors.length === 0 ? 'allows' : 'forbids'} updating ${label(from)} to ${JSON.stringify(to)}`, () => {
       const old = created(resource, from);
       const { strategy } = resource;
       const next = strategy.prepareForUpdate(strategy.applyDefaults(complete(resource, to)), old);
@@ -40,10 +40,10 @@ export function behaves(resource: Resource, expected: Expected): void {
     });
   }
   for (const [snippet, stored] of expected.defaults ?? []) {
-    it(`defaults ${say(snippet)}`, () => expect(created(resource, snippet)).toMatchObject(stored));
+    it(`defaults ${label(snippet)}`, () => expect(created(resource, snippet)).toMatchObject(stored));
   }
   for (const [snippet, cells] of expected.rows ?? []) {
-    it(`prints ${say(snippet)}`, () => {
+    it(`prints ${label(snippet)}`, () => {
       expect(resource.cellsOf(created(resource, snippet), nowMillis)).toEqual(cells);
     });
   }
@@ -82,9 +82,9 @@ function complete(resource: Resource, snippet: Snippet): ApiObject {
 }
 
 function expectErrors(actual: readonly string[], expected: readonly string[]): void {
-  const shortened = actual.map((sentence, index) => {
+  const shortened = actual.map((message, index) => {
     const [start = '', rest] = (expected[index] ?? '').split('...');
-    return rest !== undefined && sentence.startsWith(start) ? `${start}...` : sentence;
+    return rest !== undefined && message.startsWith(start) ? `${start}...` : message;
   });
   expect(shortened).toEqual(expected);
 }

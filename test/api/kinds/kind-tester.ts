@@ -26,7 +26,7 @@ function changed(object: unknown, change: Change): unknown {
 /**
  * Runs variations of `base`, an object without metadata, through a kind's strategy as the API server would.
  */
-export class Trial {
+export class KindTester {
   readonly #resource: Resource;
   readonly #base: object;
 
@@ -41,7 +41,7 @@ export class Trial {
   }
 
   /** Returns the validation errors of a create. */
-  refusals(change: Change): readonly string[] {
+  createErrors(change: Change): readonly string[] {
     return this.#resource.strategy.validate(this.make(change)).map(fieldErrorText);
   }
 
@@ -50,14 +50,14 @@ export class Trial {
   }
 
   /** Returns the validation errors of an update. The old object is the base with `before` applied. */
-  updateRefusals(change: Change, before: Change = {}): readonly string[] {
+  updateErrors(change: Change, before: Change = {}): readonly string[] {
     const { strategy } = this.#resource;
     const old = changed(this.make(), before) as ApiObject;
     const updated = strategy.prepareForUpdate(strategy.applyDefaults(changed(old, change) as ApiObject), old);
     return strategy.validateUpdate(updated, old).map(fieldErrorText);
   }
 
-  statusRefusals(change: Change, before: Change = {}): readonly string[] {
+  statusErrors(change: Change, before: Change = {}): readonly string[] {
     const { strategy } = this.#resource;
     const old = changed(this.make(), before) as ApiObject;
     const updated = strategy.prepareForStatusUpdate!(changed(old, change) as ApiObject, old, {
@@ -67,7 +67,7 @@ export class Trial {
   }
 
   /** Returns the validation errors of an update through the subresource `part`. */
-  partRefusals(part: string, change: Change, before: Change = {}): readonly string[] {
+  subresourceErrors(part: string, change: Change, before: Change = {}): readonly string[] {
     const { strategy } = this.#resource;
     const old = strategy.applyDefaults(changed(this.make(), before) as ApiObject);
     const sent = strategy.applyDefaults(changed(old, change) as ApiObject);

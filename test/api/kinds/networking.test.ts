@@ -5,7 +5,7 @@ import { ingresses } from '../../../src/api/kinds/ingresses.ts';
 import { ipAddresses } from '../../../src/api/kinds/ipaddresses.ts';
 import { networkPolicies } from '../../../src/api/kinds/networkpolicies.ts';
 import { serviceCidrs } from '../../../src/api/kinds/servicecidrs.ts';
-import { behaves } from './kind-cases.ts';
+import { testKind } from './kind-cases.ts';
 import type { Snippet } from './kind-cases.ts';
 
 const service = { name: 's', port: { number: 80 } };
@@ -15,13 +15,13 @@ describe('ingresses', () => {
     spec: { rules: [{ http: { paths: [{ pathType: 'Exact', path: '/', backend: { service }, ...path }] } }] },
   });
   const at = 'spec.rules[0].http.paths[0]';
-  behaves(ingresses, {
-    takes: [
+  testKind(ingresses, {
+    accepts: [
       { spec: { defaultBackend: { resource: { kind: 'Bucket', name: 'b' } } } },
       withPath({ pathType: 'ImplementationSpecific', path: '' }),
       { spec: { defaultBackend: { service }, rules: [{ host: '*.a.com' }], tls: [{ hosts: ['*.a.com'] }] } },
     ],
-    refuses: [
+    rejects: [
       [{ spec: {} }, 'spec: Invalid value: null: either `defaultBackend` or `rules` must be specified'],
       [withPath({ pathType: undefined }), `${at}.pathType: Required value: pathType must be specified`],
       [
@@ -60,12 +60,12 @@ describe('ingresses', () => {
   });
 
   const parameters = { kind: 'X', name: 'y' };
-  behaves(ingressClasses, {
-    takes: [
+  testKind(ingressClasses, {
+    accepts: [
       { spec: { controller: 'ex.io/c', parameters } },
       { spec: { controller: 'ex.io/c', parameters: { ...parameters, scope: 'Namespace', namespace: 'n' } } },
     ],
-    refuses: [
+    rejects: [
       [
         { spec: { controller: 'ex.io/ ', parameters: { kind: 'X', name: '', namespace: 'n' } } },
         'spec.controller: Invalid value: " ": Invalid path (regex used ...',
@@ -87,9 +87,9 @@ describe('ingresses', () => {
 describe('network policies', () => {
   const from = (peer: Snippet): Snippet => ({ spec: { ingress: [{ from: [peer] }] } });
   const block = 'spec.ingress[0].from[0].ipBlock';
-  behaves(networkPolicies, {
-    takes: [from({ podSelector: {} }), from({ ipBlock: { cidr: '10.0.0.0/8', except: ['10.1.0.0/16'] } })],
-    refuses: [
+  testKind(networkPolicies, {
+    accepts: [from({ podSelector: {} }), from({ ipBlock: { cidr: '10.0.0.0/8', except: ['10.1.0.0/16'] } })],
+    rejects: [
       [from({}), 'spec.ingress[0].from[0]: Required value: must specify a peer'],
       [
         from({
@@ -121,9 +121,9 @@ describe('network policies', () => {
 
 describe('addresses', () => {
   const parentRef = { resource: 'services', namespace: 'default', name: 'web' };
-  behaves(ipAddresses, {
-    takes: [{ metadata: { name: '10.0.0.1' }, spec: { parentRef } }],
-    refuses: [
+  testKind(ipAddresses, {
+    accepts: [{ metadata: { name: '10.0.0.1' }, spec: { parentRef } }],
+    rejects: [
       [
         { metadata: { name: '2001:DB8::1' }, spec: {} },
         'metadata.name: Invalid value: "2001:DB8::1": must be in canonical form ("2001:db8::1")',
@@ -133,9 +133,9 @@ describe('addresses', () => {
     rows: [[{ spec: { parentRef } }, ['x', 'services/default/web', '60s']]],
   });
   const cidrs = (...blocks: readonly string[]): Snippet => ({ spec: { cidrs: blocks } });
-  behaves(serviceCidrs, {
-    takes: [cidrs('10.0.0.0/16', '2001:db8::/64')],
-    refuses: [
+  testKind(serviceCidrs, {
+    accepts: [cidrs('10.0.0.0/16', '2001:db8::/64')],
+    rejects: [
       [cidrs(), 'spec.cidrs: Required value: at least one CIDR required'],
       [
         cidrs('10.0.0.0/16', '10.1.0.0/16'),

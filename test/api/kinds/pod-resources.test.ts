@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 
 import { pods } from '../../../src/api/kinds/pods.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { Trial } from './kind-tester.ts';
+import { KindTester } from './kind-tester.ts';
 
 const whole = { cpu: '1', memory: '1Gi' };
 const [a, b] = ['a', 'b'].map((name) => ({ name, image: 'i', resources: { limits: { ...whole } } }));
-const pod = new Trial(pods, { spec: { containers: [a, b] } });
+const pod = new KindTester(pods, { spec: { containers: [a, b] } });
 const first = 'spec.containers.0.resources';
 
 describe('the QoS class of a pod', () => {
@@ -24,23 +24,24 @@ describe('the QoS class of a pod', () => {
 
 describe('pod-level resources', () => {
   it('default to the huge pages of the containers', () => {
-    const made = pod.make({ 'spec.resources.limits.cpu': '2', [`${first}.limits.hugepages-2Mi`]: '4Mi' });
-    expect((made as Pod).spec.resources).toEqual({
+    const object = pod.make({ 'spec.resources.limits.cpu': '2', [`${first}.limits.hugepages-2Mi`]: '4Mi' });
+    expect((object as Pod).spec.resources).toEqual({
       limits: { cpu: '2', 'hugepages-2Mi': '4Mi' },
       requests: { cpu: '2', memory: '2Gi', 'hugepages-2Mi': '4Mi' },
     });
   });
 
   it('are forbidden for Windows pods', () => {
-    expect(pod.refusals({ 'spec.os.name': 'windows', 'spec.resources.limits.cpu': '2' })).toEqual([
+    expect(pod.createErrors({ 'spec.os.name': 'windows', 'spec.resources.limits.cpu': '2' })).toEqual([
       'spec.resources: Forbidden: may not be set for a windows pod',
     ]);
   });
 });
 
+const mirror = { 'metadata.annotations': { 'kubernetes.io/config.mirror': 'a' }, 'spec.nodeName': 'n' };
+
 describe('the resize subresource', () => {
   const doubled = { [first]: { limits: { cpu: '2', memory: '2Gi' } } };
-  const mirror = { 'metadata.annotations': { 'kubernetes.io/config.mirror': 'a' }, 'spec.nodeName': 'n' };
 
   it.each([
     [doubled, {}, []],
@@ -76,14 +77,14 @@ describe('the resize subresource', () => {
     ],
     [doubled, mirror, ['[]: Forbidden: static pods cannot be resized']],
     [doubled, { 'spec.os.name': 'windows' }, ['[]: Forbidden: windows pods cannot be resized']],
-  ])('validates %j applied to %j', (change, before, refusals) => {
-    expect(pod.partRefusals('resize', change, before)).toEqual(refusals);
+  ])('validates %j applied to %j', (change, before, errors) => {
+    expect(pod.subresourceErrors('resize', change, before)).toEqual(errors);
   });
+});
 
-  it('is not alone in rejecting static pods: so does ephemeralcontainers', () => {
-    const change = { 'spec.ephemeralContainers': [{ name: 'c', image: 'i' }] };
-    expect(pod.partRefusals('ephemeralcontainers', change, mirror)).toEqual([
-      '[]: Forbidden: static pods do not support ephemeral containers',
-    ]);
-  });
+it('the ephemeralcontainers subresource rejects static pods', () => {
+  const change = { 'spec.ephemeralContainers': [{ name: 'c', image: 'i' }] };
+  expect(pod.subresourceErrors('ephemeralcontainers', change, mirror)).toEqual([
+    '[]: Forbidden: static pods do not support ephemeral containers',
+  ]);
 });

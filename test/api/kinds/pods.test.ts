@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
 import { pods } from '../../../src/api/kinds/pods.ts';
-import { Trial } from './kind-tester.ts';
+import { KindTester } from './kind-tester.ts';
 import type { Change } from './kind-tester.ts';
 
-const pod = new Trial(pods, { spec: { containers: [{ name: 'c', image: 'app:1' }] } });
+const pod = new KindTester(pods, { spec: { containers: [{ name: 'c', image: 'app:1' }] } });
 
 /** `container` and `spec` build a change to the pod's only container and to its spec, respectively. */
 const container = (parts: object): Change =>
@@ -18,15 +18,15 @@ const label = "a lowercase RFC 1123 label must consist of lower case alphanumeri
  * Registers one test per case. A case is a change to a valid pod, followed by the prefix of each expected
  * error.
  */
-function refuses(cases: readonly [Change, ...string[]][]): void {
+function rejects(cases: readonly [Change, ...string[]][]): void {
   it.each(cases)('%j', (change, ...expected) => {
-    const refusals = pod.refusals(change);
-    expect(refusals.map((refusal, index) => refusal.slice(0, expected[index]?.length))).toEqual(expected);
+    const errors = pod.createErrors(change);
+    expect(errors.map((error, index) => error.slice(0, expected[index]?.length))).toEqual(expected);
   });
 }
 
 describe('containers', () => {
-  refuses([
+  rejects([
     [spec({ containers: [] }), 'spec.containers: Required value'],
     [
       container({ name: 'A', image: undefined, imagePullPolicy: 'Maybe' }),
@@ -83,7 +83,7 @@ describe('containers', () => {
 });
 
 describe('probes and hooks', () => {
-  refuses([
+  rejects([
     [
       container({ livenessProbe: {} }),
       'spec.containers[0].livenessProbe: Required value: must specify a handler type',
@@ -107,7 +107,7 @@ describe('probes and hooks', () => {
 });
 
 describe('volumes', () => {
-  refuses([
+  rejects([
     [spec({ volumes: [{ name: 'v' }] })],
     [
       spec({
@@ -134,7 +134,7 @@ describe('volumes', () => {
 });
 
 describe('pod-level fields', () => {
-  refuses([
+  rejects([
     [
       spec({ restartPolicy: 'X', dnsPolicy: 'None' }),
       'spec.restartPolicy: Unsupported value: "X": supported values: "Always", "OnFailure", "Never"',
@@ -183,7 +183,7 @@ describe('pod updates', () => {
     [spec({ nodeSelector: { a: 'b' } }), spec({ schedulingGates: [{ name: 'a' }] })],
     [spec({ nodeSelector: { a: 'b' } }), {}, fixed],
   ])('%j applied to %j', (change, before, ...expected) => {
-    expect(pod.updateRefusals(change, before).map((refusal) => refusal.split('\n')[0])).toEqual(expected);
+    expect(pod.updateErrors(change, before).map((error) => error.split('\n')[0])).toEqual(expected);
   });
 });
 

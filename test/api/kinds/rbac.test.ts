@@ -3,16 +3,16 @@ import { describe } from 'vitest';
 import { clusterRoles } from '../../../src/api/kinds/clusterroles.ts';
 import { clusterRoleBindings, roleBindings } from '../../../src/api/kinds/rolebindings.ts';
 import { roles } from '../../../src/api/kinds/roles.ts';
-import { behaves } from './kind-cases.ts';
+import { testKind } from './kind-cases.ts';
 
 const get = { verbs: ['get'], apiGroups: [''], resources: ['pods'] };
 const view = { kind: 'ClusterRole', name: 'view' };
 const group = 'rbac.authorization.k8s.io';
 
 describe('roles', () => {
-  behaves(roles, {
-    takes: [{}, { rules: [get] }, { metadata: { name: 'system:Any thing' }, rules: [] }],
-    refuses: [
+  testKind(roles, {
+    accepts: [{}, { rules: [get] }, { metadata: { name: 'system:Any thing' }, rules: [] }],
+    rejects: [
       [{ metadata: { name: 'a/b%' } }, 'metadata.name: Invalid value: "a/b%": may not contain \'/\'', '...'],
       [
         { rules: [{ ...get, verbs: [] }] },
@@ -27,9 +27,9 @@ describe('roles', () => {
     defaults: [[{}, { rules: null }]],
     rows: [[{}, ['x', '2026-01-01T00:00:00Z']]],
   });
-  behaves(clusterRoles, {
-    takes: [{ rules: [{ verbs: ['get'], nonResourceURLs: ['/x'] }] }],
-    refuses: [
+  testKind(clusterRoles, {
+    accepts: [{ rules: [{ verbs: ['get'], nonResourceURLs: ['/x'] }] }],
+    rejects: [
       [
         { aggregationRule: {} },
         'aggregationRule.clusterRoleSelectors: Required value: at least one clusterRoleSelector required if aggregationRule is non-nil',
@@ -44,9 +44,9 @@ describe('roles', () => {
 });
 
 describe('bindings', () => {
-  behaves(roleBindings, {
-    takes: [{ roleRef: { kind: 'Role', name: 'r' }, subjects: [{ kind: 'ServiceAccount', name: 'a' }] }],
-    refuses: [
+  testKind(roleBindings, {
+    accepts: [{ roleRef: { kind: 'Role', name: 'r' }, subjects: [{ kind: 'ServiceAccount', name: 'a' }] }],
+    rejects: [
       [
         { roleRef: view, subjects: [{ kind: 'ServiceAccount', name: 'A', apiGroup: 'x' }] },
         'subjects[0].name: Invalid value: "A": a lowercase RFC 1123 subdomain ...',
@@ -85,8 +85,8 @@ describe('bindings', () => {
       ],
     ],
   });
-  behaves(clusterRoleBindings, {
-    refuses: [
+  testKind(clusterRoleBindings, {
+    rejects: [
       [
         { roleRef: { kind: 'Role', name: 'r' } },
         'roleRef.kind: Unsupported value: "Role": supported values: "ClusterRole"',

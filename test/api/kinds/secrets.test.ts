@@ -6,16 +6,16 @@ import { secrets } from '../../../src/api/kinds/secrets.ts';
 import { serviceAccounts } from '../../../src/api/kinds/serviceaccounts.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
-import { behaves, created } from './kind-cases.ts';
+import { testKind, created } from './kind-cases.ts';
 
 const pem = (type: string): string => btoa(`-----BEGIN ${type}-----\nMAA=\n-----END ${type}-----\n`);
 
 describe('secrets', () => {
   const config = (text: string) => ({ '.dockerconfigjson': btoa(text) });
   const type = 'kubernetes.io/dockerconfigjson';
-  behaves(secrets, {
-    takes: [{ stringData: { a: 'b' } }, { type, data: config('{"auths":{}}') }],
-    refuses: [
+  testKind(secrets, {
+    accepts: [{ stringData: { a: 'b' } }, { type, data: config('{"auths":{}}') }],
+    rejects: [
       [{ type }, 'data[.dockerconfigjson]: Required value'],
       [
         { type, data: config('hello') },
@@ -65,9 +65,9 @@ describe('secrets', () => {
 });
 
 describe('namespaces', () => {
-  behaves(namespaces, {
-    takes: [{}, { spec: { finalizers: ['ex.io/a', 'kubernetes'] } }],
-    refuses: [
+  testKind(namespaces, {
+    accepts: [{}, { spec: { finalizers: ['ex.io/a', 'kubernetes'] } }],
+    rejects: [
       [
         { spec: { finalizers: ['a'] } },
         'spec.finalizers: Invalid value: "a": name is neither a standard finalizer name nor is it fully qualified',

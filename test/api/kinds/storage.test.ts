@@ -7,16 +7,16 @@ import { persistentVolumeClaims } from '../../../src/api/kinds/persistentvolumec
 import { storageClasses } from '../../../src/api/kinds/storageclasses.ts';
 import { volumeAttachments } from '../../../src/api/kinds/volumeattachments.ts';
 import { volumeAttributesClasses } from '../../../src/api/kinds/volumeattributesclasses.ts';
-import { behaves, created } from './kind-cases.ts';
+import { testKind, created } from './kind-cases.ts';
 import type { Snippet } from './kind-cases.ts';
-import { Trial } from './kind-tester.ts';
+import { KindTester } from './kind-tester.ts';
 
 const topology = { matchLabelExpressions: [{ key: 'zone', values: ['a', 'b'] }] };
 
 describe('storage classes', () => {
-  behaves(storageClasses, {
-    takes: [{ provisioner: 'Ex.io/p', allowedTopologies: [topology], parameters: { a: 'b' } }],
-    refuses: [
+  testKind(storageClasses, {
+    accepts: [{ provisioner: 'Ex.io/p', allowedTopologies: [topology], parameters: { a: 'b' } }],
+    rejects: [
       [
         { provisioner: '', reclaimPolicy: 'Recycle', volumeBindingMode: 'Late' },
         'provisioner: Required value',
@@ -54,23 +54,23 @@ describe('storage classes', () => {
       ],
     ],
   });
-  behaves(volumeAttributesClasses, {
-    takes: [{ driverName: 'd', parameters: { speed: 'high' } }],
-    refuses: [[{ driverName: 'd' }, 'parameters: Required value: must contain at least one key/value pair']],
+  testKind(volumeAttributesClasses, {
+    accepts: [{ driverName: 'd', parameters: { speed: 'high' } }],
+    rejects: [[{ driverName: 'd' }, 'parameters: Required value: must contain at least one key/value pair']],
     rows: [[{ driverName: 'd', parameters: { a: 'b' } }, ['x', 'd', '60s']]],
   });
 });
 
 describe('attachments', () => {
   const attached = (source: Snippet): Snippet => ({ spec: { attacher: 'd', nodeName: 'n', source } });
-  behaves(volumeAttachments, {
-    takes: [
+  testKind(volumeAttachments, {
+    accepts: [
       { ...attached({ persistentVolumeName: 'pv' }), status: { attached: true } },
       attached({
         inlineVolumeSpec: { accessModes: ['ReadWriteOnce'], csi: { driver: 'd', volumeHandle: 'h' } },
       }),
     ],
-    refuses: [
+    rejects: [
       [
         { spec: { attacher: '', nodeName: 'n', source: {} } },
         'spec.attacher: Required value',
@@ -102,9 +102,9 @@ describe('attachments', () => {
 });
 
 describe('drivers', () => {
-  behaves(csiDrivers, {
-    takes: [{ spec: {} }],
-    refuses: [
+  testKind(csiDrivers, {
+    accepts: [{ spec: {} }],
+    rejects: [
       [
         {
           spec: {
@@ -139,9 +139,9 @@ describe('drivers', () => {
   });
 
   const driver = { name: 'd', nodeID: 'n', topologyKeys: null };
-  behaves(csiNodes, {
-    takes: [{ spec: { drivers: [driver] } }],
-    refuses: [
+  testKind(csiNodes, {
+    accepts: [{ spec: { drivers: [driver] } }],
+    rejects: [
       [
         { spec: { drivers: [driver, { ...driver, nodeID: '', topologyKeys: ['a', 'a'] }] } },
         'spec.drivers[1].nodeID: Required value',
@@ -159,9 +159,9 @@ describe('drivers', () => {
     ],
     rows: [[{ spec: { drivers: [driver] } }, ['x', 1, '60s']]],
   });
-  behaves(csiStorageCapacities, {
-    takes: [{ storageClassName: 'c', capacity: '1Gi' }],
-    refuses: [
+  testKind(csiStorageCapacities, {
+    accepts: [{ storageClassName: 'c', capacity: '1Gi' }],
+    rejects: [
       [
         { storageClassName: 'c', capacity: '-1' },
         'capacity: Invalid value: "-1": must be greater than or equal to 0',
@@ -177,10 +177,10 @@ it('lets a claim unset its volume attributes class until the class has been appl
     resources: { requests: { storage: '1Gi' } },
     volumeAttributesClassName: 'a',
   };
-  const claim = new Trial(persistentVolumeClaims, { spec });
+  const claim = new KindTester(persistentVolumeClaims, { spec });
   const [change, bound] = [{ 'spec.volumeAttributesClassName': undefined }, { 'status.phase': 'Bound' }];
-  expect(claim.updateRefusals(change, bound)).toEqual([]);
-  expect(claim.updateRefusals(change, { ...bound, 'status.currentVolumeAttributesClassName': 'a' })).toEqual([
+  expect(claim.updateErrors(change, bound)).toEqual([]);
+  expect(claim.updateErrors(change, { ...bound, 'status.currentVolumeAttributesClassName': 'a' })).toEqual([
     'spec.volumeAttributesClassName: Forbidden: update to nil is forbidden when status.currentVolumeAttributesClassName is not nil',
   ]);
 });

@@ -7,22 +7,22 @@ import { podTemplates } from '../../../src/api/kinds/podtemplates.ts';
 import { replicaSets } from '../../../src/api/kinds/replicasets.ts';
 import { statefulSets } from '../../../src/api/kinds/statefulsets.ts';
 import type { Resource } from '../../../src/api/meta/resource.ts';
-import { Trial } from './kind-tester.ts';
+import { KindTester } from './kind-tester.ts';
 import type { Change } from './kind-tester.ts';
 
 const labels = { app: 'x' };
 const template = { metadata: { labels }, spec: { containers: [{ name: 'c', image: 'app:1' }] } };
-const made = (resource: Resource): Trial =>
-  new Trial(resource, { spec: { selector: { matchLabels: labels }, template } });
-const trials = {
-  deployment: made(deployments),
-  replicaSet: made(replicaSets),
-  statefulSet: made(statefulSets),
-  daemonSet: made(daemonSets),
-  revision: new Trial(controllerRevisions, { revision: 1, data: {} }),
-  template: new Trial(podTemplates, { template }),
+const testerFor = (resource: Resource): KindTester =>
+  new KindTester(resource, { spec: { selector: { matchLabels: labels }, template } });
+const testers = {
+  deployment: testerFor(deployments),
+  replicaSet: testerFor(replicaSets),
+  statefulSet: testerFor(statefulSets),
+  daemonSet: testerFor(daemonSets),
+  revision: new KindTester(controllerRevisions, { revision: 1, data: {} }),
+  template: new KindTester(podTemplates, { template }),
 };
-type Name = keyof typeof trials;
+type Name = keyof typeof testers;
 
 const unselected =
   'spec.template.metadata.labels: Invalid value: {"app":"x"}: `selector` does not match template `labels`';
@@ -71,7 +71,7 @@ describe('workload creation', () => {
     ],
     ['template', { 'template.spec.containers': [] }, 'template.spec.containers: Required value'],
   ])('%s %j', (name, change, ...expected) => {
-    expect(trials[name].refusals(change)).toEqual(expected);
+    expect(testers[name].createErrors(change)).toEqual(expected);
   });
 });
 
@@ -90,7 +90,7 @@ describe('workload updates', () => {
     ],
     ['revision', { data: { a: 1 } }, 'data: Invalid value: {"a":1}: field is immutable'],
   ])('%s %j', (name, change, ...expected) => {
-    expect(trials[name].updateRefusals(change)).toEqual(expected);
+    expect(testers[name].updateErrors(change)).toEqual(expected);
   });
 });
 
@@ -108,7 +108,7 @@ describe('workload status updates', () => {
       'status.numberReady: Invalid value: -1: must be greater than or equal to 0',
     ],
   ])('%s %j', (name, change, ...expected) => {
-    expect(trials[name].statusRefusals(change)).toEqual(expected);
+    expect(testers[name].statusErrors(change)).toEqual(expected);
   });
 });
 
@@ -118,6 +118,6 @@ describe('rows', () => {
     ['statefulSet', {}, ['x', '0/1', '60s', 'c', 'app:1']],
     ['template', {}, ['x', 'c', 'app:1', 'app=x']],
   ])('%s %j', (name, change, cells) => {
-    expect(trials[name].cells(change, Date.parse('2026-01-01T00:01:00Z'))).toEqual(cells);
+    expect(testers[name].cells(change, Date.parse('2026-01-01T00:01:00Z'))).toEqual(cells);
   });
 });

@@ -29,7 +29,7 @@ const data = fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd'), fc.constantFrom(
   noNullPrototype: true,
 });
 const steps = fc.array(
-  fc.record({ who: fc.constantFrom('x', 'y', 'z'), data, force: fc.boolean(), isApply: fc.boolean() }),
+  fc.record({ manager: fc.constantFrom('x', 'y', 'z'), data, force: fc.boolean(), isApply: fc.boolean() }),
   { maxLength: 12 },
 );
 
@@ -39,31 +39,32 @@ class Model {
   owners = new Map<string, Set<string>>();
 
   /** Returns the conflicting keys. If there are any, the model is unchanged. */
-  apply(who: string, wanted: ReadonlyMap<string, string>, force: boolean): readonly string[] {
-    const others = (key: string): string[] => [...(this.owners.get(key) ?? [])].filter((one) => one !== who);
-    const conflicts = [...wanted.keys()].filter(
-      (key) => this.values.get(key) !== wanted.get(key) && others(key).length > 0,
+  apply(manager: string, desired: ReadonlyMap<string, string>, force: boolean): readonly string[] {
+    const others = (key: string): string[] =>
+      [...(this.owners.get(key) ?? [])].filter((one) => one !== manager);
+    const conflicts = [...desired.keys()].filter(
+      (key) => this.values.get(key) !== desired.get(key) && others(key).length > 0,
     );
     if (conflicts.length > 0 && !force) return conflicts;
     for (const [key, owners] of this.owners) {
-      if (!owners.has(who) || wanted.has(key)) continue;
-      owners.delete(who);
+      if (!owners.has(manager) || desired.has(key)) continue;
+      owners.delete(manager);
       if (owners.size === 0) this.values.delete(key);
     }
-    for (const [key, value] of wanted) {
+    for (const [key, value] of desired) {
       const isSame = this.values.get(key) === value;
-      this.owners.set(key, new Set([who, ...(isSame ? others(key) : [])]));
+      this.owners.set(key, new Set([manager, ...(isSame ? others(key) : [])]));
       this.values.set(key, value);
     }
     return [];
   }
 
-  update(who: string, wanted: ReadonlyMap<string, string>): void {
-    for (const key of new Set([...this.values.keys(), ...wanted.keys()])) {
-      if (this.values.get(key) === wanted.get(key)) continue;
-      this.owners.set(key, wanted.has(key) ? new Set([who]) : new Set());
+  update(manager: string, desired: ReadonlyMap<string, string>): void {
+    for (const key of new Set([...this.values.keys(), ...desired.keys()])) {
+      if (this.values.get(key) === desired.get(key)) continue;
+      this.owners.set(key, desired.has(key) ? new Set([manager]) : new Set());
     }
-    this.values = new Map(wanted);
+    this.values = new Map(desired);
   }
 }
 
@@ -75,13 +76,13 @@ describe('server-side apply on a map', () => {
         // One manager always owns a field, because apply treats objects without managedFields specially.
         const first = { metadata: { labels: { kept: 'yes' } }, data: {} };
         let object: JsonMap = trackUpdate(undefined, first, configMap, writer('keeper'));
-        for (const { who, data: wanted, force, isApply } of list) {
-          const entries = new Map(Object.entries(wanted));
+        for (const { manager, data: desired, force, isApply } of list) {
+          const entries = new Map(Object.entries(desired));
           // Update and Apply operations under the same name count as different managers.
-          const name = `${who} ${isApply ? 'Apply' : 'Update'}`;
+          const name = `${manager} ${isApply ? 'Apply' : 'Update'}`;
           if (isApply) {
             const expected = model.apply(name, entries, force);
-            const result = applyConfiguration(object, { data: wanted }, configMap, writer(who), force);
+            const result = applyConfiguration(object, { data: desired }, configMap, writer(manager), force);
             const fields = result.ok
               ? []
               : result.error.flatMap((conflict) => [...conflict.fields.paths()].map(pathText));
@@ -91,7 +92,7 @@ describe('server-side apply on a map', () => {
             if (result.ok) object = result.value;
           } else {
             model.update(name, entries);
-            object = trackUpdate(object, { ...object, data: wanted }, configMap, writer(who));
+            object = trackUpdate(object, { ...object, data: desired }, configMap, writer(manager));
           }
           expect(new Map(Object.entries((object['data'] ?? {}) as Record<string, string>))).toEqual(
             model.values,

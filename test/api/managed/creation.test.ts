@@ -39,14 +39,14 @@ const pod: JsonMap = {
   status: { phase: 'Pending' },
 };
 
-/** Returns a copy of `value` without the items and fields for which `keeps` returns false. */
-function thinned(value: unknown, keeps: () => boolean): unknown {
-  if (Array.isArray(value)) return value.filter(keeps).map((item) => thinned(item, keeps));
+/** Returns a copy of `value` without the items and fields for which `shouldKeep` returns false. */
+function randomSubset(value: unknown, shouldKeep: () => boolean): unknown {
+  if (Array.isArray(value)) return value.filter(shouldKeep).map((item) => randomSubset(item, shouldKeep));
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
     Object.entries(value)
-      .filter(keeps)
-      .map(([key, item]) => [key, thinned(item, keeps)]),
+      .filter(shouldKeep)
+      .map(([key, item]) => [key, randomSubset(item, shouldKeep)]),
   );
 }
 
@@ -55,8 +55,8 @@ it('computes the same fields for a new object as a comparison with an empty obje
   const { schema } = resource;
   const empty = emptyObject(schema);
   fc.assert(
-    fc.property(fc.infiniteStream(fc.integer({ min: 0, max: 9 })), (dice) => {
-      const object = thinned(pod, () => dice.next().value !== 0) as JsonMap;
+    fc.property(fc.infiniteStream(fc.integer({ min: 0, max: 9 })), (randomDigits) => {
+      const object = randomSubset(pod, () => randomDigits.next().value !== 0) as JsonMap;
       const reset = resetFieldsOf(resource, '');
       const { changed } = compareObjects(empty, object, schema);
       const expected = changed.recursiveDifference(reset).difference(unownedFields);

@@ -23,7 +23,7 @@ interface Case {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-interface Answer {
+interface RecordedResponse {
   readonly id: string;
   readonly status: number;
   readonly body?: JsonMap;
@@ -40,7 +40,9 @@ const kinds: Readonly<Record<string, string>> = {
 };
 
 describeRecorded('managedFields compared with recorded kube-apiserver responses', () => {
-  const answers = new Map(lines<Answer>('wire/golden.jsonl').map((answer) => [answer.id, answer]));
+  const responses = new Map(
+    lines<RecordedResponse>('wire/golden.jsonl').map((response) => [response.id, response]),
+  );
   const states = new Map<string, JsonMap>();
   let compared = 0;
   for (const one of lines<Case>('wire/cases.jsonl').filter(({ id }) => id.startsWith('ssa-'))) {
@@ -53,9 +55,9 @@ describeRecorded('managedFields compared with recorded kube-apiserver responses'
     const manager = url.searchParams.get('fieldManager') ?? (agent === '' ? 'unknown' : agent?.split('/')[0]);
     const isWrite = one.method === 'PATCH' || one.method === 'POST' || one.method === 'PUT';
     if (type === undefined || manager === undefined || one.body === undefined || !isWrite || sub) continue;
-    const answer = answers.get(one.id);
-    if (answer !== undefined && ![200, 201, 409].includes(answer.status)) continue;
-    if (answer?.status === 409 && !String(answer.body?.['message']).startsWith('Apply failed')) continue;
+    const response = responses.get(one.id);
+    if (response !== undefined && ![200, 201, 409].includes(response.status)) continue;
+    if (response?.status === 409 && !String(response.body?.['message']).startsWith('Apply failed')) continue;
     it(one.id, () => {
       const struct = structNamed(type);
       const key = `${resource}/${name || String(mapOf(one.body?.['metadata'])['name'])}`;
@@ -70,30 +72,35 @@ describeRecorded('managedFields compared with recorded kube-apiserver responses'
       };
       if (one.ct !== 'application/apply-patch+yaml') {
         const patched = one.method === 'PATCH' ? applyMergePatch(before, one.body) : one.body;
-        states.set(key, trackUpdate(before, whole(patched as JsonMap, struct), struct, writer));
+        states.set(
+          key,
+          trackUpdate(before, canonicalWithDefaults(patched as JsonMap, struct), struct, writer),
+        );
       } else {
         // An apply to the main resource ignores the status.
         const { status: _, ...applied } = one.body ?? {};
         const result = applyConfiguration(before, applied, struct, writer, force);
         if (!result.ok) {
-          expect(answer?.status).toBe(409);
-          const causes = (mapOf(answer?.body?.['details'])['causes'] as JsonMap[]).map(({ field }) => field);
+          expect(response?.status).toBe(409);
+          const causes = (mapOf(response?.body?.['details'])['causes'] as JsonMap[]).map(
+            ({ field }) => field,
+          );
           expect(result.error.flatMap(({ fields }) => [...fields.paths()].map(pathText))).toEqual(causes);
           compared++;
           return;
         }
-        states.set(key, whole(result.value, struct));
+        states.set(key, canonicalWithDefaults(result.value, struct));
       }
-      if (answer?.body === undefined) return;
-      expect(answer.status).not.toBe(409);
+      if (response?.body === undefined) return;
+      expect(response.status).not.toBe(409);
       const after = states.get(key)!;
-      const entries = managedFieldsOf(answer.body);
+      const entries = managedFieldsOf(response.body);
       if (entries !== undefined) {
         expect(textsOf(entriesOf(after))).toEqual(textsOf(entries));
         compared++;
       }
       for (const field of ['data', 'rules']) {
-        if ('kind' in answer.body) expect(after[field]).toEqual(answer.body[field]);
+        if ('kind' in response.body) expect(after[field]).toEqual(response.body[field]);
       }
     });
   }
@@ -103,7 +110,7 @@ describeRecorded('managedFields compared with recorded kube-apiserver responses'
   });
 });
 
-function whole(object: JsonMap, struct: Struct): JsonMap {
+function canonicalWithDefaults(object: JsonMap, struct: Struct): JsonMap {
   const first = canonicalize(object, struct);
   if (!first.ok) throw new Error(first.error);
   const second = canonicalize(withDefaults(first.value.value, struct), struct);

@@ -9,7 +9,7 @@ import { generate } from '../../../src/tools/api-generator/generate.ts';
 import type { Source } from '../../../src/tools/api-generator/source.ts';
 import { describeRecorded, recordedJson } from '../recorded.ts';
 
-const folder = resolve(import.meta.dirname, '../../../src/api/schema/generated');
+const directory = resolve(import.meta.dirname, '../../../src/api/schema/generated');
 
 describeRecorded('the generated schema', () => {
   it('matches the output of the generator, file by file', () => {
@@ -19,8 +19,8 @@ describeRecorded('the generated schema', () => {
       columns: recordedJson('columns.json') as Source['columns'],
       fieldSelectors: recordedJson('fieldselectors.json') as Source['fieldSelectors'],
     });
-    expect([...files.keys()].toSorted()).toEqual(readdirSync(folder).toSorted());
-    for (const [name, text] of files) expect(readFileSync(resolve(folder, name), 'utf8')).toBe(text);
+    expect([...files.keys()].toSorted()).toEqual(readdirSync(directory).toSorted());
+    for (const [name, text] of files) expect(readFileSync(resolve(directory, name), 'utf8')).toBe(text);
   });
 });
 

@@ -91,7 +91,7 @@ describe('a JSON body of any kind', () => {
     ],
     ['v1.Pod', '{"metadata":{"creationTimestamp":"yesterday"}}', 'cannot parse "yesterday" as "2006"'],
     ['v1.Pod', '{"metadata":{"creationTimestamp":"2026-13-01T00:00:00Z"}}', 'month out of range'],
-  ])('%s %s: %s', (type, text, sentence) => {
-    expect(strict(text, type)).toContain(sentence);
+  ])('%s %s: %s', (type, text, message) => {
+    expect(strict(text, type)).toContain(message);
   });
 });

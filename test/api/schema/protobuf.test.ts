@@ -27,14 +27,14 @@ describe('every type', () => {
     'of %s round-trips through protobuf and has a stable canonical form',
     (groupVersion) => {
       const structs = types.filter(({ name }) => name.slice(0, name.lastIndexOf('.')) === groupVersion);
-      for (const struct of structs) survives(struct);
+      for (const struct of structs) expectRoundTrip(struct);
     },
   );
 });
 
 const writer = new ProtoWriter();
 
-function survives(struct: Struct): void {
+function expectRoundTrip(struct: Struct): void {
   fc.assert(
     fc.property(arbitraryObject(struct), (object) => {
       const once = canonicalize(object, struct);
@@ -60,11 +60,11 @@ describeRecorded('recorded kube-apiserver responses', () => {
     ['pods', 'v1.PodList'],
     ['services', 'v1.ServiceList'],
   ])('%s: re-encodes to the same bytes', (file, type) => {
-    sameBytes(`recorded/golden/list-api-v1-${file}.pb`, type);
+    expectSameBytes(`recorded/golden/list-api-v1-${file}.pb`, type);
   });
 
   it('deployments: re-encodes to the same bytes', () => {
-    sameBytes('recorded/golden/list-apis-apps-v1-deployments.pb', 'apps/v1.DeploymentList');
+    expectSameBytes('recorded/golden/list-apis-apps-v1-deployments.pb', 'apps/v1.DeploymentList');
   });
 });
 
@@ -121,7 +121,7 @@ describe('arbitrary bytes', () => {
   });
 });
 
-function sameBytes(path: string, type: string): void {
+function expectSameBytes(path: string, type: string): void {
   const bytes = recordedBytes(path);
   const decoded = decodeProtobuf(bytes, type);
   if (!decoded.ok) throw decoded.error;

@@ -1,4 +1,5 @@
-# Valid objects, at least one of each stored kind. Each is changed in one place at a time: the more it says, the more rules are reached.
+# Valid objects, at least one of each stored kind. Tests mutate one field at a time, so an object that sets more
+# fields reaches more validation rules.
 - apiVersion: v1
   kind: Pod
   metadata: { labels: { a: b } }

@@ -1,4 +1,5 @@
-# Objects as they are in a cluster that runs: with a status, and with fields that have a say in each other's rules.
+# Objects as they appear in a running cluster: with a status, and with fields whose validation rules depend on
+# each other.
 - apiVersion: v1
   kind: Pod
   spec:
