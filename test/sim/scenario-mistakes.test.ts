@@ -359,7 +359,7 @@ const manifests: Row[] = [
   [
     '{file: hello.yaml}',
     '{file: syntax.yaml}',
-    'syntax.yaml:3: not valid YAML (a " without its end); fix the syntax there: close the quote or bracket that is open',
+    'syntax.yaml:3: not valid YAML (unclosed "); fix the syntax there: close the quote or bracket that is open',
   ],
   [
     '{file: hello.yaml}',
@@ -558,22 +558,22 @@ const syntax: Row[] = [
   [
     '[election-safety]',
     '[election-safety',
-    's.yaml:11: not valid YAML (a [ without its ]); fix the syntax there: close each bracket, and put the keys of one map under each other',
+    's.yaml:11: not valid YAML (unclosed [); fix the syntax there: close each bracket, and put the keys of one map under each other',
   ],
   [
     second,
     '{at: 60s, cut: follower[0]}',
-    's.yaml:7: not valid YAML (an unexpected [); fix the syntax there: put a value that has brackets, commas or colons in quotes',
+    's.yaml:7: not valid YAML (unexpected [); fix the syntax there: put a value that has brackets, commas or colons in quotes',
   ],
   [
     second,
     '{at: 60s restart: lost}',
-    's.yaml:7: not valid YAML (a key without a comma before it); fix the syntax there: put a comma between two keys in { }',
+    's.yaml:7: not valid YAML (missing comma before a key); fix the syntax there: put a comma between two keys in { }',
   ],
   [
     'duration: 10s',
     'duration: 10s\nduration: 20s',
-    's.yaml:14: not valid YAML (a key that is there already); fix the syntax there: remove one of the two',
+    's.yaml:14: not valid YAML (duplicate key); fix the syntax there: remove one of the two',
   ],
   [
     'duration: 10s',
@@ -583,7 +583,7 @@ const syntax: Row[] = [
   [
     'duration: 10s',
     'duration: 10s\n---\nname: other',
-    's.yaml:14: not valid YAML (a second document); fix the syntax there: keep one document and give each other one a file of its own',
+    's.yaml:14: not valid YAML (more than one document); fix the syntax there: keep one document and give each other one a file of its own',
   ],
   [
     'duration: 10s',
@@ -593,7 +593,7 @@ const syntax: Row[] = [
   [
     'name: test',
     'name: "test',
-    's.yaml:14: not valid YAML (a " without its end); fix the syntax there: close the quote or bracket that is open',
+    's.yaml:14: not valid YAML (unclosed "); fix the syntax there: close the quote or bracket that is open',
   ],
 ];
 
