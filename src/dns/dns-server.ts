@@ -26,7 +26,8 @@ const ttlSecondsDefault = 5;
 
 export interface DnsServerOptions {
   readonly listen: Address;
-  readonly datagrams: Datagrams;
+  /** If undefined, queries are served and forwarded over TCP only. */
+  readonly datagrams: Datagrams | undefined;
   readonly zone: ClusterZone;
   /** Whether the zone's caches have synced. */
   readonly isReady: () => boolean;
@@ -76,14 +77,14 @@ export class DnsServer {
 
   async #listen(platform: Platform): Promise<void> {
     const { listen, datagrams } = this.#options;
-    const socket = await datagrams.open(listen, (bytes, from) => {
+    const socket: DatagramSocket | undefined = await datagrams?.open(listen, (bytes, from) => {
       void this.#answer(bytes, 'udp').then((answer) => {
-        if (answer !== undefined) socket.send(answer, from);
+        if (answer !== undefined) socket?.send(answer, from);
       });
     });
     this.#socket = socket;
     this.#listener = await platform.network.streams.listen(
-      socket.address,
+      socket?.address ?? listen,
       (stream) => new TcpSession(platform.clock, stream, (query) => this.#answer(query, 'tcp')),
     );
   }

@@ -21,10 +21,11 @@ export class Upstream {
 
   static async open(
     platform: Platform,
-    datagrams: Datagrams,
+    datagrams: Datagrams | undefined,
     servers: readonly Address[],
   ): Promise<Upstream> {
     const upstream = new Upstream(platform, servers);
+    if (datagrams === undefined) return upstream;
     for (const host of new Set(servers.map(wildcardOf))) {
       try {
         const socket = await datagrams.open({ host, port: 0 }, (bytes, from) =>

@@ -193,7 +193,11 @@ async function start() {
     more: {
       files: new Map([[consolePath, { status: 200, headers: {}, body: encodeUtf8('<!doctype html>') }]]),
       compress: gzipIfLong,
-      ownPaths: joinService({ config: { pkiDirectory: '/nonexistent/pki' }, administration }),
+      ownPaths: joinService({
+        settings: {},
+        administration,
+        adapters: { readClusterKeys: () => ({}), openSnapshot: administration.saveSnapshot },
+      }),
     },
   });
   servers.push(api);

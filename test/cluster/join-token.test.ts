@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 
 import { parseServerUrl } from '../../src/cluster/join/discovery.ts';
-import { formatJoinToken, newJoinToken, parseJoinToken, pinOf } from '../../src/cluster/join/join-token.ts';
+import { formatJoinToken, parseJoinToken } from '../../src/cluster/join/join-token.ts';
+import { newJoinToken, pinOf } from '../../src/host/pki/ca-pin.ts';
 import { KnownServers } from '../../src/cluster/agent/maintenance.ts';
 import type { Address } from '../../src/platform/network.ts';
 import { createAuthority } from '../../src/platform/os/pki.ts';

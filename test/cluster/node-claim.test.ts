@@ -3,7 +3,14 @@ import { describe, expect, it } from 'vitest';
 import { claimNode, NodeNameTakenError } from '../../src/cluster/agent/node-claim.ts';
 import { fakeCluster } from './fake-cluster.ts';
 
-const claim = { nodeName: 'n1', agentId: 'a', address: '10.0.0.1', podCidr: '10.244.0.0/24' };
+const claim = {
+  nodeName: 'n1',
+  agentId: 'a',
+  address: '10.0.0.1',
+  podCidr: '10.244.0.0/24',
+  podNetwork: 'cluster',
+} as const;
+const { clock } = fakeCluster().platform;
 
 /** A Node as an agent of an earlier release leaves it: without an owner annotation. */
 function withReleasedNode(address: string, ready: string) {
@@ -26,13 +33,15 @@ describe('claiming a Node', () => {
     'adopts one of an earlier release (%s, Ready=%s) with its pod CIDR, for one agent only',
     async (address, ready) => {
       const client = withReleasedNode(address, ready);
-      expect(await claimNode(client, claim)).toBe('10.244.7.0/24');
-      await expect(claimNode(client, { ...claim, agentId: 'b' })).rejects.toThrow(NodeNameTakenError);
+      expect(await claimNode(clock, client, claim)).toBe('10.244.7.0/24');
+      await expect(claimNode(clock, client, { ...claim, agentId: 'b' })).rejects.toThrow(NodeNameTakenError);
     },
   );
 
   it('fails if an agent of an earlier release runs it on another host', async () => {
-    await expect(claimNode(withReleasedNode('10.0.0.2', 'True'), claim)).rejects.toThrow(NodeNameTakenError);
+    await expect(claimNode(clock, withReleasedNode('10.0.0.2', 'True'), claim)).rejects.toThrow(
+      NodeNameTakenError,
+    );
   });
 
   it('succeeds for exactly one of several agents at once', async () => {
@@ -40,7 +49,9 @@ describe('claiming a Node', () => {
     const podCidr = '127.112.0.0/24';
     const results = await Promise.all(
       ['a', 'b', 'c'].map((agentId) =>
-        claimNode(client, { ...claim, agentId, podCidr }).catch((error) => error),
+        claimNode(clock, client, { ...claim, agentId, podCidr, podNetwork: 'loopback' }).catch(
+          (error) => error,
+        ),
       ),
     );
     expect(results.filter((result) => result === podCidr)).toHaveLength(1);

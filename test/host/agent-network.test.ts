@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { upstreamServers } from '../../src/cluster/agent/network.ts';
+import { upstreamServers } from '../../src/host/agent/upstream-dns.ts';
 
 it.each([
   [['127.0.0.53'], ['127.0.0.53', '192.0.2.1', '192.0.2.2']],

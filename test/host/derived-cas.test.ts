@@ -8,11 +8,8 @@ import { rejectNodeServers } from '../../src/host/pki/certificates.ts';
 import { loadOrPlan, prepareCertificates } from '../../src/host/supervisor/cluster-files.ts';
 import { deriveCa, derivedCas, ensureCaCertificate, readClusterCa } from '../../src/host/pki/derived-cas.ts';
 import { ensureFrontProxyCertificate } from '../../src/host/pki/front-proxy.ts';
-import {
-  isLegacyCertificate,
-  nodeCertificates,
-  saveNodeCertificate,
-} from '../../src/cluster/certificates/node-certificates.ts';
+import { nodeCertificates } from '../../src/cluster/certificates/node-certificates.ts';
+import { isLegacyCertificate, saveNodeCertificate } from '../../src/host/pki/node-certificate-files.ts';
 import { createSigner } from '../../src/host/pki/server-signer.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
-import { apiUrl } from '../../host/files/kubeconfig.ts';
+import { httpsUrl } from '../../cluster/address.ts';
 import { integerOption } from '../../host/options.ts';
 import { textTable } from '../output/tables.ts';
 import { connectAsAdministrator, type AdministratorOptions } from '../../host/admin/administrator.ts';
@@ -42,7 +42,7 @@ Examples:
       const text = formatJoinToken(await createJoinToken(client, { ca, joiner, hours }));
       const flag = joiner === 'server' ? '--join' : '--server';
       const line =
-        options.quiet === true ? text : `drydock ${joiner} ${flag} ${apiUrl(server)} --token ${text}`;
+        options.quiet === true ? text : `drydock ${joiner} ${flag} ${httpsUrl(server)} --token ${text}`;
       process.stdout.write(`${line}\n`);
     });
 

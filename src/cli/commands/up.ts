@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import * as resources from '../../client/resources.ts';
 import { aborted, runUntilSignal } from '../../host/component.ts';
 import { consolePath } from '../../host/console-files.ts';
-import { apiUrl } from '../../host/files/kubeconfig.ts';
+import { httpsUrl } from '../../cluster/address.ts';
 import { integerOption } from '../../host/options.ts';
 import { invocation, packageFolder } from '../../host/program.ts';
 import type { Child } from '../../host/supervisor/children.ts';
@@ -84,7 +84,7 @@ async function printSummary(cluster: LocalCluster, steps: Steps, asJson: boolean
   const nodes = (await client.resource(resources.nodes).list()).items;
   if (asJson) {
     const summary = {
-      apiUrl: apiUrl(plan.servers[0]!.apiListen),
+      httpsUrl: httpsUrl(plan.servers[0]!.apiListen),
       kubeconfig: kubeconfigPath,
       clusterReadyMillis: Math.round(readyMillis),
       verifiedMillis: Math.round(steps.elapsedMillis),
@@ -113,9 +113,9 @@ function printNextSteps({ dataDirectory, plan, children, kubeconfigPath }: Local
   const drydock = (command: string): string => `${invocation()} ${command} --data-dir ${data}`;
   const agent = children.all.find((child) => child.name === plan.agents.at(-1)!.nodeName)!;
   steps.line(`
-API         ${apiUrl(plan.servers[0]!.apiListen)}
+API         ${httpsUrl(plan.servers[0]!.apiListen)}
 kubeconfig  ${kubeconfigPath} (contexts drydock, ${plan.servers.map(({ name }) => name).join(', ')})
-console     ${apiUrl(plan.servers[0]!.apiListen)}${consolePath} (${drydock('console')} creates a token for it)
+console     ${httpsUrl(plan.servers[0]!.apiListen)}${consolePath} (${drydock('console')} creates a token for it)
 logs        ${join(dataDirectory, 'logs')}
 
 Four things to try, in another terminal:

@@ -4,17 +4,14 @@ import { DiskError, NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { UserError } from '../../base/user-error.ts';
-import type { AgentConfig } from '../../host/supervisor/cluster-plan.ts';
 import { findApiServers } from '../api-servers.ts';
 import { isKubeletCaPublished } from '../certificates/kubelet-ca-rollout.ts';
 import {
-  isDue,
-  isLegacyCertificate,
   nodeCertificates,
   obtainCertificate,
-  type NodeCertificate,
+  type NodeCertificateStore,
 } from '../certificates/node-certificates.ts';
-import { updateAgentConfig } from '../../host/agent/open-agent.ts';
+import type { AgentSettings } from '../settings.ts';
 
 const pollMillis = 30_000;
 
@@ -44,40 +41,54 @@ export class KnownServers {
   }
 }
 
-/** Renews an agent's certificates in time, and records where the API servers are. */
+interface AgentClients {
+  /** The node's own identity, which requests certificates. */
+  readonly node: ApiClient;
+  /** The identity of kube-proxy, which may read the API servers' endpoints. */
+  readonly proxy: ApiClient;
+}
+
+export interface MaintenanceAdapters {
+  /** Undefined if the environment has no X.509 certificates. */
+  readonly certificates: NodeCertificateStore | undefined;
+  /** Persists the API servers, so that the agent finds them after a restart. */
+  readonly saveApiServers: (servers: readonly Address[]) => void;
+}
+
+/** Renews an agent's certificates before they expire, and tracks the addresses of the API servers. */
 export async function keepAgent(
   { clock, logger }: Platform,
-  /** The node's client requests certificates. The proxy's client may read the API servers' endpoints. */
-  clients: { readonly node: ApiClient; readonly proxy: ApiClient },
   {
-    directory,
-    config,
+    clients,
+    settings,
     servers,
-  }: { readonly directory: string; readonly config: AgentConfig; readonly servers: KnownServers },
+  }: { readonly clients: AgentClients; readonly settings: AgentSettings; readonly servers: KnownServers },
+  { certificates, saveApiServers }: MaintenanceAdapters,
   signal: AbortSignal,
 ): Promise<void> {
-  const { nodeName, pkiDirectory, kubeletListen } = config;
   const updateServers = async (): Promise<void> => {
     const found = await findApiServers(clients.proxy);
     if (found === undefined || !servers.learn(found)) return;
-    updateAgentConfig(directory, config, { apiServers: servers.all });
+    saveApiServers(servers.all);
     logger.info('updated the list of API servers', {
       servers: servers.all.map(({ host }) => host).join(' '),
     });
   };
-  const needsRenewal = async (kind: NodeCertificate): Promise<boolean> =>
-    isDue(pkiDirectory, kind, clock.wallMillis()) ||
-    (isLegacyCertificate(pkiDirectory, kind) && (await isKubeletCaPublished(clients.node)));
+  const renewCertificates = async (store: NodeCertificateStore): Promise<void> => {
+    const { nodeName, kubeletListen } = settings;
+    const requester = { clock, client: clients.node, store, nodeName, address: kubeletListen.host };
+    for (const kind of nodeCertificates) {
+      const isDue = store.isDue(kind, clock.wallMillis());
+      if (!isDue && !(store.isLegacy(kind) && (await isKubeletCaPublished(clients.node)))) continue;
+      await obtainCertificate(requester, kind, signal);
+      if (signal.aborted) return;
+      logger.info('has a new certificate', { kind });
+    }
+  };
   while (!signal.aborted) {
     try {
       await updateServers();
-      for (const kind of nodeCertificates) {
-        if (!(await needsRenewal(kind))) continue;
-        const request = { nodeName, hosts: [nodeName, kubeletListen.host], pkiDirectory };
-        await obtainCertificate(clients.node, kind, request, signal);
-        if (signal.aborted) return;
-        logger.info('has a new certificate', { kind });
-      }
+      if (certificates !== undefined) await renewCertificates(certificates);
     } catch (error) {
       if (![ApiError, NetworkError, DiskError, UserError].some((type) => error instanceof type)) throw error;
       logger.warn('failed to renew certificates or to find the API servers, retrying', {

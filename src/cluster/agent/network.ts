@@ -1,5 +1,3 @@
-import { existsSync, readFileSync } from 'node:fs';
-
 import type { ApiClient } from '../../client/api-client.ts';
 import { endpointSlices, nodes, services } from '../../client/resources.ts';
 import { Informers } from '../../client/shared-informer.ts';
@@ -8,7 +6,6 @@ import { DnsServer } from '../../dns/dns-server.ts';
 import { AddressBlock } from '../../kubelet/network/address-block.ts';
 import { BridgeNetwork } from '../../kubelet/network/bridge-network.ts';
 import { NodeRoutes } from '../../kubelet/network/node-routes.ts';
-import { parseResolverFile } from '../../kubelet/pod/sandbox-config.ts';
 import type { ClusterDns } from '../../kubelet/pod/sandbox-config.ts';
 import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
 import { cmd, joinScripts } from '../../linux/command-text.ts';
@@ -17,22 +14,30 @@ import { deleteTableScript } from '../../linux/nft-family.ts';
 import { tableName as policyTable } from '../../network-policy/policy-rules.ts';
 import { PolicyEnforcer } from '../../network-policy/policy-enforcer.ts';
 import { NetworkError, ProcessError } from '../../platform/errors.ts';
-import { OsDatagrams } from '../../platform/os/os-datagrams.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { NftablesBackend } from '../../proxy/nftables-backend.ts';
 import { tableName as proxyTable } from '../../proxy/nftables-rules.ts';
 import type { ProxyBackend } from '../../proxy/proxy-backend.ts';
 import { UserspaceBackend } from '../../proxy/userspace-backend.ts';
 import { UserError } from '../../base/user-error.ts';
+import type { Datagrams } from '../../platform/datagrams.ts';
+import type { PodNetworkMode } from '../settings.ts';
 
 export const proxyModes = ['auto', 'nftables', 'userspace'] as const;
 export type ProxyMode = (typeof proxyModes)[number];
 
 const clusterDomain = 'cluster.local';
 const dnsPort = 53;
-const resolvedStub = '127.0.0.53';
 /** By custom the cluster's name service is the tenth address of the services' block. */
 const dnsHost = 10;
+
+export interface NetworkAdapters {
+  readonly proxyMode: ProxyMode;
+  /** If undefined, cluster DNS is served over TCP only. */
+  readonly datagrams: Datagrams | undefined;
+  /** Returns the host's DNS servers, except for `ownAddress`, on which the cluster DNS listens. */
+  readonly upstreamDnsServers: (ownAddress: string) => readonly string[];
+}
 
 export interface AgentNetworkOptions {
   readonly nodeName: string;
@@ -40,7 +45,7 @@ export interface AgentNetworkOptions {
   readonly nodeAddress: string;
   readonly podCidr: string;
   readonly serviceCidr: string;
-  readonly proxy: ProxyMode;
+  readonly podNetwork: PodNetworkMode;
   /** Where this node reaches a ClusterIP without nftables. */
   readonly serviceAddress: (clusterIP: string) => string;
   /** May read Services, Nodes, Pods, Namespaces and NetworkPolicies. */
@@ -63,12 +68,13 @@ export interface AgentNetwork {
 export async function openAgentNetwork(
   platform: Platform,
   options: AgentNetworkOptions,
+  adapters: NetworkAdapters,
 ): Promise<AgentNetwork> {
   const { podCidr, serviceCidr, client, nodeName, nodeAddress, serviceAddress } = options;
   const commands = new NetworkCommands(platform);
-  if (!(await usesNftables(platform, commands, options))) {
+  if (!(await usesNftables(platform, commands, adapters.proxyMode, options))) {
     const listen = serviceAddress(dnsAddressOf(serviceCidr));
-    const { tasks, dns } = await openDns(platform, client, listen, serviceAddress);
+    const { tasks, dns } = await openDns(platform, adapters, client, listen, serviceAddress);
     const backend = new UserspaceBackend(platform, { serviceAddress, nodePortHost: nodeAddress });
     return { backend, tasks, ...(dns !== undefined && { dns }) };
   }
@@ -76,7 +82,13 @@ export async function openAgentNetwork(
   const informers = new Informers(client, platform);
   const routes = new NodeRoutes(platform, nodeName, pods, informers.get(nodes));
   const policies = new PolicyEnforcer(platform, { client, nodeName, commands });
-  const { tasks, dns } = await openDns(platform, client, pods.gateways[0]!, (clusterIP) => clusterIP);
+  const { tasks, dns } = await openDns(
+    platform,
+    adapters,
+    client,
+    pods.gateways[0]!,
+    (clusterIP) => clusterIP,
+  );
   return {
     backend: new NftablesBackend(platform, {
       commands,
@@ -100,11 +112,11 @@ export async function openAgentNetwork(
  */
 export async function openLeftNetwork(
   platform: Platform,
-  podCidr: string,
+  node: Pick<AgentNetworkOptions, 'podCidr' | 'podNetwork'>,
 ): Promise<{ readonly pods: PodNetwork; readonly remove: () => Promise<void> } | undefined> {
   const commands = new NetworkCommands(platform);
-  if (!(await usesNftables(platform, commands, { proxy: 'auto', podCidr }))) return undefined;
-  const pods = await BridgeNetwork.open({ podCidrs: [podCidr], commands });
+  if (!(await usesNftables(platform, commands, 'auto', node))) return undefined;
+  const pods = await BridgeNetwork.open({ podCidrs: [node.podCidr], commands });
   const remove = async (): Promise<void> => {
     await pods.remove();
     await commands.nft(joinScripts([proxyTable, policyTable].map(deleteTableScript)));
@@ -115,9 +127,10 @@ export async function openLeftNetwork(
 async function usesNftables(
   platform: Platform,
   commands: NetworkCommands,
-  { proxy, podCidr }: Pick<AgentNetworkOptions, 'proxy' | 'podCidr'>,
+  proxy: ProxyMode,
+  { podCidr, podNetwork }: Pick<AgentNetworkOptions, 'podCidr' | 'podNetwork'>,
 ): Promise<boolean> {
-  const isLoopback = podCidr.startsWith('127.');
+  const isLoopback = podNetwork === 'loopback';
   if (proxy === 'userspace' || (proxy === 'auto' && isLoopback)) return false;
   if (isLoopback) {
     throw new UserError(
@@ -148,6 +161,7 @@ export async function nftablesProblem(commands: NetworkCommands): Promise<Error 
 /** The node's own name service. Where its port may not be had pods ask whom the node asks. */
 async function openDns(
   platform: Platform,
+  { datagrams, upstreamDnsServers }: NetworkAdapters,
   client: ApiClient,
   host: string,
   serviceAddress: (clusterIP: string) => string,
@@ -157,7 +171,7 @@ async function openDns(
   try {
     const server = await DnsServer.open(platform, {
       listen: { host, port: dnsPort },
-      datagrams: new OsDatagrams(),
+      datagrams,
       zone: new ClusterZone({
         domain: clusterDomain,
         services: serviceInformer.lister,
@@ -166,7 +180,7 @@ async function openDns(
         serverAddress: host,
       }),
       isReady: () => serviceInformer.synced && sliceInformer.synced,
-      upstream: upstreamServers(host).map((server) => ({ host: server, port: dnsPort })),
+      upstream: upstreamDnsServers(host).map((server) => ({ host: server, port: dnsPort })),
     });
     const run = async (signal: AbortSignal): Promise<void> => {
       try {
@@ -183,21 +197,6 @@ async function openDns(
     });
     return { tasks: [] };
   }
-}
-
-/**
- * The servers that receive queries for names outside the cluster. The agent runs in the host's network, so it
- * reaches systemd-resolved's stub, which follows DHCP and per-link domains. The stub's own upstream servers
- * come last, for when it does not respond.
- */
-export function upstreamServers(ownAddress: string, serversIn = nameServersIn): readonly string[] {
-  const configured = serversIn('/etc/resolv.conf');
-  const fallback = configured.includes(resolvedStub) ? serversIn('/run/systemd/resolve/resolv.conf') : [];
-  return [...new Set([...configured, ...fallback])].filter((server) => server !== ownAddress);
-}
-
-function nameServersIn(path: string): readonly string[] {
-  return existsSync(path) ? parseResolverFile(readFileSync(path, 'utf8')).servers : [];
 }
 
 function dnsAddressOf(serviceCidr: string): string {

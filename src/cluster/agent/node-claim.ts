@@ -1,9 +1,5 @@
 /** Binds a node name to one agent, through an annotation on the Node, and reads the node's pod CIDR. */
 
-import { randomUUID } from 'node:crypto';
-import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-
 import {
   agentIdAnnotation,
   nodeNameTakenMessage,
@@ -13,11 +9,10 @@ import { isApiError } from '../../api/meta/status.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { nodes } from '../../client/resources.ts';
-import { writeFileAtomically } from '../../host/files/atomic-file.ts';
 import { UserError } from '../../base/user-error.ts';
-import { readTextIfExists } from '../../host/files/config-file.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { PodNetworkMode } from '../settings.ts';
 
-const agentIdFile = 'agent-id';
 const podCidrTimeoutMillis = 30_000;
 const pollMillis = 50;
 /** A claim is repeated when another client has changed the Node in between. */
@@ -32,21 +27,7 @@ export interface NodeClaim {
   readonly address: string;
   /** The agent's current pod CIDR. Undefined for an agent that joins and takes it from the cluster. */
   readonly podCidr: string | undefined;
-}
-
-/** Returns the ID of the agent in `directory`, and creates it on first use. */
-export function ensureAgentId(directory: string): string {
-  const path = join(directory, agentIdFile);
-  const stored = readTextIfExists(path)?.trim();
-  if (stored !== undefined && stored !== '') return stored;
-  const id = randomUUID();
-  writeFileAtomically(path, `${id}\n`);
-  return id;
-}
-
-/** Whether `cidr` is on the loopback. The cluster does not assign such a CIDR: the agent chooses it. */
-export function isLoopbackCidr(cidr: string | undefined): boolean {
-  return cidr?.startsWith('127.') === true;
+  readonly podNetwork: PodNetworkMode;
 }
 
 /**
@@ -56,22 +37,23 @@ export function isLoopbackCidr(cidr: string | undefined): boolean {
  * @throws NodeNameTakenError, or UserError if no pod CIDR is assigned. Rejects with ApiError or NetworkError
  */
 export async function claimNode(
+  clock: Clock,
   client: ApiClient,
   claim: NodeClaim,
   signal?: AbortSignal,
 ): Promise<string | undefined> {
-  const { nodeName, podCidr } = claim;
-  const deadline = performance.now() + podCidrTimeoutMillis;
+  const { nodeName, podCidr, podNetwork } = claim;
+  const deadline = clock.monotonicMillis() + podCidrTimeoutMillis;
   for (;;) {
     const { spec } = await acquireNode(client, claim);
-    if (isLoopbackCidr(podCidr)) return podCidr;
+    if (podNetwork === 'loopback') return podCidr;
     if (spec.podCIDR !== undefined || signal?.aborted === true) return spec.podCIDR;
-    if (performance.now() > deadline) {
+    if (clock.monotonicMillis() > deadline) {
       throw new UserError(
         `node ${nodeName} was not assigned a pod CIDR within ${podCidrTimeoutMillis / 1000} s: check with \`kubectl describe node ${nodeName}\` whether the cluster's --cluster-cidr is exhausted`,
       );
     }
-    await sleep(pollMillis);
+    await clock.sleep(pollMillis);
   }
 }
 
@@ -97,8 +79,8 @@ async function findNode(client: ApiClient, name: string): Promise<Node | undefin
   }
 }
 
-function createNode(client: ApiClient, { nodeName, agentId, podCidr }: NodeClaim): Promise<Node> {
-  const isOwnChoice = isLoopbackCidr(podCidr);
+function createNode(client: ApiClient, { nodeName, agentId, podCidr, podNetwork }: NodeClaim): Promise<Node> {
+  const isOwnChoice = podNetwork === 'loopback';
   const annotations = {
     [agentIdAnnotation]: agentId,
     ...(podCidr !== undefined && !isOwnChoice && { [previousPodCidrAnnotation]: podCidr }),

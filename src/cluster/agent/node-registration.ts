@@ -10,7 +10,7 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { UserError } from '../../base/user-error.ts';
-import { claimNode, isLoopbackCidr, NodeNameTakenError, type NodeClaim } from './node-claim.ts';
+import { claimNode, NodeNameTakenError, type NodeClaim } from './node-claim.ts';
 
 /** How long an unreachable API server may delay the start. Pods, including static pods, run without one. */
 const requestTimeoutMillis = 3000;
@@ -20,11 +20,11 @@ type RunningClaim = NodeClaim & { readonly podCidr: string };
 
 export interface KeptNode {
   /** Runs the kubelet and the network until `signal` aborts. */
-  run(podCidr: string, signal: AbortSignal): Promise<void>;
+  readonly run: (podCidr: string, signal: AbortSignal) => Promise<void>;
   /** Stops all pods and removes the pod network. Called while `run` is not running. */
-  stopPods(podCidr: string): Promise<void>;
+  readonly stopPods: (podCidr: string) => Promise<void>;
   /** Persists a new pod CIDR. Called after `stopPods`, so that a crash in between repeats both. */
-  changePodCidr(previous: string, next: string): void;
+  readonly changePodCidr: (previous: string, next: string) => void;
 }
 
 /**
@@ -78,9 +78,11 @@ async function runUntilReassigned(
   const isAsClaimed = (): boolean => {
     const cached = informer.lister.get(nodeName);
     if (cached?.metadata.annotations?.[agentIdAnnotation] !== agentId) return false;
-    return isLoopbackCidr(podCidr) || cached.spec.podCIDR === podCidr;
+    return claim.podNetwork === 'loopback' || cached.spec.podCIDR === podCidr;
   };
-  const reassigned = new AbortController();
+  // Aborts when the caller does, or when the pod CIDR is reassigned.
+  const stop = new AbortController();
+  const abort = (): void => stop.abort();
   let assigned: string | undefined;
   const watch = async (ended: AbortSignal): Promise<void> => {
     await informer.waitForSync(ended);
@@ -91,28 +93,33 @@ async function runUntilReassigned(
         if (error instanceof NodeNameTakenError) throw error;
         if (error instanceof UserError)
           platform.logger.warn('node has no pod CIDR, retrying', { problem: error.message });
-        else platform.containment.contain('background-task', error, { task: 'keep-node' });
+        else platform.containment.contain('background-task', error, { task: 'node-registration' });
       }
-      if (assigned !== undefined && assigned !== podCidr) return reassigned.abort();
+      if (assigned !== undefined && assigned !== podCidr) return abort();
       await wakeup.wait(retryMillis, ended);
     }
   };
-  await runTogether(
-    [(ended) => node.run(podCidr, ended), (ended) => informer.run(ended), watch],
-    AbortSignal.any([signal, reassigned.signal]),
-  );
+  signal.addEventListener('abort', abort);
+  try {
+    await runTogether(
+      [(ended) => node.run(podCidr, ended), (ended) => informer.run(ended), watch],
+      stop.signal,
+    );
+  } finally {
+    signal.removeEventListener('abort', abort);
+  }
   return assigned;
 }
 
 /** Returns undefined if the API is unavailable. */
 async function tryClaim(
-  { logger }: Platform,
+  { clock, logger }: Platform,
   client: ApiClient,
   claim: NodeClaim,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   try {
-    return await claimNode(client.withTimeout?.(requestTimeoutMillis) ?? client, claim, signal);
+    return await claimNode(clock, client.withTimeout?.(requestTimeoutMillis) ?? client, claim, signal);
   } catch (error) {
     if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
     logger.warn('failed to register the node, retrying', { node: claim.nodeName, problem: error.message });

@@ -1,151 +1,102 @@
-import { X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync, renameSync } from 'node:fs';
-import { join } from 'node:path';
+/** Obtains a node's certificates through CertificateSigningRequests. */
 
+import { decodeBase64, encodeBase64 } from '../../base/base64.ts';
+import { must } from '../../base/assert.ts';
+import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
+import { UserError } from '../../base/user-error.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { certificateSigningRequests } from '../../client/resources.ts';
-import { nextSuffix, tlsFiles } from '../../platform/os/tls.ts';
-import { writeFileAtomically } from '../../host/files/atomic-file.ts';
-import { UserError } from '../../base/user-error.ts';
-import { proxyComponent } from '../../host/supervisor/cluster-plan.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { proxyComponent } from '../settings.ts';
 
 /**
- * The certificates of a node: by `client` API servers know it, by `serving` it is known to them, and by `proxy` they know what routes its
- * Services and keeps its NetworkPolicies, and so reads more than a node may.
+ * The certificates of a node. `serving` authenticates the kubelet to its clients, and `client` to the API servers.
+ * `proxy` authenticates the service proxy and the NetworkPolicy enforcer, which read more than a node may.
  */
 const kinds = {
   // First, because an agent of `drydock up` serves with its client certificate until it has this one.
-  serving: {
-    folder: '',
-    signerName: 'kubernetes.io/kubelet-serving',
-    usages: ['digital signature', 'server auth'],
-    files: [tlsFiles.servingCert, tlsFiles.servingKey],
-  },
+  serving: { signerName: 'kubernetes.io/kubelet-serving', usages: ['digital signature', 'server auth'] },
   client: {
-    folder: '',
     signerName: 'kubernetes.io/kube-apiserver-client-kubelet',
     usages: ['digital signature', 'client auth'],
-    files: [tlsFiles.cert, tlsFiles.key],
   },
-  proxy: {
-    folder: proxyComponent,
-    signerName: 'kubernetes.io/kube-apiserver-client',
-    usages: ['digital signature', 'client auth'],
-    files: [tlsFiles.cert, tlsFiles.key],
-  },
+  proxy: { signerName: 'kubernetes.io/kube-apiserver-client', usages: ['digital signature', 'client auth'] },
 } as const;
 
 export type NodeCertificate = keyof typeof kinds;
 export const nodeCertificates = Object.keys(kinds) as readonly NodeCertificate[];
 
-const patienceMillis = 60_000;
+const signingTimeoutMillis = 60_000;
 const pollMillis = 50;
 
+/** Generates keys, and stores and inspects a node's certificates. All keys and certificates are PEM. */
+export interface NodeCertificateStore {
+  /** Generates a private key and a PKCS #10 request for it. */
+  createRequest(subject: {
+    readonly commonName: string;
+    readonly organizations: readonly string[];
+    readonly hosts: readonly string[];
+  }): Promise<{ readonly request: string; readonly key: string }>;
+  save(kind: NodeCertificate, issued: { readonly cert: string; readonly key: string }): void;
+  /** Reports whether the certificate is missing, or due for renewal at the given wall-clock time. */
+  isDue(kind: NodeCertificate, nowMillis: number): boolean;
+  /** Reports whether clients of the cluster CA accept it as a server certificate, as before the kubelet serving CA. */
+  isLegacy(kind: NodeCertificate): boolean;
+}
+
+export interface CertificateRequester {
+  readonly clock: Clock;
+  /** The identity that submits the request. */
+  readonly client: ApiClient;
+  readonly store: NodeCertificateStore;
+  readonly nodeName: string;
+  /** The node's InternalIP. */
+  readonly address: string;
+}
+
 /**
- * Asks the cluster for a certificate of the node, as whoever `client` is, waits for it and keeps it with its key in `pkiDirectory`. One
- * that was never fetched is forgotten by the cluster after a while. Returns without a certificate when `signal` aborts.
+ * Requests a certificate, waits until it is signed and saves it with its key. Returns without a certificate if `signal`
+ * aborts. The cluster eventually deletes a request whose certificate was never fetched.
  *
- * @throws UserError when it is refused, or nobody approves it. Rejects with ApiError or NetworkError
+ * @throws UserError if the request is denied or not signed in time. Rejects with ApiError or NetworkError
  */
 export async function obtainCertificate(
-  client: ApiClient,
+  { clock, client, store, nodeName, address }: CertificateRequester,
   kind: NodeCertificate,
-  {
-    nodeName,
-    hosts,
-    pkiDirectory,
-  }: { readonly nodeName: string; readonly hosts: readonly string[]; readonly pkiDirectory: string },
   signal?: AbortSignal,
 ): Promise<void> {
-  const { folder, signerName, usages } = kinds[kind];
-  // What makes requests takes a fifth of a second to load, and an agent needs it once in months.
-  const { requestCertificate } = await import('../../platform/os/pki.ts');
-  const { request, key } = await requestCertificate({
+  const { request, key } = await store.createRequest({
     ...(kind === 'proxy'
       ? { commonName: `system:${proxyComponent}`, organizations: [] }
       : { commonName: `system:node:${nodeName}`, organizations: ['system:nodes'] }),
-    hosts: kind === 'serving' ? hosts : [],
+    hosts: kind === 'serving' ? [nodeName, address] : [],
   });
   const requests = client.resource(certificateSigningRequests);
   const { metadata } = await requests.create({
     apiVersion: 'certificates.k8s.io/v1',
     kind: 'CertificateSigningRequest',
     metadata: { generateName: 'node-csr-' },
-    spec: { request: Buffer.from(request).toString('base64'), signerName, usages },
+    spec: { request: encodeBase64(encodeUtf8(request)), ...kinds[kind] },
   });
-  const until = performance.now() + patienceMillis;
+  const deadlineMillis = clock.monotonicMillis() + signingTimeoutMillis;
   for (;;) {
     if (signal?.aborted === true) return;
     const { status } = await requests.get(metadata.name);
     if (status?.certificate !== undefined) {
-      const directory = join(pkiDirectory, folder);
-      if (directory !== pkiDirectory) {
-        writeFileAtomically(
-          join(directory, tlsFiles.ca),
-          readFileSync(join(pkiDirectory, tlsFiles.ca), 'utf8'),
-        );
-      }
-      saveNodeCertificate(pkiDirectory, kind, {
-        cert: Buffer.from(status.certificate, 'base64').toString(),
-        key,
-      });
-      return;
+      const cert = must(decodeBase64(status.certificate), 'the API server validates base64');
+      return store.save(kind, { cert: decodeUtf8(cert), key });
     }
-    const refusal = status?.conditions?.find(({ type }) => type === 'Denied' || type === 'Failed');
-    if (refusal !== undefined) {
+    const denial = status?.conditions?.find(({ type }) => type === 'Denied' || type === 'Failed');
+    if (denial !== undefined) {
       throw new UserError(
-        `the cluster refuses ${nodeName} a ${kind} certificate: ${refusal.message ?? refusal.reason ?? refusal.type}`,
+        `the cluster denied the ${kind} certificate request of ${nodeName}: ${denial.message ?? denial.reason ?? denial.type}`,
       );
     }
-    if (performance.now() > until) {
+    if (clock.monotonicMillis() > deadlineMillis) {
       throw new UserError(
-        `nobody has signed the ${kind} certificate of ${nodeName} within ${patienceMillis / 1000} s: see \`kubectl describe csr ${metadata.name}\`, and approve it with \`kubectl certificate approve ${metadata.name}\` if it is right`,
+        `the ${kind} certificate of ${nodeName} was not signed within ${signingTimeoutMillis / 1000} s: see \`kubectl describe csr ${metadata.name}\`, and approve it with \`kubectl certificate approve ${metadata.name}\` if it is correct`,
       );
     }
-    await new Promise((resume) => {
-      setTimeout(resume, pollMillis);
-    });
+    await clock.sleep(pollMillis);
   }
-}
-
-/** Replaces a certificate and its key. `finishRenewals` completes this after a crash. */
-export function saveNodeCertificate(
-  pkiDirectory: string,
-  kind: NodeCertificate,
-  { cert, key }: { readonly cert: string; readonly key: string },
-): void {
-  const { folder, files } = kinds[kind];
-  const certPath = join(pkiDirectory, folder, files[0]);
-  writeFileAtomically(certPath + nextSuffix, cert);
-  writeFileAtomically(join(pkiDirectory, folder, files[1]), key);
-  renameSync(certPath + nextSuffix, certPath);
-}
-
-/** The stored certificate, if there is one. */
-export function readNodeCertificate(
-  pkiDirectory: string,
-  kind: NodeCertificate,
-): X509Certificate | undefined {
-  const { folder, files } = kinds[kind];
-  const path = join(pkiDirectory, folder, files[0]);
-  return existsSync(path) ? new X509Certificate(readFileSync(path)) : undefined;
-}
-
-/** Whether clients of the cluster CA accept the certificate for a server, as they did before the kubelet serving CA. */
-export function isLegacyCertificate(pkiDirectory: string, kind: NodeCertificate): boolean {
-  const certificate = readNodeCertificate(pkiDirectory, kind);
-  const clusterCa = new X509Certificate(readFileSync(join(pkiDirectory, tlsFiles.ca)));
-  return certificate?.subjectAltName !== undefined && certificate.verify(clusterCa.publicKey);
-}
-
-/** Whether so much of a certificate's life is over that it should be renewed: between 70 and 90 %, so that not all nodes ask at once. */
-export function isDue(pkiDirectory: string, kind: NodeCertificate, nowMillis: number): boolean {
-  const certificate = readNodeCertificate(pkiDirectory, kind);
-  // Agents of `drydock up` from earlier releases have no serving certificate.
-  if (certificate === undefined) return true;
-  const { validFrom, validTo, serialNumber } = certificate;
-  const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
-  // Each certificate has a moment of its own.
-  const share = 0.7 + 0.2 * (Number.parseInt(serialNumber.slice(-4), 16) / 0xffff);
-  return nowMillis >= from + (to - from) * share;
 }

@@ -1,23 +1,25 @@
 import type { Platform } from '../../platform/platform.ts';
-import type { ServerConfig } from '../../host/supervisor/cluster-plan.ts';
-import { isDue } from './node-certificates.ts';
-import { issueServerCertificates } from '../../host/server/server-files.ts';
 
-const lookAgainMillis = 60 * 60 * 1000;
+const pollMillis = 60 * 60 * 1000;
 
-/** Renews a server's certificates in time: it has the authority's key itself. All its parts show them without a restart. */
-export async function keepServer(
+/** A server's own certificates. It issues them itself, because it has the key of the cluster CA. */
+export interface ServerCertificates {
+  /** Reports whether the certificates are due for renewal at the given wall-clock time. */
+  isDue(nowMillis: number): boolean;
+  renew(): Promise<void>;
+}
+
+/** Renews a server's certificates before they expire. Its components present the new ones without a restart. */
+export async function renewServerCertificates(
   { clock, logger }: Platform,
-  directory: string,
-  config: ServerConfig,
+  certificates: ServerCertificates,
   signal: AbortSignal,
 ): Promise<void> {
   while (!signal.aborted) {
-    if (isDue(config.pkiDirectory, 'client', clock.wallMillis())) {
-      const { loadAuthority } = await import('../../platform/os/pki.ts');
-      await issueServerCertificates(await loadAuthority(config.pkiDirectory), directory, config);
-      logger.info('has new certificates', { directory: config.pkiDirectory });
+    if (certificates.isDue(clock.wallMillis())) {
+      await certificates.renew();
+      logger.info('renewed the server certificates');
     }
-    await clock.sleep(lookAgainMillis, signal);
+    await clock.sleep(pollMillis, signal);
   }
 }

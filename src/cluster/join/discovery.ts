@@ -1,20 +1,17 @@
-import { hostname } from 'node:os';
-
 import { parse } from 'yaml';
 
 import { listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
-import { decodeUtf8 } from '../../base/bytes.ts';
+import { decodeBase64 } from '../../base/base64.ts';
+import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { readAll } from '../../client/server-pool.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { HttpRequestOptions } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
-import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { rejectNodeServers } from '../../host/pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { FailoverProfile } from '../timing.ts';
-import { apiUrl } from '../../host/files/kubeconfig.ts';
-import { bearerOf, pinOf, type JoinToken } from './join-token.ts';
+import { httpsUrl } from '../address.ts';
+import { bearerOf, type JoinToken } from './join-token.ts';
 
 const path = '/api/v1/namespaces/kube-public/configmaps/cluster-info';
 /** A server that has just been started knows nothing to tell yet. */
@@ -30,6 +27,13 @@ export interface Introduction {
   readonly platform: Platform;
   readonly serviceCidr: string;
   readonly failover: FailoverProfile;
+}
+
+export interface DiscoveryAdapters {
+  /** Returns the SHA-256 of the public key of a CA certificate, in hex. */
+  readonly pinOf: (ca: string) => string;
+  /** Returns a Platform without a client certificate that trusts the CA `ca`, or no CA if it is undefined. */
+  readonly platformTrusting: (ca: string | undefined) => Platform;
 }
 
 /** `https://HOST:PORT`, where the port may be left out. @throws UserError naming the flag */
@@ -50,8 +54,12 @@ export function parseServerUrl(flag: string, url: string): Address {
  *
  * @throws UserError when nobody answers, or somebody else
  */
-export async function meetCluster(server: Address, token: JoinToken): Promise<Introduction> {
-  const stranger = createOsPlatform({ hostname: hostname(), tls: { ca: '', cert: '', key: '' } });
+export async function meetCluster(
+  server: Address,
+  token: JoinToken,
+  { pinOf, platformTrusting }: DiscoveryAdapters,
+): Promise<Introduction> {
+  const stranger = platformTrusting(undefined);
   // Who answers is not known yet: what he says is held to the token.
   const ca = authorityIn(
     await askForInfo(stranger, server, { ca: '', serverName: '', isUnchecked: true }),
@@ -59,13 +67,10 @@ export async function meetCluster(server: Address, token: JoinToken): Promise<In
   );
   if (pinOf(ca) !== token.pin) {
     throw new UserError(
-      `${apiUrl(server)} is not of the cluster that the token is for (its authority is ${pinOf(ca).slice(0, 12)}…, the token names ${token.pin.slice(0, 12)}…): correct the address, or make a token there with \`drydock token create\``,
+      `${httpsUrl(server)} is not of the cluster that the token is for (its authority is ${pinOf(ca).slice(0, 12)}…, the token names ${token.pin.slice(0, 12)}…): correct the address, or make a token there with \`drydock token create\``,
     );
   }
-  const platform = createOsPlatform({
-    hostname: hostname(),
-    tls: { ca, cert: '', key: '', policy: rejectNodeServers },
-  });
+  const platform = platformTrusting(ca);
   // Again, now that it is known who answers.
   const { serviceCidr, failover } = mapOf(
     JSON.parse(textOf((await askForInfo(platform, server, 'unnamed'))['drydock']) || '{}'),
@@ -86,7 +91,7 @@ async function askForInfo(
   tls: HttpRequestOptions['tls'],
 ): Promise<JsonMap> {
   const request = { method: 'GET', path, headers: { accept: 'application/json' }, body: new Uint8Array(0) };
-  const until = performance.now() + patienceMillis;
+  const until = platform.clock.monotonicMillis() + patienceMillis;
   for (;;) {
     let problem: string;
     try {
@@ -99,14 +104,12 @@ async function askForInfo(
       if (!(error instanceof NetworkError)) throw error;
       problem = error.message;
     }
-    if (performance.now() > until) {
+    if (platform.clock.monotonicMillis() > until) {
       throw new UserError(
-        `no server at ${apiUrl(server)} tells of its cluster (${problem}): is \`drydock server\` running there, and does a firewall let port ${server.port} through?`,
+        `no server at ${httpsUrl(server)} tells of its cluster (${problem}): is \`drydock server\` running there, and does a firewall let port ${server.port} through?`,
       );
     }
-    await new Promise((resume) => {
-      setTimeout(resume, retryMillis);
-    });
+    await platform.clock.sleep(retryMillis);
   }
 }
 
@@ -114,19 +117,21 @@ function authorityIn(info: JsonMap, server: Address): string {
   const config: unknown = parse(textOf(info['kubeconfig']));
   const [cluster] = listOf(mapOf(config)['clusters']);
   const encoded = textOf(mapOf(mapOf(cluster)['cluster'])['certificate-authority-data']);
-  const ca = Buffer.from(encoded, 'base64').toString();
+  const ca = decodeUtf8(decodeBase64(encoded) ?? emptyBytes);
   if (!ca.includes('BEGIN CERTIFICATE')) throw notOurs(server, 'it names no authority');
   return ca;
 }
 
 function notOurs(server: Address, why: string): UserError {
-  return new UserError(`${apiUrl(server)} does not let machines join (${why}): is it a \`drydock server\`?`);
+  return new UserError(
+    `${httpsUrl(server)} does not let machines join (${why}): is it a \`drydock server\`?`,
+  );
 }
 
 /** What the token's API user gets for a refusal. */
 export function tokenRefused(server: Address, { id }: JoinToken): UserError {
   return new UserError(
-    `${apiUrl(server)} does not know the token ${id} (any more): tokens end after a day; make a new one with \`drydock token create\` on a server`,
+    `${httpsUrl(server)} does not know the token ${id} (any more): tokens end after a day; make a new one with \`drydock token create\` on a server`,
   );
 }
 

@@ -3,7 +3,7 @@ import { mapOf, textOf } from '../../api/formats/json.ts';
 import { readAll } from '../../client/server-pool.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { UserError } from '../../base/user-error.ts';
-import { apiUrl } from '../../host/files/kubeconfig.ts';
+import { httpsUrl } from '../address.ts';
 import { bearerHeader, tokenRefused, type Introduction } from './discovery.ts';
 import { joinPath, type JoinAnswer, type JoinRequest } from './join-service.ts';
 import type { JoinToken } from './join-token.ts';
@@ -24,7 +24,7 @@ export async function askToJoin(
     headers: { authorization: bearerHeader(token), 'content-type': 'application/json' },
     body: encodeUtf8(JSON.stringify(wish)),
   };
-  const until = performance.now() + patienceMillis;
+  const until = platform.clock.monotonicMillis() + patienceMillis;
   for (;;) {
     let problem: string;
     try {
@@ -42,18 +42,16 @@ export async function askToJoin(
       }
       problem = text.startsWith('{') ? textOf(mapOf(JSON.parse(text))['message']) : text;
       if (response.status !== 503)
-        throw new UserError(`${apiUrl(server)} does not let this server join: ${problem}`);
+        throw new UserError(`${httpsUrl(server)} does not let this server join: ${problem}`);
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
       problem = error.message;
     }
-    if (performance.now() > until) {
+    if (platform.clock.monotonicMillis() > until) {
       throw new UserError(
         `this server could not join within ${patienceMillis / 1000} s (${problem}): see with \`drydock status\` on a server whether all of them are up, and remove one that is gone for good with \`drydock server remove\``,
       );
     }
-    await new Promise((resume) => {
-      setTimeout(resume, retryMillis);
-    });
+    await platform.clock.sleep(retryMillis);
   }
 }

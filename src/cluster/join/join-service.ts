@@ -1,7 +1,3 @@
-import { randomUUID } from 'node:crypto';
-import { createReadStream, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
-
 import { mapOf, textOf } from '../../api/formats/json.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { percentDecoded } from '../../base/percent.ts';
@@ -10,14 +6,9 @@ import { EtcdError } from '../../etcd/errors.ts';
 import type { ClusterMember } from '../../etcd/membership/membership.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
-import { authorityKeyFile } from '../../platform/os/tls.ts';
-import {
-  serverUser,
-  tokenKeyFile,
-  type ServerConfig,
-  type ServerMember,
-} from '../../host/supervisor/cluster-plan.ts';
-import type { StoreAdministration } from '../../host/store/store-administration.ts';
+import { httpsUrl } from '../address.ts';
+import { serverNameOf, type StoreMembership } from '../server/store.ts';
+import { serverUser, type ServerMember, type ServerSettings } from '../settings.ts';
 
 /**
  * hosts/: a cluster of several machines: the first server founds it, others join by a token, and each can leave again.
@@ -46,7 +37,7 @@ export interface JoinRequest {
 /** All that it needs for that, the cluster's keys too. */
 export interface JoinAnswer {
   readonly cluster: Pick<
-    ServerConfig,
+    ServerSettings,
     'clusterToken' | 'members' | 'serviceCidr' | 'clusterCidr' | 'failover'
   >;
   /** The authority's, as PEM: every server can sign. */
@@ -55,9 +46,17 @@ export interface JoinAnswer {
   readonly tokenKey: string;
 }
 
+export interface JoinServiceAdapters {
+  /** Returns the keys for a server that joins. Undefined if the environment has none, so that no server can join. */
+  readonly readClusterKeys: (() => Pick<JoinAnswer, 'authorityKey' | 'tokenKey'>) | undefined;
+  /** Returns a snapshot of the store in the format of `etcdctl snapshot save`. Undefined if none is served. */
+  readonly openSnapshot: (() => Promise<AsyncIterable<Uint8Array>>) | undefined;
+}
+
 export interface JoinServiceOptions {
-  readonly config: ServerConfig;
-  readonly administration: StoreAdministration;
+  readonly settings: ServerSettings;
+  readonly administration: StoreMembership;
+  readonly adapters: JoinServiceAdapters;
 }
 
 /** A member of the store, for people. */
@@ -72,24 +71,28 @@ export interface ListedMember {
 export function joinService(
   options: JoinServiceOptions,
 ): (request: HttpServerRequest) => Promise<HttpResponse | undefined> {
-  const { administration, config } = options;
+  const { administration } = options;
+  const { readClusterKeys, openSnapshot } = options.adapters;
   const answer = async ({ method, path, body }: HttpServerRequest): Promise<HttpResponse | undefined> => {
-    if (path === joinPath && method === 'POST') return admit(options, readJoinRequest(body));
+    if (path === joinPath && method === 'POST' && readClusterKeys !== undefined)
+      return admit(options, readClusterKeys, readJoinRequest(body));
     if (path === membersPath && method === 'GET') {
       const members = await administration.members();
       return json(200, members.map(listed));
     }
-    if (path === snapshotPath && method === 'GET') {
-      const file = join(config.pkiDirectory, '..', `snapshot-${randomUUID()}`);
-      await administration.saveSnapshot(file);
-      return { status: 200, headers: { 'content-type': 'application/octet-stream' }, body: onceFrom(file) };
+    if (path === snapshotPath && method === 'GET' && openSnapshot !== undefined) {
+      return {
+        status: 200,
+        headers: { 'content-type': 'application/octet-stream' },
+        body: await openSnapshot(),
+      };
     }
     if (path.startsWith(`${membersPath}/`) && method === 'DELETE') {
       const name = percentDecoded(path.slice(membersPath.length + 1));
       const members = await administration.members();
-      const member = members.find((one) => nameOf(one) === name);
+      const member = members.find((one) => serverNameOf(one) === name);
       if (member === undefined) {
-        return refusal(404, `there is no server ${name}: there are ${members.map(nameOf).join(', ')}`);
+        return refusal(404, `there is no server ${name}: there are ${members.map(serverNameOf).join(', ')}`);
       }
       if (members.length === 1) {
         return refusal(
@@ -113,27 +116,30 @@ export function joinService(
   };
 }
 
-async function admit(options: JoinServiceOptions, request: JoinRequest | undefined): Promise<HttpResponse> {
+async function admit(
+  { settings, administration }: JoinServiceOptions,
+  readClusterKeys: NonNullable<JoinServiceAdapters['readClusterKeys']>,
+  request: JoinRequest | undefined,
+): Promise<HttpResponse> {
   if (request === undefined)
     return refusal(400, 'a server that joins says its name and where its store listens');
-  const { config, administration } = options;
   const { name, peerAddress } = request;
-  const peerUrl = peerUrlOf(peerAddress);
+  const peerUrl = httpsUrl(peerAddress);
   const known = (await administration.members()).find(
-    (one) => nameOf(one) === name || one.peerUrls.includes(peerUrl),
+    (one) => serverNameOf(one) === name || one.peerUrls.includes(peerUrl),
   );
   // One that was announced and never came asks again, perhaps from another address.
   if (known !== undefined && known.name !== '') {
     return refusal(
       409,
-      `the cluster has a server ${nameOf(known)} at ${known.peerUrls.join(', ')}: choose another --name, or, if it is gone for good, \`drydock server remove ${nameOf(known)}\` first`,
+      `the cluster has a server ${serverNameOf(known)} at ${known.peerUrls.join(', ')}: choose another --name, or, if it is gone for good, \`drydock server remove ${serverNameOf(known)}\` first`,
     );
   }
-  if (known === undefined || nameOf(known) !== name || !known.peerUrls.includes(peerUrl)) {
+  if (known === undefined || serverNameOf(known) !== name || !known.peerUrls.includes(peerUrl)) {
     if (known !== undefined) await administration.remove(known.id);
     await administration.add(peerUrl, serverUser(name));
   }
-  const { clusterToken, serviceCidr, clusterCidr, failover } = config;
+  const { clusterToken, serviceCidr, clusterCidr, failover } = settings;
   const answer: JoinAnswer = {
     cluster: {
       clusterToken,
@@ -142,8 +148,7 @@ async function admit(options: JoinServiceOptions, request: JoinRequest | undefin
       ...(clusterCidr !== undefined && { clusterCidr }),
       failover,
     },
-    authorityKey: readFileSync(join(config.pkiDirectory, authorityKeyFile), 'utf8'),
-    tokenKey: readFileSync(join(config.pkiDirectory, tokenKeyFile), 'utf8'),
+    ...readClusterKeys(),
   };
   return json(200, answer);
 }
@@ -166,30 +171,16 @@ function configured(member: ClusterMember): ServerMember[] {
   const peerAddress = addressOf(member.peerUrls[0] ?? '');
   return peerAddress === undefined
     ? []
-    : [{ name: nameOf(member), peerAddress, user: serverUser(nameOf(member)) }];
-}
-
-/** One that has not started yet has no name but that of its certificate. */
-export function nameOf({ name, user }: ClusterMember): string {
-  return user?.startsWith(serverUser('')) === true ? user.slice(serverUser('').length) : name;
+    : [{ name: serverNameOf(member), peerAddress, user: serverUser(serverNameOf(member)) }];
 }
 
 function listed(member: ClusterMember): ListedMember {
-  return { name: nameOf(member), id: member.id, peerUrl: member.peerUrls[0] ?? '', votes: !member.learner };
-}
-
-/** Links between members are always encrypted. */
-export function peerUrlOf({ host, port }: Address): string {
-  return `https://${host.includes(':') ? `[${host}]` : host}:${port}`;
-}
-
-/** The content of a file that goes with it. */
-async function* onceFrom(file: string): AsyncGenerator<Uint8Array> {
-  try {
-    for await (const chunk of createReadStream(file)) yield new Uint8Array(chunk as Buffer);
-  } finally {
-    rmSync(file, { force: true });
-  }
+  return {
+    name: serverNameOf(member),
+    id: member.id,
+    peerUrl: member.peerUrls[0] ?? '',
+    votes: !member.learner,
+  };
 }
 
 function json(status: number, value: unknown): HttpResponse {

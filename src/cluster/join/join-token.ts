@@ -1,5 +1,3 @@
-import { createHash, randomInt, X509Certificate } from 'node:crypto';
-
 import { UserError } from '../../base/user-error.ts';
 
 /**
@@ -13,7 +11,8 @@ export interface JoinToken {
   readonly pin: string;
 }
 
-const alphabet = 'abcdefghijklmnopqrstuvwxyz0123456789';
+/** The group of tokens that let servers join. Agent tokens need no group, because every bootstrap token admits nodes. */
+export const serverJoinersGroup = 'system:bootstrappers:drydock:servers';
 
 /** @throws UserError that says which part is missing */
 export function parseJoinToken(text: string): JoinToken {
@@ -40,17 +39,4 @@ export function formatJoinToken({ id, secret, pin }: JoinToken): string {
 /** The part that the API server knows. */
 export function bearerOf({ id, secret }: JoinToken): string {
   return `${id}.${secret}`;
-}
-
-/** A new one for the cluster of the authority `ca` (PEM). */
-export function newJoinToken(ca: string): JoinToken {
-  const letters = (count: number): string =>
-    Array.from({ length: count }, () => alphabet[randomInt(alphabet.length)]).join('');
-  return { id: letters(6), secret: letters(16), pin: pinOf(ca) };
-}
-
-/** @throws when `ca` is no certificate */
-export function pinOf(ca: string): string {
-  const key = new X509Certificate(ca).publicKey.export({ type: 'spki', format: 'der' });
-  return createHash('sha256').update(key).digest('hex');
 }

@@ -2,15 +2,17 @@ import { stringify } from 'yaml';
 
 import { localPathProvisioner } from '../../api/storage/binding.ts';
 import type { BootstrapObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
-import type { ServerConfig } from '../../host/supervisor/cluster-plan.ts';
 import { joinPath } from '../join/join-service.ts';
-import { serverJoinersGroup } from '../../host/server/join-tokens.ts';
 import { kubeletCaConfigMap } from '../certificates/kubelet-ca-rollout.ts';
-import { apiUrl } from '../../host/files/kubeconfig.ts';
+import { httpsUrl } from '../address.ts';
+import { serverJoinersGroup } from '../join/join-token.ts';
+import type { ServerSettings } from '../settings.ts';
+import { encodeBase64 } from '../../base/base64.ts';
+import { encodeUtf8 } from '../../base/bytes.ts';
 
 const rbac = { group: 'rbac.authorization.k8s.io', version: 'v1', resource: 'clusterrolebindings' };
 
-type ClusterFacts = Pick<ServerConfig, 'apiListen' | 'serviceCidr' | 'failover' | 'volumesDirectory'>;
+type ClusterFacts = Pick<ServerSettings, 'apiListen' | 'serviceCidr' | 'failover' | 'volumesDirectory'>;
 
 /** `drydock:NAME`: the group has the role. Who removes one on purpose finds it again at the next start: bind the group to nothing instead. */
 function binding(name: string, group: string, role: string): BootstrapObject {
@@ -123,8 +125,8 @@ function clusterInfo(
   const metadata = { name: 'cluster-info', namespace: 'kube-public' };
   const of = (resource: string): BootstrapObject['place'] => ({ ...rbac, resource });
   const cluster = {
-    server: apiUrl(apiListen),
-    'certificate-authority-data': Buffer.from(ca).toString('base64'),
+    server: httpsUrl(apiListen),
+    'certificate-authority-data': encodeBase64(encodeUtf8(ca)),
   };
   const kubeconfig = stringify({ apiVersion: 'v1', kind: 'Config', clusters: [{ name: '', cluster }] });
   return [

@@ -7,9 +7,9 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { formatAddress } from '../address.ts';
-import type { ServerConfig } from '../../host/supervisor/cluster-plan.ts';
 import { findApiServers } from '../api-servers.ts';
 import { tryHttpGet } from '../../client/http-get.ts';
+import type { ServerSettings } from '../settings.ts';
 
 /** Whoever needs longer is shown as silent. */
 const timeoutMillis = 2000;
@@ -23,7 +23,7 @@ export async function askStore(platform: Platform, server: Address): Promise<Mem
 /** The same of all servers: those that this one was told of, and those that came later. */
 export async function askMembers(
   platform: Platform,
-  { name, members, apiServers }: ServerConfig,
+  { name, members, apiServers }: ServerSettings,
   client: ApiClient,
 ): Promise<readonly MemberStatusResponse[]> {
   const own = members.findIndex((member) => member.name === name);

@@ -17,7 +17,7 @@ import type { Platform } from '../../platform/platform.ts';
 import { rejectNodeServers } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readKubeconfig } from '../files/kubeconfig-file.ts';
-import { apiUrl } from '../files/kubeconfig.ts';
+import { httpsUrl } from '../../cluster/address.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { defaultDataDirectory, machineName } from '../machine-address.ts';
 import { kubeconfigFile } from '../server/server-files.ts';
@@ -87,5 +87,5 @@ export async function requestStream(
   if (response.status === 200) return response;
   const text = decodeUtf8(await readAll(response));
   const message = text.startsWith('{') ? textOf(mapOf(JSON.parse(text))['message']) : text.trim();
-  throw new UserError(`${apiUrl(server)} rejected the request: ${message}`);
+  throw new UserError(`${httpsUrl(server)} rejected the request: ${message}`);
 }

@@ -6,6 +6,7 @@ import { createApiClient } from '../../client/http-api-client.ts';
 import { createComponentPlatform } from '../component.ts';
 import { nodeCertificates, obtainCertificate } from '../../cluster/certificates/node-certificates.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
+import { nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 
 const dayMillis = 24 * 60 * 60 * 1000;
 interface FoundCertificate {
@@ -43,11 +44,7 @@ export async function renewAgentCertificates(agent: AgentConfig): Promise<void> 
     tls: 'mutual',
     userAgent: 'drydock-certs',
   });
-  for (const kind of nodeCertificates) {
-    await obtainCertificate(client, kind, {
-      nodeName,
-      hosts: [nodeName, kubeletListen.host],
-      pkiDirectory,
-    });
-  }
+  const store = nodeCertificateFiles(pkiDirectory);
+  const requester = { clock: platform.clock, client, store, nodeName, address: kubeletListen.host };
+  for (const kind of nodeCertificates) await obtainCertificate(requester, kind);
 }

@@ -20,7 +20,7 @@ import { chooseIsolation } from '../../kubelet/runtime/isolation/choose-isolatio
 import type { IsolationProblems } from '../../kubelet/runtime/isolation/choose-isolation.ts';
 import { probeLayerCount } from '../../kubelet/runtime/isolation/isolation-probe.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { apiUrl } from '../files/kubeconfig.ts';
+import { httpsUrl } from '../../cluster/address.ts';
 import { bindingFailure } from '../ports.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { machineName } from '../machine-address.ts';
@@ -203,14 +203,14 @@ async function checkClock(url: string): Promise<Finding> {
     await readAll(response);
     const seconds = Math.round(Math.abs(Date.now() - Date.parse(response.headers['date'] ?? '')) / 1000);
     return finding(
-      `clock of ${apiUrl(server)}`,
+      `clock of ${httpsUrl(server)}`,
       seconds <= clockSecondsMax ? 'good' : 'failed',
       `${seconds} s apart`,
       'new certificates would not be valid on this host: synchronize its clock (timedatectl set-ntp true)',
     );
   } catch (error) {
     return finding(
-      apiUrl(server),
+      httpsUrl(server),
       'failed',
       (error as Error).message,
       'start `drydock server` on that host, or open the port in the firewall',

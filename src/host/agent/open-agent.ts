@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto';
+import { randomUUID, X509Certificate } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -10,34 +10,35 @@ import { tlsFiles } from '../../platform/os/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
-import { proxyComponent } from '../supervisor/cluster-plan.ts';
+import { proxyComponent, serviceBlockDefault } from '../../cluster/settings.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { createComponentPlatform } from '../component.ts';
 import { agentConfigSchema } from '../files/config-schemas.ts';
-import { readConfig, writeConfig } from '../files/config-file.ts';
+import { readConfig, readTextIfExists, writeConfig } from '../files/config-file.ts';
 import { integerOption } from '../options.ts';
 import { findApiServers } from '../../cluster/api-servers.ts';
 import { meetCluster, parseServerUrl, tokenRefused } from '../../cluster/join/discovery.ts';
 import { bearerOf, parseJoinToken } from '../../cluster/join/join-token.ts';
 import { machineAddress, machineName } from '../machine-address.ts';
-import { isDue, obtainCertificate } from '../../cluster/certificates/node-certificates.ts';
-import {
-  claimNode,
-  ensureAgentId,
-  NodeNameTakenError,
-  type NodeClaim,
-} from '../../cluster/agent/node-claim.ts';
+import { obtainCertificate } from '../../cluster/certificates/node-certificates.ts';
+import { isDue, nodeCertificateFiles } from '../pki/node-certificate-files.ts';
+import { claimNode, NodeNameTakenError, type NodeClaim } from '../../cluster/agent/node-claim.ts';
+import { agentModesOf, deploymentModeOf } from '../files/deployment-settings.ts';
+import { discoveryAdapters } from '../pki/ca-pin.ts';
+import type { Clock } from '../../platform/clock.ts';
 
 /** In an agent's data directory. */
 export const agentConfigFile = 'agent.json';
+const agentIdFile = 'agent-id';
 
 /** Who the agent in `directory` is; undefined: there is none yet. @throws UserError when its file is damaged */
 export function readAgentConfig(directory: string): AgentConfig | undefined {
-  return readConfig(
+  const stored = readConfig(
     join(directory, agentConfigFile),
     agentConfigSchema,
     'remove it to let this machine join anew; for an agent of `drydock up`, run that or `drydock init` again, which writes it anew',
   );
+  return stored && { ...stored, ...agentModesOf(stored) };
 }
 
 /** Changes fields of agent.json and keeps the others as they are on disk. `running` is used if the file is gone. */
@@ -47,6 +48,16 @@ export function updateAgentConfig(
   changes: Partial<AgentConfig>,
 ): void {
   writeConfig(join(directory, agentConfigFile), { ...(readAgentConfig(directory) ?? running), ...changes });
+}
+
+/** Returns the ID of the agent in `directory`, and creates it on first use. */
+export function ensureAgentId(directory: string): string {
+  const path = join(directory, agentIdFile);
+  const stored = readTextIfExists(path)?.trim();
+  if (stored !== undefined && stored !== '') return stored;
+  const id = randomUUID();
+  writeFileAtomically(path, `${id}\n`);
+  return id;
 }
 
 /** The flags of `drydock agent`, as they were typed. */
@@ -59,7 +70,6 @@ export interface AgentOptions {
 }
 
 /** Where a machine reaches Services and its pods whose agent may not give them addresses of the cluster: it is not root. */
-const serviceBlock = '127.96.0.0/16';
 const podBlock = '127.112.0.0/24';
 
 /**
@@ -84,10 +94,12 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   const { server, ca, platform, serviceCidr, failover } = await meetCluster(
     parseServerUrl('--server', options.server),
     token,
+    discoveryAdapters,
   );
   platform.logger.info('joins a cluster', { server: `${server.host}:${server.port}`, node: nodeName });
   const pkiDirectory = join(directory, 'pki');
-  const wish = { nodeName, hosts: [nodeName, host], pkiDirectory };
+  const { clock } = platform;
+  const requester = { clock, store: nodeCertificateFiles(pkiDirectory), nodeName, address: host };
   const userAgent = `drydock-agent/${nodeName}`;
   const stranger = createApiClient(platform, {
     servers: [server],
@@ -99,7 +111,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   try {
     // Once the Node exists, a token no longer gets a certificate for its name.
     if (!(await hasClientCertificate(pkiDirectory, nodeName)))
-      await obtainCertificate(stranger, 'client', wish);
+      await obtainCertificate({ ...requester, client: stranger }, 'client');
   } catch (error) {
     if (isApiError(error, 'Unauthorized')) throw tokenRefused(server, token);
     throw error;
@@ -111,21 +123,28 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
       userAgent,
     });
   const node = await clientWith(pkiDirectory);
-  const podCidr = await registerNode(node, pkiDirectory, {
+  const podNetwork = process.getuid?.() === 0 ? 'cluster' : 'loopback';
+  const podCidr = await registerNode(clock, node, pkiDirectory, {
     nodeName,
     agentId: ensureAgentId(directory),
     address: host,
-    podCidr: process.getuid?.() === 0 ? undefined : podBlock,
+    podCidr: podNetwork === 'loopback' ? podBlock : undefined,
+    podNetwork,
   });
-  await Promise.all([obtainCertificate(node, 'serving', wish), obtainCertificate(node, 'proxy', wish)]);
+  await Promise.all(
+    (['serving', 'proxy'] as const).map((kind) => obtainCertificate({ ...requester, client: node }, kind)),
+  );
   const proxy = await clientWith(join(pkiDirectory, proxyComponent));
   const config: AgentConfig = {
     nodeName,
+    mode: deploymentModeOf(host),
+    registration: 'claimed',
+    podNetwork,
     apiServers: (await findApiServers(proxy)) ?? [server],
     kubeletListen,
     podCidr,
     serviceCidr,
-    serviceBlock,
+    serviceBlock: serviceBlockDefault,
     failover,
     pkiDirectory,
   };
@@ -148,9 +167,14 @@ async function hasClientCertificate(pkiDirectory: string, nodeName: string): Pro
 }
 
 /** Claims the node name and returns the pod CIDR. A host that loses the name to another keeps no credentials. */
-async function registerNode(client: ApiClient, pkiDirectory: string, claim: NodeClaim): Promise<string> {
+async function registerNode(
+  clock: Clock,
+  client: ApiClient,
+  pkiDirectory: string,
+  claim: NodeClaim,
+): Promise<string> {
   try {
-    return must(await claimNode(client, claim));
+    return must(await claimNode(clock, client, claim));
   } catch (error) {
     if (error instanceof NodeNameTakenError) rmSync(pkiDirectory, { recursive: true, force: true });
     throw error;

@@ -3,13 +3,21 @@ import type { JSONSchemaType } from 'ajv';
 import type { Reserved } from '../../kubelet/node/allocatable.ts';
 import type { EvictionPolicy, EvictionThresholds } from '../../kubelet/eviction/eviction.ts';
 import type { Address } from '../../platform/network.ts';
-import type { AgentConfig, KeptPlan, ServerConfig, ServerMember } from '../supervisor/cluster-plan.ts';
+import type { AgentConfig, KeptPlan, ServerConfig } from '../supervisor/cluster-plan.ts';
+import {
+  deploymentModes,
+  podNetworkModes,
+  registrationModes,
+  type ServerMember,
+} from '../../cluster/settings.ts';
 import { runtimeChoices } from '../runtime/runtime-name.ts';
+import type { StoredAgent, StoredServer } from './deployment-settings.ts';
 
 /** What a configuration file must look like: a damaged one is refused before it can mislead a process. */
 
 const text = { type: 'string', minLength: 1 } as const;
 const failover = { type: 'string', enum: ['default', 'fast'] } as const;
+const mode = { type: 'string', enum: deploymentModes, nullable: true } as const;
 
 const address: JSONSchemaType<Address> = {
   type: 'object',
@@ -36,10 +44,11 @@ export const keptPlanSchema: JSONSchemaType<KeptPlan> = {
   required: ['token', 'servers', 'basePort', 'loopbackBlock'],
 };
 
-export const serverConfigSchema: JSONSchemaType<ServerConfig> = {
+export const serverConfigSchema: JSONSchemaType<StoredServer<ServerConfig>> = {
   type: 'object',
   properties: {
     name: text,
+    mode,
     clusterToken: text,
     members: { type: 'array', items: member, minItems: 1 },
     apiListen: address,
@@ -105,10 +114,13 @@ const reserved: JSONSchemaType<Reserved> = {
   additionalProperties: false,
 };
 
-export const agentConfigSchema: JSONSchemaType<AgentConfig> = {
+export const agentConfigSchema: JSONSchemaType<StoredAgent<AgentConfig>> = {
   type: 'object',
   properties: {
     nodeName: text,
+    mode,
+    registration: { type: 'string', enum: registrationModes, nullable: true },
+    podNetwork: { type: 'string', enum: podNetworkModes, nullable: true },
     apiServers: addresses,
     kubeletListen: address,
     podCidr: text,

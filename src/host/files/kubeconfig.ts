@@ -1,8 +1,7 @@
 import { stringify } from 'yaml';
 
-import type { Address } from '../../platform/network.ts';
 import type { TlsMaterial } from '../../platform/os/tls.ts';
-import { formatAddress } from '../../cluster/address.ts';
+import { httpsUrl } from '../../cluster/address.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 
 /**
@@ -26,7 +25,7 @@ export function kubeconfig(
     'current-context': 'drydock',
     clusters: servers.map(({ name, apiListen }) => ({
       name,
-      cluster: { server: apiUrl(apiListen), 'certificate-authority-data': base64(tls.ca) },
+      cluster: { server: httpsUrl(apiListen), 'certificate-authority-data': base64(tls.ca) },
     })),
     users: [
       {
@@ -36,8 +35,4 @@ export function kubeconfig(
     ],
     contexts: contexts.map(({ name, server }) => ({ name, context: { cluster: server.name, user } })),
   });
-}
-
-export function apiUrl(address: Address): string {
-  return `https://${formatAddress(address)}`;
 }

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 
 import type { Address } from '../../platform/network.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
-import { apiUrl, kubeconfig } from '../files/kubeconfig.ts';
+import { kubeconfig } from '../files/kubeconfig.ts';
+import { httpsUrl } from '../../cluster/address.ts';
 
 /** In --cert-dir. */
 export const administratorFile = 'admin.kubeconfig';
@@ -21,7 +22,7 @@ export async function keepAdministrator(
 ): Promise<string> {
   const [authorityPath, configPath] = [join(directory, 'ca.crt'), join(directory, administratorFile)];
   // Another address needs another kubeconfig, from the same authority.
-  if (!existsSync(configPath) || !readFileSync(configPath, 'utf8').includes(apiUrl(address))) {
+  if (!existsSync(configPath) || !readFileSync(configPath, 'utf8').includes(httpsUrl(address))) {
     // What makes certificates takes longer to load than a server to start.
     const { createAuthority, issueCertificate, loadAuthority } = await import('../../platform/os/pki.ts');
     const authority = existsSync(authorityPath)

@@ -1,10 +1,7 @@
 import { join } from 'node:path';
 
-import type { ApiServerOptions } from '../../apiserver/api-server.ts';
 import { clientTrust } from '../../apiserver/bootstrap/client-trust.ts';
-import type { BootstrapObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import type { SignCertificate } from '../../platform/credentials.ts';
 import type { Http } from '../../platform/http.ts';
 import type { TlsMaterial } from '../../platform/network.ts';
 import { OsHttp } from '../../platform/os/os-http.ts';
@@ -16,15 +13,9 @@ import { derivedCas, ensureCaCertificate, type ClusterCa } from './derived-cas.t
 import { ensureFrontProxyCertificate, frontProxyDirectoryOf, requestHeaderOf } from './front-proxy.ts';
 import { KubeletCaRollout } from '../../cluster/certificates/kubelet-ca-rollout.ts';
 import { createSigner } from './server-signer.ts';
-
-/** How a server authenticates kubelets, authenticates itself to aggregated API servers, and signs certificates. */
-export interface ServerTrust {
-  readonly apiServer: Pick<ApiServerOptions, 'kubelets' | 'proxyClient'>;
-  readonly firstObjects: readonly BootstrapObject[];
-  /** Undefined on a server without the key of the cluster CA. */
-  readonly signCertificate: SignCertificate | undefined;
-  readonly run: (signal: AbortSignal) => Promise<void>;
-}
+import type { ServerTrust } from '../../cluster/server/control-plane.ts';
+import { checkCertificateRequest } from '../../platform/os/os-certificate-request.ts';
+import { authorityKeyFile } from '../../platform/os/tls.ts';
 
 export interface ServerTrustOptions {
   readonly config: ServerConfig;
@@ -38,7 +29,10 @@ export interface ServerTrustOptions {
 export async function openServerTrust(platform: Platform, options: ServerTrustOptions): Promise<ServerTrust> {
   const { config, clusterCa, client, listServers } = options;
   const { name, pkiDirectory } = config;
-  if (clusterCa !== undefined) {
+  if (clusterCa === undefined) {
+    const remedy = `copy the cluster's ${authorityKeyFile} to ${pkiDirectory}`;
+    platform.logger.warn('requests for certificates stay pending while this server leads', { remedy });
+  } else {
     await ensureCaCertificate(pkiDirectory, clusterCa, derivedCas.kubeletServing);
     await ensureFrontProxyCertificate(pkiDirectory, clusterCa);
   }
@@ -55,6 +49,7 @@ export async function openServerTrust(platform: Platform, options: ServerTrustOp
   );
   return {
     apiServer: {
+      checkCertificateRequest,
       kubelets: { http: openKubeletHttp(platform, pkiDirectory, own, kubeletCa ?? '') },
       ...(frontProxyCa !== undefined && { proxyClient: await openProxyClient(platform, pkiDirectory) }),
     },

@@ -11,7 +11,7 @@ import { openNodeRuntime } from './node-runtime.ts';
  */
 export async function endNode(
   directory: string,
-  { nodeName, podCidr, kubeletListen }: AgentConfig,
+  { nodeName, podCidr, podNetwork, kubeletListen }: AgentConfig,
   endpoint: string | undefined,
   end: (runtime: Runtime) => Promise<void> = endPods,
 ): Promise<void> {
@@ -23,7 +23,7 @@ export async function endNode(
     { nodeName, dataDirectory: directory, hostIP: kubeletListen.host },
   );
   if (containerd !== undefined) await end(containerd);
-  const network = await openLeftNetwork(platform, podCidr);
+  const network = await openLeftNetwork(platform, { podCidr, podNetwork });
   const { runtime } = await openNodeRuntime(platform, {
     directory,
     podCidr,

@@ -8,7 +8,7 @@ import type { Platform } from '../../platform/platform.ts';
 import { tlsFiles } from '../../platform/os/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
-import { apiUrl } from '../files/kubeconfig.ts';
+import { httpsUrl } from '../../cluster/address.ts';
 import { formatJoinToken } from '../../cluster/join/join-token.ts';
 import { createJoinToken, tokenHoursDefault, type Joiner } from './join-tokens.ts';
 import { kubeconfigFile } from './server-files.ts';
@@ -21,9 +21,17 @@ export const tokenFiles: Readonly<Record<Joiner, string>> = { server: 'server-to
 /** Says once, when the first server of a new cluster serves, how to use it and how others join. */
 export async function tellFirstSteps(
   { clock }: Platform,
-  client: ApiClient,
-  directory: string,
-  config: ServerConfig,
+  {
+    client,
+    directory,
+    config,
+    print,
+  }: {
+    readonly client: ApiClient;
+    readonly directory: string;
+    readonly config: ServerConfig;
+    readonly print: (text: string) => void;
+  },
   signal: AbortSignal,
 ): Promise<void> {
   const ca = readFileSync(join(config.pkiDirectory, tlsFiles.ca), 'utf8');
@@ -35,12 +43,12 @@ export async function tellFirstSteps(
   while (!signal.aborted) {
     try {
       const [server, agent] = [await make('server'), await make('agent')];
-      const url = apiUrl(config.apiListen);
+      const url = httpsUrl(config.apiListen);
       const isSeen = process.stdout.isTTY;
       // What is no terminal may be a log, which more people read than may join.
       const shown = (joiner: Joiner, token: string): string =>
         isSeen ? token : `$(cat ${join(directory, tokenFiles[joiner])})`;
-      process.stdout.write(`
+      print(`
 The cluster runs. From here:
   export KUBECONFIG=${join(directory, kubeconfigFile)}
   kubectl get nodes

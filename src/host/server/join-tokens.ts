@@ -8,13 +8,11 @@ import { isApiError } from '../../api/meta/status.ts';
 import { formatTime } from '../../api/formats/time.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { secrets } from '../../client/resources.ts';
-import { newJoinToken, type JoinToken } from '../../cluster/join/join-token.ts';
+import { serverJoinersGroup, type JoinToken } from '../../cluster/join/join-token.ts';
+import { newJoinToken } from '../pki/ca-pin.ts';
 
 /** Whom a token lets in. */
 export type Joiner = 'agent' | 'server';
-
-/** Who shows a server's token is in it; RBAC says what that is good for. Agents' need none: all bootstrap tokens let nodes in. */
-export const serverJoinersGroup = 'system:bootstrappers:drydock:servers';
 
 export const tokenHoursDefault = 24;
 

@@ -4,25 +4,29 @@ import { join } from 'node:path';
 import { AddressRange } from '../../apiserver/services/address-range.ts';
 import { randomBytes } from 'node:crypto';
 import { UserError } from '../../base/user-error.ts';
-import { serverUser, type ServerConfig, type ServerMember } from '../supervisor/cluster-plan.ts';
+import { type ServerConfig } from '../supervisor/cluster-plan.ts';
+import { serverUser, serviceCidrDefault, type ServerMember } from '../../cluster/settings.ts';
 import { serverConfigSchema } from '../files/config-schemas.ts';
 import { readConfig } from '../files/config-file.ts';
 import type { FailoverProfile } from '../../cluster/timing.ts';
-import { apiUrl } from '../files/kubeconfig.ts';
+import { httpsUrl } from '../../cluster/address.ts';
 import { integerOption } from '../options.ts';
 import { meetCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
 import { askToJoin } from '../../cluster/join/join-cluster.ts';
 import { parseJoinToken } from '../../cluster/join/join-token.ts';
 import { machineAddress, machineName } from '../machine-address.ts';
 import { foundCluster, keepJoinedServer, serverConfigFile } from './server-files.ts';
+import { deploymentModeOf } from '../files/deployment-settings.ts';
+import { discoveryAdapters } from '../pki/ca-pin.ts';
 
 /** Who the server in `directory` is; undefined: there is none yet. @throws UserError when its file is damaged */
 export function readServerConfig(directory: string): ServerConfig | undefined {
-  return readConfig(
+  const stored = readConfig(
     join(directory, serverConfigFile),
     serverConfigSchema,
     'restore it from a backup; for a server of `drydock up`, run that or `drydock init` again, which writes it anew',
   );
+  return stored && { ...stored, mode: stored.mode ?? deploymentModeOf(stored.apiListen.host) };
 }
 
 /** The flags of `drydock server`, as they were typed. */
@@ -39,7 +43,6 @@ export interface ServerOptions {
   readonly failover?: FailoverProfile;
 }
 
-const serviceCidrDefault = '10.96.0.0/16';
 const clusterCidrDefault = '10.244.0.0/16';
 
 /**
@@ -69,6 +72,7 @@ export async function openServer(
   const own: ServerMember = { name, peerAddress: { host, port: peerPort }, user: serverUser(name) };
   const place = {
     name,
+    mode: deploymentModeOf(host),
     apiListen: { host, port },
     apiServers: [{ host, port }],
     bindHost: options.bindAddress ?? (host.includes(':') ? '::' : '0.0.0.0'),
@@ -98,7 +102,7 @@ async function joinCluster(
   directory: string,
   options: ServerOptions,
   own: ServerMember,
-  place: Pick<ServerConfig, 'name' | 'apiListen' | 'apiServers' | 'pkiDirectory'>,
+  place: Pick<ServerConfig, 'name' | 'mode' | 'apiListen' | 'apiServers' | 'pkiDirectory'>,
 ): Promise<ServerConfig> {
   for (const flag of ['serviceCidr', 'clusterCidr', 'failover'] as const) {
     if (options[flag] === undefined) continue;
@@ -114,9 +118,9 @@ async function joinCluster(
     );
   }
   const token = parseJoinToken(options.token);
-  const introduction = await meetCluster(parseServerUrl('--join', options.join!), token);
+  const introduction = await meetCluster(parseServerUrl('--join', options.join!), token, discoveryAdapters);
   const { logger } = introduction.platform;
-  logger.info('joins a cluster', { server: apiUrl(introduction.server), name: own.name });
+  logger.info('joins a cluster', { server: httpsUrl(introduction.server), name: own.name });
   const { cluster, authorityKey, tokenKey } = await askToJoin(introduction, token, own);
   logger.info('is announced to the cluster', { servers: cluster.members.map(({ name }) => name).join(' ') });
   const config: ServerConfig = { ...cluster, ...place, hasJoined: true };

@@ -8,6 +8,7 @@ import { linkOverPort } from '../../platform/os/port-links.ts';
 import { UserError } from '../../base/user-error.ts';
 import { takeStoreThread } from './spare-thread.ts';
 import { administrationMethods, type StoreAdministration } from './store-administration.ts';
+import type { ServerStore } from '../../cluster/server/store.ts';
 
 /** What the store thread is started with. */
 export interface StoreThreadData {
@@ -44,14 +45,9 @@ export type StoreThreadReport =
       readonly error?: { readonly code: GrpcCode; readonly message: string };
     };
 
-export interface StoreWorker {
+export interface StoreWorker extends ServerStore {
   readonly client: LinkEtcdClient;
   readonly administration: StoreAdministration;
-  /** Resolves with the reason when the member cannot go on. */
-  readonly failed: Promise<string>;
-  stop(): Promise<void>;
-  /** Ends the thread of a member that has failed and can end nothing itself. */
-  abandon(): Promise<void>;
 }
 
 /** Starts the store member on its own thread. @throws UserError with the member's sentence when it refuses */

@@ -14,21 +14,14 @@ import { diskError } from '../../platform/os/system-errors.ts';
 import { authorityKeyFile, tlsFiles, type TlsMaterial } from '../../platform/os/tls.ts';
 import { loadCertificate } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
-import {
-  proxyComponent,
-  planCluster,
-  serverComponents,
-  serverUser,
-  type ClusterPlan,
-  type KeptPlan,
-  tokenKeyFile,
-} from './cluster-plan.ts';
+import { planCluster, type ClusterPlan, type KeptPlan, tokenKeyFile } from './cluster-plan.ts';
+import { proxyComponent, serverComponents, serverUser } from '../../cluster/settings.ts';
 import { keptPlanSchema } from '../files/config-schemas.ts';
 import { readConfig, writeConfig } from '../files/config-file.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { deriveCa, derivedCas, ensureCaCertificate } from '../pki/derived-cas.ts';
 import { ensureFrontProxyCertificate } from '../pki/front-proxy.ts';
-import { saveNodeCertificate } from '../../cluster/certificates/node-certificates.ts';
+import { saveNodeCertificate } from '../pki/node-certificate-files.ts';
 import { keepTokenKey } from '../pki/token-key.ts';
 import { integerOption } from '../options.ts';
 

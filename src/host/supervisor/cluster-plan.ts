@@ -1,54 +1,19 @@
 import { join } from 'node:path';
 
-import type { Reserved } from '../../kubelet/node/allocatable.ts';
-import type { EvictionPolicy } from '../../kubelet/eviction/eviction.ts';
-import type { ConfiguredMember } from '../../etcd/membership/cluster.ts';
-import type { Address } from '../../platform/network.ts';
-import type { FailoverProfile } from '../../cluster/timing.ts';
 import type { RuntimeName } from '../runtime/runtime-name.ts';
+import { serverUser, type AgentSettings, type ServerSettings } from '../../cluster/settings.ts';
 
-/** A store member; with the user that its certificate must name: a link without it would let anybody vote. */
-export type ServerMember = Required<Pick<ConfiguredMember, 'name' | 'peerAddress' | 'user'>>;
-
-/** What `drydock server --data-dir DIR` finds in DIR/server.json. */
-export interface ServerConfig {
-  readonly name: string;
-  readonly clusterToken: string;
-  readonly members: readonly ServerMember[];
-  readonly apiListen: Address;
-  /** All API servers, this one's first. */
-  readonly apiServers: readonly Address[];
-  readonly serviceCidr: string;
-  /** Of which nodes get a part each for their pods. Absent: each node brings its own. */
-  readonly clusterCidr?: string;
-  /** Where API and store listen, if not only at the addresses that others are told: `0.0.0.0`. */
-  readonly bindHost?: string;
-  /** `members` were there when this one came; the store says who is there now. Absent: they found the cluster together. */
-  readonly hasJoined?: boolean;
-  readonly failover: FailoverProfile;
-  /** Folder with ca.crt, host.crt and host.key. */
+/** The content of a server's server.json. */
+export interface ServerConfig extends ServerSettings {
+  /** The directory with ca.crt, host.crt and host.key. */
   readonly pkiDirectory: string;
-  /** Where every node keeps the volumes that are folders. Default /var/lib/drydock/volumes. */
-  readonly volumesDirectory?: string;
 }
 
-/** What `drydock agent --data-dir DIR` finds in DIR/agent.json. */
-export interface AgentConfig {
-  readonly nodeName: string;
-  readonly apiServers: readonly Address[];
-  readonly kubeletListen: Address;
-  readonly podCidr: string;
-  readonly serviceCidr: string;
-  /** The block of this machine's loopback onto which this node maps the service CIDR. */
-  readonly serviceBlock: string;
-  readonly failover: FailoverProfile;
+/** The content of an agent's agent.json. */
+export interface AgentConfig extends AgentSettings {
   readonly pkiDirectory: string;
-  /** Default: `embedded`. */
+  /** Defaults to `embedded`. */
   readonly runtime?: RuntimeName;
-  /** When the node ends pods for its own sake; what is not named is as usual. */
-  readonly eviction?: Partial<EvictionPolicy>;
-  /** What is not for pods. Default: nothing. */
-  readonly reserved?: Reserved;
 }
 
 /** What cluster.json keeps. */
@@ -73,17 +38,8 @@ const host = '127.0.0.1';
 /** Blocks of the loopback that a cluster uses: one per agent for Services, one per agent for pods. */
 export const loopbackBlocksPerCluster = 32;
 
-/** Parts of a process that ask the API server in their own name: each has a folder `pki/NAME` with a certificate for `system:NAME`. */
-export const serverComponents = ['kube-scheduler', 'kube-controller-manager'] as const;
-export const proxyComponent = 'kube-proxy';
-
 /** In each server's pki folder: the same key signs service accounts' tokens everywhere. */
 export const tokenKeyFile = 'sa.key';
-
-/** The user that a server's certificate names. */
-export function serverUser(name: string): string {
-  return `system:server:${name}`;
-}
 
 /**
  * Lays out a cluster: API servers at basePort…, peers at basePort + 10…, kubelets at basePort + 20…; with N the
@@ -112,6 +68,7 @@ export function planCluster(options: {
     loopbackBlock,
     servers: names.map((name, i) => ({
       name,
+      mode: 'single-host',
       clusterToken: token,
       members,
       apiListen: apiAddresses[i]!,
@@ -123,6 +80,9 @@ export function planCluster(options: {
     })),
     agents: Array.from({ length: options.agents }, (_, i) => ({
       nodeName: `agent-${i + 1}`,
+      mode: 'single-host',
+      registration: 'planned',
+      podNetwork: 'loopback',
       apiServers: [...apiAddresses.slice(i % names.length), ...apiAddresses.slice(0, i % names.length)],
       kubeletListen: { host, port: basePort + 20 + i },
       podCidr: `127.${loopbackBlock + 16 + i}.0.0/24`,

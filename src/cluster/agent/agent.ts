@@ -1,0 +1,158 @@
+/** A worker host: kubelet, service proxy, cluster DNS and pod network. */
+
+import type { Result } from '../../base/result.ts';
+import type { Pod } from '../../api/types/pod.ts';
+import { UserError } from '../../base/user-error.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { createApiClient } from '../../client/http-api-client.ts';
+import { runTogether } from '../../client/run-together.ts';
+import { defaultEvictionThresholds, sharedEvictionThresholds } from '../../kubelet/eviction/eviction.ts';
+import type { KubeletOptions } from '../../kubelet/kubelet-options.ts';
+import { Kubelet } from '../../kubelet/kubelet.ts';
+import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
+import { runContained } from '../../platform/containment.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { mapServiceAddress } from '../../proxy/service-address.ts';
+import { ServiceProxy } from '../../proxy/service-proxy.ts';
+import type { AgentSettings } from '../settings.ts';
+import { timingOf } from '../timing.ts';
+import { keepAgent, KnownServers, type MaintenanceAdapters } from './maintenance.ts';
+import { openAgentNetwork, type NetworkAdapters } from './network.ts';
+import { keepNode, type KeptNode } from './node-registration.ts';
+import { keepTunnels } from './tunnels.ts';
+
+/** A container runtime, and the labels and annotations that describe it on the Node. */
+type NodeRuntime = Pick<KubeletOptions, 'runtime' | 'labels' | 'annotations'>;
+
+/** One API client for each component that has its own informers. `network` is the DNS, the routes and the policies. */
+type AgentClients = Readonly<Record<'kubelet' | 'registration' | 'kube-proxy' | 'network', ApiClient>>;
+
+/** What an agent needs from its environment in addition to the Platform. */
+export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
+  readonly dataDirectory: string;
+  /** A Platform that presents the client certificate of kube-proxy. */
+  readonly proxyIdentity: Platform;
+  readonly machine: Pick<
+    KubeletOptions,
+    'capacity' | 'nodeInfo' | 'machineUsage' | 'isMachineStopping' | 'memoryDirectory'
+  >;
+  /** Whether to open tunnels through which API servers can reach the kubelet. */
+  readonly opensTunnels: boolean;
+  /** Returns the ID with which the agent claims its Node. It must survive restarts. */
+  agentId(): string;
+  /** Connects to containerd. Resolves with undefined if the embedded runtime is to run the pods. */
+  openContainerd?(): Promise<NodeRuntime | undefined>;
+  /** Opens the embedded runtime. If absent, the kubelet runs containers as plain processes. */
+  openEmbeddedRuntime?(podCidr: string, network: PodNetwork | undefined): Promise<NodeRuntime>;
+  readonly stopPods: KeptNode['stopPods'];
+  readonly changePodCidr: KeptNode['changePodCidr'];
+  /** Validates a static pod. It is an adapter because a real host loads the validation code only when it is needed. */
+  readonly checkStaticPod: (manifest: object) => Promise<Result<Pod, string>>;
+  /** Wraps a component's API client, so that the caller can observe it. */
+  readonly observeClient?: (client: ApiClient, component: keyof AgentClients) => ApiClient;
+}
+
+/**
+ * Starts an agent and runs it until `signal` aborts. Resolves once it has shut down.
+ *
+ * @throws UserError if the agent cannot start, or if another host has claimed its node name
+ */
+export async function startAgent(
+  platform: Platform,
+  settings: AgentSettings,
+  adapters: AgentAdapters,
+  signal: AbortSignal,
+): Promise<void> {
+  const { nodeName, kubeletListen, podCidr, podNetwork } = settings;
+  const { observeClient = (client) => client } = adapters;
+  const servers = new KnownServers(settings.apiServers);
+  const clientOf = (identity: Platform): ApiClient =>
+    createApiClient(identity, {
+      servers: () => servers.all,
+      tls: 'mutual',
+      userAgent: `drydock-agent/${nodeName}`,
+    });
+  const [asNode, asProxy] = [clientOf(platform), clientOf(adapters.proxyIdentity)];
+  const clients: AgentClients = {
+    kubelet: observeClient(asNode, 'kubelet'),
+    registration: observeClient(asNode, 'registration'),
+    'kube-proxy': observeClient(asProxy, 'kube-proxy'),
+    network: observeClient(asProxy, 'network'),
+  };
+  const node: KeptNode = {
+    run: (assigned, each) => runNode(platform, clients, { ...settings, podCidr: assigned }, adapters, each),
+    stopPods: adapters.stopPods,
+    changePodCidr: adapters.changePodCidr,
+  };
+  const runRegistered = (each: AbortSignal): Promise<void> => {
+    if (settings.registration === 'planned') return node.run(podCidr, each);
+    const claim = { nodeName, agentId: adapters.agentId(), address: kubeletListen.host, podCidr, podNetwork };
+    return keepNode(platform, clients.registration, claim, node, each);
+  };
+  const runTunnels = (each: AbortSignal): Promise<void> =>
+    keepTunnels(platform, { servers: () => servers.all, kubelet: kubeletListen }, each);
+  const runMaintenance = (each: AbortSignal): Promise<void> =>
+    keepAgent(platform, { clients: { node: asNode, proxy: asProxy }, settings, servers }, adapters, each);
+  const tasks = [
+    runRegistered,
+    (each: AbortSignal) => runContained(platform, 'agent-maintenance', runMaintenance, each),
+  ];
+  if (adapters.opensTunnels) tasks.push((each) => runContained(platform, 'tunnels', runTunnels, each));
+  try {
+    await runTogether(tasks, signal);
+  } catch (error) {
+    throw error instanceof NetworkError ? new UserError(error.message, { cause: error }) : error;
+  }
+}
+
+/** Runs everything that depends on the pod CIDR, until `signal` aborts: network, runtime, kubelet and proxy. */
+async function runNode(
+  platform: Platform,
+  clients: AgentClients,
+  settings: AgentSettings,
+  adapters: AgentAdapters,
+  signal: AbortSignal,
+): Promise<void> {
+  const { nodeName, kubeletListen, podCidr, eviction } = settings;
+  const { dataDirectory } = adapters;
+  const relayAddress = (clusterIP: string): string =>
+    mapServiceAddress(clusterIP, settings.serviceCidr, settings.serviceBlock);
+  // Before the network, so that an agent whose containerd is missing leaves the host unchanged.
+  const containerd = await adapters.openContainerd?.();
+  const network = await openAgentNetwork(
+    platform,
+    { ...settings, nodeAddress: kubeletListen.host, serviceAddress: relayAddress, client: clients.network },
+    adapters,
+  );
+  const thresholds = settings.mode === 'single-host' ? sharedEvictionThresholds : defaultEvictionThresholds;
+  const kubelet = new Kubelet(platform, {
+    ...(containerd ?? (await adapters.openEmbeddedRuntime?.(podCidr, network.pods))),
+    ...adapters.machine,
+    nodeName,
+    client: clients.kubelet,
+    listen: kubeletListen,
+    advertise: kubeletListen,
+    tls: 'mutual',
+    podCidr,
+    registerNode: settings.registration === 'planned',
+    dataDirectory,
+    reserved: settings.reserved,
+    eviction: { ...eviction, hard: { ...thresholds, ...eviction?.hard } },
+    staticPods: { directory: `${dataDirectory}/manifests`, check: adapters.checkStaticPod },
+    timing: timingOf[settings.failover].kubelet,
+    // With a pod network, nftables routes the ClusterIPs. Only the userspace proxy listens on the loopback.
+    serviceAddress: network.pods === undefined ? relayAddress : (clusterIP) => clusterIP,
+    // Containers with their own network namespace cannot reach the node's loopback.
+    ...(network.dns !== undefined &&
+      (network.pods !== undefined || containerd === undefined) && { clusterDns: network.dns }),
+  });
+  const proxy = new ServiceProxy(platform, {
+    client: clients['kube-proxy'],
+    nodeName,
+    backend: network.backend,
+    usesTopology: true,
+    healthCheckHost: kubeletListen.host,
+  });
+  await runTogether([(each) => kubelet.run(each), (each) => proxy.run(each), ...network.tasks], signal);
+}

@@ -1,0 +1,211 @@
+/** The components of a server above its store member, and the order in which they start and stop. */
+
+import { ApiServer, type ApiServerOptions } from '../../apiserver/api-server.ts';
+import type { BootstrapObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
+import { deferred } from '../../base/deferred.ts';
+import { UserError } from '../../base/user-error.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { createApiClient } from '../../client/http-api-client.ts';
+import { ControllerManager } from '../../controllers/controller-manager.ts';
+import { runContained } from '../../platform/containment.ts';
+import type { KeyRing, SignCertificate } from '../../platform/credentials.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { Address } from '../../platform/network.ts';
+import type { Platform } from '../../platform/platform.ts';
+import type { DecisionRecord } from '../../scheduler/decision-record.ts';
+import { Scheduler } from '../../scheduler/scheduler.ts';
+import { withHttp2 } from '../http2.ts';
+import { joinService, type JoinServiceAdapters } from '../join/join-service.ts';
+import { becomeVoter } from '../join/learner-promotion.ts';
+import type { ServerComponent, ServerSettings } from '../settings.ts';
+import { timingOf } from '../timing.ts';
+import { clusterFirstObjects } from './bootstrap-objects.ts';
+import { askMembers } from './store-members.ts';
+import { serverNameOf, type ServerStore } from './store.ts';
+
+const tokenIssuer = 'https://kubernetes.default.svc.cluster.local';
+/** `drydock status` must respond promptly even if the store has no quorum. */
+const membersTimeoutMillis = 3000;
+/** How long a shutdown waits for the scheduler and the controllers to release their leases. */
+const releaseMillisMax = 500;
+
+/** How a server authenticates kubelets, authenticates itself to aggregated API servers, and signs certificates. */
+export interface ServerTrust {
+  readonly apiServer: Pick<ApiServerOptions, 'kubelets' | 'proxyClient' | 'checkCertificateRequest'>;
+  readonly firstObjects: readonly BootstrapObject[];
+  /** Undefined on a server without the key of the cluster CA. */
+  readonly signCertificate: SignCertificate | undefined;
+  /** Rolls out the kubelet serving CA. */
+  readonly run: (signal: AbortSignal) => Promise<void>;
+}
+
+export interface ControlPlaneAdapters extends JoinServiceAdapters {
+  /** For each component, a Platform that presents the component's client certificate. */
+  readonly identities: Readonly<Record<ServerComponent, Platform>>;
+  /** The keys that sign and verify service account tokens. */
+  readonly tokenKeys: KeyRing;
+  /** The certificate of the cluster CA, as PEM. */
+  readonly rootCa: string;
+  /** Undefined if the environment has no X.509 certificates. `listServers` returns the names of the current servers. */
+  readonly openTrust:
+    | ((client: ApiClient, listServers: () => Promise<readonly string[]>) => Promise<ServerTrust>)
+    | undefined;
+  /** The console's files, response compression, and the version to report. */
+  readonly apiServer: Pick<ApiServerOptions, 'files' | 'compress' | 'version'>;
+  /** Wraps a component's API client, so that the caller can observe it. */
+  readonly observeClient?: (client: ApiClient, component: ServerComponent) => ApiClient;
+  /** Returns the function that receives the scheduler's decisions. Called once this process owns the data directory. */
+  readonly openDecisionLog: () => ((record: DecisionRecord) => void) | undefined;
+  /** Called once the API server listens. */
+  readonly onListening?: () => void;
+}
+
+interface Server {
+  readonly settings: ServerSettings;
+  /** The address on which the API server listens. */
+  readonly listen: Address;
+  readonly store: ServerStore;
+}
+
+/**
+ * Runs the API server, scheduler and controllers until `signal` aborts or the store fails. Stops the store before it
+ * settles.
+ *
+ * @throws UserError if the API server cannot start or the store fails
+ */
+export async function runControlPlane(
+  platform: Platform,
+  server: Server,
+  adapters: ControlPlaneAdapters,
+  signal: AbortSignal,
+): Promise<void> {
+  const { settings, store } = server;
+  // Aborts on shutdown and when the store fails.
+  const stop = new AbortController();
+  const stopped = deferred<string | undefined>();
+  const requestStop = (reason: string | undefined): void => {
+    stopped.resolve(reason);
+    stop.abort();
+  };
+  if (signal.aborted) requestStop(undefined);
+  else signal.addEventListener('abort', () => requestStop(undefined), { once: true });
+  void store.failed.then(requestStop);
+
+  if (settings.hasJoined === true) {
+    // A member that fails while it catches up, for example because it has lost data, never becomes a voter.
+    await Promise.race([
+      becomeVoter(platform, store.administration, settings.name, stop.signal),
+      stopped.promise,
+    ]);
+  }
+  if (stop.signal.aborted) return await closeStore(server, await stopped.promise);
+
+  const { apiServer, trust } = await startApiServer(platform, server, adapters).catch(
+    async (error: unknown) => {
+      await store.stop();
+      throw error instanceof NetworkError ? new UserError(error.message, { cause: error }) : error;
+    },
+  );
+  adapters.onListening?.();
+  platform.logger.info('ready to serve client requests', { port: settings.apiListen.port });
+
+  const running = runComponents(platform, settings, adapters, trust, stop.signal);
+  const failure = await Promise.race([
+    stopped.promise,
+    running.then(() => 'the scheduler and controllers exited'),
+  ]);
+  stop.abort();
+  // The components release their leases through the API server, so it stops after them. If the other servers stop at the
+  // same time, the release cannot be committed, and the successor waits for the lease to expire instead.
+  if (failure === undefined) await Promise.race([running, platform.clock.sleep(releaseMillisMax)]);
+  await apiServer.stop();
+  await closeStore(server, failure);
+}
+
+/** Stops the store, or terminates it after a failure. @throws UserError with `failure`, if there is one */
+async function closeStore({ settings, store }: Server, failure: string | undefined): Promise<void> {
+  if (failure === undefined) return await store.stop();
+  await store.abandon();
+  throw new UserError(`${settings.name} stopped: ${failure}`);
+}
+
+async function startApiServer(
+  platform: Platform,
+  { settings, listen, store }: Server,
+  adapters: ControlPlaneAdapters,
+): Promise<{ readonly apiServer: ApiServer; readonly trust: ServerTrust | undefined }> {
+  const { administration } = store;
+  const trust = await adapters.openTrust?.(clientOf(platform, settings), async () =>
+    (await administration.members()).map(serverNameOf),
+  );
+  const apiServer = new ApiServer(withHttp2(platform), {
+    ...adapters.apiServer,
+    ...trust?.apiServer,
+    etcd: store.client,
+    listen,
+    advertise: settings.apiListen,
+    tls: 'mutual',
+    serviceCidrs: [settings.serviceCidr],
+    serviceAccounts: { keys: adapters.tokenKeys, issuers: [tokenIssuer] },
+    enableBootstrapTokenAuth: true,
+    // Without NodeRestriction, the Node authorizer lets any node create any pod.
+    admission: { enable: ['NodeRestriction'] },
+    firstObjects: [...clusterFirstObjects(settings, adapters.rootCa), ...(trust?.firstObjects ?? [])],
+    ownPaths: joinService({ settings, administration, adapters }),
+    isOnOneMachine: settings.mode === 'single-host',
+    storeMembers: () => askMembers(platform, settings, clientOf(platform, settings, membersTimeoutMillis)),
+  });
+  await apiServer.start();
+  return { apiServer, trust };
+}
+
+/** Runs the scheduler, the controller manager and the rollout of the kubelet serving CA until `signal` aborts. */
+async function runComponents(
+  platform: Platform,
+  settings: ServerSettings,
+  {
+    identities,
+    observeClient = (client) => client,
+    openDecisionLog,
+    rootCa,
+    tokenKeys,
+  }: ControlPlaneAdapters,
+  trust: ServerTrust | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  const { leaderElection, controllers } = timingOf[settings.failover];
+  const candidateOf = (component: ServerComponent) => ({
+    client: observeClient(clientOf(identities[component], settings), component),
+    identity: settings.name,
+    leaderElection,
+  });
+  const onDecision = openDecisionLog();
+  const scheduler = new Scheduler(platform, {
+    ...candidateOf('kube-scheduler'),
+    ...(onDecision !== undefined && { onDecision }),
+  });
+  const controllerManager = new ControllerManager(platform, {
+    ...candidateOf('kube-controller-manager'),
+    timing: controllers,
+    usesServiceAccounts: true,
+    rootCa,
+    tokenKeys,
+    signCertificate: trust?.signCertificate,
+    protectsNodeNames: true,
+    clusterCidrs: settings.clusterCidr?.split(','),
+  });
+  await Promise.all([
+    scheduler.run(signal),
+    controllerManager.run(signal),
+    trust && runContained(platform, 'kubelet-ca-rollout', trust.run, signal),
+  ]);
+}
+
+function clientOf(platform: Platform, settings: ServerSettings, requestTimeoutMillis?: number): ApiClient {
+  return createApiClient(platform, {
+    servers: settings.apiServers,
+    tls: 'mutual',
+    userAgent: `drydock-server/${settings.name}`,
+    ...(requestTimeoutMillis !== undefined && { requestTimeoutMillis }),
+  });
+}

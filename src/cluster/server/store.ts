@@ -1,0 +1,51 @@
+/** The interface between a server and its store member, which runs on another thread on a real host. */
+
+import type { EtcdClient } from '../../etcd/client/client.ts';
+import type { Member } from '../../etcd/member/member.ts';
+import type { MemberOptions } from '../../etcd/member/options.ts';
+import type { ClusterMember } from '../../etcd/membership/membership.ts';
+import type { MemberId } from '../../raft/types.ts';
+import { serverUser } from '../settings.ts';
+
+/** The member options that follow from a server's settings. The environment adds the data directory and backend. */
+export type ServerMemberOptions = Omit<MemberOptions, 'dataDirectory' | 'backends' | 'observer'>;
+
+/** Reads and changes the store's membership. All methods reject with an EtcdError. */
+export interface StoreMembership {
+  /** Returns the members after a linearizable read. */
+  members(): Promise<readonly ClusterMember[]>;
+  /** Adds a member that is about to join, as a learner. */
+  add(peerUrl: string, user: string): Promise<ClusterMember>;
+  remove(id: MemberId): Promise<void>;
+  /** Promotes a learner that has caught up to a voter. */
+  promote(id: MemberId): Promise<void>;
+}
+
+export interface ServerStore {
+  readonly client: EtcdClient;
+  readonly administration: StoreMembership;
+  /** Resolves with the reason when the member fails. */
+  readonly failed: Promise<string>;
+  /** Transfers leadership, if the member has it, and stops the member. */
+  stop(): Promise<void>;
+  /** Terminates a member that has failed and cannot stop by itself. */
+  abandon(): Promise<void>;
+}
+
+/** Returns the membership interface of a member on the current thread. */
+export function membershipOf(member: Member): StoreMembership {
+  return {
+    async members() {
+      await member.linearizableRead();
+      return member.members();
+    },
+    add: (peerUrl, user) => member.memberAdd([peerUrl], true, user),
+    remove: (id) => member.memberRemove(id),
+    promote: (id) => member.memberPromote(id),
+  };
+}
+
+/** Returns the name of a member's server. A member that has not started yet is named only by its certificate. */
+export function serverNameOf({ name, user }: ClusterMember): string {
+  return user?.startsWith(serverUser('')) === true ? user.slice(serverUser('').length) : name;
+}

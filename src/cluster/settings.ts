@@ -1,0 +1,92 @@
+/**
+ * cluster/ composes the components into a server (server/server.ts) and an agent (agent/agent.ts).
+ *
+ * Real hosts (src/host) and the simulator (sim/cluster) call the same `startServer` and `startAgent`. Each passes a
+ * Platform, the settings in this file, and adapters for what the Platform does not cover, such as X.509 certificates.
+ */
+
+import type { ConfiguredMember } from '../etcd/membership/cluster.ts';
+import type { Reserved } from '../kubelet/node/allocatable.ts';
+import type { EvictionPolicy } from '../kubelet/eviction/eviction.ts';
+import type { Address } from '../platform/network.ts';
+import type { FailoverProfile } from './timing.ts';
+
+/**
+ * With `single-host`, all servers and agents share one machine, as with `drydock up`. Endpoints may then have loopback
+ * addresses, and kubelets evict pods only when the machine is almost exhausted.
+ */
+export const deploymentModes = ['single-host', 'multi-host'] as const;
+export type DeploymentMode = (typeof deploymentModes)[number];
+
+/**
+ * Where pod addresses come from. With `cluster`, the control plane assigns the node a pod CIDR. With `loopback`, the
+ * agent chooses a CIDR on its host's loopback interface, which needs no root privileges.
+ */
+export const podNetworkModes = ['cluster', 'loopback'] as const;
+export type PodNetworkMode = (typeof podNetworkModes)[number];
+
+/**
+ * How a node name is assigned. `planned` names come from `drydock up` or `drydock init` and cannot collide. With
+ * `claimed`, the agent claims its Node, so that no other host can use the name.
+ */
+export const registrationModes = ['planned', 'claimed'] as const;
+export type RegistrationMode = (typeof registrationModes)[number];
+
+/** A store member. Its certificate must name `user`, because otherwise any holder of a certificate could vote. */
+export type ServerMember = Required<Pick<ConfiguredMember, 'name' | 'peerAddress' | 'user'>>;
+
+export interface ServerSettings {
+  readonly name: string;
+  readonly mode: DeploymentMode;
+  readonly clusterToken: string;
+  readonly members: readonly ServerMember[];
+  /** The address that the API server advertises. It also listens there, unless `bindHost` is set. */
+  readonly apiListen: Address;
+  /** All API servers, starting with this one. */
+  readonly apiServers: readonly Address[];
+  readonly serviceCidr: string;
+  /** The CIDR from which each node is assigned its pod CIDR. If unset, each node chooses its own. */
+  readonly clusterCidr?: string;
+  /** The host on which the API server and the store listen instead of their advertised ones, such as `0.0.0.0`. */
+  readonly bindHost?: string;
+  /**
+   * Whether this server joined an existing cluster. If so, `members` is the membership at that time, and the store has
+   * the current one. Otherwise `members` bootstrap the cluster together.
+   */
+  readonly hasJoined?: boolean;
+  readonly failover: FailoverProfile;
+  /** Where every node stores local-path volumes. Defaults to /var/lib/drydock/volumes. */
+  readonly volumesDirectory?: string;
+}
+
+export interface AgentSettings {
+  readonly nodeName: string;
+  readonly mode: DeploymentMode;
+  readonly registration: RegistrationMode;
+  readonly podNetwork: PodNetworkMode;
+  readonly apiServers: readonly Address[];
+  readonly kubeletListen: Address;
+  readonly podCidr: string;
+  readonly serviceCidr: string;
+  /** The loopback CIDR onto which the userspace proxy maps the service CIDR. */
+  readonly serviceBlock: string;
+  readonly failover: FailoverProfile;
+  /** Overrides parts of the default eviction policy. */
+  readonly eviction?: Partial<EvictionPolicy>;
+  /** Resources that are not available to pods. Defaults to none. */
+  readonly reserved?: Reserved;
+}
+
+export const serviceCidrDefault = '10.96.0.0/16';
+/** The `serviceBlock` of an agent that joins. */
+export const serviceBlockDefault = '127.96.0.0/16';
+
+/** Components that call the API server with their own identity, `system:NAME`. */
+export const serverComponents = ['kube-scheduler', 'kube-controller-manager'] as const;
+export type ServerComponent = (typeof serverComponents)[number];
+export const proxyComponent = 'kube-proxy';
+
+/** Returns the user name in a server's certificate. */
+export function serverUser(name: string): string {
+  return `system:server:${name}`;
+}

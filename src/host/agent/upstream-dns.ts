@@ -1,0 +1,20 @@
+import { existsSync, readFileSync } from 'node:fs';
+
+import { parseResolverFile } from '../../kubelet/pod/sandbox-config.ts';
+
+const resolvedStub = '127.0.0.53';
+
+/**
+ * Returns the servers that receive queries for names outside the cluster. The agent runs in the host's network, so it
+ * reaches systemd-resolved's stub, which follows DHCP and per-link domains. The stub's own upstream servers come last,
+ * for when it does not respond.
+ */
+export function upstreamServers(ownAddress: string, serversIn = nameServersIn): readonly string[] {
+  const configured = serversIn('/etc/resolv.conf');
+  const fallback = configured.includes(resolvedStub) ? serversIn('/run/systemd/resolve/resolv.conf') : [];
+  return [...new Set([...configured, ...fallback])].filter((server) => server !== ownAddress);
+}
+
+function nameServersIn(path: string): readonly string[] {
+  return existsSync(path) ? parseResolverFile(readFileSync(path, 'utf8')).servers : [];
+}

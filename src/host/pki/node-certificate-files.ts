@@ -1,0 +1,75 @@
+/** Stores a node's certificates in its PKI directory. */
+
+import { X509Certificate } from 'node:crypto';
+import { existsSync, readFileSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+
+import type { NodeCertificate, NodeCertificateStore } from '../../cluster/certificates/node-certificates.ts';
+import { proxyComponent } from '../../cluster/settings.ts';
+import { nextSuffix, tlsFiles } from '../../platform/os/tls.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
+
+const locations = {
+  serving: { subdirectory: '', cert: tlsFiles.servingCert, key: tlsFiles.servingKey },
+  client: { subdirectory: '', cert: tlsFiles.cert, key: tlsFiles.key },
+  proxy: { subdirectory: proxyComponent, cert: tlsFiles.cert, key: tlsFiles.key },
+} as const;
+
+export function nodeCertificateFiles(pkiDirectory: string): NodeCertificateStore {
+  return {
+    // The X.509 library takes 200 ms to load, and an agent needs it once in months.
+    createRequest: async (subject) => (await import('../../platform/os/pki.ts')).requestCertificate(subject),
+    save(kind, issued) {
+      const { subdirectory } = locations[kind];
+      if (subdirectory !== '') {
+        const ca = readFileSync(join(pkiDirectory, tlsFiles.ca), 'utf8');
+        writeFileAtomically(join(pkiDirectory, subdirectory, tlsFiles.ca), ca);
+      }
+      saveNodeCertificate(pkiDirectory, kind, issued);
+    },
+    isDue: (kind, nowMillis) => isDue(pkiDirectory, kind, nowMillis),
+    isLegacy: (kind) => isLegacyCertificate(pkiDirectory, kind),
+  };
+}
+
+/** Replaces a certificate and its key. `finishRenewals` completes this after a crash. */
+export function saveNodeCertificate(
+  pkiDirectory: string,
+  kind: NodeCertificate,
+  issued: { readonly cert: string; readonly key: string },
+): void {
+  const { subdirectory, cert, key } = locations[kind];
+  const certPath = join(pkiDirectory, subdirectory, cert);
+  writeFileAtomically(certPath + nextSuffix, issued.cert);
+  writeFileAtomically(join(pkiDirectory, subdirectory, key), issued.key);
+  renameSync(certPath + nextSuffix, certPath);
+}
+
+/** Returns the stored certificate, if there is one. */
+export function readNodeCertificate(
+  pkiDirectory: string,
+  kind: NodeCertificate,
+): X509Certificate | undefined {
+  const { subdirectory, cert } = locations[kind];
+  const path = join(pkiDirectory, subdirectory, cert);
+  return existsSync(path) ? new X509Certificate(readFileSync(path)) : undefined;
+}
+
+/** Reports whether clients of the cluster CA accept it as a server certificate, as before the kubelet serving CA. */
+export function isLegacyCertificate(pkiDirectory: string, kind: NodeCertificate): boolean {
+  const certificate = readNodeCertificate(pkiDirectory, kind);
+  const clusterCa = new X509Certificate(readFileSync(join(pkiDirectory, tlsFiles.ca)));
+  return certificate?.subjectAltName !== undefined && certificate.verify(clusterCa.publicKey);
+}
+
+/** Reports whether 70 to 90% of the certificate's lifetime has passed. The jitter spreads out the nodes' renewals. */
+export function isDue(pkiDirectory: string, kind: NodeCertificate, nowMillis: number): boolean {
+  const certificate = readNodeCertificate(pkiDirectory, kind);
+  // Agents of `drydock up` from earlier releases have no serving certificate.
+  if (certificate === undefined) return true;
+  const { validFrom, validTo, serialNumber } = certificate;
+  const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
+  // The jitter comes from the serial number, so that it is constant for each certificate.
+  const share = 0.7 + 0.2 * (Number.parseInt(serialNumber.slice(-4), 16) / 0xffff);
+  return nowMillis >= from + (to - from) * share;
+}

@@ -1,0 +1,63 @@
+/** The control plane and its Node.js adapters. A server loads this module while its store opens. */
+
+import { randomUUID } from 'node:crypto';
+import { createReadStream, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { runControlPlane, type ControlPlaneAdapters } from '../../cluster/server/control-plane.ts';
+import { gzipIfLong } from '../../platform/os/gzip.ts';
+import { authorityKeyFile, tlsFiles } from '../../platform/os/tls.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { consoleFiles } from '../console-files.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
+import { decisionLogName, openDecisionLog } from '../files/decision-log.ts';
+import type { ClusterCa } from '../pki/derived-cas.ts';
+import { openServerTrust } from '../pki/server-trust.ts';
+import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
+
+/** The size of each of the two files that `drydock explain` reads. */
+const decisionLogMegabytesMax = 16;
+
+interface ControlPlaneHost extends Pick<ControlPlaneAdapters, 'identities' | 'tokenKeys'> {
+  readonly platform: Platform;
+  readonly directory: string;
+  readonly config: ServerConfig;
+  /** Undefined on a server without the key of the cluster CA. */
+  readonly clusterCa: ClusterCa | undefined;
+  readonly saveSnapshot: (path: string) => Promise<void>;
+}
+
+export function prepareControlPlane(host: ControlPlaneHost): {
+  readonly run: typeof runControlPlane;
+  readonly adapters: ControlPlaneAdapters;
+} {
+  const { platform, directory, config, clusterCa } = host;
+  const readPkiFile = (name: string): string => readFileSync(join(config.pkiDirectory, name), 'utf8');
+  const adapters: ControlPlaneAdapters = {
+    identities: host.identities,
+    tokenKeys: host.tokenKeys,
+    rootCa: readPkiFile(tlsFiles.ca),
+    openTrust: (client, listServers) => openServerTrust(platform, { config, clusterCa, client, listServers }),
+    apiServer: { files: consoleFiles(), compress: gzipIfLong },
+    readClusterKeys: () => ({
+      authorityKey: readPkiFile(authorityKeyFile),
+      tokenKey: readPkiFile(tokenKeyFile),
+    }),
+    async openSnapshot() {
+      const path = join(config.pkiDirectory, '..', `snapshot-${randomUUID()}`);
+      await host.saveSnapshot(path);
+      return readAndDelete(path);
+    },
+    openDecisionLog: () => openDecisionLog(join(directory, decisionLogName), decisionLogMegabytesMax),
+    onListening: () => writeFileAtomically(join(directory, 'pid'), `${process.pid}\n`),
+  };
+  return { run: runControlPlane, adapters };
+}
+
+async function* readAndDelete(path: string): AsyncGenerator<Uint8Array> {
+  try {
+    for await (const chunk of createReadStream(path)) yield new Uint8Array(chunk as Buffer);
+  } finally {
+    rmSync(path, { force: true });
+  }
+}

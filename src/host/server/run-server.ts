@@ -1,0 +1,137 @@
+/** Runs a server on this host: prepares its files, certificates and store thread, and calls `startServer`. */
+
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+import { must } from '../../base/assert.ts';
+import { UserError } from '../../base/user-error.ts';
+import { createApiClient } from '../../client/http-api-client.ts';
+import { runTogether } from '../../client/run-together.ts';
+import type { ServerCertificates } from '../../cluster/certificates/server-certificates.ts';
+import { listenAddressesOf, startServer, type ServerAdapters } from '../../cluster/server/server.ts';
+import { runContained } from '../../platform/containment.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { createComponentPlatform } from '../component.ts';
+import { finishRenewals } from '../pki/certificates.ts';
+import { readClusterCa } from '../pki/derived-cas.ts';
+import { isDue } from '../pki/node-certificate-files.ts';
+import { keepTokenKey, keyRingOf } from '../pki/token-key.ts';
+import { checkPortsFree } from '../ports.ts';
+import { startStoreWorker, type StoreWorker } from '../store/store-worker.ts';
+import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
+import { tellFirstSteps } from './join-instructions.ts';
+import { keepManifests, manifestsFolder } from './manifests.ts';
+import { issueServerCertificates } from './server-files.ts';
+
+export interface ServerStartOptions {
+  /** The path of a Unix socket on which the store also serves etcd clients. */
+  readonly etcdSocket: string | undefined;
+  /** Set on the first start of a new cluster. Prints the instructions for joining it. */
+  readonly printInstructions: ((text: string) => void) | undefined;
+}
+
+/**
+ * Runs the server in `directory` until `signal` aborts.
+ *
+ * @throws UserError if the server cannot start or its store fails
+ */
+export async function runServer(
+  directory: string,
+  config: ServerConfig,
+  { etcdSocket, printInstructions }: ServerStartOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  finishRenewals(config.pkiDirectory);
+  const platform = await createComponentPlatform(config.name, config.pkiDirectory);
+  const adapters = await prepareServer(platform, directory, config, etcdSocket);
+  const client = createApiClient(platform, {
+    servers: config.apiServers,
+    tls: 'mutual',
+    userAgent: 'drydock-manifests',
+  });
+  const contained = (task: string, run: (each: AbortSignal) => Promise<void>) => (each: AbortSignal) =>
+    runContained(platform, task, run, each);
+  const tasks = [
+    (each: AbortSignal) => startServer(platform, config, adapters, each),
+    contained('manifests', (each) => keepManifests(platform, client, join(directory, manifestsFolder), each)),
+  ];
+  if (printInstructions !== undefined) {
+    const server = { client, directory, config, print: printInstructions };
+    tasks.push(contained('join-instructions', (each) => tellFirstSteps(platform, server, each)));
+  }
+  await runTogether(tasks, signal);
+}
+
+/** Validates all that it can before the store opens, so that a server that cannot start leaves its data unchanged. */
+async function prepareServer(
+  platform: Platform,
+  directory: string,
+  config: ServerConfig,
+  etcdSocket: string | undefined,
+): Promise<ServerAdapters> {
+  const { name, pkiDirectory } = config;
+  const [scheduler, controllerManager] = await Promise.all([
+    createComponentPlatform(name, join(pkiDirectory, 'kube-scheduler')),
+    createComponentPlatform(name, join(pkiDirectory, 'kube-controller-manager')),
+  ]);
+  const { api, peer } = listenAddressesOf(config);
+  const tokenKeyPath = join(pkiDirectory, tokenKeyFile);
+  const credentials = {
+    identities: { 'kube-scheduler': scheduler, 'kube-controller-manager': controllerManager },
+    tokenKeys: await keyRingOf(tokenKeyPath, keepTokenKey(tokenKeyPath)),
+    clusterCa: readClusterCa(pkiDirectory),
+  };
+  await checkPortsFree([api, peer], 'change it in server.json');
+  rejectLostLog(directory, name);
+  let store: StoreWorker | undefined;
+  const saveSnapshot = (path: string): Promise<void> =>
+    must(store, 'the API server starts after the store').administration.saveSnapshot(path);
+  return {
+    async openStore(member) {
+      store = await startStoreWorker({
+        hostname: name,
+        pkiDirectory,
+        ...(etcdSocket !== undefined && { clientSocket: resolve(etcdSocket) }),
+        member: { ...member, dataDirectory: join(directory, 'etcd') },
+      });
+      return store;
+    },
+    async loadControlPlane() {
+      const { prepareControlPlane } = await import('./control-plane.ts');
+      return prepareControlPlane({ platform, directory, config, saveSnapshot, ...credentials });
+    },
+    // `drydock up` issues its servers' certificates itself. Only its servers have no `bindHost`.
+    certificates: config.bindHost === undefined ? undefined : serverCertificateFiles(directory, config),
+  };
+}
+
+function serverCertificateFiles(directory: string, config: ServerConfig): ServerCertificates {
+  return {
+    isDue: (nowMillis) => isDue(config.pkiDirectory, 'client', nowMillis),
+    async renew() {
+      const { loadAuthority } = await import('../../platform/os/pki.ts');
+      await issueServerCertificates(await loadAuthority(config.pkiDirectory), directory, config);
+    },
+  };
+}
+
+/** A member that has served and restarts without its log has lost its votes and the writes it acknowledged. */
+function rejectLostLog(directory: string, name: string): void {
+  const store = join(directory, 'etcd');
+  const log = join(store, 'wal');
+  if (!existsSync(join(directory, 'pid')) || listDirectory(log).length > 0) return;
+  // The store reports these more precisely: a file in place of its directory, and a real etcd's data.
+  if (isFile(store) || existsSync(join(store, 'member'))) return;
+  throw new UserError(
+    `cannot start the store: ${log} has no log, but this server has served before. Restore ${store} as it was, or replace this server: run \`drydock server remove ${name}\` on another server, then join again with a new --data-dir. If no other server is left, use \`drydock snapshot restore\``,
+  );
+}
+
+/** Returns no entries if `path` is missing or a file. */
+function listDirectory(path: string): readonly string[] {
+  return existsSync(path) && !isFile(path) ? readdirSync(path) : [];
+}
+
+function isFile(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+}
