@@ -4,7 +4,7 @@ import {
   LostDataError,
   MemberRemovedError,
 } from '../../src/etcd/storage/data-directory.ts';
-import { memberIdOf, type ConfiguredMember } from '../../src/etcd/membership/cluster.ts';
+import { memberIdOf } from '../../src/etcd/membership/cluster.ts';
 import { serveEtcdLink } from '../../src/etcd/server/link-server.ts';
 import type { MemberOptions } from '../../src/etcd/member/options.ts';
 import { Member } from '../../src/etcd/member/member.ts';
@@ -14,7 +14,6 @@ import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { MemberId } from '../../src/raft/types.ts';
 import { WalError } from '../../src/wal/wal.ts';
-import { JournalBackends } from '../backend/journal-backend.ts';
 import { SharedBytes, SharingEtcdClient } from '../backend/shared-bytes.ts';
 import type { FaultAtlas } from '../core/fault-atlas.ts';
 import type { Host } from '../core/host.ts';
@@ -22,6 +21,10 @@ import { releases, type Release } from './releases.ts';
 import { startService } from './store-service.ts';
 import type { MembershipStage } from '../workloads/workload.ts';
 import type { World } from '../core/world.ts';
+import { differences } from './differences.ts';
+import { httpsUrl } from '../../src/cluster/address.ts';
+import type { ServerMemberOptions } from '../../src/cluster/server/store.ts';
+import { serverUser, type ServerMember, type ServerSettings } from '../../src/cluster/settings.ts';
 
 const clusterToken = 'drydock-sim';
 const peerPort = 2380;
@@ -48,6 +51,8 @@ export interface StoreHostsOptions {
   readonly servers: number;
   /** Hosts that have no member at first and may get one. Default none. */
   readonly spares?: number;
+  /** Whether the members run alone, as with `drydock etcd`, instead of in a `drydock server`. */
+  readonly isStoreOnly: boolean;
   readonly settings: StoreSettings;
   /** What is installed on all hosts at first. */
   readonly release: Release;
@@ -55,8 +60,6 @@ export interface StoreHostsOptions {
   /** Members serve etcd's gRPC besides. Default false. */
   readonly grpc?: boolean;
 }
-
-const settingsDefault: StoreSettings = { tickMillis: 50, requestTimeoutMillis: 5000 };
 
 /**
  * The hosts `server-1`, `server-2`, … with a member of the store on each but the spare ones, and which member lives on which
@@ -84,7 +87,7 @@ export class StoreHosts implements MembershipStage {
     const count = options.servers + (options.spares ?? 0);
     this.all = Array.from({ length: count }, (_, i) => {
       const name = `server-${i + 1}`;
-      const identity = { user: userOf(name), groups: ['system:masters'] };
+      const identity = { user: serverUser(name), groups: ['system:masters'] };
       return world.addHost(name, { identity, release: options.release });
     });
     for (const host of this.all.slice(0, options.servers)) {
@@ -119,7 +122,9 @@ export class StoreHosts implements MembershipStage {
   }
 
   peerUrls(name: string): readonly string[] {
-    return [`http://${name}:${peerPort}`];
+    return [
+      this.#options.isStoreOnly ? `http://${name}:${peerPort}` : httpsUrl({ host: name, port: peerPort }),
+    ];
   }
 
   join(name: string): void {
@@ -183,27 +188,40 @@ export class StoreHosts implements MembershipStage {
     for (const host of this.hosts) this.member(host)?.checkInvariants();
   }
 
-  /**
-   * Runs the host's member in this life of it, and serves it to clients. undefined: the host has none, or its disk fails, which
-   * ends the process as it ends `drydock etcd`.
-   */
-  async run(host: Host, platform: Platform): Promise<Member | undefined> {
-    const { observer, settings, grpc = false } = this.#options;
+  /** Returns the membership that the host's member is configured with. Undefined if the host has no member. */
+  membershipAtBoot(host: Host): Pick<ServerSettings, 'clusterToken' | 'members' | 'hasJoined'> | undefined {
     const seat = this.#seats.get(host);
     if (seat === undefined) return undefined;
     const members = seat === 'founder' ? this.all.slice(0, this.#options.servers) : this.hosts;
-    const options: MemberOptions = {
-      ...settingsDefault,
-      ...settings,
+    return { clusterToken, members: members.map(configured), hasJoined: seat === 'joiner' };
+  }
+
+  /** Starts the host's member, if it has one, without a control plane. */
+  async runStandalone(host: Host, platform: Platform): Promise<void> {
+    const membership = this.membershipAtBoot(host);
+    if (membership === undefined) return;
+    await this.start(host, platform, {
       name: host.name,
-      release: releases[host.release].etcd,
       cluster: {
         token: clusterToken,
-        members: members.map(configured),
-        ...(seat === 'joiner' ? { state: 'existing' } : {}),
+        members: membership.members.map((member) => ({ ...member, peerUrls: this.peerUrls(member.name) })),
+        ...(membership.hasJoined === true && { state: 'existing' }),
       },
+    });
+  }
+
+  /**
+   * Starts the host's member with the scenario's settings on top of `base`, and serves it to clients. If the member cannot
+   * start, for example because its disk fails, kills the process and returns undefined.
+   */
+  async start(host: Host, platform: Platform, base: ServerMemberOptions): Promise<Member | undefined> {
+    const { observer, settings, grpc = false } = this.#options;
+    const options: MemberOptions = {
+      ...base,
+      ...settings,
+      release: releases[host.release].etcd,
       dataDirectory: storeDirectory,
-      backends: new JournalBackends(platform, {
+      backends: new differences.storeBackend.value(platform, {
         records: this.#records,
         commitMillis: settings.backendCommitMillis,
       }),
@@ -273,11 +291,6 @@ function whileAlive(host: Host, observer: MemberObserver): MemberObserver {
   };
 }
 
-function configured({ name }: Host): ConfiguredMember {
-  const peerAddress = { host: name, port: peerPort };
-  return { name, peerAddress, peerUrls: [`http://${name}:${peerPort}`], user: userOf(name) };
-}
-
-function userOf(name: string): string {
-  return `system:server:${name}`;
+function configured({ name }: Host): ServerMember {
+  return { name, peerAddress: { host: name, port: peerPort }, user: serverUser(name) };
 }

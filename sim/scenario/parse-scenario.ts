@@ -7,7 +7,7 @@ import { durationMillis } from '../actions/action.ts';
 import type { Bounds } from '../checkers/bounds.ts';
 import type { CheckerName } from '../checkers/registry.ts';
 import type { PodsRunningOptions } from '../checkers/pods-running.ts';
-import type { FailoverProfile } from '../cluster/cluster.ts';
+import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { Release } from '../cluster/releases.ts';
 import { workloadProblems, type Workloads } from '../workloads/registry.ts';
 import { labelsProblem, type Known } from './known.ts';
@@ -17,6 +17,8 @@ import { checkReal } from './real-mistakes.ts';
 import type { FinalExpectation, Mode, Scenario, ScenarioCluster } from './scenario.ts';
 import { placeText, schemaMistakes } from './schema-sentence.ts';
 import { readTimeline, withinMillisDefault, type RawStep, type Report } from './read-timeline.ts';
+import { timingOf, type Timing } from '../../src/cluster/timing.ts';
+import { differences } from '../cluster/differences.ts';
 
 /** A scenario as a file has it and the swarm draws it: plain data that the schema accepts. */
 export interface RawScenario {
@@ -195,8 +197,7 @@ function clusterProblem({ store, servers, agents }: RawCluster): string | undefi
 
 function buildCluster(raw: RawCluster): ScenarioCluster {
   const settings = {
-    tickMillis: millisOf(raw.tick),
-    electionTicks: raw['election-ticks'],
+    ...raftTimingOf(raw),
     requestTimeoutMillis: millisOf(raw['request-timeout']),
     snapshotEntries: raw['snapshot-entries'],
     catchUpEntries: raw['catch-up-entries'],
@@ -209,9 +210,26 @@ function buildCluster(raw: RawCluster): ScenarioCluster {
     servers: raw.store ?? raw.servers!,
     spares: raw.spares ?? 0,
     agents: raw.agents,
-    timing: raw.timing ?? 'fast',
+    timing: raw.timing ?? differences.failover.value,
     release: raw.release ?? 'newer',
     settings: Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined)),
+  };
+}
+
+/**
+ * Returns the Raft timing of the scenario's `timing` profile, by default the one that `drydock server` ships with. If
+ * the scenario sets only one of `tick` and `election-ticks`, the other comes from the `fast` profile.
+ */
+function raftTimingOf({
+  tick,
+  'election-ticks': electionTicks,
+  timing = 'default',
+}: RawCluster): Timing['store'] {
+  if (tick === undefined && electionTicks === undefined) return timingOf[timing].store;
+  const { store } = timingOf.fast;
+  return {
+    tickMillis: millisOf(tick) ?? store.tickMillis,
+    electionTicks: electionTicks ?? store.electionTicks,
   };
 }
 

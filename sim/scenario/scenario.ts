@@ -3,7 +3,7 @@ import type { Action } from '../actions/action.ts';
 import type { Bounds } from '../checkers/bounds.ts';
 import type { CheckerName } from '../checkers/registry.ts';
 import type { PodsRunningOptions } from '../checkers/pods-running.ts';
-import type { FailoverProfile } from '../cluster/cluster.ts';
+import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { Release } from '../cluster/releases.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
 import type { Workloads } from '../workloads/registry.ts';
@@ -35,7 +35,7 @@ export interface ScenarioCluster {
   readonly spares: number;
   /** None: the store alone, without API servers. */
   readonly agents: number | undefined;
-  /** How soon agents and controllers give up on each other. Default: the fast profile. */
+  /** The timing profile of leader election, controllers and kubelets. `settings` has the Raft timing. */
   readonly timing: FailoverProfile;
   /** What all hosts run at first. */
   readonly release: Release;

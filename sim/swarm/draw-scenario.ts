@@ -7,9 +7,17 @@ import type { RawScenario } from '../scenario/parse-scenario.ts';
 import type { RawStep } from '../scenario/read-timeline.ts';
 import { moment, type SwarmFault } from './fault.ts';
 import { swarmFaults } from './registry.ts';
+import { timingOf } from '../../src/cluster/timing.ts';
 
 /** How long a drawn run's faults last. */
 export const swarmMillis = 10_000;
+
+/** The Raft timing that `drydock server` ships with, and the share of scenarios that use it. */
+const shippedTiming = {
+  tick: moment(timingOf.default.store.tickMillis),
+  'election-ticks': timingOf.default.store.electionTicks,
+};
+const shippedTimingShare = 0.25;
 
 /**
  * A seed's scenario: which faults there are at all, how often, the shape and the sizes of the cluster and what its clients do
@@ -31,6 +39,7 @@ export function drawScenario(seed: number): RawScenario {
       ...(timeline.some((each) => 'upgrade' in each) ? { release: 'older' } : {}),
       tick: moment(shape.pick([20, 50, 100])),
       'election-ticks': shape.pick([5, 10]),
+      ...(streams.stream('swarm/timing').chance(shippedTimingShare) && shippedTiming),
       'request-timeout': '3s',
       // Everything that puts snapshots, releases of the log and transfers off is small, mostly.
       'snapshot-entries': shape.pick([2 + shape.integer(20), 50, 1000]),

@@ -29,7 +29,7 @@ export const timingOf: Readonly<Record<FailoverProfile, Timing>> = {
     store: { tickMillis: 200, electionTicks: 6 },
   },
   fast: {
-    // Longer than in the dock, where nobody is busy: a leader whose renewals are answered late loses its turn, and makes all its caches anew.
+    // Not shorter, because a busy leader whose renewals are answered late loses its lease and must rebuild all its caches.
     leaderElection: { leaseDurationMillis: 5000, renewDeadlineMillis: 3500, retryPeriodMillis: 1000 },
     controllers: fastControllerTiming,
     kubelet: fastKubeletTiming,

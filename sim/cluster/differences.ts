@@ -1,0 +1,84 @@
+import { JournalBackends } from '../backend/journal-backend.ts';
+import { simulatedKeyRing } from '../core/simulated-key-ring.ts';
+
+/**
+ * Everything that the simulator sets differently from a real cluster, with the reason.
+ *
+ * Simulated hosts run the same `startServer` and `startAgent` as real ones (src/cluster). The simulator takes each of
+ * these values from here. Apart from them, it replaces only the Platform and applies the scenario's own settings.
+ */
+export const differences = {
+  failover: {
+    value: 'fast',
+    reason:
+      'Applies if a scenario does not set `timing`. With the `default` profile, the pods of a lost node are replaced after ' +
+      'six minutes, which is longer than most scenarios. The Raft timing is still that of the `default` profile.',
+  },
+  storeOnlyRequestTimeoutMillis: {
+    value: 5000,
+    reason:
+      'Applies to `store:` clusters, instead of 7 s. The `write-gap` and `liveness` bounds of existing scenario files ' +
+      'were chosen for it.',
+  },
+  storeBackend: {
+    value: JournalBackends,
+    reason:
+      'LMDB is native code that bypasses the simulated disk. The journal backend has the same interface and commit ' +
+      "interval. The member runs on the server's event loop, not on a thread, and is reached through a simulated link.",
+  },
+  clusterCidr: {
+    value: '10.244.0.0/14',
+    reason: 'The real default, a /16, has pod CIDRs for 256 nodes. A scenario may have 1,000 agents.',
+  },
+  certificates: {
+    value: undefined,
+    reason:
+      'The simulated network carries identities instead of TLS. No certificate is signed, expires or is renewed, and there ' +
+      'is no kubelet serving CA or front proxy.',
+  },
+  rootCa: {
+    value: '-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----\n',
+    reason:
+      'There is no CA, but pods mount its certificate from kube-root-ca.crt, and cluster-info publishes it.',
+  },
+  clusterKeys: {
+    value: undefined,
+    reason:
+      'There are no keys to hand out, so hosts do not join with a token. They boot with the settings that a join writes. ' +
+      'The `membership` workload adds members.',
+  },
+  tokenKeys: {
+    value: simulatedKeyRing,
+    reason:
+      'Service account tokens carry a hash instead of an RSA signature, which Node.js computes asynchronously.',
+  },
+  snapshotDownload: {
+    value: undefined,
+    reason:
+      "`drydock snapshot save` goes through a temporary file. The `snapshot` workload uses etcd's API instead.",
+  },
+  hostExtras: {
+    value: {},
+    reason:
+      "The console's files, gzip and the server's manifests directory need Node.js. Scenarios list their `objects` instead.",
+  },
+  tunnels: {
+    value: false,
+    reason:
+      'Simulated HTTP requests are objects, not bytes, so an API server cannot send one through a tunnel.',
+  },
+  proxyMode: {
+    value: 'userspace',
+    reason:
+      'Simulated hosts have no kernel. As on a real host without nftables, there is no pod bridge, NetworkPolicies are not ' +
+      'enforced, and containers are plain processes.',
+  },
+  datagrams: {
+    value: undefined,
+    reason: 'The simulated network has no UDP, so cluster DNS is served over TCP only.',
+  },
+  upstreamDnsServers: {
+    value: [],
+    reason: 'Nothing exists outside the simulated cluster.',
+  },
+} as const satisfies Readonly<Record<string, { readonly value: unknown; readonly reason: string }>>;

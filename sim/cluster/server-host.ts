@@ -1,0 +1,122 @@
+/** The settings and adapters with which a simulated host calls `startServer`. */
+
+import type { ApiClient } from '../../src/client/api-client.ts';
+import { runControlPlane, type ControlPlaneAdapters } from '../../src/cluster/server/control-plane.ts';
+import { startServer, type ServerAdapters } from '../../src/cluster/server/server.ts';
+import { membershipOf, type ServerMemberOptions, type ServerStore } from '../../src/cluster/server/store.ts';
+import { serviceCidrDefault, type ServerComponent, type ServerSettings } from '../../src/cluster/settings.ts';
+import type { FailoverProfile } from '../../src/cluster/timing.ts';
+import type { EtcdClient } from '../../src/etcd/client/client.ts';
+import { connectEtcd } from '../../src/etcd/client/link-client.ts';
+import type { Address } from '../../src/platform/network.ts';
+import type { Platform } from '../../src/platform/platform.ts';
+import type { DecisionRecord } from '../../src/scheduler/decision-record.ts';
+import type { Host } from '../core/host.ts';
+import type { ClientUser } from './cluster-observations.ts';
+import { differences } from './differences.ts';
+import { releases } from './releases.ts';
+import type { StoreHosts } from './store-hosts.ts';
+
+const apiPort = 6443;
+
+/** Hooks that observe a cluster without changing what it does (cluster-observations.ts). */
+export interface ServerObservers {
+  /** Wraps the API client of each component. */
+  readonly observeClient: (client: ApiClient, user: ClientUser) => ApiClient;
+  /** Wraps the store client of each API server. */
+  readonly observeStore: (etcd: EtcdClient, server: string) => EtcdClient;
+  /** Receives the schedulers' decisions. */
+  readonly onDecision: ((record: DecisionRecord) => void) | undefined;
+}
+
+interface SimulatedServer {
+  readonly host: Host;
+  readonly store: StoreHosts;
+  readonly failover: FailoverProfile;
+  readonly observers: ServerObservers;
+}
+
+/** Returns a server's IP address. The endpoints of the `kubernetes` Service cannot be host names. */
+export function serverAddressOf({ index }: Host): string {
+  return `172.17.0.${index + 1}`;
+}
+
+/** Returns the API addresses of `servers`, rotated to start at index `first`. */
+export function apiAddressesFrom(servers: readonly Host[], first: number): readonly Address[] {
+  return [...servers.slice(first), ...servers.slice(0, first)].map(apiAddressOf);
+}
+
+function apiAddressOf(host: Host): Address {
+  return { host: serverAddressOf(host), port: apiPort };
+}
+
+/** Runs the server until `signal` aborts. Returns at once on a spare host, which has no store member. */
+export async function runServer(
+  platform: Platform,
+  server: SimulatedServer,
+  signal: AbortSignal,
+): Promise<void> {
+  const { host, store, failover } = server;
+  const membership = store.membershipAtBoot(host);
+  if (membership === undefined) return;
+  const settings: ServerSettings = {
+    ...membership,
+    name: host.name,
+    mode: 'multi-host',
+    apiListen: apiAddressOf(host),
+    apiServers: apiAddressesFrom(store.hosts, store.hosts.indexOf(host)),
+    bindHost: '0.0.0.0',
+    serviceCidr: serviceCidrDefault,
+    clusterCidr: differences.clusterCidr.value,
+    failover,
+  };
+  const controlPlane = { run: runControlPlane, adapters: controlPlaneAdapters(server) };
+  const adapters: ServerAdapters = {
+    openStore: (options) => openStore(platform, server, options),
+    loadControlPlane: () => Promise.resolve(controlPlane),
+    certificates: differences.certificates.value,
+  };
+  await startServer(platform, settings, adapters, signal);
+}
+
+async function openStore(
+  platform: Platform,
+  { host, store, observers }: SimulatedServer,
+  options: ServerMemberOptions,
+): Promise<ServerStore> {
+  const member = await store.start(host, platform, options);
+  // The process has exited, so nothing more of it may run.
+  if (member === undefined) return new Promise(() => {});
+  const client = await connectEtcd(platform.network.links, store.etcdAddress(host));
+  return {
+    client: observers.observeStore(client, host.name),
+    administration: membershipOf(member),
+    failed: member.failed.then(({ message }) => message),
+    async stop() {
+      await member.resign();
+      await member.stop();
+    },
+    // StoreHosts kills the whole process when its member fails.
+    abandon: () => Promise.resolve(),
+  };
+}
+
+function controlPlaneAdapters({ host, observers }: SimulatedServer): ControlPlaneAdapters {
+  const identityOf = (component: ServerComponent): Platform =>
+    host.platformAs({ user: `system:${component}`, groups: [] });
+  return {
+    identities: {
+      'kube-scheduler': identityOf('kube-scheduler'),
+      'kube-controller-manager': identityOf('kube-controller-manager'),
+    },
+    tokenKeys: differences.tokenKeys.value,
+    rootCa: differences.rootCa.value,
+    openTrust: differences.certificates.value,
+    readClusterKeys: differences.clusterKeys.value,
+    openSnapshot: differences.snapshotDownload.value,
+    apiServer: { ...differences.hostExtras.value, version: releases[host.release].kubernetes },
+    observeClient: (client, component) =>
+      observers.observeClient(client, { host: host.name, component, isElected: true }),
+    openDecisionLog: () => observers.onDecision,
+  };
+}
