@@ -12,7 +12,7 @@ const lease = '/apis/coordination.k8s.io/v1/namespaces/default/leases/calm';
 
 let renewals = 0;
 
-/** What the cache answers alone, what has to ask the store, and what changes it. */
+/** A request served from the watch cache, one that reads the store, and one that writes it. */
 const requests: Readonly<Record<string, (client: LoadClient) => Promise<BufferedResponse>>> = {
   'a read of the cache': (client) => client.ask('GET', '/api/v1/namespaces?resourceVersion=0'),
   'a get': (client) => client.ask('GET', lease),
@@ -24,7 +24,10 @@ const requests: Readonly<Record<string, (client: LoadClient) => Promise<Buffered
   },
 };
 
-/** What others wait for while one user asks as much as he can (`flood-load.ts`), beside what they wait for otherwise. */
+/**
+ * Measures a well-behaved user's latency while another user floods the server (flood-load.ts), relative to
+ * its latency without the flood.
+ */
 export async function* flood({ server, scale }: Context): AsyncGenerator<Figure, void> {
   const calm = new Http2Client(server.port, await server.user('calm'));
   const latencies = async (): Promise<readonly (readonly number[])[]> => {
@@ -47,7 +50,7 @@ export async function* flood({ server, scale }: Context): AsyncGenerator<Figure,
   const usual = await latencies();
   const workerData = { url: `https://127.0.0.1:${server.port}`, credentials: await server.user('flood') };
   const load = new Worker(new URL('./flood-load.js', import.meta.url), { workerData });
-  // It says when it is turned away for the first time.
+  // The worker posts a message when it is first throttled.
   await once(load, 'message');
   const flooded = await latencies();
   await load.terminate();
@@ -61,8 +64,8 @@ export async function* flood({ server, scale }: Context): AsyncGenerator<Figure,
 }
 
 /**
- * This thread before the flood's own, which begins anew: where it waits for a core, the server works on, and that would count as its delay.
- * Only root may.
+ * Gives this thread priority over the flood's worker, which resets its own. Otherwise, time spent waiting for
+ * a core would count as server latency. Only root can raise a priority.
  */
 function hearAtOnce(): void {
   if (process.getuid?.() === 0) setPriority(constants.priority.PRIORITY_HIGHEST);

@@ -3,14 +3,15 @@ import { quantile } from '../../scheduling/statistics/summary.ts';
 import { callAll, type Context, type Figure } from './case.ts';
 
 /**
- * What nodes do while nothing happens: each renews its Lease every 10 s and reports its status every 5 min. Requests leave when
- * they are due, whether the earlier ones are answered or not, so that a server that falls behind is seen to.
+ * Simulates idle nodes: each renews its Lease every 10 s and reports its status every 5 min. The load is
+ * open-loop. Requests are sent when due, without waiting for earlier responses, so that a server that falls
+ * behind shows higher latency.
  */
 const nodeCount = 5000;
 const leaseSeconds = 10;
 const statusSeconds = 300;
 const seconds = 25;
-/** Of which the first do not count. */
+/** Warm-up period at the start of the run, excluded from the results. */
 const warmSeconds = 5;
 const tickMillis = 10;
 
@@ -21,7 +22,7 @@ const nameOf = (index: number): string => `node-${String(index).padStart(4, '0')
 const timeText = (): string => new Date().toISOString();
 const json = (value: unknown): Uint8Array => encodeUtf8(JSON.stringify(value));
 
-/** Leases are never written over unseen: whoever renews one says which he knows. */
+/** Encodes a node's Lease. A renewal must carry the current resourceVersion. */
 function leaseOf(index: number, resourceVersion?: string): Uint8Array {
   const name = nameOf(index);
   return json({

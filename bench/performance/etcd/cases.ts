@@ -20,14 +20,14 @@ import { Store, type Contestant } from './store.ts';
 import { watchLoad } from './watch-load.ts';
 import { quantile } from '../../scheduling/statistics/summary.ts';
 
-/** What is aimed at: a ratio drydock ÷ etcd, or a figure of drydock's own. */
+/** A performance target: a bound on either the ratio drydock ÷ etcd or drydock's absolute value. */
 export interface Target {
   readonly of: 'ratio' | 'drydock';
   readonly bound: 'at least' | 'at most';
   readonly value: number;
 }
 
-/** One line of the table. A row without a target is there to be known. */
+/** One row of the results table. A row without a target is informational. */
 export interface Row {
   readonly id: string;
   readonly title: string;
@@ -35,32 +35,32 @@ export interface Row {
   readonly target?: Target;
 }
 
-/** Figures by the id of their row. */
+/** Measured values by row ID. */
 export type Figures = Readonly<Record<string, number>>;
 
 export interface CaseContext {
   readonly contestant: Contestant;
   readonly workplace: Workspace;
   readonly h2loadProgram: string;
-  /** How long a load lasts. */
+  /** Duration of each timed load. */
   readonly seconds: number;
-  /** A tenth of the work where it is counted, not timed. */
+  /** Whether to reduce the fixed-size workloads, as a smoke test. */
   readonly quick: boolean;
 }
 
-/** Which store a case works on: one preloaded member or three of them, kept for all rounds, or none. */
+/** The store that a case uses: one or three preloaded members that persist across rounds, or none. */
 export type Fixture = 'one' | 'three' | 'none';
 
 export interface BenchCase {
   readonly name: string;
   readonly rows: readonly Row[];
   readonly fixture: Fixture;
-  /** Cases that take long are measured once. */
+  /** Whether to measure only one round, for slow cases. */
   readonly once?: boolean;
   readonly measure: (context: CaseContext, store: Store | undefined) => Promise<Figures>;
 }
 
-/** Where the keys of the `one` fixture are. */
+/** Prefix of the preloaded keys. */
 const listPrefix = 'list/';
 const inFlight = 256;
 const connections = 8;
@@ -68,7 +68,7 @@ const connections = 8;
 const atLeast = (ratio: number): Target => ({ of: 'ratio', bound: 'at least', value: ratio });
 const atMost = (ratio: number): Target => ({ of: 'ratio', bound: 'at most', value: ratio });
 
-/** Starts a store with 10,000 keys of 256 bytes in it. */
+/** Starts a store and preloads it with 10,000 keys of 256 bytes. */
 export async function preloadedStore(
   contestant: Contestant,
   workplace: Workspace,
@@ -85,7 +85,7 @@ function must(store: Store | undefined): Store {
   return store;
 }
 
-/** One answered request, by a connection of its own. */
+/** Sends one unary request on a new connection. */
 async function ask(port: number, method: Method, body: Buffer): Promise<Buffer> {
   const connection = await Connection.open(port);
   try {
@@ -95,7 +95,7 @@ async function ask(port: number, method: Method, body: Buffer): Promise<Buffer> 
   }
 }
 
-/** Server CPU per operation, in microseconds, of what happens in `work`. */
+/** Runs `work` and returns its result with the server's CPU time per operation, in microseconds. */
 async function withCpu<T>(
   store: Store,
   operations: (result: T) => number,
@@ -115,12 +115,15 @@ interface ReadOptions {
   readonly body: Buffer;
   readonly connections: number;
   readonly inFlight: number;
-  /** What the response must hold. */
+  /** Expected number of keys and `count` in the response. */
   readonly kvs: number;
   readonly count: number;
 }
 
-/** One range request, sent by h2load. Each response must have as many bytes as the one whose content was checked. */
+/**
+ * Returns a case that repeats one range request with h2load. It verifies one sample response, and checks that
+ * all others have the same size.
+ */
 function readCase(options: ReadOptions): BenchCase {
   const { name, body } = options;
   return {
@@ -266,7 +269,7 @@ const putMany: BenchCase = {
   },
 };
 
-/** The same with the load generator that everybody has. */
+/** Repeats the put case with h2load, so that the result can be reproduced with a standard tool. */
 const putOneKey: BenchCase = {
   name: 'put-h2load',
   fixture: 'one',
@@ -312,7 +315,9 @@ const putOne: BenchCase = {
   },
 };
 
-/** h2load does not look at grpc-status: that every put was made is seen by the revision. */
+/**
+ * Sends puts with h2load. It ignores grpc-status, so the revision is used to verify that every put succeeded.
+ */
 async function puts(
   workplace: Workspace,
   options: Omit<Parameters<typeof h2load>[1], 'method' | 'body'>,
@@ -430,7 +435,7 @@ const memory: BenchCase = {
   },
 };
 
-/** In the order in which they are run: reads first, while there is little history. */
+/** The cases in execution order. Reads come first, while the history is still short. */
 export const cases: readonly BenchCase[] = [
   start,
   ...reads,

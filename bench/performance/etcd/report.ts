@@ -4,13 +4,13 @@ import { stdoutColors as colors } from '../../../src/host/terminal/colors.ts';
 import type { BenchCase, Figures, Row, Target } from './cases.ts';
 import { median } from '../../scheduling/statistics/summary.ts';
 
-/** A row as it is stored: bench/results/etcd.json. */
+/** A row as saved in bench/results/etcd.json. */
 export interface MeasuredRow {
   readonly case: string;
   readonly id: string;
   readonly title: string;
   readonly unit: string;
-  /** Medians of the rounds. */
+  /** `etcd` and `drydock` are the medians of the rounds. */
   readonly etcd: number;
   readonly drydock: number;
   readonly ratio: number;
@@ -18,7 +18,7 @@ export interface MeasuredRow {
   readonly rounds: { readonly etcd: readonly number[]; readonly drydock: readonly number[] };
 }
 
-/** What all rounds of a case measured, in order. */
+/** The results of all rounds of a case, in order. */
 export interface Rounds {
   readonly etcd: readonly Figures[];
   readonly drydock: readonly Figures[];

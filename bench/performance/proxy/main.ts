@@ -17,8 +17,9 @@ import { UserspaceBackend } from '../../../src/proxy/userspace-backend.ts';
 import { quantile } from '../../scheduling/statistics/summary.ts';
 
 /**
- * Measures Services on this machine: how long a change of one among thousands takes through nftables, and what a connection costs by
- * each backend beside one without any. Works in a network namespace of its own, which ends with it: needs root.
+ * Measures the service proxy: the time to update one of thousands of Services in nftables, and the connection
+ * latency through each backend compared with a direct connection. It runs in a temporary network namespace,
+ * so it requires root.
  */
 interface Options {
   readonly services: string;
@@ -71,7 +72,10 @@ function quantiles(values: readonly number[]): readonly string[] {
   return [0.5, 0.99].map((share) => quantile(values, share).toFixed(2));
 }
 
-/** From the first packet to the answer. Each way has a client of its own: two connections of one would meet at the endpoint. */
+/**
+ * Returns the time from connecting to the first response byte. Each route uses its own source address, so
+ * that connections through different routes cannot collide at the endpoint.
+ */
 function connectOnce(host: string, port: number, localAddress: string): Promise<number> {
   return new Promise((resolve, reject) => {
     const startedAt = performance.now();
@@ -124,7 +128,7 @@ async function main(): Promise<void> {
     userspace: { ip: '127.0.0.1', port: 80, from: '127.0.0.1' },
   };
   const latencies = new Map<string, number[]>(Object.keys(ways).map((way) => [way, []]));
-  // In turn, so that a moment in which the machine is busy is everybody's.
+  // Interleave the routes, so that load spikes on the machine affect all of them equally.
   for (let i = 0; i < Number(options.connections); i++) {
     for (const [way, { ip, port, from }] of Object.entries(ways)) {
       latencies.get(way)!.push(await connectOnce(ip, port, from));

@@ -14,8 +14,8 @@ import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { median } from '../../scheduling/statistics/summary.ts';
 
 /**
- * Measures how long a container runtime takes for a pod: its sandbox, creating its container and starting it, one pod after another and
- * many at once. Without `--socket` it is the agent's own runtime.
+ * Measures how long a container runtime takes to create a sandbox, create a container and start it, first
+ * sequentially and then concurrently. Without `--socket`, it measures the agent's embedded runtime.
  */
 
 interface Options {
@@ -44,7 +44,7 @@ await new Command('bench:runtimes')
     const samples = new Map<Step, number[]>();
     try {
       await runtime.pullImage(options.image);
-      // The first one finds everything cold.
+      // Warm up with one unmeasured pod.
       await runPod(runtime, options.image, 'warm', new Map());
       for (let i = 0; i < Number(options.pods); i++)
         await runPod(runtime, options.image, `one-${i}`, samples);
@@ -102,7 +102,10 @@ async function runPod(
   note('stop', performance.now() - beforeMillis);
 }
 
-/** On the host's network: what the pod network takes is not the runtime's. */
+/**
+ * Starts a pod and times each step. It uses the host network, so that pod network setup is not attributed to
+ * the runtime.
+ */
 async function startPod(runtime: Runtime, image: string, uid: string) {
   const beganMillis = performance.now();
   const sandboxId = await runtime.runPodSandbox({
