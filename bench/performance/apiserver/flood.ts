@@ -37,7 +37,7 @@ export async function* flood({ server, scale }: Context): AsyncGenerator<Figure,
       for (const until = performance.now() + phaseMillis * scale; performance.now() < until;) {
         const before = performance.now();
         const { status } = await ask(calm);
-        if (status >= 300) throw new Error(`who does not flood the server was answered with ${status}`);
+        if (status >= 300) throw new Error(`a request of the well-behaved user failed with status ${status}`);
         millis.push(performance.now() - before);
       }
       all.push(millis);
@@ -58,7 +58,7 @@ export async function* flood({ server, scale }: Context): AsyncGenerator<Figure,
   for (const [index, name] of Object.keys(requests).entries()) {
     for (const percent of [50, 90, 99]) {
       const value = quantile(flooded[index]!, percent / 100) / quantile(usual[index]!, percent / 100);
-      yield { title: `${name} in another's flood: p${percent}`, unit: '× as usual', value, target: 2 };
+      yield { title: `${name} during a flood: p${percent}`, unit: '× baseline', value, target: 2 };
     }
   }
 }
@@ -69,5 +69,5 @@ export async function* flood({ server, scale }: Context): AsyncGenerator<Figure,
  */
 function hearAtOnce(): void {
   if (process.getuid?.() === 0) setPriority(constants.priority.PRIORITY_HIGHEST);
-  else process.stderr.write('Not root: the flood’s own threads make the server look slower than it is.\n');
+  else process.stderr.write('Not running as root: the flood threads will inflate the measured latency.\n');
 }

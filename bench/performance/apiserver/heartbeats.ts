@@ -84,7 +84,7 @@ export async function* heartbeats({ server, client, scale }: Context): AsyncGene
   let wallAt = 0;
   const send = async (dueAt: number, ask: () => ReturnType<typeof client.ask>): Promise<void> => {
     const { status } = await ask();
-    if (status !== 200) throw new Error(`a heartbeat was answered with ${status}`);
+    if (status !== 200) throw new Error(`a heartbeat failed with status ${status}`);
     if (dueAt >= warmSeconds * 1000) latencies.push(performance.now() - startedAt - dueAt);
   };
   const sent = { leases: 0, reports: 0 };

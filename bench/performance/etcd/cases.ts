@@ -145,7 +145,7 @@ function readCase(options: ReadOptions): BenchCase {
       const { kvs, count } = rangeFigures(sample);
       if (kvs !== options.kvs || count !== options.count) {
         throw new Error(
-          `${name}: ${kvs} keys and count ${count} instead of ${options.kvs} and ${options.count}`,
+          `${name}: got ${kvs} keys and count ${count}, expected ${options.kvs} and ${options.count}`,
         );
       }
       const { result, cpu } = await withCpu(
@@ -157,7 +157,7 @@ function readCase(options: ReadOptions): BenchCase {
       const cutOff = (sample.length + 5) * options.connections * options.inFlight;
       if (result.dataBytes < whole || result.dataBytes > whole + cutOff) {
         throw new Error(
-          `${name}: ${result.dataBytes} bytes of responses instead of ${whole}: not all were OK`,
+          `${name}: received ${result.dataBytes} response bytes, expected ${whole}: some requests failed`,
         );
       }
       return { [name]: result.perSecond, [`${name}-cpu`]: cpu };
@@ -239,7 +239,7 @@ const start: BenchCase = {
       await ask(await again.leaderPort(), range, rangeRequest(listPrefix, { prefix: true })),
     );
     await again.remove();
-    if (kvs !== keyCount) throw new Error(`start: ${kvs} keys after a restart instead of ${keyCount}`);
+    if (kvs !== keyCount) throw new Error(`start: found ${kvs} keys after a restart, expected ${keyCount}`);
     return { start: store.startMillis, restart: again.startMillis };
   },
 };
@@ -276,7 +276,7 @@ const putOneKey: BenchCase = {
   rows: [
     {
       id: 'put-h2load',
-      title: 'the same to one key, by h2load',
+      title: 'put of 256 B to one key, with h2load',
       unit: 'req/s',
       target: atLeast(2),
     },
@@ -328,7 +328,7 @@ async function puts(
   const made = (await revision()) - before;
   const cutOff = options.connections * options.inFlight;
   if (made < figures.done || made > figures.done + cutOff) {
-    throw new Error(`${made} puts were made, and ${figures.done} answered`);
+    throw new Error(`${made} puts were applied, but ${figures.done} were acknowledged`);
   }
   return figures;
 }

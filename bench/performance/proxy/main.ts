@@ -28,10 +28,10 @@ interface Options {
 }
 
 const command = new Command('bench:proxy')
-  .description('measure Services: the time of a change through nftables, and of a connection by each backend')
-  .option('--services <count>', 'how many there are', '5000')
-  .option('--connections <count>', 'how many are made by each way', '2000')
-  .option('--inside', 'this process has its network namespace already')
+  .description('measure nftables update time and the connection latency of each proxy backend')
+  .option('--services <count>', 'number of Services', '5000')
+  .option('--connections <count>', 'number of connections per route', '2000')
+  .option('--inside', 'internal: the process is already in its own network namespace')
   .parse();
 const options = command.opts<Options>();
 
@@ -146,7 +146,7 @@ async function main(): Promise<void> {
     [`write ${count} services`, firstMillis.toFixed(0), ''],
     [`change one of ${count}`, ...quantiles(changes)],
   );
-  for (const [way, values] of latencies) out.push([`connection and answer: ${way}`, ...quantiles(values)]);
+  for (const [way, values] of latencies) out.push([`connect and respond: ${way}`, ...quantiles(values)]);
   process.stdout.write(`${out.toString()}\n`);
 }
 

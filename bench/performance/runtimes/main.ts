@@ -29,15 +29,15 @@ interface Options {
 type Step = 'sandbox' | 'create' | 'start' | 'pod' | 'stop';
 
 await new Command('bench:runtimes')
-  .option('--socket <path>', 'of a runtime that speaks CRI, such as /run/containerd/containerd.sock')
+  .option('--socket <path>', 'socket of a CRI runtime, such as /run/containerd/containerd.sock')
   .option(
     '--isolation <level>',
-    'of the agent’s own runtime: namespaces, user-namespaces or process',
+    'isolation level of the embedded runtime: namespaces, user-namespaces or process',
     'embedded',
   )
-  .option('--image <name>', 'has a shell; on the node already, or its registry can be reached', 'host')
-  .option('--pods <count>', 'one after another', '20')
-  .option('--at-once <count>', 'then as many at the same time', '10')
+  .option('--image <name>', 'image with a shell, either present on the node or pullable', 'host')
+  .option('--pods <count>', 'number of pods to start sequentially', '20')
+  .option('--at-once <count>', 'number of pods to start concurrently afterwards', '10')
   .action(async (options: Options) => {
     const directory = await mkdtemp(join(tmpdir(), 'drydock-bench-'));
     const runtime = await open(directory, options);
@@ -61,7 +61,9 @@ await new Command('bench:runtimes')
         startPod(runtime, options.image, `many-${i}`),
       );
       await Promise.all(many);
-      console.log(`  ${options.atOnce} at once run after ${Math.round(performance.now() - startedAtMillis)}`);
+      console.log(
+        `  ${options.atOnce} concurrent pods started in ${Math.round(performance.now() - startedAtMillis)}`,
+      );
     } finally {
       for (const { id } of await runtime.listPodSandbox()) await runtime.removePodSandbox(id);
       await runtime.shutdown();
