@@ -32,11 +32,11 @@ export async function* flood({ server, scale }: Context): AsyncGenerator<Figure,
   const calm = new Http2Client(server.port, await server.user('calm'));
   const latencies = async (): Promise<readonly (readonly number[])[]> => {
     const all: number[][] = [];
-    for (const ask of Object.values(requests)) {
+    for (const request of Object.values(requests)) {
       const millis: number[] = [];
       for (const until = performance.now() + phaseMillis * scale; performance.now() < until;) {
         const before = performance.now();
-        const { status } = await ask(calm);
+        const { status } = await request(calm);
         if (status >= 300) throw new Error(`a request of the well-behaved user failed with status ${status}`);
         millis.push(performance.now() - before);
       }
@@ -44,10 +44,10 @@ export async function* flood({ server, scale }: Context): AsyncGenerator<Figure,
     }
     return all;
   };
-  hearAtOnce();
+  raisePriority();
   await requests['a write']!(calm);
   await latencies();
-  const usual = await latencies();
+  const baseline = await latencies();
   const workerData = { url: `https://127.0.0.1:${server.port}`, credentials: await server.user('flood') };
   const load = new Worker(new URL('./flood-load.js', import.meta.url), { workerData });
   // The worker posts a message when it is first throttled.
@@ -57,7 +57,7 @@ export async function* flood({ server, scale }: Context): AsyncGenerator<Figure,
   calm.close();
   for (const [index, name] of Object.keys(requests).entries()) {
     for (const percent of [50, 90, 99]) {
-      const value = quantile(flooded[index]!, percent / 100) / quantile(usual[index]!, percent / 100);
+      const value = quantile(flooded[index]!, percent / 100) / quantile(baseline[index]!, percent / 100);
       yield { title: `${name} during a flood: p${percent}`, unit: '× baseline', value, target: 2 };
     }
   }
@@ -67,7 +67,7 @@ export async function* flood({ server, scale }: Context): AsyncGenerator<Figure,
  * Gives this thread priority over the flood's worker, which resets its own. Otherwise, time spent waiting for
  * a core would count as server latency. Only root can raise a priority.
  */
-function hearAtOnce(): void {
+function raisePriority(): void {
   if (process.getuid?.() === 0) setPriority(constants.priority.PRIORITY_HIGHEST);
   else process.stderr.write('Not running as root: the flood threads will inflate the measured latency.\n');
 }

@@ -23,7 +23,7 @@ const timeText = (): string => new Date().toISOString();
 const json = (value: unknown): Uint8Array => encodeUtf8(JSON.stringify(value));
 
 /** Encodes a node's Lease. A renewal must carry the current resourceVersion. */
-function leaseOf(index: number, resourceVersion?: string): Uint8Array {
+function encodeLease(index: number, resourceVersion?: string): Uint8Array {
   const name = nameOf(index);
   return json({
     apiVersion: 'coordination.k8s.io/v1',
@@ -33,7 +33,7 @@ function leaseOf(index: number, resourceVersion?: string): Uint8Array {
   });
 }
 
-function nodeOf(index: number): Uint8Array {
+function encodeNode(index: number): Uint8Array {
   const name = nameOf(index);
   const resources = { cpu: '8', memory: '32Gi', pods: '110', 'ephemeral-storage': '100Gi' };
   return json({
@@ -56,20 +56,23 @@ function conditions(): readonly object[] {
 
 export async function* heartbeats({ server, client, scale }: Context): AsyncGenerator<Figure, void> {
   const count = Math.ceil(nodeCount * scale);
-  await callAll(count, (index) => client.ask('POST', nodes, nodeOf(index)), 201);
+  await callAll(count, (index) => client.ask('POST', nodes, encodeNode(index)), 201);
   const versions: string[] = [];
-  const known = async (
+  const recordVersion = async (
     index: number,
-    asked: ReturnType<typeof client.ask>,
+    pending: ReturnType<typeof client.ask>,
   ): ReturnType<typeof client.ask> => {
-    const answer = await asked;
-    versions[index] = /"resourceVersion":"(\d+)"/.exec(decodeUtf8(answer.body))?.[1] ?? '';
-    return answer;
+    const response = await pending;
+    versions[index] = /"resourceVersion":"(\d+)"/.exec(decodeUtf8(response.body))?.[1] ?? '';
+    return response;
   };
-  await callAll(count, (index) => known(index, client.ask('POST', leases, leaseOf(index))), 201);
+  await callAll(count, (index) => recordVersion(index, client.ask('POST', leases, encodeLease(index))), 201);
 
   const renew = (index: number): ReturnType<typeof client.ask> =>
-    known(index, client.ask('PUT', `${leases}/${nameOf(index)}`, leaseOf(index, versions[index])));
+    recordVersion(
+      index,
+      client.ask('PUT', `${leases}/${nameOf(index)}`, encodeLease(index, versions[index])),
+    );
   const report = (index: number): ReturnType<typeof client.ask> =>
     client.ask(
       'PATCH',
@@ -78,12 +81,12 @@ export async function* heartbeats({ server, client, scale }: Context): AsyncGene
       'application/strategic-merge-patch+json',
     );
   const latencies: number[] = [];
-  const answers: Promise<void>[] = [];
+  const requests: Promise<void>[] = [];
   const startedAt = performance.now();
   let cpuAt = 0;
   let wallAt = 0;
-  const send = async (dueAt: number, ask: () => ReturnType<typeof client.ask>): Promise<void> => {
-    const { status } = await ask();
+  const send = async (dueAt: number, request: () => ReturnType<typeof client.ask>): Promise<void> => {
+    const { status } = await request();
     if (status !== 200) throw new Error(`a heartbeat failed with status ${status}`);
     if (dueAt >= warmSeconds * 1000) latencies.push(performance.now() - startedAt - dueAt);
   };
@@ -95,19 +98,19 @@ export async function* heartbeats({ server, client, scale }: Context): AsyncGene
       cpuAt = server.cpuMillis();
       wallAt = performance.now();
     }
-    for (const [kind, every, ask] of [
+    for (const [kind, every, request] of [
       ['leases', leaseSeconds, renew],
       ['reports', statusSeconds, report],
     ] as const) {
       const millisBetween = (every * 1000) / count;
       for (; sent[kind] * millisBetween <= elapsed; sent[kind]++) {
         const index = sent[kind] % count;
-        answers.push(send(sent[kind] * millisBetween, () => ask(index)));
+        requests.push(send(sent[kind] * millisBetween, () => request(index)));
       }
     }
     await new Promise((resolve) => setTimeout(resolve, tickMillis));
   }
-  await Promise.all(answers);
+  await Promise.all(requests);
   const cpuShare = (server.cpuMillis() - cpuAt) / (performance.now() - wallAt);
   const title = `heartbeats of ${count} nodes`;
   yield { title: `${title}: p50`, unit: 'ms', value: quantile(latencies, 0.5), target: 20 };

@@ -86,7 +86,7 @@ function must(store: Store | undefined): Store {
 }
 
 /** Sends one unary request on a new connection. */
-async function ask(port: number, method: Method, body: Buffer): Promise<Buffer> {
+async function callOnce(port: number, method: Method, body: Buffer): Promise<Buffer> {
   const connection = await Connection.open(port);
   try {
     return await connection.unary(method, body);
@@ -141,7 +141,7 @@ function readCase(options: ReadOptions): BenchCase {
     async measure({ workplace, h2loadProgram, seconds }, fixture) {
       const store = must(fixture);
       const port = await store.leaderPort();
-      const sample = await ask(port, range, body);
+      const sample = await callOnce(port, range, body);
       const { kvs, count } = rangeFigures(sample);
       if (kvs !== options.kvs || count !== options.count) {
         throw new Error(
@@ -234,13 +234,13 @@ const start: BenchCase = {
     const port = await store.leaderPort();
     const count = quick ? 10_000 : 90_000;
     await putLoad({ port, requests: putRequests(listPrefix), connections, inFlight: 32, count });
-    const again = await store.restart();
+    const restarted = await store.restart();
     const { kvs } = rangeFigures(
-      await ask(await again.leaderPort(), range, rangeRequest(listPrefix, { prefix: true })),
+      await callOnce(await restarted.leaderPort(), range, rangeRequest(listPrefix, { prefix: true })),
     );
-    await again.remove();
+    await restarted.remove();
     if (kvs !== keyCount) throw new Error(`start: found ${kvs} keys after a restart, expected ${keyCount}`);
-    return { start: store.startMillis, restart: again.startMillis };
+    return { start: store.startMillis, restart: restarted.startMillis };
   },
 };
 
@@ -322,13 +322,14 @@ async function puts(
   workplace: Workspace,
   options: Omit<Parameters<typeof h2load>[1], 'method' | 'body'>,
 ): ReturnType<typeof h2load> {
-  const revision = async (): Promise<number> => revisionOf(await ask(options.port, status, emptyRequest));
+  const revision = async (): Promise<number> =>
+    revisionOf(await callOnce(options.port, status, emptyRequest));
   const before = await revision();
   const figures = await h2load(workplace, { ...options, method: put, body: putRequest('put/one', value) });
-  const made = (await revision()) - before;
+  const applied = (await revision()) - before;
   const cutOff = options.connections * options.inFlight;
-  if (made < figures.done || made > figures.done + cutOff) {
-    throw new Error(`${made} puts were applied, but ${figures.done} were acknowledged`);
+  if (applied < figures.done || applied > figures.done + cutOff) {
+    throw new Error(`${applied} puts were applied, but ${figures.done} were acknowledged`);
   }
   return figures;
 }
@@ -421,7 +422,7 @@ const memory: BenchCase = {
     });
     await sleep(settleMillis);
     const before = store.residentBytes();
-    await ask(port, compact, compactRequest(count));
+    await callOnce(port, compact, compactRequest(count));
     await sleep(settleMillis);
     const after = store.residentBytes();
     store.assertAlive();

@@ -37,13 +37,13 @@ export function measuredRows({ name, rows }: BenchCase, rounds: Rounds): Measure
       unit: row.unit,
       ...medians,
       ratio,
-      ...(row.target !== undefined && { target: judged(row.target, ratio, medians.drydock) }),
+      ...(row.target !== undefined && { target: evaluateTarget(row.target, ratio, medians.drydock) }),
       rounds: { etcd, drydock },
     };
   });
 }
 
-function judged(target: Target, ratio: number, drydock: number): Target & { readonly met: boolean } {
+function evaluateTarget(target: Target, ratio: number, drydock: number): Target & { readonly met: boolean } {
   const figure = target.of === 'ratio' ? ratio : drydock;
   return { ...target, met: target.bound === 'at least' ? figure >= target.value : figure <= target.value };
 }
@@ -56,12 +56,20 @@ export function renderTable(rows: readonly MeasuredRow[]): string {
   });
   for (const { title, unit, etcd, drydock, ratio, target } of rows) {
     const mark = target === undefined ? '' : target.met ? colors.green('✔') : colors.red('✘');
-    table.push([title, unit, figure(etcd), figure(drydock), ratio.toFixed(2), wanted(target, unit), mark]);
+    table.push([
+      title,
+      unit,
+      figure(etcd),
+      figure(drydock),
+      ratio.toFixed(2),
+      formatTarget(target, unit),
+      mark,
+    ]);
   }
   return table.toString();
 }
 
-function wanted(target: Row['target'], unit: string): string {
+function formatTarget(target: Row['target'], unit: string): string {
   if (target === undefined) return '';
   const sign = target.bound === 'at least' ? '≥' : '≤';
   return target.of === 'ratio' ? `${sign} ${target.value.toFixed(1)}` : `${sign} ${target.value} ${unit}`;

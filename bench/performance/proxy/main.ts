@@ -122,16 +122,16 @@ async function main(): Promise<void> {
   await new Promise<void>((resolve) => void server.listen(target.port, target.ip, resolve));
   const userspace = new UserspaceBackend(platform, { serviceAddress: () => '127.0.0.1' });
   await userspace.apply({ set: table.filter(({ service }) => service === 'default/service-0'), removed: [] });
-  const ways = {
+  const routes = {
     'no Service': { ...target, from: '10.9.0.1' },
     nftables: { ip: services[0]!.spec.clusterIP!, port: 80, from: '10.9.0.2' },
     userspace: { ip: '127.0.0.1', port: 80, from: '127.0.0.1' },
   };
-  const latencies = new Map<string, number[]>(Object.keys(ways).map((way) => [way, []]));
+  const latencies = new Map<string, number[]>(Object.keys(routes).map((route) => [route, []]));
   // Interleave the routes, so that load spikes on the machine affect all of them equally.
   for (let i = 0; i < Number(options.connections); i++) {
-    for (const [way, { ip, port, from }] of Object.entries(ways)) {
-      latencies.get(way)!.push(await connectOnce(ip, port, from));
+    for (const [route, { ip, port, from }] of Object.entries(routes)) {
+      latencies.get(route)!.push(await connectOnce(ip, port, from));
     }
   }
   await userspace.close();
@@ -146,15 +146,15 @@ async function main(): Promise<void> {
     [`write ${count} services`, firstMillis.toFixed(0), ''],
     [`change one of ${count}`, ...quantiles(changes)],
   );
-  for (const [way, values] of latencies) out.push([`connect and respond: ${way}`, ...quantiles(values)]);
+  for (const [route, values] of latencies) out.push([`connect and respond: ${route}`, ...quantiles(values)]);
   process.stdout.write(`${out.toString()}\n`);
 }
 
 if (options.inside === true) {
   await main();
 } else {
-  const own = [process.execPath, ...process.argv.slice(1), '--inside'];
-  const { status } = spawnSync('unshare', ['--net', ...own], { stdio: 'inherit' });
+  const self = [process.execPath, ...process.argv.slice(1), '--inside'];
+  const { status } = spawnSync('unshare', ['--net', ...self], { stdio: 'inherit' });
   if (status !== 0) process.stderr.write('bench:proxy needs root, nftables and util-linux\n');
   process.exitCode = status ?? 1;
 }

@@ -92,16 +92,16 @@ async function runPod(
   uid: string,
   samples: Map<Step, number[]>,
 ): Promise<void> {
-  const note = (step: Step, millis: number): void => {
-    const known = samples.get(step);
-    if (known === undefined) samples.set(step, [millis]);
-    else known.push(millis);
+  const record = (step: Step, millis: number): void => {
+    const existing = samples.get(step);
+    if (existing === undefined) samples.set(step, [millis]);
+    else existing.push(millis);
   };
   const { sandboxId, times } = await startPod(runtime, image, uid);
-  for (const [step, millis] of Object.entries(times)) note(step as Step, millis);
+  for (const [step, millis] of Object.entries(times)) record(step as Step, millis);
   const beforeMillis = performance.now();
   await runtime.removePodSandbox(sandboxId);
-  note('stop', performance.now() - beforeMillis);
+  record('stop', performance.now() - beforeMillis);
 }
 
 /**
@@ -109,7 +109,7 @@ async function runPod(
  * the runtime.
  */
 async function startPod(runtime: Runtime, image: string, uid: string) {
-  const beganMillis = performance.now();
+  const beginMillis = performance.now();
   const sandboxId = await runtime.runPodSandbox({
     namespace: 'bench',
     name: uid,
@@ -124,10 +124,10 @@ async function startPod(runtime: Runtime, image: string, uid: string) {
   await runtime.startContainer(containerId);
   const startedMillis = performance.now();
   const times = {
-    sandbox: sandboxMillis - beganMillis,
+    sandbox: sandboxMillis - beginMillis,
     create: createdMillis - sandboxMillis,
     start: startedMillis - createdMillis,
-    pod: startedMillis - beganMillis,
+    pod: startedMillis - beginMillis,
   };
   return { sandboxId, times };
 }
