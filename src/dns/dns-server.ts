@@ -1,14 +1,16 @@
 /**
- * dns/: names for Services and pods, as Kubernetes' DNS specification 1.1 wants them, for one node.
+ * The DNS server of one node. It resolves Services and pods according to the Kubernetes DNS specification
+ * 1.1.
  *
- * Boundary: reads Services and EndpointSlices through client/ and asks the host's own name servers for all other names. UDP is given to
- * it, for the simulator has none.
+ * It reads Services and EndpointSlices through client/, and forwards all other names to the host's resolvers.
+ * The caller supplies the UDP transport, because the simulator has none.
  *
- * Invariants
- *   D1  An answer is a function of the caches when the question comes: nothing is kept by name.
- *   D2  While the caches have not synced a cluster's name is SERVFAIL, never NXDOMAIN: a client would believe that.
- *   D3  An API that does not answer leaves the last names in force.
- *   D4  What does not fit into a datagram is asked again by TCP.
+ * Invariants:
+ * - D1: A response is a function of the caches at the time of the query. Responses are not cached.
+ * - D2: Until the caches have synced, cluster names get SERVFAIL, never NXDOMAIN, which clients would treat
+ *   as final.
+ * - D3: While the API server is unavailable, the last known records are served.
+ * - D4: A response that does not fit in a datagram is truncated, so that the client retries over TCP.
  */
 
 import type { Containment } from '../platform/containment.ts';
@@ -21,7 +23,7 @@ import type { DnsAnswer, DnsQuery, DnsRecord } from './dns-message.ts';
 import { TcpSession } from './tcp-session.ts';
 import { Upstream } from './upstream.ts';
 
-/** How long clients may keep an answer: CoreDNS' own choice for Kubernetes. */
+/** The default TTL of records, the same as in CoreDNS's kubernetes plugin. */
 const ttlSecondsDefault = 5;
 
 export interface DnsServerOptions {
@@ -29,9 +31,9 @@ export interface DnsServerOptions {
   /** If undefined, queries are served and forwarded over TCP only. */
   readonly datagrams: Datagrams | undefined;
   readonly zone: ClusterZone;
-  /** Whether the zone's caches have synced. */
+  /** Reports whether the zone's caches have synced. */
   readonly isReady: () => boolean;
-  /** The host's name servers, in the order in which they are asked. */
+  /** The host's resolvers, in the order in which they are tried. */
   readonly upstream: readonly Address[];
   readonly ttlSeconds?: number;
 }
@@ -43,7 +45,7 @@ export class DnsServer {
   #socket: DatagramSocket | undefined;
   #listener: Listener | undefined;
 
-  /** Listens by UDP and TCP. Rejects with a NetworkError when the address cannot be had. */
+  /** Listens on UDP and TCP. Rejects with a NetworkError if the address cannot be bound. */
   static async open(platform: Platform, options: DnsServerOptions): Promise<DnsServer> {
     const server = new DnsServer(
       platform.containment,
@@ -113,7 +115,7 @@ export class DnsServer {
     }
   }
 
-  /** The addresses of a name elsewhere: resolvers of programs do not ask for them themselves. */
+  /** Resolves the target of a CNAME, because stub resolvers do not follow aliases themselves. */
   async #follow(name: string, { type }: DnsQuery): Promise<readonly DnsRecord[]> {
     const known = this.#options.zone.resolve(name, type);
     if (known !== undefined) return 'alias' in known ? [known.alias] : known.answers;

@@ -6,12 +6,15 @@ import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import { FrameReader, framed } from './frames.ts';
 
-/** How long one server is waited for before the next is asked. */
+/** How long to wait for one server before trying the next. */
 const timeoutMillis = 2_000;
-/** Questions that wait for an answer; a further one is not asked. */
+/** The maximum number of outstanding UDP queries. Further queries fail immediately. */
 const pendingMax = 4_096;
 
-/** Asks the name servers of the host what the cluster does not know, one after the other until one answers. */
+/**
+ * Forwards queries for names outside the cluster to the host's resolvers, trying each in order until one
+ * responds.
+ */
 export class Upstream {
   readonly #platform: Platform;
   readonly #servers: readonly Address[];
@@ -46,7 +49,7 @@ export class Upstream {
     this.#servers = servers;
   }
 
-  /** The answer to a message, which keeps its id; undefined when nobody answers. */
+  /** Forwards a query and returns the response with the query's ID, or undefined if no server responds. */
   async ask(query: Uint8Array, transport: 'udp' | 'tcp'): Promise<Uint8Array | undefined> {
     for (const server of this.#servers) {
       const answer = await (transport === 'udp'
@@ -65,7 +68,7 @@ export class Upstream {
   #askByUdp(query: Uint8Array, server: Address): Promise<Uint8Array | undefined> {
     const socket = this.#sockets.get(wildcardOf(server));
     if (socket === undefined || this.#pending.size >= pendingMax) return Promise.resolve(undefined);
-    // An id that nobody can guess: else anybody could answer.
+    // The ID is random, so that responses are hard to spoof.
     let id = this.#platform.random.integer(65_536);
     while (this.#pending.has(id)) id = (id + 1) & 0xffff;
     return new Promise((resolve) => {
@@ -127,7 +130,7 @@ function wildcardOf({ host }: Address): string {
   return host.includes(':') ? '::' : '0.0.0.0';
 }
 
-/** `message` with the first two bytes of `idOf`. */
+/** Returns `message` with its ID replaced by the first two bytes of `idOf`. */
 function withId(message: Uint8Array, idOf: Uint8Array): Uint8Array {
   return concatBytes([idOf.subarray(0, 2), message.subarray(2)]);
 }
