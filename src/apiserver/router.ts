@@ -39,7 +39,7 @@ export interface RouterOptions
   /**
    * Handles additional non-resource paths, after authorization. Resolves with undefined for any other path.
    */
-  readonly ownPaths?: (request: HttpServerRequest) => Promise<HttpResponse | undefined>;
+  readonly extraHandler?: (request: HttpServerRequest) => Promise<HttpResponse | undefined>;
 }
 
 interface RouterParts {
@@ -154,7 +154,7 @@ export class Router {
   }
 
   async #routeNonResource(request: HttpServerRequest, info: RequestInfo, user: User): Promise<HttpResponse> {
-    const own = await this.#options.ownPaths?.(request);
+    const own = await this.#options.extraHandler?.(request);
     if (own !== undefined) return own;
     const { method, path, query } = info;
     if (method !== 'GET' && method !== 'HEAD') throw methodNotAllowed();

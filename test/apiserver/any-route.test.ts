@@ -193,7 +193,7 @@ async function start() {
     more: {
       files: new Map([[consolePath, { status: 200, headers: {}, body: encodeUtf8('<!doctype html>') }]]),
       compress: gzipIfLong,
-      ownPaths: joinService({
+      extraHandler: joinService({
         settings: {},
         administration,
         adapters: { readClusterKeys: () => ({}), openSnapshot: administration.saveSnapshot },

@@ -37,7 +37,7 @@ describe('an exception in a request', () => {
   });
 
   it('fails the run in tests', async () => {
-    const api = await Harness.start({ more: { ownPaths: bug } });
+    const api = await Harness.start({ more: { extraHandler: bug } });
     await expect(api.get('/bug')).rejects.toThrow('secret detail');
   });
 });

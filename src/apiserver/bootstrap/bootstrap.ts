@@ -11,7 +11,7 @@ import { ensureObject, namespaces, priorityClasses } from './bootstrap-objects.t
 
 export interface BootstrapOptions {
   /** Objects to create at bootstrap, in addition to those that every cluster has. */
-  readonly firstObjects?: readonly BootstrapObject[];
+  readonly bootstrapObjects?: readonly BootstrapObject[];
   /** Called once all bootstrap objects exist. */
   readonly onBootstrapped?: () => void;
 }

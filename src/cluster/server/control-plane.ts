@@ -150,8 +150,8 @@ async function startApiServer(
     enableBootstrapTokenAuth: true,
     // Without NodeRestriction, the Node authorizer lets any node create any pod.
     admission: { enable: ['NodeRestriction'] },
-    firstObjects: [...clusterFirstObjects(settings, adapters.rootCa), ...(trust?.firstObjects ?? [])],
-    ownPaths: joinService({ settings, administration, adapters }),
+    bootstrapObjects: [...clusterFirstObjects(settings, adapters.rootCa), ...(trust?.firstObjects ?? [])],
+    extraHandler: joinService({ settings, administration, adapters }),
     isOnOneMachine: settings.mode === 'single-host',
     storeMembers: () => askMembers(platform, settings, clientOf(platform, settings, membersTimeoutMillis)),
   });
