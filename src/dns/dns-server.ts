@@ -80,19 +80,19 @@ export class DnsServer {
   async #listen(platform: Platform): Promise<void> {
     const { listen, datagrams } = this.#options;
     const socket: DatagramSocket | undefined = await datagrams?.open(listen, (bytes, from) => {
-      void this.#answer(bytes, 'udp').then((answer) => {
+      void this.#respond(bytes, 'udp').then((answer) => {
         if (answer !== undefined) socket?.send(answer, from);
       });
     });
     this.#socket = socket;
     this.#listener = await platform.network.streams.listen(
       socket?.address ?? listen,
-      (stream) => new TcpSession(platform.clock, stream, (query) => this.#answer(query, 'tcp')),
+      (stream) => new TcpSession(platform.clock, stream, (query) => this.#respond(query, 'tcp')),
     );
   }
 
   /** Returns undefined for a message that gets no response. An exception fails only this query. */
-  async #answer(message: Uint8Array, transport: 'udp' | 'tcp'): Promise<Uint8Array | undefined> {
+  async #respond(message: Uint8Array, transport: 'udp' | 'tcp'): Promise<Uint8Array | undefined> {
     const { ttlSeconds = ttlSecondsDefault } = this.#options;
     let failure: Uint8Array | undefined;
     try {
@@ -101,13 +101,13 @@ export class DnsServer {
       const reply = (answer: DnsAnswer): Uint8Array =>
         writeAnswer(query, answer, ttlSeconds, transport === 'udp' ? query.udpBytesMax : undefined);
       failure = reply({ code: 'SERVFAIL', answers: [] });
-      const known = this.#options.zone.resolve(query.name, query.type);
-      if (known === undefined) return (await this.#upstream.ask(message, transport)) ?? failure;
+      const local = this.#options.zone.resolve(query.name, query.type);
+      if (local === undefined) return (await this.#upstream.forward(message, transport)) ?? failure;
       if (!this.#options.isReady()) return failure;
-      if (!('alias' in known)) return reply(known);
+      if (!('alias' in local)) return reply(local);
       return reply({
         code: 'NOERROR',
-        answers: [known.alias, ...(await this.#follow(known.alias.data, query))],
+        answers: [local.alias, ...(await this.#resolveAlias(local.alias.data, query))],
       });
     } catch (error) {
       this.#containment.contain('request', error, { server: 'dns', transport });
@@ -116,10 +116,10 @@ export class DnsServer {
   }
 
   /** Resolves the target of a CNAME, because stub resolvers do not follow aliases themselves. */
-  async #follow(name: string, { type }: DnsQuery): Promise<readonly DnsRecord[]> {
-    const known = this.#options.zone.resolve(name, type);
-    if (known !== undefined) return 'alias' in known ? [known.alias] : known.answers;
-    const answer = await this.#upstream.ask(writeQuery(0, name, type), 'udp');
+  async #resolveAlias(name: string, { type }: DnsQuery): Promise<readonly DnsRecord[]> {
+    const local = this.#options.zone.resolve(name, type);
+    if (local !== undefined) return 'alias' in local ? [local.alias] : local.answers;
+    const answer = await this.#upstream.forward(writeQuery(0, name, type), 'udp');
     return answer === undefined ? [] : (readAddresses(answer) ?? []);
   }
 }

@@ -50,12 +50,12 @@ export class Upstream {
   }
 
   /** Forwards a query and returns the response with the query's ID, or undefined if no server responds. */
-  async ask(query: Uint8Array, transport: 'udp' | 'tcp'): Promise<Uint8Array | undefined> {
+  async forward(query: Uint8Array, transport: 'udp' | 'tcp'): Promise<Uint8Array | undefined> {
     for (const server of this.#servers) {
-      const answer = await (transport === 'udp'
-        ? this.#askByUdp(query, server)
-        : this.#askByTcp(query, server));
-      if (answer !== undefined) return answer;
+      const response = await (transport === 'udp'
+        ? this.#queryUdp(query, server)
+        : this.#queryTcp(query, server));
+      if (response !== undefined) return response;
     }
     return undefined;
   }
@@ -65,17 +65,17 @@ export class Upstream {
     for (const socket of this.#sockets.values()) await socket.close();
   }
 
-  #askByUdp(query: Uint8Array, server: Address): Promise<Uint8Array | undefined> {
+  #queryUdp(query: Uint8Array, server: Address): Promise<Uint8Array | undefined> {
     const socket = this.#sockets.get(wildcardOf(server));
     if (socket === undefined || this.#pending.size >= pendingMax) return Promise.resolve(undefined);
     // The ID is random, so that responses are hard to spoof.
     let id = this.#platform.random.integer(65_536);
     while (this.#pending.has(id)) id = (id + 1) & 0xffff;
     return new Promise((resolve) => {
-      const done = (answer: Uint8Array | undefined): void => {
+      const done = (response: Uint8Array | undefined): void => {
         timer.cancel();
         this.#pending.delete(id);
-        resolve(answer === undefined ? undefined : withId(answer, query));
+        resolve(response === undefined ? undefined : withId(response, query));
       };
       const timer: Timer = this.#platform.clock.setTimer(timeoutMillis, () => done(undefined));
       this.#pending.set(id, { server, done });
@@ -88,10 +88,10 @@ export class Upstream {
     if (pending?.server.host === from.host && pending.server.port === from.port) pending.done(bytes);
   }
 
-  async #askByTcp(query: Uint8Array, server: Address): Promise<Uint8Array | undefined> {
+  async #queryTcp(query: Uint8Array, server: Address): Promise<Uint8Array | undefined> {
     const reader = new FrameReader();
-    let done: (answer: Uint8Array | undefined) => void = () => {};
-    const answer = new Promise<Uint8Array | undefined>((resolve) => {
+    let done: (response: Uint8Array | undefined) => void = () => {};
+    const response = new Promise<Uint8Array | undefined>((resolve) => {
       done = resolve;
     });
     try {
@@ -110,7 +110,7 @@ export class Upstream {
       );
       const timer = this.#platform.clock.setTimer(timeoutMillis, () => done(undefined));
       stream.write(framed(query));
-      const received = await answer;
+      const received = await response;
       timer.cancel();
       stream.destroy();
       return received;
@@ -123,7 +123,7 @@ export class Upstream {
 
 interface Pending {
   readonly server: Address;
-  readonly done: (answer: Uint8Array | undefined) => void;
+  readonly done: (response: Uint8Array | undefined) => void;
 }
 
 function wildcardOf({ host }: Address): string {
