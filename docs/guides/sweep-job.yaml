@@ -1,6 +1,6 @@
-# A sweep of the swarm over any Kubernetes cluster: 16 pods, each every sixteenth seed. Build an image with the project in it
-# (`npm ci` in /drydock), name it below, and `kubectl apply -f docs/sweep-job.yaml`; a pod that finds something fails with its report
-# in its log: `kubectl logs -l job-name=drydock-sweep --tail=-1`.
+# Runs a swarm sweep on any Kubernetes cluster, as 16 pods that each take every sixteenth seed.
+# Build an image with drydock installed, set its name below, and apply this file. A pod that finds a violation
+# fails and logs its report: `kubectl logs -l job-name=drydock-sweep --tail=-1`.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -16,10 +16,9 @@ spec:
       containers:
         - name: sweep
           image: registry.example/drydock:latest
-          workingDir: /drydock
           command:
             - sh
             - -c
-            - exec npx drydock sim --swarm --seeds 1..160000 --shard "$JOB_COMPLETION_INDEX/16" --jobs 1
+            - exec drydock sim --swarm --seeds 1..160000 --shard "$JOB_COMPLETION_INDEX/16" --jobs 1
           resources:
             requests: { cpu: '1', memory: 1Gi }
