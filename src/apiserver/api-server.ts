@@ -248,8 +248,8 @@ export class ApiServer {
     const { etcd, advertise, serviceCidrs, tls, announces = true } = this.#options;
     const clientCa = typeof tls === 'object' && tls.ca !== '' ? tls.ca : undefined;
     const trust = clientTrust(clientCa, this.#options.requestHeader);
-    const { bootstrapObjects: firstObjects = [] } = this.#options;
-    const own = [serviceRange(serviceCidrs), ...(trust === undefined ? [] : [trust]), ...firstObjects];
+    const { bootstrapObjects = [] } = this.#options;
+    const own = [serviceRange(serviceCidrs), ...(trust === undefined ? [] : [trust]), ...bootstrapObjects];
     const registries = this.#registries;
     this.#isBootstrapped = await bootstrap(this.#platform, etcd, registries, own, signal);
     if (this.#isBootstrapped) this.#options.onBootstrapped?.();

@@ -19,7 +19,7 @@ function bug() {
 describe('an exception in a request', () => {
   it('is counted and becomes a Status that reveals nothing, and the server continues', async () => {
     const { api, contained } = await start({
-      ownPaths: async ({ path }) => (path.startsWith('/bug') ? bug() : undefined),
+      extraHandler: async ({ path }) => (path.startsWith('/bug') ? bug() : undefined),
     });
     const { status, json, text } = await api.get('/bug?token=abc');
     expect([status, json.kind, json.reason]).toEqual([500, 'Status', 'InternalError']);
