@@ -30,7 +30,7 @@ export interface Context {
 
 export type Case = (context: Context) => AsyncGenerator<Figure, void>;
 
-type Call = (index: number) => ReturnType<LoadClient['ask']>;
+type Call = (index: number) => ReturnType<LoadClient['request']>;
 
 const inFlight = 32;
 /**

@@ -77,31 +77,31 @@ const nameOf = (index: number): string => `web-${String(index).padStart(5, '0')}
 async function* create(context: Context): AsyncGenerator<Figure, void> {
   const { server, client, pods: count } = context;
   yield { title: 'ready', unit: 'ms', value: server.readyMillis, real: 7000, target: 1000 };
-  const ask = (index: number): ReturnType<LoadClient['ask']> =>
-    client.ask('POST', pods, encodePod(nameOf(index)));
+  const send = (index: number): ReturnType<LoadClient['request']> =>
+    client.request('POST', pods, encodePod(nameOf(index)));
   // Warm up, because the first requests are slower. JIT compilation is still a quarter of the cost of the
   // rest.
   const warm = Math.ceil(count / 5);
-  await measureCpuMicros(context, warm, ask, 201);
-  const value = await measureCpuMicros(context, count - warm, (index) => ask(warm + index), 201);
+  await measureCpuMicros(context, warm, send, 201);
+  const value = await measureCpuMicros(context, count - warm, (index) => send(warm + index), 201);
   yield { title: 'create a pod', unit: 'µs CPU', value, real: 2550, target: 640 };
 }
 
 async function* get(context: Context): AsyncGenerator<Figure, void> {
   const { client, pods: count } = context;
-  const ask = (index: number): ReturnType<LoadClient['ask']> =>
-    client.ask('GET', `${pods}/${nameOf(index % count)}`);
-  await measureCpuMicros(context, Math.ceil(count / 5), ask, 200);
-  const value = await measureCpuMicros(context, 2 * count, ask, 200);
+  const send = (index: number): ReturnType<LoadClient['request']> =>
+    client.request('GET', `${pods}/${nameOf(index % count)}`);
+  await measureCpuMicros(context, Math.ceil(count / 5), send, 200);
+  const value = await measureCpuMicros(context, 2 * count, send, 200);
   yield { title: 'get a pod', unit: 'µs CPU', value, real: 875, target: 130 };
 }
 
 /** Makes every patch unique, because the server does not write a no-op patch. */
 let patches = 0;
 
-function patchOne({ client, pods: count }: Context, index: number): ReturnType<LoadClient['ask']> {
+function patchOne({ client, pods: count }: Context, index: number): ReturnType<LoadClient['request']> {
   const body = encodeUtf8(JSON.stringify({ metadata: { labels: { round: `r${patches++}` } } }));
-  return client.ask('PATCH', `${pods}/${nameOf(index % count)}`, body, 'application/merge-patch+json');
+  return client.request('PATCH', `${pods}/${nameOf(index % count)}`, body, 'application/merge-patch+json');
 }
 
 async function* patch(context: Context): AsyncGenerator<Figure, void> {
@@ -119,9 +119,9 @@ async function* list(context: Context): AsyncGenerator<Figure, void> {
     [`list ${count} pods`, '', 100, 303_000, 15_000],
     ['list a page of 500', '?limit=500', 1000, 32_000, 1600],
   ] as const) {
-    const ask = (): ReturnType<LoadClient['ask']> => client.ask('GET', pods + query);
-    await measureCpuMicros(context, Math.ceil((lists * scale) / 5), ask, 200);
-    const micros = await measureCpuMicros(context, Math.ceil(lists * scale), ask, 200);
+    const send = (): ReturnType<LoadClient['request']> => client.request('GET', pods + query);
+    await measureCpuMicros(context, Math.ceil((lists * scale) / 5), send, 200);
+    const micros = await measureCpuMicros(context, Math.ceil(lists * scale), send, 200);
     yield { title, unit: 'ms CPU', value: micros / 1000, real: real / 1000, target: target / 1000 };
   }
 }
@@ -129,13 +129,13 @@ async function* list(context: Context): AsyncGenerator<Figure, void> {
 /** Lists in pages, as kubectl does. The reference value is that of a first page, multiplied by 10.6. */
 async function* pages(context: Context): AsyncGenerator<Figure, void> {
   const { client, scale, pods: count } = context;
-  const ask = async (token = ''): ReturnType<LoadClient['ask']> => {
-    const response = await client.ask('GET', `${pods}?limit=500&continue=${token}`);
+  const send = async (token = ''): ReturnType<LoadClient['request']> => {
+    const response = await client.request('GET', `${pods}?limit=500&continue=${token}`);
     const next = /"continue":"([^"]+)"/.exec(decodeUtf8(response.body.subarray(0, 1024)))?.[1];
-    return next === undefined ? response : ask(next);
+    return next === undefined ? response : send(next);
   };
-  await measureCpuMicros(context, Math.ceil(20 * scale), () => ask(), 200);
-  const micros = await measureCpuMicros(context, Math.ceil(100 * scale), () => ask(), 200);
+  await measureCpuMicros(context, Math.ceil(20 * scale), () => send(), 200);
+  const micros = await measureCpuMicros(context, Math.ceil(100 * scale), () => send(), 200);
   yield {
     title: `list ${count} pods in pages of 500`,
     unit: 'ms CPU',
@@ -195,9 +195,10 @@ async function* goLists(context: Context): AsyncGenerator<Figure, void> {
     ['protobuf', 'application/vnd.kubernetes.protobuf'],
     ['a Table', 'application/json;as=Table;v=v1;g=meta.k8s.io'],
   ] as const) {
-    const ask = (): ReturnType<LoadClient['ask']> => client.read(pods, { accept, 'accept-encoding': 'gzip' });
-    await measureCpuMicros(context, Math.ceil(10 * scale), ask, 200);
-    const micros = await measureCpuMicros(context, Math.ceil(50 * scale), ask, 200);
+    const send = (): ReturnType<LoadClient['request']> =>
+      client.read(pods, { accept, 'accept-encoding': 'gzip' });
+    await measureCpuMicros(context, Math.ceil(10 * scale), send, 200);
+    const micros = await measureCpuMicros(context, Math.ceil(50 * scale), send, 200);
     yield { title: `list ${count} pods as ${form}, gzipped`, unit: 'ms CPU', value: micros / 1000 };
   }
 }
@@ -210,8 +211,9 @@ async function* createLater(context: Context): AsyncGenerator<Figure, void> {
   let created = 0;
   // Use a namespace without watchers.
   const path = '/api/v1/namespaces/kube-public/pods';
-  const ask = (): ReturnType<LoadClient['ask']> => client.ask('POST', path, encodePod(nameOf(created++)));
-  await measureCpuMicros(context, count, ask, 201);
-  const value = await measureCpuMicros(context, count, ask, 201);
+  const send = (): ReturnType<LoadClient['request']> =>
+    client.request('POST', path, encodePod(nameOf(created++)));
+  await measureCpuMicros(context, count, send, 201);
+  const value = await measureCpuMicros(context, count, send, 201);
   yield { title: `create a pod, after ${2 * count}`, unit: 'µs CPU', value, real: 2550, target: 640 };
 }

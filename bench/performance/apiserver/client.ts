@@ -18,7 +18,7 @@ type Headers = Readonly<Record<string, string>>;
 
 /** The HTTP client that generates load. It buffers whole responses, and streams watches. */
 export interface LoadClient {
-  ask(method: string, path: string, body?: Uint8Array, contentType?: string): Promise<BufferedResponse>;
+  request(method: string, path: string, body?: Uint8Array, contentType?: string): Promise<BufferedResponse>;
   /** Sends a GET request with the given headers. */
   read(path: string, headers: Headers): Promise<BufferedResponse>;
   /** Opens a watch and resolves once it is established. `onBytes` receives each chunk. */
@@ -38,7 +38,7 @@ export class Http1Client implements LoadClient {
     this.#agent = new Agent({ ...credentials, keepAlive: true, maxSockets: socketsMax });
   }
 
-  ask(
+  request(
     method: string,
     path: string,
     body?: Uint8Array,
@@ -105,7 +105,7 @@ export class Http2Client implements LoadClient {
     this.#session.once('connect', () => this.#session.setLocalWindowSize(64 * 1024 * 1024));
   }
 
-  ask(
+  request(
     method: string,
     path: string,
     body?: Uint8Array,

@@ -16,7 +16,7 @@ const { url, credentials } = workerData as { readonly url: string; readonly cred
 if (process.getuid?.() === 0) setPriority(constants.priority.PRIORITY_NORMAL);
 
 /** Sends one request. Returns its Retry-After in seconds, or 0 if it was served. */
-function ask(session: ClientHttp2Session): Promise<number> {
+function send(session: ClientHttp2Session): Promise<number> {
   return new Promise((resolve, reject) => {
     const stream = session.request({ ':path': '/api/v1/namespaces' }).resume();
     let seconds = 0;
@@ -27,7 +27,7 @@ function ask(session: ClientHttp2Session): Promise<number> {
 
 async function sendForever(session: ClientHttp2Session): Promise<never> {
   for (;;) {
-    const seconds = await ask(session);
+    const seconds = await send(session);
     if (seconds === 0) continue;
     parentPort?.postMessage('turned away');
     await sleep(1000 * seconds);

@@ -14,13 +14,13 @@ let renewals = 0;
 
 /** A request served from the watch cache, one that reads the store, and one that writes it. */
 const requests: Readonly<Record<string, (client: LoadClient) => Promise<BufferedResponse>>> = {
-  'a read of the cache': (client) => client.ask('GET', '/api/v1/namespaces?resourceVersion=0'),
-  'a get': (client) => client.ask('GET', lease),
+  'a read of the cache': (client) => client.request('GET', '/api/v1/namespaces?resourceVersion=0'),
+  'a get': (client) => client.request('GET', lease),
   'a write': (client) => {
     const spec = { holderIdentity: `calm-${renewals++}` };
     const body = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata: { name: 'calm' }, spec };
     const type = 'application/apply-patch+yaml';
-    return client.ask('PATCH', `${lease}?fieldManager=calm`, encodeUtf8(JSON.stringify(body)), type);
+    return client.request('PATCH', `${lease}?fieldManager=calm`, encodeUtf8(JSON.stringify(body)), type);
   },
 };
 

@@ -56,25 +56,29 @@ function conditions(): readonly object[] {
 
 export async function* heartbeats({ server, client, scale }: Context): AsyncGenerator<Figure, void> {
   const count = Math.ceil(nodeCount * scale);
-  await callAll(count, (index) => client.ask('POST', nodes, encodeNode(index)), 201);
+  await callAll(count, (index) => client.request('POST', nodes, encodeNode(index)), 201);
   const versions: string[] = [];
   const recordVersion = async (
     index: number,
-    pending: ReturnType<typeof client.ask>,
-  ): ReturnType<typeof client.ask> => {
+    pending: ReturnType<typeof client.request>,
+  ): ReturnType<typeof client.request> => {
     const response = await pending;
     versions[index] = /"resourceVersion":"(\d+)"/.exec(decodeUtf8(response.body))?.[1] ?? '';
     return response;
   };
-  await callAll(count, (index) => recordVersion(index, client.ask('POST', leases, encodeLease(index))), 201);
+  await callAll(
+    count,
+    (index) => recordVersion(index, client.request('POST', leases, encodeLease(index))),
+    201,
+  );
 
-  const renew = (index: number): ReturnType<typeof client.ask> =>
+  const renew = (index: number): ReturnType<typeof client.request> =>
     recordVersion(
       index,
-      client.ask('PUT', `${leases}/${nameOf(index)}`, encodeLease(index, versions[index])),
+      client.request('PUT', `${leases}/${nameOf(index)}`, encodeLease(index, versions[index])),
     );
-  const report = (index: number): ReturnType<typeof client.ask> =>
-    client.ask(
+  const report = (index: number): ReturnType<typeof client.request> =>
+    client.request(
       'PATCH',
       `${nodes}/${nameOf(index)}/status`,
       json({ status: { conditions: conditions() } }),
@@ -85,7 +89,7 @@ export async function* heartbeats({ server, client, scale }: Context): AsyncGene
   const startedAt = performance.now();
   let cpuAt = 0;
   let wallAt = 0;
-  const send = async (dueAt: number, request: () => ReturnType<typeof client.ask>): Promise<void> => {
+  const send = async (dueAt: number, request: () => ReturnType<typeof client.request>): Promise<void> => {
     const { status } = await request();
     if (status !== 200) throw new Error(`a heartbeat failed with status ${status}`);
     if (dueAt >= warmSeconds * 1000) latencies.push(performance.now() - startedAt - dueAt);

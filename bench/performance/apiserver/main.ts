@@ -73,8 +73,8 @@ function renderTable(figures: readonly Figure[]): string {
   return table.toString();
 }
 
-async function start(workplace: Workspace, command: readonly [string, ...string[]]): Promise<Context> {
-  const server = await Server.start(workplace, drydock, command);
+async function start(workspace: Workspace, command: readonly [string, ...string[]]): Promise<Context> {
+  const server = await Server.start(workspace, drydock, command);
   const client = new (options.http1 === true ? Http1Client : Http2Client)(server.port, server.credentials);
   return contextOf(server, client, options.quick === true ? 0.1 : 1, turn);
 }
@@ -100,11 +100,11 @@ function progress(text: string): void {
 
 async function main(): Promise<void> {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
-  const workplace = new Workspace(results);
+  const workspace = new Workspace(results);
   const { cpuProf, only = Object.keys(cases) } = options;
   const nodeFlags = cpuProf === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${cpuProf}`];
-  const ours = await start(workplace, [process.execPath, ...nodeFlags, drydock, 'apiserver']);
-  const real = options.real === undefined ? undefined : await start(workplace, [options.real, ...realFlags]);
+  const ours = await start(workspace, [process.execPath, ...nodeFlags, drydock, 'apiserver']);
+  const real = options.real === undefined ? undefined : await start(workspace, [options.real, ...realFlags]);
   const figures: Figure[] = [];
   for (const [name, run] of Object.entries(cases)) {
     if (name !== 'create' && !only.includes(name)) continue;
@@ -119,7 +119,7 @@ async function main(): Promise<void> {
   for (const { client, server } of real === undefined ? [ours] : [ours, real]) {
     client.close();
     // Stop the server cleanly, because it writes its CPU profile on exit.
-    await server.stop(workplace);
+    await server.stop(workspace);
   }
   const document = {
     machine: machine(),
@@ -131,7 +131,7 @@ async function main(): Promise<void> {
   mkdirSync(results, { recursive: true });
   writeFileSync(file, `${JSON.stringify(document, null, 2)}\n`);
   if (options.json === true) process.stdout.write(`${JSON.stringify(document, null, 2)}\n`);
-  else process.stdout.write(`${renderTable(figures)}\nstored in ${file}\n`);
+  else process.stdout.write(`${renderTable(figures)}\nsaved to ${file}\n`);
 }
 
 main().then(

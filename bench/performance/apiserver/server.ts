@@ -42,11 +42,11 @@ export class Server {
    * @throws Error with the server's log if it exits or does not become ready
    */
   static async start(
-    workplace: Workspace,
+    workspace: Workspace,
     drydock: string,
     [program, ...args]: readonly [string, ...string[]],
   ): Promise<Server> {
-    const directory = workplace.createDirectory('apiserver');
+    const directory = workspace.createDirectory('apiserver');
     const authority = await createAuthority(directory);
     const server = await issueCertificate(authority, {
       commonName: 'kube-apiserver',
@@ -61,7 +61,7 @@ export class Server {
     writeFileSync(`${directory}/server.crt`, server.cert);
     writeFileSync(`${directory}/server.key`, server.key);
     const [client, peer, port] = [await freePort(), await freePort(), await freePort()];
-    workplace.start(process.execPath, [
+    workspace.start(process.execPath, [
       drydock,
       'etcd',
       `--data-dir=${directory}/etcd`,
@@ -76,7 +76,7 @@ export class Server {
     // Let the store start first, so that its startup is not included in the measurement.
     await sleep(2000);
     const startedAt = performance.now();
-    const running = workplace.start(program, [
+    const running = workspace.start(program, [
       ...args,
       `--etcd-servers=http://127.0.0.1:${client}`,
       '--bind-address=127.0.0.1',
@@ -93,7 +93,7 @@ export class Server {
     let ended: string | undefined;
     void running.ended.then((how) => (ended = how));
     const isReady = async (): Promise<boolean> =>
-      (await http.ask('GET', '/readyz').catch(() => undefined))?.status === 200;
+      (await http.request('GET', '/readyz').catch(() => undefined))?.status === 200;
     while (!(await isReady())) {
       if (ended !== undefined) throw new Error(`the API server exited (${ended}): ${running.log()}`);
       if (performance.now() - startedAt > startMillisMax)
@@ -122,7 +122,7 @@ export class Server {
     return residentBytes(this.#running.pid).total;
   }
 
-  stop(workplace: Workspace): Promise<void> {
-    return workplace.stop(this.#running);
+  stop(workspace: Workspace): Promise<void> {
+    return workspace.stop(this.#running);
   }
 }

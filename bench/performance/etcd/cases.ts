@@ -40,7 +40,7 @@ export type Figures = Readonly<Record<string, number>>;
 
 export interface CaseContext {
   readonly contestant: Contestant;
-  readonly workplace: Workspace;
+  readonly workspace: Workspace;
   readonly h2loadProgram: string;
   /** Duration of each timed load. */
   readonly seconds: number;
@@ -71,10 +71,10 @@ const atMost = (ratio: number): Target => ({ of: 'ratio', bound: 'at most', valu
 /** Starts a store and preloads it with 10,000 keys of 256 bytes. */
 export async function preloadedStore(
   contestant: Contestant,
-  workplace: Workspace,
+  workspace: Workspace,
   memberCount: number,
 ): Promise<Store> {
-  const store = await Store.start(contestant, workplace, memberCount);
+  const store = await Store.start(contestant, workspace, memberCount);
   const port = await store.leaderPort();
   await putLoad({ port, requests: putRequests(listPrefix), connections, inFlight: 32, count: keyCount });
   return store;
@@ -138,7 +138,7 @@ function readCase(options: ReadOptions): BenchCase {
         ...(options.cpuTarget !== undefined && { target: options.cpuTarget }),
       },
     ],
-    async measure({ workplace, h2loadProgram, seconds }, fixture) {
+    async measure({ workspace, h2loadProgram, seconds }, fixture) {
       const store = must(fixture);
       const port = await store.leaderPort();
       const sample = await callOnce(port, range, body);
@@ -151,7 +151,7 @@ function readCase(options: ReadOptions): BenchCase {
       const { result, cpu } = await withCpu(
         store,
         ({ done }) => done,
-        () => h2load(workplace, { ...options, program: h2loadProgram, port, method: range, seconds }),
+        () => h2load(workspace, { ...options, program: h2loadProgram, port, method: range, seconds }),
       );
       const whole = (sample.length + 5) * result.done;
       const cutOff = (sample.length + 5) * options.connections * options.inFlight;
@@ -229,8 +229,8 @@ const start: BenchCase = {
       target: { of: 'drydock', bound: 'at most', value: 500 },
     },
   ],
-  async measure({ contestant, workplace, quick }) {
-    const store = await preloadedStore(contestant, workplace, 1);
+  async measure({ contestant, workspace, quick }) {
+    const store = await preloadedStore(contestant, workspace, 1);
     const port = await store.leaderPort();
     const count = quick ? 10_000 : 90_000;
     await putLoad({ port, requests: putRequests(listPrefix), connections, inFlight: 32, count });
@@ -282,13 +282,13 @@ const putOneKey: BenchCase = {
     },
     { id: 'put-h2load-cpu', title: '  server CPU per put', unit: 'µs', target: atMost(0.4) },
   ],
-  async measure({ workplace, h2loadProgram, seconds }, fixture) {
+  async measure({ workspace, h2loadProgram, seconds }, fixture) {
     const store = must(fixture);
     const port = await store.leaderPort();
     const { result, cpu } = await withCpu(
       store,
       ({ done }) => done,
-      () => puts(workplace, { program: h2loadProgram, port, seconds, connections, inFlight: 32 }),
+      () => puts(workspace, { program: h2loadProgram, port, seconds, connections, inFlight: 32 }),
     );
     return { 'put-h2load': result.perSecond, 'put-h2load-cpu': cpu };
   },
@@ -301,9 +301,9 @@ const putOne: BenchCase = {
     { id: 'put-one', title: 'put of 256 B, 1 client: p50 latency', unit: 'ms', target: atMost(1) },
     { id: 'put-one-p99', title: '  p99 latency', unit: 'ms' },
   ],
-  async measure({ workplace, h2loadProgram, seconds }, fixture) {
+  async measure({ workspace, h2loadProgram, seconds }, fixture) {
     const port = await must(fixture).leaderPort();
-    const { latencies } = await puts(workplace, {
+    const { latencies } = await puts(workspace, {
       program: h2loadProgram,
       port,
       seconds,
@@ -319,13 +319,13 @@ const putOne: BenchCase = {
  * Sends puts with h2load. It ignores grpc-status, so the revision is used to verify that every put succeeded.
  */
 async function puts(
-  workplace: Workspace,
+  workspace: Workspace,
   options: Omit<Parameters<typeof h2load>[1], 'method' | 'body'>,
 ): ReturnType<typeof h2load> {
   const revision = async (): Promise<number> =>
     revisionOf(await callOnce(options.port, status, emptyRequest));
   const before = await revision();
-  const figures = await h2load(workplace, { ...options, method: put, body: putRequest('put/one', value) });
+  const figures = await h2load(workspace, { ...options, method: put, body: putRequest('put/one', value) });
   const applied = (await revision()) - before;
   const cutOff = options.connections * options.inFlight;
   if (applied < figures.done || applied > figures.done + cutOff) {
@@ -409,8 +409,8 @@ const memory: BenchCase = {
     { id: 'memory-compacted', title: '  after compaction', unit: 'MiB', target: atMost(1.5) },
     { id: 'memory-compacted-anonymous', title: '  after compaction, without mapped files', unit: 'MiB' },
   ],
-  async measure({ contestant, workplace, quick }) {
-    const store = await Store.start(contestant, workplace);
+  async measure({ contestant, workspace, quick }) {
+    const store = await Store.start(contestant, workspace);
     const port = await store.leaderPort();
     const count = quick ? 50_000 : 500_000;
     await putLoad({

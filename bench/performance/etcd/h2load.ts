@@ -31,16 +31,16 @@ export interface H2loadFigures {
  * Runs h2load on one thread and parses its results. Throws if a request failed or had an HTTP status other
  * than 200.
  */
-export async function h2load(workplace: Workspace, options: H2loadOptions): Promise<H2loadFigures> {
-  const bodyFile = workplace.file('h2load-body');
-  const logFile = workplace.file('h2load-log');
+export async function h2load(workspace: Workspace, options: H2loadOptions): Promise<H2loadFigures> {
+  const bodyFile = workspace.file('h2load-body');
+  const logFile = workspace.file('h2load-log');
   writeFileSync(bodyFile, options.body);
   const args = ['-t', '1', '-c', String(options.connections), '-m', String(options.inFlight)];
   args.push('-D', String(options.seconds), '-d', bodyFile);
   args.push('-H', 'content-type: application/grpc', '-H', 'te: trailers');
   if (options.latencies === true) args.push('--log-file', logFile);
   args.push(`http://127.0.0.1:${options.port}${options.method.path}`);
-  const output = await workplace.run(options.program, args);
+  const output = await workspace.run(options.program, args);
   const number = (pattern: RegExp): number => {
     const found = pattern.exec(output)?.[1];
     if (found === undefined) throw new Error(`h2load output does not match ${pattern}:\n${output}`);

@@ -95,10 +95,10 @@ function progress(text: string): void {
 class Fixtures {
   #kind: Fixture = 'none';
   #stores = new Map<Contestant, Store>();
-  readonly #workplace: Workspace;
+  readonly #workspace: Workspace;
 
-  constructor(workplace: Workspace) {
-    this.#workplace = workplace;
+  constructor(workspace: Workspace) {
+    this.#workspace = workspace;
   }
 
   async use(kind: Fixture, contestants: readonly Contestant[]): Promise<ReadonlyMap<Contestant, Store>> {
@@ -108,7 +108,7 @@ class Fixtures {
     this.#kind = kind;
     if (kind === 'none') return this.#stores;
     for (const contestant of contestants) {
-      const store = await preloadedStore(contestant, this.#workplace, kind === 'one' ? 1 : 3);
+      const store = await preloadedStore(contestant, this.#workspace, kind === 'one' ? 1 : 3);
       this.#stores.set(contestant, store);
     }
     return this.#stores;
@@ -131,8 +131,8 @@ async function main(): Promise<void> {
     command: entry.endsWith('.js') ? [process.execPath, entry, 'etcd'] : [entry],
   };
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
-  const workplace = new Workspace(resolve(options.dataDir));
-  const fixtures = new Fixtures(workplace);
+  const workspace = new Workspace(resolve(options.dataDir));
+  const fixtures = new Fixtures(workspace);
   const quick = options.quick === true;
   const seconds = quick ? 1 : options.seconds;
   const chosen = cases.filter(({ name }) => options.only.length === 0 || options.only.includes(name));
@@ -148,7 +148,7 @@ async function main(): Promise<void> {
         progress(
           `${benchCase.name}: ${contestant.name}, ${round === 0 ? 'warm-up' : `round ${round} of ${count}`}`,
         );
-        const context = { contestant, workplace, h2loadProgram, seconds, quick };
+        const context = { contestant, workspace, h2loadProgram, seconds, quick };
         const figures = await benchCase.measure(context, stores.get(contestant));
         if (round > 0) rounds[contestant.name].push(figures);
       }
@@ -159,7 +159,7 @@ async function main(): Promise<void> {
   await fixtures.use('none', []);
   const document = {
     machine: machine(),
-    etcd: (await workplace.run(etcd.command[0], ['--version'])).split('\n')[0],
+    etcd: (await workspace.run(etcd.command[0], ['--version'])).split('\n')[0],
     at: new Date().toISOString(),
     seconds,
     rows,
@@ -168,7 +168,7 @@ async function main(): Promise<void> {
   const file = join(results, 'etcd.json');
   writeFileSync(file, `${JSON.stringify(document, null, 2)}\n`);
   if (options.json === true) process.stdout.write(`${JSON.stringify(document, null, 2)}\n`);
-  else process.stdout.write(`${renderTable(rows)}\nstored in ${file}\n`);
+  else process.stdout.write(`${renderTable(rows)}\nsaved to ${file}\n`);
 }
 
 main().then(

@@ -28,17 +28,17 @@ export class Store {
   readonly contestant: Contestant;
   /** Time from process start to the first linearizable read, for the slowest member. */
   readonly startMillis: number;
-  readonly #workplace: Workspace;
+  readonly #workspace: Workspace;
   readonly #members: readonly Member[];
 
-  private constructor(contestant: Contestant, workplace: Workspace, members: readonly Member[]) {
+  private constructor(contestant: Contestant, workspace: Workspace, members: readonly Member[]) {
     this.contestant = contestant;
-    this.#workplace = workplace;
+    this.#workspace = workspace;
     this.#members = members;
     this.startMillis = Math.max(...members.map((member) => member.startMillis));
   }
 
-  static async start(contestant: Contestant, workplace: Workspace, memberCount = 1): Promise<Store> {
+  static async start(contestant: Contestant, workspace: Workspace, memberCount = 1): Promise<Store> {
     const ports: MemberPorts[] = [];
     for (let i = 0; i < memberCount; i++) {
       ports.push({ name: `m${i}`, client: await freePort(), peer: await freePort() });
@@ -48,14 +48,14 @@ export class Store {
       ports.map((memberPorts) =>
         Member.start(
           contestant,
-          workplace,
+          workspace,
           memberPorts,
           cluster,
-          workplace.createDirectory(memberPorts.name),
+          workspace.createDirectory(memberPorts.name),
         ),
       ),
     );
-    return new Store(contestant, workplace, members);
+    return new Store(contestant, workspace, members);
   }
 
   /** Returns the client port of the leader. */
@@ -93,13 +93,13 @@ export class Store {
     await this.#stopAll();
     const { contestant } = this;
     const members = await Promise.all(this.#members.map((member) => member.restart()));
-    return new Store(contestant, this.#workplace, members);
+    return new Store(contestant, this.#workspace, members);
   }
 
   /** Stops the members and removes their data. */
   async remove(): Promise<void> {
     await this.#stopAll();
-    for (const { dataDirectory } of this.#members) this.#workplace.removeDirectory(dataDirectory);
+    for (const { dataDirectory } of this.#members) this.#workspace.removeDirectory(dataDirectory);
   }
 
   async #stopAll(): Promise<void> {
@@ -113,18 +113,18 @@ class Member {
   readonly dataDirectory: string;
   readonly startMillis: number;
   readonly restart: () => Promise<Member>;
-  readonly #workplace: Workspace;
+  readonly #workspace: Workspace;
   #ended: string | undefined;
 
   private constructor(
-    workplace: Workspace,
+    workspace: Workspace,
     running: RunningProcess,
     port: number,
     dataDirectory: string,
     startMillis: number,
     startAgain: () => Promise<Member>,
   ) {
-    this.#workplace = workplace;
+    this.#workspace = workspace;
     this.running = running;
     this.port = port;
     this.dataDirectory = dataDirectory;
@@ -137,7 +137,7 @@ class Member {
 
   static async start(
     { name, command: [program, ...command] }: Contestant,
-    workplace: Workspace,
+    workspace: Workspace,
     memberPorts: MemberPorts,
     cluster: string,
     dataDirectory: string,
@@ -154,7 +154,7 @@ class Member {
       isReady = () => resolve('ready');
     });
     let log = '';
-    const running = workplace.start(program, args, (text) => {
+    const running = workspace.start(program, args, (text) => {
       log = log.slice(-readyLine.length) + text;
       if (log.includes(readyLine)) isReady();
     });
@@ -163,8 +163,8 @@ class Member {
     if (outcome !== 'ready') throw new Error(`${name} did not start (${outcome}):\n${running.log()}`);
     await waitForRead(memberPorts.client, startedAt + startMillisMax);
     const startMillis = performance.now() - startedAt;
-    return new Member(workplace, running, memberPorts.client, dataDirectory, startMillis, () =>
-      Member.start({ name, command: [program, ...command] }, workplace, memberPorts, cluster, dataDirectory),
+    return new Member(workspace, running, memberPorts.client, dataDirectory, startMillis, () =>
+      Member.start({ name, command: [program, ...command] }, workspace, memberPorts, cluster, dataDirectory),
     );
   }
 
@@ -175,7 +175,7 @@ class Member {
   }
 
   async stop(): Promise<void> {
-    await this.#workplace.stop(this.running);
+    await this.#workspace.stop(this.running);
   }
 }
 

@@ -44,6 +44,6 @@ for (const { suite, name, opsPerSecond } of measured) {
   const micros = opsPerSecond > 0 ? (1e6 / opsPerSecond).toFixed(2) : '-';
   console.log(`${suite.padEnd(10)} ${name.padEnd(56)} ${micros.padStart(12)} µs/op`);
 }
-console.log(`stored in ${file}`);
+console.log(`saved to ${file}`);
 // Suites may leave temporary files and timers open.
 process.exit(0);

@@ -59,7 +59,7 @@ async function main(): Promise<void> {
   const file = join(results, 'sim.json');
   writeFileSync(file, `${JSON.stringify(document, null, 2)}\n`);
   if (json) process.stdout.write(`${JSON.stringify(document, null, 2)}\n`);
-  else process.stdout.write(`${renderTable(rows)}\nstored in ${file}\n`);
+  else process.stdout.write(`${renderTable(rows)}\nsaved to ${file}\n`);
 }
 
 main().then(
