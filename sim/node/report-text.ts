@@ -7,6 +7,7 @@ import type { RealReport } from '../live/real-report.ts';
 import type { TimedReport } from './scenario-run.ts';
 import { sourceText, type ScenarioSource } from './source.ts';
 import type { SweepReport, Tallied } from './sweep.ts';
+import { invocation } from '../../src/host/program.ts';
 
 /**
  * Swarm sweeps with fewer seeds than this may miss a probe at random, so they are not required to hit all.
@@ -86,7 +87,7 @@ export function renderFailures(
     lines.push(
       stdoutColors.red(`✘ seed ${run.seed}`),
       ...violationLines(run),
-      `  reproduce: drydock sim ${where}; shrink: drydock sim shrink ${where}`,
+      `  reproduce: ${invocation()} sim ${where}; shrink: ${invocation()} sim shrink ${where}`,
     );
   }
   if (failed.length > failuresShownMax) {
