@@ -17,7 +17,14 @@ const isGitInstall = process.env._PACOTE_NO_PREPARE_ !== undefined;
 
 /** Runs npm on the project in `directory`, whatever location the calling npm installs to. */
 function npm(directory, ...args) {
-  const flags = ['--global=false', '--location=project', '--ignore-scripts', '--no-audit', '--no-fund'];
+  const flags = [
+    '--global=false',
+    '--location=project',
+    '--dry-run=false',
+    '--ignore-scripts',
+    '--no-audit',
+    '--no-fund',
+  ];
   // The nested npm exports --include=dev, which would override --omit=dev, and --force.
   const { npm_config_include: _include, npm_config_force: _force, ...env } = process.env;
   execFileSync('npm', [...args, ...flags, '--prefix', directory], { cwd: directory, env, stdio: 'inherit' });
@@ -36,7 +43,10 @@ if (installation !== undefined) {
   rmSync(installation);
   mkdirSync(installation, { recursive: true });
 }
-if (isGitInstall && !existsSync(join(root, 'node_modules/rolldown'))) npm(root, 'ci', '--include=dev');
+// `npm pack` and `npm install -g .` in a fresh clone do not install the build tools either.
+const mayInstall =
+  isGitInstall || process.env.npm_command === 'pack' || process.env.npm_config_global === 'true';
+if (mayInstall && !existsSync(join(root, 'node_modules/rolldown'))) npm(root, 'ci', '--include=dev');
 
 execFileSync(process.execPath, [join(import.meta.dirname, 'build.js'), 'package'], { stdio: 'inherit' });
 
