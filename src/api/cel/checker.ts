@@ -35,7 +35,8 @@ import {
   uint,
 } from './types.ts';
 import type { Type } from './types.ts';
-import { TypeValue, Uint, typeNameOfType } from './values.ts';
+import { typeNameOfType } from './runtime-type.ts';
+import { TypeValue, Uint } from './values.ts';
 
 /** The result of type-checking an expression in an environment. */
 export interface Checked {

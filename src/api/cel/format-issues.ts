@@ -2,7 +2,7 @@ import type { Call, Expression } from './ast.ts';
 import type { Checked } from './checker.ts';
 import type { Issue } from './issues.ts';
 import { clauses } from './library/format-text.ts';
-import { typeNameOfType } from './values.ts';
+import { typeNameOfType } from './runtime-type.ts';
 
 /** Returns the first error in each `'…'.format([…])` call whose format string and list are both literals. */
 export function formatIssues(checked: Checked): readonly Issue[] {

@@ -7,7 +7,8 @@ import { spend, spendOn } from './effort.ts';
 import { CostExceeded, EvaluationError, noSuchOverload } from './failure.ts';
 import type { Overload } from './functions.ts';
 import { elementAt, find } from './library/operators.ts';
-import { isOfType, List, Mapping, Optional, PlainList, PlainMap, typeNameOf } from './values.ts';
+import { isOfType } from './runtime-type.ts';
+import { List, Mapping, Optional, PlainList, PlainMap, typeNameOf } from './values.ts';
 import type { Value } from './values.ts';
 
 /** The state of one run of a program. */

@@ -1,7 +1,6 @@
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
 import { compareStrings } from '../../base/order.ts';
 import { spend, spendOn } from './effort.ts';
-import type { Type } from './types.ts';
 
 /**
  * A run-time value. Ints are bigints and doubles are numbers, so that 1 and 1.0 are distinct. Lists and maps
@@ -222,30 +221,6 @@ export function typeNameOf(value: Value): string {
   if (value instanceof Duration) return 'google.protobuf.Duration';
   if (value instanceof TypeValue) return 'type';
   return value instanceof Optional ? 'optional_type' : value.typeName;
-}
-
-/** Returns the name that `typeNameOf` gives to values of this type. */
-export function typeNameOfType(type: Type): string {
-  switch (type.kind) {
-    case 'null':
-      return 'null_type';
-    case 'timestamp':
-      return 'google.protobuf.Timestamp';
-    case 'duration':
-      return 'google.protobuf.Duration';
-    case 'object':
-    case 'opaque':
-    case 'parameter':
-      return type.name;
-    default:
-      return type.kind;
-  }
-}
-
-/** Reports whether a value has the given type. The elements of lists and maps are not checked. */
-export function isOfType(value: Value, type: Type): boolean {
-  if (type.kind === 'dyn' || type.kind === 'parameter') return true;
-  return typeNameOf(value) === typeNameOfType(type);
 }
 
 /**

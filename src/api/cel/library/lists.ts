@@ -17,7 +17,8 @@ import {
   uint,
 } from '../types.ts';
 import type { Type, TypeOf } from '../types.ts';
-import { compareValues, Duration, equalValues, isOfType, List, PlainList, Uint } from '../values.ts';
+import { isOfType } from '../runtime-type.ts';
+import { compareValues, Duration, equalValues, List, PlainList, Uint } from '../values.ts';
 import type { Value } from '../values.ts';
 import { checkedInt, checkedUint } from './operators.ts';
 
