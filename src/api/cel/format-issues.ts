@@ -4,7 +4,7 @@ import type { Issue } from './issues.ts';
 import { clauses } from './library/format-text.ts';
 import { typeNameOfType } from './runtime-type.ts';
 
-/** Returns the first error in each `'…'.format([…])` call whose format string and list are both literals. */
+/** Returns the first error in each `format` call whose format string and list are both literals. */
 export function formatIssues(checked: Checked): readonly Issue[] {
   return [...checked.overloads.keys()].flatMap((call) =>
     call.kind === 'call' && call.name === 'format' ? (issueOf(call, checked) ?? []) : [],

@@ -52,7 +52,7 @@ const expressionStart =
  * @throws SyntaxIssue
  */
 export function parse(source: string): Expression {
-  return new Parser(tokensOf(source)).whole();
+  return new Parser(tokensOf(source)).parse();
 }
 
 class Parser {
@@ -64,7 +64,7 @@ class Parser {
     this.#tokens = tokens;
   }
 
-  whole(): Expression {
+  parse(): Expression {
     const expression = this.#expression();
     const { kind, at, text } = this.#token;
     checkTree(expression, treeSizeMax(this.#tokens.length));

@@ -20,12 +20,13 @@ export type Growth = (value: unknown) => number;
 export function growthOf(schema: unknown): Growth | undefined {
   if (!isMap(schema)) return undefined;
   const within = growthWithin(schema);
-  const given = schema['default'];
-  if (given === undefined) return within;
+  const defaultValue = schema['default'];
+  if (defaultValue === undefined) return within;
   // Defaults also apply inside a default value.
-  const whole = stringifyJson(given).length + (within?.(given) ?? 0);
+  const defaultSize = stringifyJson(defaultValue).length + (within?.(defaultValue) ?? 0);
   const isNullable = schema['nullable'] === true;
-  return (value) => (value === undefined || (value === null && !isNullable) ? whole : (within?.(value) ?? 0));
+  return (value) =>
+    value === undefined || (value === null && !isNullable) ? defaultSize : (within?.(value) ?? 0);
 }
 
 function growthWithin(schema: JsonMap): Growth | undefined {

@@ -16,19 +16,19 @@ export function fieldsOfNew(
   object: JsonMap,
   empty: JsonMap,
   struct: Struct,
-  whole: FieldSet,
-  single: FieldSet,
+  subtrees: FieldSet,
+  exactPaths: FieldSet,
 ): JsonMap | undefined {
-  return fieldsBelow(structShape(struct), object, empty, whole, single, false);
+  return fieldsBelow(structShape(struct), object, empty, subtrees, exactPaths, false);
 }
 
-/** Omits the members of `whole` with their descendants, and the members of `single` without theirs. */
+/** Omits the members of `subtrees` with their descendants, and those of `exactPaths` without theirs. */
 function fieldsBelow(
   shape: Shape,
   value: unknown,
   empty: unknown,
-  whole: FieldSet | undefined,
-  single: FieldSet | undefined,
+  subtrees: FieldSet | undefined,
+  exactPaths: FieldSet | undefined,
   isMember: boolean,
 ): JsonMap | undefined {
   let result: Record<string, unknown> | undefined;
@@ -36,13 +36,13 @@ function fieldsBelow(
     for (const key of sortTexts(Object.keys(value))) {
       const step = stepOf(key);
       const before = isMap(empty) ? at(empty, key) : undefined;
-      const fields = fieldsAt(shape.child(key), value[key], before, step, whole, single);
+      const fields = fieldsAt(shape.child(key), value[key], before, step, subtrees, exactPaths);
       if (fields !== undefined) (result ??= isMember ? { '.': leaf } : {})[step] = fields;
     }
   } else if (shape.kind === 'list') {
     const items = itemsByStep(shape, value);
     for (const step of sortTexts([...items.keys()])) {
-      const fields = fieldsAt(shape.element, items.get(step), undefined, step, whole, single);
+      const fields = fieldsAt(shape.element, items.get(step), undefined, step, subtrees, exactPaths);
       if (fields !== undefined) (result ??= isMember ? { '.': leaf } : {})[step] = fields;
     }
   }
@@ -59,14 +59,21 @@ function fieldsAt(
   value: unknown,
   empty: unknown,
   step: string,
-  whole: FieldSet | undefined,
-  single: FieldSet | undefined,
+  subtrees: FieldSet | undefined,
+  exactPaths: FieldSet | undefined,
 ): JsonMap | undefined {
-  if (value === undefined || value === empty || whole?.members.has(step) === true) return undefined;
-  const isOwned = single?.members.has(step) !== true;
+  if (value === undefined || value === empty || subtrees?.members.has(step) === true) return undefined;
+  const isOwned = exactPaths?.members.has(step) !== true;
   const shape = shapeOf(type, value);
   if (shape.kind === 'leaf' || (isEmptyValue(value) && isEmptyValue(empty)))
     return isOwned && (empty === undefined || !equalJson(empty, value)) ? leaf : undefined;
   const isMember = isOwned && empty === undefined;
-  return fieldsBelow(shape, value, empty, whole?.children.get(step), single?.children.get(step), isMember);
+  return fieldsBelow(
+    shape,
+    value,
+    empty,
+    subtrees?.children.get(step),
+    exactPaths?.children.get(step),
+    isMember,
+  );
 }

@@ -39,7 +39,7 @@ export const conversionLibrary: Library = {
   bool: [global([bool], bool, (value) => value), global([string], bool, boolOf)],
   int: [
     global([int], int, (value) => value),
-    global([uint], int, ({ value }) => whole(value, intMin, intMax, 'integer overflow')),
+    global([uint], int, ({ value }) => checkRange(value, intMin, intMax, 'integer overflow')),
     global([double], int, (value) => wholeOfDouble(value, intMin, intMax, 'integer overflow')),
     global([string], int, (text) => numeral(text, 'int', /^[+-]?0*\d{1,19}$/, intMin, intMax)),
     global([timestamp], int, ({ nanos }) => (nanos - floorRest(nanos)) / 1_000_000_000n),
@@ -47,7 +47,7 @@ export const conversionLibrary: Library = {
   ],
   uint: [
     global([uint], uint, (value) => value),
-    global([int], uint, (value) => new Uint(whole(value, 0n, uintMax, 'unsigned integer overflow'))),
+    global([int], uint, (value) => new Uint(checkRange(value, 0n, uintMax, 'unsigned integer overflow'))),
     global(
       [double],
       uint,
@@ -166,7 +166,7 @@ function doubleOf(text: string): number {
   return Number(text);
 }
 
-function whole(value: bigint, min: bigint, max: bigint, message: string): bigint {
+function checkRange(value: bigint, min: bigint, max: bigint, message: string): bigint {
   if (value < min || value > max) throw new EvaluationError(message);
   return value;
 }
@@ -174,7 +174,7 @@ function whole(value: bigint, min: bigint, max: bigint, message: string): bigint
 /** Truncates toward zero. */
 function wholeOfDouble(value: number, min: bigint, max: bigint, message: string): bigint {
   if (!Number.isFinite(value)) throw new EvaluationError(message);
-  return whole(BigInt(Math.trunc(value)), min, max, message);
+  return checkRange(BigInt(Math.trunc(value)), min, max, message);
 }
 
 function floorRest(nanos: bigint): bigint {
