@@ -19,7 +19,7 @@ export interface Specimen {
 
 export const specimens = specimensIn('specimens.yaml');
 /** Objects that have been in use for a while. Most have a status, which tests write after creating them. */
-export const veterans = specimensIn('with-status.yaml', 'old-');
+export const specimensWithStatus = specimensIn('with-status.yaml', 'old-');
 
 function specimensIn(file: string, prefix = ''): readonly Specimen[] {
   const objects = parse(readFileSync(new URL(file, import.meta.url), 'utf8')) as readonly JsonMap[];

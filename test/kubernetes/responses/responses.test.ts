@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { mutationsOf, nearMutationsOf } from '../../api/specimens/mutations.ts';
-import { specimens, veterans } from '../../api/specimens/specimens.ts';
+import { specimens, specimensWithStatus } from '../../api/specimens/specimens.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { requires } from '../../requirements.ts';
 import { compare, type Difference } from './comparison.ts';
@@ -37,16 +37,20 @@ describe('a real kube-apiserver answers the same', requires('kubernetes'), () =>
     await Promise.all([real?.close(), ours?.close()]);
   }, 90_000);
 
-  it.each([...specimens, ...veterans])('to mutations of $name', { timeout: 900_000 }, async (specimen) => {
-    const found: Difference[] = [];
-    const mutate = veterans.includes(specimen) ? nearMutationsOf : mutationsOf;
-    const mutations = mutate(specimen.object, specimen.resource.schema);
-    for await (const difference of compare(real, ours, specimen, mutations)) {
-      counts.asked++;
-      if (differs(difference)) found.push(unexplained(difference));
-      else counts.equal++;
-      if ([...difference.real, ...difference.ours].includes('accepted')) counts.opposite++;
-    }
-    expect(found.filter(differs)).toEqual([]);
-  });
+  it.each([...specimens, ...specimensWithStatus])(
+    'to mutations of $name',
+    { timeout: 900_000 },
+    async (specimen) => {
+      const found: Difference[] = [];
+      const mutate = specimensWithStatus.includes(specimen) ? nearMutationsOf : mutationsOf;
+      const mutations = mutate(specimen.object, specimen.resource.schema);
+      for await (const difference of compare(real, ours, specimen, mutations)) {
+        counts.asked++;
+        if (differs(difference)) found.push(unexplained(difference));
+        else counts.equal++;
+        if ([...difference.real, ...difference.ours].includes('accepted')) counts.opposite++;
+      }
+      expect(found.filter(differs)).toEqual([]);
+    },
+  );
 });
