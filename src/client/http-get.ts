@@ -9,7 +9,7 @@ export interface HttpAnswer {
   readonly text: string;
 }
 
-/** GETs a small document. @throws NetworkError */
+/** Fetches a small document with GET. @throws NetworkError */
 export async function httpGet(
   platform: Platform,
   address: Address,
@@ -21,7 +21,7 @@ export async function httpGet(
   return { status: response.status, text: decodeUtf8(await readAll(response)) };
 }
 
-/** The same, or undefined when nobody answers. */
+/** Like `httpGet`, but returns undefined on a network error. */
 export async function tryHttpGet(...parameters: Parameters<typeof httpGet>): Promise<HttpAnswer | undefined> {
   try {
     return await httpGet(...parameters);

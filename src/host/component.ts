@@ -6,7 +6,10 @@ import type { Platform } from '../platform/platform.ts';
 import { loadCertificate, watchCertificate } from './pki/certificates.ts';
 import { UserError } from '../base/user-error.ts';
 
-/** The Platform of one drydock process: its name, its certificate, its log on standard error. */
+/**
+ * Creates the Platform of a drydock process. It logs to standard error and reloads its certificate on
+ * renewal.
+ */
 export async function createComponentPlatform(hostname: string, pkiDirectory: string): Promise<Platform> {
   const tls = await loadCertificate(hostname, pkiDirectory);
   const platform = createOsPlatform({ hostname, tls, logger: new ConsoleLogger() });
@@ -14,10 +17,12 @@ export async function createComponentPlatform(hostname: string, pkiDirectory: st
   return platform;
 }
 
-/** The data directory belongs to another process that lives. */
+/** Another running process holds the lock on the data directory. */
 export class DirectoryInUseError extends UserError {}
 
-/** Keeps a second process off a data directory while `run` uses it. @throws DirectoryInUseError when one is there already */
+/**
+ * Locks a data directory while `run` uses it. @throws DirectoryInUseError if another process holds the lock
+ */
 export async function withDirectoryLocked<T>(
   platform: Platform,
   directory: string,
@@ -37,7 +42,10 @@ export async function withDirectoryLocked<T>(
   }
 }
 
-/** One Ctrl-C may arrive twice: from the terminal, and passed on by npm. */
+/**
+ * Signals within this interval count as one, because Ctrl-C can arrive both from the terminal and through
+ * npm.
+ */
 const sameSignalMillis = 1000;
 
 /** How long a shutdown may take. An agent needs up to 40 s to stop its pods, and systemd waits for 90 s. */

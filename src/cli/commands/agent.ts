@@ -10,7 +10,7 @@ import { defaultDataDirectory } from '../../host/machine-address.ts';
 import { runtimeChoices } from '../../host/runtime/runtime-name.ts';
 import { writeUnit } from '../../host/systemd.ts';
 
-/** `drydock agent`: one worker host: kubelet and proxy. */
+/** Adds `drydock agent`, which runs a worker node: the kubelet and the service proxy. */
 export function addAgentCommand(program: Command): void {
   program
     .command('agent')
@@ -71,7 +71,7 @@ Examples:
     );
 }
 
-/** What agent.json does not keep, as it was said. */
+/** Returns the flags that agent.json does not persist, for the systemd unit. */
 function flagsOf({ runtime, containerRuntimeEndpoint, proxy }: AgentStartOptions): readonly string[] {
   const flags = {
     '--runtime': runtime,

@@ -9,7 +9,10 @@ import { runServer } from '../../host/server/run-server.ts';
 import { writeUnit } from '../../host/systemd.ts';
 import { addServerRemoveCommand } from './server-remove.ts';
 
-/** `drydock server`: one control-plane host: store member, API server, scheduler, controllers. */
+/**
+ * Adds `drydock server`, which runs a control plane host: store member, API server, scheduler and
+ * controllers.
+ */
 export function addServerCommand(program: Command): void {
   const command = program
     .command('server')

@@ -27,11 +27,15 @@ import { agentModesOf, deploymentModeOf } from '../files/deployment-settings.ts'
 import { discoveryAdapters } from '../pki/ca-pin.ts';
 import type { Clock } from '../../platform/clock.ts';
 
-/** In an agent's data directory. */
+/** File name in the agent's data directory. */
 export const agentConfigFile = 'agent.json';
 const agentIdFile = 'agent-id';
 
-/** Who the agent in `directory` is; undefined: there is none yet. @throws UserError when its file is damaged */
+/**
+ * Reads the configuration of the agent in `directory`. Returns undefined if it has not joined a cluster.
+ *
+ * @throws UserError if the file is corrupt
+ */
 export function readAgentConfig(directory: string): AgentConfig | undefined {
   const stored = readConfig(
     join(directory, agentConfigFile),
@@ -60,7 +64,7 @@ export function ensureAgentId(directory: string): string {
   return id;
 }
 
-/** The flags of `drydock agent`, as they were typed. */
+/** The unparsed flags of `drydock agent`. */
 export interface AgentOptions {
   readonly server?: string;
   readonly token?: string;
@@ -69,12 +73,13 @@ export interface AgentOptions {
   readonly port: string;
 }
 
-/** Where a machine reaches Services and its pods whose agent may not give them addresses of the cluster: it is not root. */
+/** Pod CIDR of a non-root agent. It is on the loopback, because the agent cannot assign cluster addresses. */
 const podBlock = '127.112.0.0/24';
 
 /**
- * Who the agent in `directory` is: as it was written down, else a new node of the cluster that `server` and `token` name (H2): it asks for
- * its certificates, the others with the first.
+ * Returns the stored configuration of the agent in `directory` (H2 in cluster/join/join-service.ts). Without
+ * one, joins the cluster at `server`: the token obtains the client certificate, which then obtains the
+ * others.
  *
  * @throws UserError
  */
@@ -152,7 +157,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   return config;
 }
 
-/** Whether an interrupted join has left a client certificate that can still be used. */
+/** Reports whether an interrupted join left a client certificate that is still usable. */
 async function hasClientCertificate(pkiDirectory: string, nodeName: string): Promise<boolean> {
   finishRenewals(pkiDirectory);
   try {

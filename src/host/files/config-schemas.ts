@@ -13,7 +13,9 @@ import {
 import { runtimeChoices } from '../runtime/runtime-name.ts';
 import type { StoredAgent, StoredServer } from './deployment-settings.ts';
 
-/** What a configuration file must look like: a damaged one is refused before it can mislead a process. */
+/**
+ * JSON schemas of the configuration files, so that a corrupt file is rejected before a process acts on it.
+ */
 
 const text = { type: 'string', minLength: 1 } as const;
 const failover = { type: 'string', enum: ['default', 'fast'] } as const;

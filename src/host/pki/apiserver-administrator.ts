@@ -6,14 +6,14 @@ import { writeFileAtomically } from '../files/atomic-file.ts';
 import { kubeconfig } from '../files/kubeconfig.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 
-/** In --cert-dir. */
+/** File name in --cert-dir. */
 export const administratorFile = 'admin.kubeconfig';
 
 /**
- * Lets somebody in where no --client-ca-file says who: an authority of the server's own in `directory`, and beside it the
- * kubeconfig of one administrator, for this user's eyes alone. What was made once is used again.
+ * Provides access to an API server that has no --client-ca-file. Creates a CA in `directory` and an
+ * administrator kubeconfig with mode 0600 next to it, or reuses existing ones.
  *
- * Resolves with the authority's certificate. `servingCert` is what the server at `address` shows.
+ * Returns the CA certificate. `servingCert` is the certificate of the server at `address`.
  */
 export async function keepAdministrator(
   directory: string,
@@ -21,9 +21,9 @@ export async function keepAdministrator(
   servingCert: string,
 ): Promise<string> {
   const [authorityPath, configPath] = [join(directory, 'ca.crt'), join(directory, administratorFile)];
-  // Another address needs another kubeconfig, from the same authority.
+  // If the address has changed, write a new kubeconfig with the same CA.
   if (!existsSync(configPath) || !readFileSync(configPath, 'utf8').includes(httpsUrl(address))) {
-    // What makes certificates takes longer to load than a server to start.
+    // Import lazily: loading the certificate library takes longer than starting a server.
     const { createAuthority, issueCertificate, loadAuthority } = await import('../../platform/os/pki.ts');
     const authority = existsSync(authorityPath)
       ? await loadAuthority(directory)

@@ -15,10 +15,10 @@ import { UserError } from '../../base/user-error.ts';
 export const rejectNodeServers: TlsPolicy = { rejectedServerGroup: 'system:nodes' };
 
 /**
- * Reads a process's certificate and checks that its parts belong together: a handshake that fails later could
- * only say that it failed.
+ * Loads a process's certificate and verifies that it matches its key and CA, because a later handshake
+ * failure would not identify the cause.
  *
- * @throws UserError naming the file, what is wrong and what to do
+ * @throws UserError naming the file, the problem and the remedy
  */
 export async function loadCertificate(owner: string, directory: string): Promise<TlsMaterial> {
   const remedy = `remove ${directory} and run \`drydock up\` or \`drydock init\`, which makes a new one`;
@@ -83,7 +83,7 @@ export function watchCertificate(
   setInterval(() => void poll(), pollMillis).unref();
 }
 
-/** Completes what a crash has left between a new key and its certificate, in this folder and below. */
+/** Completes renewals under `directory` that crashed between writing the new key and its certificate. */
 export function finishRenewals(directory: string): void {
   if (!existsSync(directory)) return;
   for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {

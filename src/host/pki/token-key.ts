@@ -7,7 +7,11 @@ import { diskError } from '../../platform/os/system-errors.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { UserError } from '../../base/user-error.ts';
 
-/** The private key in `path` that signs service accounts' tokens, as PEM; made when there is none. @throws UserError, DiskError */
+/**
+ * Returns the PEM private key that signs service account tokens, generating it if `path` does not exist.
+ *
+ * @throws UserError, DiskError
+ */
 export function keepTokenKey(path: string): string {
   if (!existsSync(path)) {
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
@@ -20,7 +24,7 @@ export function keepTokenKey(path: string): string {
   }
 }
 
-/** @throws UserError that names the file of the private key */
+/** Opens the key ring for service account tokens. @throws UserError naming `path`, the private key's file */
 export async function keyRingOf(
   path: string,
   privatePem: string,

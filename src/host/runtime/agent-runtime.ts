@@ -9,14 +9,18 @@ import type { RuntimeName } from './runtime-name.ts';
 
 export interface RuntimeChoice {
   readonly runtime?: RuntimeName;
-  /** Where a runtime that speaks CRI listens: `unix:///PATH` or a path. Default: the first of the usual places that is there. */
+  /**
+   * Socket of a CRI runtime, as `unix:///PATH` or a path. Defaults to the first standard socket that exists.
+   */
   readonly containerRuntimeEndpoint?: string;
 }
 
-/** Where containerd listens, and where k3s has its own. */
+/** The sockets of a standalone containerd and of the one in k3s. */
 const usualSockets = ['/run/containerd/containerd.sock', '/run/k3s/containerd/containerd.sock'];
 
-/** undefined: the agent runs them itself. */
+/**
+ * Connects to containerd if `choice` selects it. Returns undefined if the embedded runtime should be used.
+ */
 export async function openContainerd(
   platform: Platform,
   choice: RuntimeChoice,

@@ -4,7 +4,10 @@ import { runCniPlugin } from '../../kubelet/network/cni-plugin.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { OsProcesses } from '../../platform/os/os-processes.ts';
 
-/** The plugin as a container runtime starts it: by its variables, with the configuration on standard input. Imports little: each pod waits for it. */
+/**
+ * Entry point of the CNI plugin. A container runtime passes the parameters in the environment and the
+ * configuration on standard input. Keep the imports minimal, because every pod start waits for this process.
+ */
 const { exitCode, output } = await runCniPlugin(
   { processes: new OsProcesses(), logger: new ConsoleLogger({ level: 'warn' }) },
   process.env,

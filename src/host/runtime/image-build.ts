@@ -19,17 +19,17 @@ import { parseReference } from '../../kubelet/runtime/images/reference.ts';
 import { UserError } from '../../base/user-error.ts';
 
 export interface ImageBuild {
-  /** What will be the image's root. */
+  /** The directory that becomes the image's root file system. */
   readonly directory: string;
   readonly name: string;
-  /** As Go calls it: amd64, arm64. */
+  /** CPU architecture in Go's naming, such as amd64 or arm64. */
   readonly architecture: string;
   readonly config: NonNullable<ImageConfig['config']>;
 }
 
 /**
- * Makes an OCI layout of one image of one layer from a folder, and removes it after `work`. The same files give the same image: it says
- * neither when nor by whom it was made.
+ * Builds a single-layer OCI layout from a directory, calls `work` with it and then removes it. The build is
+ * reproducible, because the image records neither a build time nor an author.
  */
 export async function withBuiltLayout(
   build: ImageBuild,
@@ -81,7 +81,7 @@ async function writeLayout(layout: string, { directory, name, architecture, conf
   const described = {
     ...add(manifest.mediaType, manifest),
     platform: { os: 'linux', architecture },
-    // The first is what containerd calls it, the second what others do.
+    // containerd reads the image name from the first annotation, and other tools read the second.
     annotations: {
       'io.containerd.image.name': name,
       'org.opencontainers.image.ref.name': name.slice(name.lastIndexOf(':') + 1),
@@ -91,10 +91,10 @@ async function writeLayout(layout: string, { directory, name, architecture, conf
   writeFileSync(join(layout, 'oci-layout'), JSON.stringify({ imageLayoutVersion: '1.0.0' }));
 }
 
-/** Everything in it belongs to root, as in most images. */
+/** Packs a directory into a tar archive. All files are owned by root, as in most images. */
 function packFolder(directory: string, archive: string): void {
   const options = ['--sort=name', '--owner=0', '--group=0', '--numeric-owner', '--format=posix'];
-  // Times of access and the packer's own process id would make each archive another.
+  // Access times and tar's PID would make the archive differ between builds.
   const headers = '--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime';
   // File capabilities and user attributes belong to the image. SELinux labels and ACLs describe this host.
   const xattrs = ['--xattrs', '--xattrs-include=security.capability', '--xattrs-include=user.*'];
@@ -107,14 +107,14 @@ function packFolder(directory: string, archive: string): void {
   }
 }
 
-/** `app --port 80`, or `["app", "--greeting", "two words"]`, as in a Dockerfile. */
+/** Parses a command in either Dockerfile form: `app --port 80` or `["app", "--greeting", "two words"]`. */
 export function parseWords(text: string): readonly string[] {
   if (!text.startsWith('[')) return text.split(/\s+/).filter((word) => word !== '');
   try {
     const words: unknown = JSON.parse(text);
     if (Array.isArray(words) && words.every((word) => typeof word === 'string')) return words;
   } catch {
-    // Said below.
+    // Fall through to the error below.
   }
   throw new UserError(`${text} is no list of words: write it as ["app", "--port", "80"]`);
 }

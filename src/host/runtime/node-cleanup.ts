@@ -6,8 +6,9 @@ import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { openNodeRuntime } from './node-runtime.ts';
 
 /**
- * Ends what outlives the agent in `directory`, which runs no more: its pods, and all that it has made in this host's network.
- * `endpoint`: where its containerd listens, if not at a usual place. `end` is applied to each runtime.
+ * Removes what outlives the stopped agent in `directory`: its pods and its network configuration on this
+ * host. `endpoint` is the containerd socket, if it is not a standard one. `cleanUp` is applied to each
+ * runtime.
  */
 export async function endNode(
   directory: string,
@@ -16,7 +17,7 @@ export async function endNode(
   end: (runtime: Runtime) => Promise<void> = endPods,
 ): Promise<void> {
   const platform = createOsPlatform({ hostname: nodeName });
-  // An agent may have had one before: whatever is there is asked.
+  // The agent may have used containerd in an earlier run, so clean it up whenever it is available.
   const containerd = await openContainerd(
     platform,
     { runtime: 'auto', ...(endpoint !== undefined && { containerRuntimeEndpoint: endpoint }) },
@@ -34,7 +35,7 @@ export async function endNode(
   await network?.remove();
 }
 
-/** Those of this node: others may share a containerd. */
+/** Removes this node's pods. The runtime lists only those, because several nodes may share one containerd. */
 export async function endPods(runtime: Runtime): Promise<void> {
   const sandboxes = await runtime.listPodSandbox();
   await Promise.all(sandboxes.map(({ id }) => runtime.removePodSandbox(id)));

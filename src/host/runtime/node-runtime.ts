@@ -15,12 +15,15 @@ import { architecture } from '../machine.ts';
 
 export interface NodeRuntime {
   readonly runtime: Runtime;
-  /** What the node says of it. */
+  /** Labels and annotations that describe the runtime on the Node. */
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-/** containerd keeps containers apart itself; that its kernel has no seccomp it says when it creates one. */
+/**
+ * Describes a containerd node. Seccomp is assumed: containerd reports its absence only when creating a
+ * container.
+ */
 export function containerdNode(runtime: Runtime): NodeRuntime {
   const description = 'containerd keeps containers apart';
   return {
@@ -30,20 +33,20 @@ export function containerdNode(runtime: Runtime): NodeRuntime {
   };
 }
 
-/** The embedded runtime on an agent's data. */
+/** Opens the embedded runtime in an agent's data directory. */
 export async function openNodeRuntime(
   platform: Platform,
   options: {
     readonly directory: string;
     readonly podCidr: string;
     readonly choice: RuntimeName;
-    /** Default: the loopback. */
+    /** Defaults to a loopback network. */
     readonly network?: PodNetwork | undefined;
   },
 ): Promise<NodeRuntime> {
   const { directory, podCidr, choice } = options;
   const level = isolationLevels.find((each) => each === choice);
-  // The node that runs drydock is there for pods too, wherever it is installed.
+  // Make the Node.js binary that runs drydock available to pods, wherever it is installed.
   const programPath = [dirname(process.execPath), process.env['PATH'] ?? ''].join(delimiter);
   const network =
     options.network ?? (await LoopbackNetwork.open(platform.disk, join(directory, 'addresses'), podCidr));
@@ -76,7 +79,7 @@ export async function openNodeRuntime(
   }
 }
 
-/** The images of an agent. */
+/** Opens the image store in an agent's data directory. */
 export async function openImages(
   platform: Platform,
   directory: string,

@@ -1,8 +1,9 @@
 import { isolationLevels } from '../../kubelet/runtime/isolation/isolation.ts';
 
 /**
- * What runs an agent's containers. `auto`: containerd where one answers, else the agent itself; `embedded`: the agent, with the strongest
- * isolation that the host allows; a level: the agent, with that.
+ * The values of `--runtime`. `embedded` uses the strongest isolation that the host allows, and an isolation
+ * level selects the embedded runtime at that level. `auto` uses containerd if it responds, and `embedded`
+ * otherwise.
  */
 export const runtimeChoices = ['auto', 'embedded', 'containerd', ...isolationLevels] as const;
 export type RuntimeName = (typeof runtimeChoices)[number];

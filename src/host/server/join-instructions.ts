@@ -15,10 +15,13 @@ import { kubeconfigFile } from './server-files.ts';
 
 const retryMillis = 100;
 
-/** The first tokens of a cluster, in its first server's data directory: for scripts, which need not read what is printed. */
+/** Files in the first server's data directory that hold the initial join tokens, for scripts. */
 export const tokenFiles: Readonly<Record<Joiner, string>> = { server: 'server-token', agent: 'agent-token' };
 
-/** Says once, when the first server of a new cluster serves, how to use it and how others join. */
+/**
+ * Creates the initial join tokens once the first server is serving, and prints how to use and join the
+ * cluster.
+ */
 export async function tellFirstSteps(
   { clock }: Platform,
   {
@@ -45,7 +48,8 @@ export async function tellFirstSteps(
       const [server, agent] = [await make('server'), await make('agent')];
       const url = httpsUrl(config.apiListen);
       const isSeen = process.stdout.isTTY;
-      // What is no terminal may be a log, which more people read than may join.
+      // Print the tokens only to a terminal. Other output may go to a log whose readers must not be able to
+      // join.
       const shown = (joiner: Joiner, token: string): string =>
         isSeen ? token : `$(cat ${join(directory, tokenFiles[joiner])})`;
       print(`

@@ -11,7 +11,7 @@ import { secrets } from '../../client/resources.ts';
 import { serverJoinersGroup, type JoinToken } from '../../cluster/join/join-token.ts';
 import { newJoinToken } from '../pki/ca-pin.ts';
 
-/** Whom a token lets in. */
+/** The role that a token allows a host to join as. */
 export type Joiner = 'agent' | 'server';
 
 export const tokenHoursDefault = 24;
@@ -19,11 +19,13 @@ export const tokenHoursDefault = 24;
 export interface ListedToken {
   readonly id: string;
   readonly joiner: Joiner;
-  /** By the wall clock; absent: for ever. */
+  /** Expiry as wall-clock time. Undefined if the token never expires. */
   readonly expiryMillis: number | undefined;
 }
 
-/** Makes a token that counts for `hours`; 0: for ever. Rejects with ApiError or NetworkError. */
+/**
+ * Creates a token that is valid for `hours`, or indefinitely for 0. Rejects with ApiError or NetworkError.
+ */
 export async function createJoinToken(
   client: ApiClient,
   { ca, joiner, hours }: { readonly ca: string; readonly joiner: Joiner; readonly hours: number },
@@ -53,7 +55,7 @@ export async function createJoinToken(
   return token;
 }
 
-/** Rejects with ApiError or NetworkError. */
+/** Lists the bootstrap tokens, without their secrets. Rejects with ApiError or NetworkError. */
 export async function listJoinTokens(client: ApiClient): Promise<readonly ListedToken[]> {
   const { items } = await client
     .resource(secrets)
@@ -66,7 +68,7 @@ export async function listJoinTokens(client: ApiClient): Promise<readonly Listed
   });
 }
 
-/** Whether there was one. Rejects with ApiError or NetworkError. */
+/** Deletes a token and reports whether it existed. Rejects with ApiError or NetworkError. */
 export async function deleteJoinToken(client: ApiClient, id: string): Promise<boolean> {
   try {
     await client.resource(secrets).delete(bootstrapTokenPrefix + id, { namespace: bootstrapTokenNamespace });

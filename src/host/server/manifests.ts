@@ -11,15 +11,16 @@ import { DiskError, NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 
-/** In a server's data directory: what is in it is applied when it changes. */
+/** Subdirectory of a server's data directory whose files are applied whenever they change. */
 export const manifestsFolder = 'manifests';
 
 const fieldManager = 'drydock-manifests';
 const lookAgainMillis = 5_000;
 
 /**
- * Applies the YAML and JSON files of a folder, in the order of their names, and each again when it has changed or was refused. What a file
- * no longer names stays as it is: a server whose folder is empty must not take away what another one's has made.
+ * Applies the YAML and JSON files of a directory in name order, and reapplies a file after it changes or
+ * fails. Objects are never deleted, because a server with an empty directory must not remove what another
+ * server applied.
  */
 export async function keepManifests(
   { clock, containment, logger }: Platform,
@@ -47,11 +48,11 @@ export async function keepManifests(
             error instanceof ManifestError
           )
         ) {
-          // One file must not keep the later ones from being applied.
+          // A failure in one file must not block the later ones.
           containment.contain('background-task', error, { task: 'manifests', path });
           continue;
         }
-        // A server that is about to serve refuses for a while.
+        // Suppress repeats: a server that is still starting rejects requests for a while.
         if (`${path} ${error.message}` !== told)
           logger.warn('a manifest is not applied', { path, problem: error.message });
         told = `${path} ${error.message}`;
@@ -70,7 +71,7 @@ async function apply(client: ApiClient, path: string): Promise<number> {
   if (text === undefined) throw new ManifestError(`cannot read ${path}: it does not exist`);
   const objects = parseManifests(text, path);
   if (!objects.ok) throw new ManifestError(objects.error);
-  // Of kinds that an object before it defines, too.
+  // Discovery is repeated for an unknown kind, because an earlier object may have defined it.
   let { served } = await discoverResources(client);
   for (const object of objects.value) {
     const find = () =>

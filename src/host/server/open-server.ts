@@ -19,7 +19,11 @@ import { foundCluster, keepJoinedServer, serverConfigFile } from './server-files
 import { deploymentModeOf } from '../files/deployment-settings.ts';
 import { discoveryAdapters } from '../pki/ca-pin.ts';
 
-/** Who the server in `directory` is; undefined: there is none yet. @throws UserError when its file is damaged */
+/**
+ * Reads the configuration of the server in `directory`. Returns undefined if there is none.
+ *
+ * @throws UserError if the file is corrupt
+ */
 export function readServerConfig(directory: string): ServerConfig | undefined {
   const stored = readConfig(
     join(directory, serverConfigFile),
@@ -29,7 +33,7 @@ export function readServerConfig(directory: string): ServerConfig | undefined {
   return stored && { ...stored, mode: stored.mode ?? deploymentModeOf(stored.apiListen.host) };
 }
 
-/** The flags of `drydock server`, as they were typed. */
+/** The unparsed flags of `drydock server`. */
 export interface ServerOptions {
   readonly name?: string;
   readonly advertiseAddress?: string;
@@ -46,8 +50,8 @@ export interface ServerOptions {
 const clusterCidrDefault = '10.244.0.0/16';
 
 /**
- * Who the server in `directory` is: as it was written down; else the first of a new cluster, or, with `join`, one more of that which
- * is there (H2).
+ * Returns the stored configuration of the server in `directory` (H2 in cluster/join/join-service.ts). Without
+ * one, joins the cluster at `join`, or else bootstraps a new cluster.
  *
  * @throws UserError
  */
@@ -128,7 +132,10 @@ async function joinCluster(
   return config;
 }
 
-/** What a server is known by cannot be changed by starting it with other flags; nor is it ignored that somebody wants to. */
+/**
+ * Rejects flags that conflict with the stored configuration. These settings are immutable, and ignoring a
+ * conflict would mislead the operator.
+ */
 function refuseChanges(directory: string, known: ServerConfig, options: ServerOptions): void {
   const wishes = [
     ['--name', options.name, known.name],

@@ -18,18 +18,23 @@ import { kubeconfig } from '../files/kubeconfig.ts';
 import { keepTokenKey } from '../pki/token-key.ts';
 import { manifestsFolder } from './manifests.ts';
 
-/** In a server's data directory. */
+/** File names in a server's data directory. */
 export const serverConfigFile = 'server.json';
 export const kubeconfigFile = 'kubeconfig';
 
-/** What makes certificates takes a fifth of a second to load, and a server that is there seldom needs it. */
+/**
+ * Imports the certificate library lazily. It takes 200 ms to load, and an existing server rarely needs it.
+ */
 const loadPki = () => import('../../platform/os/pki.ts');
 
-/** Makes an authority and all that the first server of a cluster needs. `server.json` comes last: with it the server is there. */
+/**
+ * Creates the CA and all files of a new cluster's first server. `server.json` is written last, because its
+ * presence marks the server as initialized.
+ */
 export async function foundCluster(directory: string, config: ServerConfig): Promise<void> {
   const pki = config.pkiDirectory;
   const { createAuthority, loadAuthority } = await loadPki();
-  // What an attempt has left that was cut off before the end is worth nothing yet, and as good as new.
+  // Reuse the CA of an interrupted attempt. Nothing depends on it yet, so it is as good as a new one.
   const authority = existsSync(join(pki, authorityKeyFile))
     ? await loadAuthority(pki)
     : await createAuthority(pki);
@@ -38,7 +43,7 @@ export async function foundCluster(directory: string, config: ServerConfig): Pro
   writeConfig(join(directory, serverConfigFile), config);
 }
 
-/** The same for one that joins, with the keys that it was given. */
+/** Writes the files of a joining server, using the keys that it received. `server.json` is written last. */
 export async function keepJoinedServer(
   directory: string,
   config: ServerConfig,
@@ -52,7 +57,7 @@ export async function keepJoinedServer(
   writeConfig(join(directory, serverConfigFile), config);
 }
 
-/** New certificates for a server's parts and its administrator, and a kubeconfig with the latter's. */
+/** Issues new certificates for a server's components and its administrator, and rewrites the kubeconfig. */
 export async function issueServerCertificates(
   authority: Authority,
   directory: string,
@@ -64,7 +69,7 @@ export async function issueServerCertificates(
     apiListen.host,
     'localhost',
     '127.0.0.1',
-    // As pods know it.
+    // The address and names by which pods reach the API server.
     new AddressRange(serviceCidr).first,
     ...['', '.default', '.default.svc', '.default.svc.cluster.local'].map((domain) => `kubernetes${domain}`),
   ];
@@ -89,13 +94,13 @@ export async function issueServerCertificates(
   await issueFrontProxyCertificate(pkiDirectory, clusterCa);
   makeDirectory(join(directory, manifestsFolder));
   writeFileAtomically(join(directory, kubeconfigFile), kubeconfig([{ name, apiListen }], admin));
-  // Last: its age tells when all are due, also after a crash in between.
+  // Issue this one last: its age decides when all are renewed, so a crash before this point causes a retry.
   await issue(pkiDirectory, serverUser(name), ['system:masters'], [...new Set(hosts)]);
 }
 
-/** @throws UserError when a process uses the folder, which only one may */
+/** Checks that no process is using the data directory. @throws UserError if one is */
 export async function refuseRunning(directory: string, command: 'server' | 'agent'): Promise<void> {
-  // A server's store locks its own folder.
+  // On a server, the store locks its own subdirectory.
   const locked = command === 'server' ? join(directory, 'etcd') : directory;
   if (!existsSync(locked)) return;
   try {

@@ -4,14 +4,17 @@ import { scriptPath } from '../program.ts';
 
 let spare: Worker | undefined;
 
-/** Has a store's thread load its code while the server loads its own: a fifth of a restart. One that is never taken keeps no process. */
+/**
+ * Starts the store thread early, so that it loads its code in parallel with the server. This saves a fifth of
+ * the restart time. An unused thread does not keep the process alive.
+ */
 export function prepareStoreThread(): void {
   spare = takeStoreThread();
-  // Not before it has loaded: a thread that is ended while LMDB's native part registers aborts the process.
+  // Unref only after loading: terminating the thread while LMDB's native module registers aborts the process.
   spare.once('message', () => spare?.unref());
 }
 
-/** A thread that waits to be sent its StoreThreadData. */
+/** Returns the prepared thread or a new one. The thread waits for its StoreThreadData. */
 export function takeStoreThread(): Worker {
   const worker = spare ?? new Worker(scriptPath('store-thread'));
   spare = undefined;

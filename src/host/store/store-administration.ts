@@ -7,7 +7,7 @@ import { membershipOf, type StoreMembership } from '../../cluster/server/store.t
 
 /** The calls that a server makes to its store thread, apart from etcd requests. All reject with an EtcdError. */
 export interface StoreAdministration extends StoreMembership {
-  /** Writes what `etcdctl snapshot save` would. */
+  /** Writes a snapshot in the format of `etcdctl snapshot save`. */
   saveSnapshot(path: string): Promise<void>;
 }
 
@@ -21,7 +21,7 @@ export const administrationMethods = [
 
 const blobBytes = 1024 * 1024;
 
-/** Of the member in this thread. */
+/** Implements StoreAdministration for a member that runs in this thread. */
 export function administrationOf(member: Member): StoreAdministration {
   return {
     ...membershipOf(member),
@@ -31,7 +31,7 @@ export function administrationOf(member: Member): StoreAdministration {
       try {
         const hash = createHash('sha256');
         const { blobs } = readSnapshotFile(view, blobBytes);
-        // Each write is a turn of the event loop: heartbeats go on.
+        // Each write yields to the event loop, so heartbeats continue.
         for (let blob = blobs.next(); blob.done !== true; blob = blobs.next()) {
           hash.update(blob.value);
           await file.write(blob.value);

@@ -6,12 +6,13 @@ import { createBcrypt } from '../../platform/os/os-bcrypt.ts';
 import type { Platform } from '../../platform/platform.ts';
 
 /**
- * Serves a member to etcd's clients on a Unix socket: who may open the file may do everything, so it is its owner's alone.
+ * Serves a member to etcd clients on a Unix socket. Anyone who can open the socket has full access, so its
+ * mode is 0600.
  *
- * @throws NetworkError when there can be no such file
+ * @throws NetworkError if the socket cannot be created
  */
 export async function serveOnSocket(platform: Platform, member: Member, path: string): Promise<EtcdService> {
-  // Of a life that was killed.
+  // Remove the stale socket of a killed process.
   rmSync(path, { force: true });
   const service = await EtcdService.of(platform, member, {
     listenClient: [{ host: path, port: 0 }],
@@ -23,7 +24,7 @@ export async function serveOnSocket(platform: Platform, member: Member, path: st
     txnOpsMax: 128,
     requestBytesMax: 1_572_864,
     progressNotifyMillis: 10_000,
-    // Nobody is far away: pings cost nothing.
+    // Clients are local, so frequent pings are cheap.
     keepalive: { minTimeMillis: 500 },
   });
   chmodSync(path, 0o600);

@@ -18,8 +18,9 @@ import { administrationOf, type StoreAdministration } from './store-administrati
 import type { StoreQuestion, StoreThreadData, StoreThreadOrder, StoreThreadReport } from './store-worker.ts';
 
 /**
- * The store member's own thread: no list the API server makes, however large, may delay a heartbeat. It
- * serves etcd calls on the port it was given and reports on its parent port.
+ * Entry point of the store member's thread. The member has its own thread so that a large list in the API
+ * server cannot delay heartbeats. It serves etcd calls on the given port and reports its state on the parent
+ * port.
  */
 const report = (message: StoreThreadReport): void => must(parentPort).postMessage(message);
 
@@ -49,7 +50,7 @@ async function main(): Promise<void> {
     await member.resign();
     await member.stop();
     link.close();
-    // A member that was being dialled would hold the thread until its time is up.
+    // A pending connection attempt to a peer would keep the thread alive until it times out.
     process.exit(0);
   };
   must(parentPort).on('message', (order: StoreThreadOrder) => {
@@ -57,7 +58,7 @@ async function main(): Promise<void> {
   });
   report({ type: 'started' });
   if (data.clientSocket === undefined) return;
-  // Few want it, and it is much to load.
+  // Import lazily, because this module is large and rarely used.
   const { serveOnSocket } = await import('./store-socket.ts');
   try {
     await serveOnSocket(platform, member, data.clientSocket);
@@ -82,7 +83,7 @@ async function answer(
 }
 
 main().catch((error: unknown) => {
-  // A bug is not refused: it ends the thread, and the parent shows its stack.
+  // Rethrow bugs, so that the thread exits and the parent prints the stack.
   if (!(error instanceof UserError) && !isEnvironmentError(error)) throw error;
   report({ type: 'refused', message: error.message });
   process.exit(1);

@@ -10,18 +10,18 @@ import { takeStoreThread } from './spare-thread.ts';
 import { administrationMethods, type StoreAdministration } from './store-administration.ts';
 import type { ServerStore } from '../../cluster/server/store.ts';
 
-/** What the store thread is started with. */
+/** The startup parameters of the store thread. */
 export interface StoreThreadData {
   readonly hostname: string;
-  /** Its certificate for the links between members; absent: a member that is alone, and needs none. */
+  /** Directory with the certificate for peer connections. Absent for a single member, which needs none. */
   readonly pkiDirectory?: string;
   readonly member: Omit<MemberOptions, 'observer' | 'backends'>;
-  /** A Unix socket on which etcd's clients are served, too. */
+  /** A Unix socket on which to also serve etcd clients. */
   readonly clientSocket?: string;
   readonly port: MessagePort;
 }
 
-/** A call of StoreAdministration. */
+/** A request to call a StoreAdministration method. */
 export interface StoreQuestion {
   readonly type: 'ask';
   readonly id: number;
@@ -29,10 +29,10 @@ export interface StoreQuestion {
   readonly args: readonly unknown[];
 }
 
-/** What its parent tells it. */
+/** Messages from the parent to the store thread. */
 export type StoreThreadOrder = { readonly type: 'stop' } | StoreQuestion;
 
-/** What it tells its parent. */
+/** Messages from the store thread to its parent. */
 export type StoreThreadReport =
   | { readonly type: 'loaded' }
   | { readonly type: 'started' }
@@ -50,7 +50,9 @@ export interface StoreWorker extends ServerStore {
   readonly administration: StoreAdministration;
 }
 
-/** Starts the store member on its own thread. @throws UserError with the member's sentence when it refuses */
+/**
+ * Starts the store member on its own thread. @throws UserError with the member's message if it fails to start
+ */
 export async function startStoreWorker(data: Omit<StoreThreadData, 'port'>): Promise<StoreWorker> {
   const { port1, port2 } = new MessageChannel();
   const worker = takeStoreThread();

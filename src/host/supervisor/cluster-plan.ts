@@ -16,7 +16,7 @@ export interface AgentConfig extends AgentSettings {
   readonly runtime?: RuntimeName;
 }
 
-/** What cluster.json keeps. */
+/** The content of cluster.json. */
 export interface KeptPlan {
   readonly token: string;
   readonly servers: number;
@@ -24,7 +24,7 @@ export interface KeptPlan {
   readonly loopbackBlock: number;
 }
 
-/** A whole cluster on this machine's loopback. */
+/** The layout of a cluster that runs on this host's loopback interface. */
 export interface ClusterPlan {
   readonly token: string;
   readonly basePort: number;
@@ -35,15 +35,16 @@ export interface ClusterPlan {
 
 const host = '127.0.0.1';
 
-/** Blocks of the loopback that a cluster uses: one per agent for Services, one per agent for pods. */
+/** Number of 127.N.0.0/16 blocks that a cluster reserves: two per agent, for Services and for pods. */
 export const loopbackBlocksPerCluster = 32;
 
-/** In each server's pki folder: the same key signs service accounts' tokens everywhere. */
+/** File name in each server's pki directory. All servers sign service account tokens with the same key. */
 export const tokenKeyFile = 'sa.key';
 
 /**
- * Lays out a cluster: API servers at basePort…, peers at basePort + 10…, kubelets at basePort + 20…; with N the
- * loopback block, agent i reaches Services in 127.(N + i).0.0/16 and has its pods in 127.(N + 16 + i).0.0/24.
+ * Lays out a cluster. API servers use ports from basePort, peers from basePort + 10 and kubelets from
+ * basePort + 20. With loopback block N, agent i reaches Services in 127.(N + i).0.0/16 and runs its pods in
+ * 127.(N + 16 + i).0.0/24.
  */
 export function planCluster(options: {
   dataDirectory: string;
