@@ -14,35 +14,38 @@ import { writeUnit } from '../../host/systemd.ts';
 export function addAgentCommand(program: Command): void {
   program
     .command('agent')
-    .description('run one worker host: kubelet (runs pods) and proxy (routes Services)')
-    .option('--server <url>', 'any server of the cluster: https://HOST:6443; needed once, as the token is')
-    .option('--token <token>', 'what `drydock token create` has printed')
+    .description('run a worker node: the kubelet (runs pods) and the proxy (routes Services)')
+    .option('--server <url>', 'URL of any server of the cluster, https://HOST:6443; needed only to join')
+    .option('--token <token>', 'join token from `drydock token create`; needed only to join')
     .option(
       '--data-dir <dir>',
-      'its data (default /var/lib/drydock/agent as root, a folder in the home otherwise)',
+      'data directory (default: /var/lib/drydock/agent for root, otherwise ~/.local/share/drydock/agent)',
     )
-    .option('--name <name>', 'of the node (default: that of this machine)')
-    .option('--advertise-address <ip>', 'where API servers reach it (default: the address of this machine)')
-    .option('--port <port>', "of the kubelet's API", '10250')
+    .option('--name <name>', 'node name (default: the host name)')
+    .option(
+      '--advertise-address <ip>',
+      "IP address at which API servers reach this node (default: the host's primary address)",
+    )
+    .option('--port <port>', 'port of the kubelet API', '10250')
     .addOption(
       new Option(
         '--runtime <name>',
-        'what runs its containers: containerd, or the agent itself, as far apart as the host allows (embedded) or as this says; auto: containerd where one answers (default: embedded)',
+        'container runtime: containerd; embedded, with the strongest isolation that the host allows; an isolation level, for the embedded runtime at that level; or auto, which prefers containerd if it is running (default: embedded)',
       ).choices(runtimeChoices),
     )
     .option(
       '--container-runtime-endpoint <socket>',
-      'where containerd listens (default: $CONTAINER_RUNTIME_ENDPOINT, then the usual places)',
+      'containerd socket (default: $CONTAINER_RUNTIME_ENDPOINT, otherwise the standard paths)',
     )
     .addOption(
       new Option(
         '--proxy <mode>',
-        'who routes Services; auto: the kernel where pods have addresses of their own and nftables may be used, else the agent',
+        'how Services are routed; auto uses nftables if it is usable and pods have their own addresses, and otherwise the userspace proxy',
       )
         .choices(proxyModes)
         .default('auto'),
     )
-    .option('--systemd', 'write a unit that runs it with the host, instead of running it now')
+    .option('--systemd', 'write a systemd unit that starts the agent at boot, instead of running it now')
     .addHelpText(
       'after',
       `

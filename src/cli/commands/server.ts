@@ -16,34 +16,34 @@ import { addServerRemoveCommand } from './server-remove.ts';
 export function addServerCommand(program: Command): void {
   const command = program
     .command('server')
-    .description('run one control-plane host: store member, API server, scheduler and controllers')
-    .option('--join <url>', 'be one more server of the cluster of this one: https://HOST:6443')
-    .option('--token <token>', 'what `drydock token create --server` has printed; needed once')
+    .description('run a control plane host: store member, API server, scheduler and controllers')
+    .option('--join <url>', 'join the cluster of the server at this URL, https://HOST:6443')
+    .option('--token <token>', 'join token from `drydock token create --server`; needed only to join')
     .option(
       '--data-dir <dir>',
-      'its data (default /var/lib/drydock/server as root, a folder in the home otherwise)',
+      'data directory (default: /var/lib/drydock/server for root, otherwise ~/.local/share/drydock/server)',
     )
-    .option('--name <name>', 'its name in the cluster (default: that of this machine)')
-    .option('--advertise-address <ip>', 'where others reach it (default: the address of this machine)')
-    .option('--bind-address <ip>', 'where it listens (default: everywhere)')
-    .option('--port <port>', 'of the API', '6443')
-    .option('--peer-port <port>', "of the store's members among themselves", '2380')
+    .option('--name <name>', 'name of this server in the cluster (default: the host name)')
     .option(
-      '--service-cidr <block>',
-      'the addresses of Services (default 10.96.0.0/16); for the first server',
+      '--advertise-address <ip>',
+      "IP address at which other hosts reach this server (default: the host's primary address)",
     )
-    .option('--cluster-cidr <block>', 'the addresses of pods (default 10.244.0.0/16); for the first server')
+    .option('--bind-address <ip>', 'IP address to listen on (default: all addresses)')
+    .option('--port <port>', 'port of the Kubernetes API', '6443')
+    .option('--peer-port <port>', 'port for traffic between store members', '2380')
+    .option('--service-cidr <cidr>', 'CIDR of Service addresses; first server only (default: 10.96.0.0/16)')
+    .option('--cluster-cidr <cidr>', 'CIDR of pod addresses; first server only (default: 10.244.0.0/16)')
     .addOption(
       new Option(
         '--failover <profile>',
-        'how soon the cluster gives up what is silent: as Kubernetes does (pods of a dead host move after about six minutes), or fast (within 20 s); for the first server',
+        'failure detection timing: with default, pods leave a dead host after about six minutes, as in Kubernetes; with fast, within 20 s; first server only',
       ).choices(['default', 'fast']),
     )
     .option(
       '--etcd-socket <path>',
-      'serve its store to etcdctl and other clients of etcd there, too: a Unix socket, for its owner alone',
+      'also serve the store to etcdctl and other etcd clients on this Unix socket, which only its owner can access',
     )
-    .option('--systemd', 'write a unit that runs it with the host, instead of running it now')
+    .option('--systemd', 'write a systemd unit that starts the server at boot, instead of running it now')
     .addHelpText(
       'after',
       `

@@ -40,7 +40,7 @@ export function readAgentConfig(directory: string): AgentConfig | undefined {
   const stored = readConfig(
     join(directory, agentConfigFile),
     agentConfigSchema,
-    'remove it to let this machine join anew; for an agent of `drydock up`, run that or `drydock init` again, which writes it anew',
+    'remove it so that this host can join again; for an agent of `drydock up`, run that or `drydock init` again to regenerate it',
   );
   return stored && { ...stored, ...agentModesOf(stored) };
 }
@@ -88,7 +88,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   if (known !== undefined) return known;
   if (options.server === undefined || options.token === undefined) {
     throw new UserError(
-      `${directory} is not an agent's yet (it has no ${agentConfigFile}): \`drydock token create\` on a server prints the command with which it joins; one of \`drydock up\` is started with its --data-dir, such as .drydock/agent-1`,
+      `${directory} is not an agent data directory (${agentConfigFile} is missing): to join a cluster, run the command that \`drydock token create\` prints on a server; for an agent of \`drydock up\`, specify its --data-dir, such as .drydock/agent-1`,
       { exitCode: 2 },
     );
   }
@@ -101,7 +101,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
     token,
     discoveryAdapters,
   );
-  platform.logger.info('joins a cluster', { server: `${server.host}:${server.port}`, node: nodeName });
+  platform.logger.info('joining cluster', { server: `${server.host}:${server.port}`, node: nodeName });
   const pkiDirectory = join(directory, 'pki');
   const { clock } = platform;
   const requester = { clock, store: nodeCertificateFiles(pkiDirectory), nodeName, address: host };

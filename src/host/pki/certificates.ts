@@ -21,7 +21,7 @@ export const rejectNodeServers: TlsPolicy = { rejectedServerGroup: 'system:nodes
  * @throws UserError naming the file, the problem and the remedy
  */
 export async function loadCertificate(owner: string, directory: string): Promise<TlsMaterial> {
-  const remedy = `remove ${directory} and run \`drydock up\` or \`drydock init\`, which makes a new one`;
+  const remedy = `remove ${directory} and run \`drydock up\` or \`drydock init\` to issue a new certificate`;
   let material: TlsMaterial;
   try {
     material = await loadTlsMaterial(directory);
@@ -33,21 +33,17 @@ export async function loadCertificate(owner: string, directory: string): Promise
     try {
       return parse();
     } catch (error) {
-      throw new UserError(`${directory}/${name} is damaged (it is no PEM text): ${remedy}`, { cause: error });
+      throw new UserError(`${directory}/${name} is corrupt (invalid PEM): ${remedy}`, { cause: error });
     }
   };
   const ca = read(tlsFiles.ca, () => new X509Certificate(material.ca));
   const certificate = read(tlsFiles.cert, () => new X509Certificate(material.cert));
   const key = read(tlsFiles.key, () => createPrivateKey(material.key));
   if (!certificate.checkPrivateKey(key)) {
-    throw new UserError(
-      `${directory}/${tlsFiles.key} is not the key of ${tlsFiles.cert} beside it: ${remedy}`,
-    );
+    throw new UserError(`${directory}/${tlsFiles.key} does not match ${tlsFiles.cert}: ${remedy}`);
   }
   if (!certificate.verify(ca.publicKey)) {
-    throw new UserError(
-      `${directory}/${tlsFiles.cert} was not signed by the authority in ${tlsFiles.ca} beside it: ${remedy}`,
-    );
+    throw new UserError(`${directory}/${tlsFiles.cert} is not signed by the CA in ${tlsFiles.ca}: ${remedy}`);
   }
   return { ...material, policy: rejectNodeServers };
 }

@@ -44,7 +44,9 @@ export function readClusterCa(pkiDirectory: string): ClusterCa | undefined {
   try {
     createPrivateKey(key);
   } catch (cause) {
-    throw new UserError(`${path} holds no private key: copy that of another server there`, { cause });
+    throw new UserError(`${path} does not contain a private key: copy the file from another server`, {
+      cause,
+    });
   }
   return { cert, key };
 }

@@ -34,6 +34,6 @@ export async function keyRingOf(
     return await openKeyRing(publicPems, privatePem);
   } catch (error) {
     const why = (error as Error).message;
-    throw new UserError(`${path} holds no key that could sign tokens (${why})`, { cause: error });
+    throw new UserError(`${path} does not contain a valid token signing key (${why})`, { cause: error });
   }
 }

@@ -32,7 +32,7 @@ export async function openContainerd(
   if (socket === undefined) {
     if (isOptional) return undefined;
     throw new UserError(
-      `no containerd listens at ${usualSockets.join(' or ')}: start it, or say with --container-runtime-endpoint where it is`,
+      `no containerd socket found at ${usualSockets.join(' or ')}: start containerd, or specify --container-runtime-endpoint`,
     );
   }
   try {
@@ -51,7 +51,7 @@ export async function openContainerd(
         : '';
     const problem = `${socket} cannot run pods: ${error.message}${hint}`;
     if (!isOptional) throw new UserError(problem, { cause: error });
-    platform.logger.warn('containerd is not used: the agent runs pods itself', { problem });
+    platform.logger.warn('containerd is unusable, falling back to the embedded runtime', { problem });
     return undefined;
   }
 }
@@ -61,7 +61,9 @@ async function findSocket(platform: Platform, endpoint: string | undefined): Pro
   if (named !== undefined && named !== '') {
     const path = named.replace(/^unix:\/\//, '');
     if (path.startsWith('/')) return path;
-    throw new UserError(`"${named}" names no Unix socket: write unix:///run/containerd/containerd.sock`);
+    throw new UserError(
+      `invalid container runtime endpoint "${named}": expected a Unix socket such as unix:///run/containerd/containerd.sock`,
+    );
   }
   for (const path of usualSockets) if (await platform.disk.exists(path)) return path;
   return undefined;

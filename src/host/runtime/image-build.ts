@@ -37,10 +37,10 @@ export async function withBuiltLayout(
 ): Promise<void> {
   const directory = resolve(build.directory);
   if (!existsSync(directory) || !statSync(directory).isDirectory())
-    throw new UserError(`${directory} is no folder: name the one that will be the image's root`);
+    throw new UserError(`${directory} is not a directory: specify the directory to use as the image's root`);
   const reference = parseReference(build.name);
   if (reference === undefined || reference.version.startsWith('sha256:'))
-    throw new UserError(`"${build.name}" is not the name of an image: write it as app:1`);
+    throw new UserError(`invalid image name "${build.name}": expected a name such as app:1`);
   const layout = mkdtempSync(join(tmpdir(), 'drydock-image-'));
   try {
     await writeLayout(layout, { ...build, directory, name: reference.name });
@@ -103,7 +103,7 @@ function packFolder(directory: string, archive: string): void {
       stdio: ['ignore', 'ignore', 'pipe'],
     });
   } catch (error) {
-    throw new UserError(`cannot pack ${directory}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`failed to pack ${directory}: ${(error as Error).message}`, { cause: error });
   }
 }
 
@@ -116,5 +116,7 @@ export function parseWords(text: string): readonly string[] {
   } catch {
     // Fall through to the error below.
   }
-  throw new UserError(`${text} is no list of words: write it as ["app", "--port", "80"]`);
+  throw new UserError(
+    `${text} is not a JSON array of strings: expected a value such as ["app", "--port", "80"]`,
+  );
 }

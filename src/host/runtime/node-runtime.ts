@@ -25,7 +25,7 @@ export interface NodeRuntime {
  * container.
  */
 export function containerdNode(runtime: Runtime): NodeRuntime {
-  const description = 'containerd keeps containers apart';
+  const description = 'containers are isolated by containerd';
   return {
     runtime,
     labels: { 'drydock.dev/isolation': 'containerd', 'drydock.dev/seccomp': 'true' },
@@ -57,7 +57,7 @@ export async function openNodeRuntime(
       ...(level !== undefined && { level }),
     });
     if (refusals.length > 0)
-      platform.logger.info('stronger isolation is not to be had here', {
+      platform.logger.info('stronger isolation is unavailable on this host', {
         refusals: refusals.join('; '),
       });
     for (const [feature, problem] of Object.entries(problems)) {

@@ -54,7 +54,7 @@ export async function keepManifests(
         }
         // Suppress repeats: a server that is still starting rejects requests for a while.
         if (`${path} ${error.message}` !== told)
-          logger.warn('a manifest is not applied', { path, problem: error.message });
+          logger.warn('failed to apply manifest, retrying', { path, problem: error.message });
         told = `${path} ${error.message}`;
       }
     }
@@ -68,7 +68,7 @@ class ManifestError extends Error {
 
 async function apply(client: ApiClient, path: string): Promise<number> {
   const text = readTextIfExists(path);
-  if (text === undefined) throw new ManifestError(`cannot read ${path}: it does not exist`);
+  if (text === undefined) throw new ManifestError(`failed to read ${path}: it does not exist`);
   const objects = parseManifests(text, path);
   if (!objects.ok) throw new ManifestError(objects.error);
   // Discovery is repeated for an unknown kind, because an earlier object may have defined it.
@@ -80,13 +80,13 @@ async function apply(client: ApiClient, path: string): Promise<number> {
     const resource = find();
     if (resource === undefined) {
       throw new ManifestError(
-        `${path}: the cluster has no ${object.kind} of ${object.apiVersion}: correct it, or define the kind first`,
+        `${path}: unknown kind ${object.kind} in ${object.apiVersion}: correct it, or define the kind first`,
       );
     }
     const { name, namespace = 'default' } = object.metadata;
     if (name === undefined)
       throw new ManifestError(
-        `${path}: the ${object.kind} has no metadata.name: only what has one can be applied again`,
+        `${path}: the ${object.kind} has no metadata.name, which is required to apply it`,
       );
     await client
       .resource(resource)

@@ -28,7 +28,7 @@ export function readServerConfig(directory: string): ServerConfig | undefined {
   const stored = readConfig(
     join(directory, serverConfigFile),
     serverConfigSchema,
-    'restore it from a backup; for a server of `drydock up`, run that or `drydock init` again, which writes it anew',
+    'restore it from a backup; for a server of `drydock up`, run that or `drydock init` again to regenerate it',
   );
   return stored && { ...stored, mode: stored.mode ?? deploymentModeOf(stored.apiListen.host) };
 }
@@ -66,7 +66,7 @@ export async function openServer(
   }
   if (existsSync(join(directory, 'etcd'))) {
     throw new UserError(
-      `${directory} has no ${serverConfigFile}, though it holds a server's store: restore that file from a backup, or name another --data-dir; for a server of \`drydock up\`, run that or \`drydock init\` again, which writes it anew`,
+      `${directory} has no ${serverConfigFile}, but contains a server's store: restore that file from a backup, or choose another --data-dir; for a server of \`drydock up\`, run that or \`drydock init\` again to regenerate it`,
     );
   }
   const name = options.name ?? machineName();
@@ -85,10 +85,9 @@ export async function openServer(
   if (options.join !== undefined)
     return { config: await joinCluster(directory, options, own, place), isNew: true };
   if (options.token !== undefined) {
-    throw new UserError(
-      '--token is for a server that joins: name one that is there with --join https://HOST:6443',
-      { exitCode: 2 },
-    );
+    throw new UserError('--token requires --join https://HOST:6443 with the address of an existing server', {
+      exitCode: 2,
+    });
   }
   const config: ServerConfig = {
     ...place,
@@ -111,22 +110,27 @@ async function joinCluster(
   for (const flag of ['serviceCidr', 'clusterCidr', 'failover'] as const) {
     if (options[flag] === undefined) continue;
     const name = flag.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-    throw new UserError(`--${name} is the cluster's, and was chosen by its first server: leave it out`, {
-      exitCode: 2,
-    });
+    throw new UserError(
+      `--${name} cannot be used with --join: the first server sets it for the whole cluster`,
+      {
+        exitCode: 2,
+      },
+    );
   }
   if (options.token === undefined) {
     throw new UserError(
-      '--join needs a --token: `drydock token create --server` on a server that is there prints one',
+      '--join requires --token: create one with `drydock token create --server` on an existing server',
       { exitCode: 2 },
     );
   }
   const token = parseJoinToken(options.token);
   const introduction = await meetCluster(parseServerUrl('--join', options.join!), token, discoveryAdapters);
   const { logger } = introduction.platform;
-  logger.info('joins a cluster', { server: httpsUrl(introduction.server), name: own.name });
+  logger.info('joining cluster', { server: httpsUrl(introduction.server), name: own.name });
   const { cluster, authorityKey, tokenKey } = await askToJoin(introduction, token, own);
-  logger.info('is announced to the cluster', { servers: cluster.members.map(({ name }) => name).join(' ') });
+  logger.info('added to the cluster as a learner', {
+    servers: cluster.members.map(({ name }) => name).join(' '),
+  });
   const config: ServerConfig = { ...cluster, ...place, hasJoined: true };
   await keepJoinedServer(directory, config, { ca: introduction.ca, authorityKey, tokenKey });
   return config;
@@ -147,12 +151,12 @@ function refuseChanges(directory: string, known: ServerConfig, options: ServerOp
   for (const [flag, wanted, is] of wishes) {
     if (wanted === undefined || wanted === is) continue;
     throw new UserError(
-      `${directory} is of a server whose ${flag} is ${is}, not ${wanted}: leave the flag out, or name another --data-dir`,
+      `the server in ${directory} was created with ${flag} ${is}, not ${wanted}: omit the flag, or choose another --data-dir`,
     );
   }
 }
 
 function checkedCidr(flag: string, cidr: string): string {
   if (AddressRange.of(cidr) !== undefined) return cidr;
-  throw new UserError(`${flag} ${cidr} is no block of addresses such as 10.96.0.0/16`, { exitCode: 2 });
+  throw new UserError(`invalid ${flag} "${cidr}": expected a CIDR such as 10.96.0.0/16`, { exitCode: 2 });
 }

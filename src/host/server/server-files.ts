@@ -107,6 +107,6 @@ export async function refuseRunning(directory: string, command: 'server' | 'agen
     await withDirectoryLocked(createOsPlatform({ hostname: command }), locked, async () => {});
   } catch (error) {
     if (!(error instanceof DirectoryInUseError)) throw error;
-    throw new UserError(`the ${command} of ${directory} runs: stop it first`, { cause: error });
+    throw new UserError(`the ${command} in ${directory} is running: stop it first`, { cause: error });
   }
 }
