@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { keepManifests } from '../../src/host/server/manifests.ts';
 import { eventually } from '../e2e/live-cluster.ts';
-import { fakeCluster } from './fake-cluster.ts';
+import { fakeCluster } from '../cluster/fake-cluster.ts';
 
 it('contains an exception for one manifest and applies the next', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'drydock-manifests-'));
