@@ -2,9 +2,9 @@ import type { BackendReader } from './backend.ts';
 import type { Change } from './key-index.ts';
 
 /**
- * Visits one slice of the records from `from` up to, but excluding, revision `endMain`. `visit` returns the cost
- * of a record, and the slice ends once the costs reach `costMax`. It may end inside a revision, because a single
- * delete of a prefix can hold a record for every key of the store.
+ * Visits one slice of the records from `from` up to, but excluding, revision `endMain`. `visit` returns the
+ * cost of a record, and the slice ends once the costs reach `costMax`. It may end inside a revision, because
+ * a single delete of a prefix can hold a record for every key of the store.
  *
  * @returns where the next slice starts, or undefined if no record is left
  */

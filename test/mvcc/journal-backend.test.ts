@@ -103,7 +103,7 @@ describe('a journal', () => {
     ));
 
   it('survives crashes of a simulated host at any time, deterministically for a seed', async () => {
-    const simulate = async (seed: number): Promise<{ lives: number[]; flushed: number[] }> => {
+    const simulate = async (seed: number): Promise<{ startSteps: number[]; flushed: number[] }> => {
       const world = new World({ seed, engine });
       const host = world.addHost('a');
       const startSteps: number[] = [];
@@ -129,15 +129,15 @@ describe('a journal', () => {
         host.restart();
       }
       await world.run({ forMillis: 50 });
-      return { lives: startSteps, flushed };
+      return { startSteps, flushed };
     };
     for (let seed = 1; seed <= 5; seed++) {
-      const { lives: startSteps, flushed } = await simulate(seed);
+      const { startSteps, flushed } = await simulate(seed);
       expect(startSteps.length).toBeGreaterThan(8);
       for (const [incarnation, step] of startSteps.slice(1).entries())
         expect(step).toBeGreaterThanOrEqual(flushed[incarnation]!);
       expect(startSteps.at(-1)).toBeGreaterThan(50);
-      expect(await simulate(seed)).toEqual({ lives: startSteps, flushed });
+      expect(await simulate(seed)).toEqual({ startSteps, flushed });
     }
   });
 

@@ -35,12 +35,12 @@ const kept = 50;
 const program = `
 import { writeSync } from 'node:fs';
 import { LmdbBackends } from ${JSON.stringify(pathToFileURL(join(build, 'platform/os/lmdb-backend.js')).href)};
-const tell = (fact) => writeSync(1, JSON.stringify(fact) + '\\n');
+const report = (message) => writeSync(1, JSON.stringify(message) + '\\n');
 const backend = await new LmdbBackends({ commitMillis: 1 }).open(process.argv[1]);
-void backend.failed.then((error) => tell({ failed: error.message }));
+void backend.failed.then((error) => report({ failed: error.message }));
 const applied = backend.value('applied');
 let step = applied === undefined ? 0 : Number(new TextDecoder().decode(applied));
-tell({ started: step });
+report({ started: step });
 for (;;) {
   for (let i = 0; i < 20; i++) {
     step++;
@@ -53,10 +53,10 @@ for (;;) {
   if (step % 3 === 0) {
     try {
       await backend.flush();
-      tell({ flushed: before });
+      report({ flushed: before });
     } catch (error) {
       await backend.failed;
-      tell({ refused: error.message });
+      report({ refused: error.message });
       process.exit(3);
     }
   } else await new Promise((resolve) => setImmediate(resolve));

@@ -41,7 +41,7 @@ const nested = (success: RequestOp[], failure: RequestOp[] = [], compare: Compar
   request: { compare, success, failure },
 });
 const txnOf = (...success: RequestOp[]): TxnRequest => ({ compare: [], success, failure: [] });
-const refusal = (code: MvccErrorCode) => ({ ok: false, error: { code } });
+const failsWith = (code: MvccErrorCode) => ({ ok: false, error: { code } });
 
 describe('Range', () => {
   it('reads a new store at revision 1 as empty', () => {
@@ -122,9 +122,9 @@ describe('Range', () => {
     const store = storeWith('a', 'b', 'c'); // Revisions 2, 3 and 4.
     store.compact(3);
     expect(keysOf(store, { ...everything, revision: 3 })).toEqual(['a', 'b']);
-    expect(store.range({ ...everything, revision: 2 })).toEqual(refusal('compacted'));
-    expect(store.range({ ...everything, revision: 5 })).toEqual(refusal('future-revision'));
-    expect(store.range({ key: '' })).toEqual(refusal('key-not-provided'));
+    expect(store.range({ ...everything, revision: 2 })).toEqual(failsWith('compacted'));
+    expect(store.range({ ...everything, revision: 5 })).toEqual(failsWith('future-revision'));
+    expect(store.range({ key: '' })).toEqual(failsWith('key-not-provided'));
     expect(keysOf(store, { ...everything, revision: -5 })).toEqual(['a', 'b', 'c']);
   });
 });
@@ -152,7 +152,7 @@ describe('Put', () => {
       [{ key: 'a', value: emptyBytes, ignoreLease: true, lease: leaseId(1n) }, 'lease-provided'],
       [{ key: 'a', value: emptyBytes, lease: leaseId(1n) }, 'lease-not-found'],
     ];
-    for (const [request, code] of cases) expect(store.put(request)).toEqual(refusal(code));
+    for (const [request, code] of cases) expect(store.put(request)).toEqual(failsWith(code));
     expect(store.revision).toBe(2);
   });
 
@@ -172,7 +172,7 @@ describe('DeleteRange', () => {
     const store = storeWith('a');
     expect(store.deleteRange({ key: 'x' })).toEqual({ ok: true, value: { deleted: 0, prevKvs: [] } });
     expect(store.deleteRange({ key: 'c', rangeEnd: 'b' })).toMatchObject({ value: { deleted: 0 } });
-    expect(store.deleteRange({ key: '' })).toEqual(refusal('key-not-provided'));
+    expect(store.deleteRange({ key: '' })).toEqual(failsWith('key-not-provided'));
     expect(store.revision).toBe(2);
   });
 
@@ -245,7 +245,7 @@ describe('Txn', () => {
     ],
   ])('validates %s', (_, request, code) => {
     const store = storeWith('a');
-    expect(store.txn(request)).toMatchObject(code === undefined ? { ok: true } : refusal(code));
+    expect(store.txn(request)).toMatchObject(code === undefined ? { ok: true } : failsWith(code));
     if (code !== undefined) expect(store.revision).toBe(2);
   });
 
@@ -265,7 +265,7 @@ describe('Txn', () => {
     const store = storeWith('a', 'b');
     store.compact(3);
     // The transaction's own revision also counts as a future revision.
-    expect(store.txn(txnOf(put('x'), get('a', 4)))).toEqual(refusal('future-revision'));
+    expect(store.txn(txnOf(put('x'), get('a', 4)))).toEqual(failsWith('future-revision'));
     const cases: [RequestOp, MvccErrorCode][] = [
       [get('a', 99), 'future-revision'],
       [get('a', 2), 'compacted'],
@@ -274,7 +274,7 @@ describe('Txn', () => {
       [nested([get('a', 99)]), 'future-revision'],
     ];
     for (const [op, code] of cases) {
-      expect(store.txn(txnOf(put('x'), op))).toEqual(refusal(code));
+      expect(store.txn(txnOf(put('x'), op))).toEqual(failsWith(code));
       expect(store.txn({ compare: [], success: [put('x')], failure: [op] })).toMatchObject({ ok: true });
       store.deleteRange({ key: 'x' });
     }
@@ -324,12 +324,12 @@ describe('Txn', () => {
 describe('Compact', () => {
   it('rejects a future revision, an earlier one, and the same one twice', () => {
     const store = storeWith('a', 'b');
-    expect(store.compact(4)).toEqual(refusal('future-revision'));
+    expect(store.compact(4)).toEqual(failsWith('future-revision'));
     expect(store.compact(0)).toMatchObject({ ok: true });
-    expect(store.compact(0)).toEqual(refusal('compacted'));
+    expect(store.compact(0)).toEqual(failsWith('compacted'));
     expect(store.compact(3)).toMatchObject({ ok: true });
-    expect(store.compact(3)).toEqual(refusal('compacted'));
-    expect(store.compact(2)).toEqual(refusal('compacted'));
+    expect(store.compact(3)).toEqual(failsWith('compacted'));
+    expect(store.compact(2)).toEqual(failsWith('compacted'));
     expect(store.compactRevision).toBe(3);
   });
 
@@ -406,9 +406,9 @@ describe('Lease', () => {
   it('rejects a duplicate ID, an excessive TTL, and revoking an unknown lease', () => {
     const store = new Store();
     expect(store.leaseGrant(leaseId(1n), 9_000_000_000)).toMatchObject({ ok: true });
-    expect(store.leaseGrant(leaseId(1n), 5)).toEqual(refusal('lease-exists'));
-    expect(store.leaseGrant(leaseId(2n), 9_000_000_001)).toEqual(refusal('lease-ttl-too-large'));
-    expect(store.leaseRevoke(leaseId(2n))).toEqual(refusal('lease-not-found'));
+    expect(store.leaseGrant(leaseId(1n), 5)).toEqual(failsWith('lease-exists'));
+    expect(store.leaseGrant(leaseId(2n), 9_000_000_001)).toEqual(failsWith('lease-ttl-too-large'));
+    expect(store.leaseRevoke(leaseId(2n))).toEqual(failsWith('lease-not-found'));
     expect(store.leaseRevoke(leaseId(1n))).toMatchObject({ ok: true });
     expect(store.revision).toBe(1);
     expect(() => store.leaseGrant(leaseId(0n), 5)).toThrow(AssertionError);
@@ -459,8 +459,8 @@ describe('hash', () => {
     expect(other.hash(3)).toEqual(one.hash(3));
     one.compact(3);
     expect(other.hash(3)).toEqual(one.hash(3));
-    expect(one.hash(2)).toEqual(refusal('compacted'));
-    expect(one.hash(9)).toEqual(refusal('future-revision'));
+    expect(one.hash(2)).toEqual(failsWith('compacted'));
+    expect(one.hash(9)).toEqual(failsWith('future-revision'));
   });
 
   it('is the same whether maintained incrementally or recomputed', () => {

@@ -1,3 +1,5 @@
+/** This directory has the store's client interface and its implementations: local, link and gRPC. */
+
 import type {
   DeleteRangeRequest,
   DeleteRangeResponse,

@@ -36,7 +36,8 @@ export interface StartupState extends OpenedLog {
  * without data first queries its peers, and then bootstraps a new cluster or joins theirs.
  *
  * @throws LostDataError if the directory has no data although the member has started before
- * @throws DataDirectoryError if the directory is etcd's, another member's, damaged, locked, or a removed member's
+ * @throws DataDirectoryError if the directory is etcd's, another member's, damaged, locked, or a removed
+ * member's
  */
 export async function openMember(platform: Platform, options: MemberOptions): Promise<StartupState> {
   const { cluster, name, backends } = options;
@@ -100,7 +101,9 @@ function newIdentity(cluster: ClusterConfig, name: string, found: FoundCluster |
   };
 }
 
-/** @throws DataDirectoryError if the stored identity shows that the directory was given to the wrong member */
+/**
+ * @throws DataDirectoryError if the stored identity shows that the directory was given to the wrong member
+ */
 function checkOwner(directory: string, stored: DataIdentity, cluster: ClusterConfig, name: string): void {
   // A joined member's configuration does not describe how the cluster was bootstrapped, and its name may
   // change.

@@ -54,7 +54,10 @@ export class ClusterAdmin {
     });
   }
 
-  /** Promotes a learner. A follower forwards the request, because only the leader knows the learner's progress. */
+  /**
+   * Promotes a learner. A follower forwards the request, because only the leader knows the learner's
+   * progress.
+   */
   async promote(id: MemberId): Promise<void> {
     await this.#server.linearizableRead();
     if (this.#raft.leading) return await this.promoteAsLeader(id);

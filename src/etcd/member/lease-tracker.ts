@@ -148,8 +148,8 @@ export class LeaseTracker {
    * Revokes expired leases in batches until none is left.
    *
    * A leader that was paused, or whose disk was slow, may have been replaced without knowing it, and the new
-   * leader may have renewed the lease (etcd#15247). So leadership is confirmed with a quorum before each batch is
-   * chosen. The renewals that waited for the same confirmation have been served by then.
+   * leader may have renewed the lease (etcd#15247). So leadership is confirmed with a quorum before each
+   * batch is chosen. The renewals that waited for the same confirmation have been served by then.
    */
   async #revokeExpired(): Promise<void> {
     if (this.#revoking) return;

@@ -9,7 +9,10 @@ import { LeaseTracker } from './lease-tracker.ts';
 import type { RaftDriver } from './raft-driver.ts';
 import type { Request } from './request.ts';
 
-/** A member's lease operations. Only the leader tracks expiry, so a follower forwards renewals and TTL queries. */
+/**
+ * A member's lease operations. Only the leader tracks expiry, so a follower forwards renewals and TTL
+ * queries.
+ */
 export class MemberLeases {
   readonly tracker: LeaseTracker;
   readonly #context: MemberContext;

@@ -153,7 +153,9 @@ export class LogApplier {
     version.reconcile();
   }
 
-  /** Applies a membership change. Every member skips a change that has become invalid since it was proposed. */
+  /**
+   * Applies a membership change. Every member skips a change that has become invalid since it was proposed.
+   */
   #applyConfChange(entry: Entry): void {
     const { platform, id, options, lifecycle } = this.#context;
     const { state, raft, transport, confChanges, version } = this.#parts;

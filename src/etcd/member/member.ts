@@ -1,10 +1,10 @@
 /**
- * One member of the replicated store: raft, wal and mvcc, driven over a Platform. Consensus and data semantics
- * are decided in those packages, not here.
+ * One member of the replicated store: raft, wal and mvcc, driven over a Platform. Consensus and data
+ * semantics are decided in those packages, not here.
  *
  * A write goes from Request to Proposal to Raft, becomes durable on a quorum, is committed, and is applied by
- * every member. The member that proposed it then responds. A linearizable read obtains a ReadIndex, waits until
- * that index is applied locally, and is served from the local store.
+ * every member. The member that proposed it then responds. A linearizable read obtains a ReadIndex, waits
+ * until that index is applied locally, and is served from the local store.
  *
  * `Member` assembles these parts and presents them as an `EtcdServer`:
  * - LocalState: the log, the state machine and its watches.
@@ -395,7 +395,9 @@ export class Member implements EtcdServer {
     return this.#state.view();
   }
 
-  /** Only flushes the backend. It reuses freed pages, so there is no need to block the member for a rewrite. */
+  /**
+   * Only flushes the backend. It reuses freed pages, so there is no need to block the member for a rewrite.
+   */
   async defragment(): Promise<void> {
     this.metrics.defragmenting++;
     try {

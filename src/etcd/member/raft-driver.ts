@@ -144,7 +144,9 @@ export class RaftDriver {
     }
   }
 
-  /** Schedules `drive` in a microtask, so that all input that arrives until then is processed as one batch. */
+  /**
+   * Schedules `drive` in a microtask, so that all input that arrives until then is processed as one batch.
+   */
   queueDrive(): void {
     if (this.#driveQueued) return;
     this.#driveQueued = true;
@@ -213,7 +215,9 @@ export class RaftDriver {
     this.queueDrive();
   }
 
-  /** Applies entries, and acknowledges them to Raft once the backend has drained, which gives backpressure. */
+  /**
+   * Applies entries, and acknowledges them to Raft once the backend has drained, which gives backpressure.
+   */
   #apply({ entries, responses }: MsgStorageApply): void {
     this.#handler.apply(entries);
     void this.#state.machine.backend.drained().then(() => {

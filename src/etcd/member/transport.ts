@@ -19,7 +19,7 @@ import type { RaftDriver } from './raft-driver.ts';
 
 export interface TransportHandler {
   /** Serves the requests of other members. */
-  readonly requests: PeerRequestsOptions['answers'];
+  readonly requests: PeerRequestsOptions['handlers'];
   /** Called when a peer has completed its handshake, which includes its release. */
   readonly peerConnected: () => void;
 }
@@ -60,7 +60,7 @@ export class Transport {
       timeoutMillis: options.requestTimeoutMillis,
       idPrefix: raft.idPrefix,
       send: (to, message) => this.peers.send(to, message),
-      answers: handler.requests,
+      handlers: handler.requests,
     });
     this.snapshots = this.#createSnapshots();
   }

@@ -21,7 +21,9 @@ export class VersionMonitor {
     this.#peers = peers;
   }
 
-  /** On the leader, proposes a new cluster version if one is due. Call it whenever an input may have changed. */
+  /**
+   * On the leader, proposes a new cluster version if one is due. Call it whenever an input may have changed.
+   */
   reconcile(): void {
     const { platform, lifecycle } = this.#context;
     const server = this.#server;
@@ -45,7 +47,10 @@ export class VersionMonitor {
     );
   }
 
-  /** Stops the member if its release is incompatible with the cluster version, whose entries it may not understand. */
+  /**
+   * Stops the member if its release is incompatible with the cluster version, whose entries it may not
+   * understand.
+   */
   checkRelease(): void {
     const problem = releaseIncompatibility(this.#server.release, this.#server.clusterVersion);
     if (problem !== undefined) this.#context.lifecycle.fail(new DataDirectoryError(problem));

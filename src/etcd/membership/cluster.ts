@@ -33,7 +33,8 @@ export interface ClusterConfig {
   readonly state?: 'new' | 'existing';
   /**
    * Ignore this configuration once the data directory has data, as etcd does with its `--initial-*` flags.
-   * Defaults to false: a directory that was bootstrapped with another token or other member names is rejected.
+   * Defaults to false: a directory that was bootstrapped with another token or other member names is
+   * rejected.
    */
   readonly bootstrapOnly?: boolean;
 }

@@ -19,7 +19,9 @@ const attemptsMax = 120;
 const unknownMax = 10;
 /** How long peers have to list a new member at a URL where one of them lists a member that has started. */
 const replacementMillisMax = 2000;
-/** How long a founder waits for responses before it bootstraps. `EmptyLogGuard` queries slower peers later. */
+/**
+ * How long a founder waits for responses before it bootstraps. `EmptyLogGuard` queries slower peers later.
+ */
 const bootstrapQueryMillisMax = 1000;
 
 /** A running cluster, and this member's ID in it. */
@@ -97,25 +99,25 @@ export async function queryFounders(
   directory: string,
 ): Promise<FoundCluster | undefined> {
   const own = must(cluster.members.find((member) => member.name === name));
-  const listings: { peer: string; introduction: MembersResponse; self: ClusterMember }[] = [];
+  const listings: { peer: string; listing: MembersResponse; self: ClusterMember }[] = [];
   const queries = cluster.members
     .filter((other) => other !== own)
     .map(async ({ name: peer, peerAddress }) => {
       const listing = await queryMembers(platform, peerAddress);
       const self = findByPeerUrl(listing.members, own);
-      if (self !== undefined) listings.push({ peer, introduction: listing, self });
+      if (self !== undefined) listings.push({ peer, listing, self });
     });
   const timeout = deferred<void>();
   const timer = platform.clock.setTimer(bootstrapQueryMillisMax, () => timeout.resolve());
   await Promise.race([Promise.allSettled(queries), timeout.promise]);
   timer.cancel();
   const started = listings.filter(({ self }) => hasStarted(self, cluster));
-  const waiting = listings.find(({ introduction: listing, self }) => {
+  const waiting = listings.find(({ listing, self }) => {
     if (started.some((one) => one.self.id === self.id)) return false;
     // A member without a name was added with `member add`, for example to replace one that lost its data.
     return self.name === '' || foundersOfCluster(cluster, listing.clusterId).length > 0;
   });
-  if (waiting !== undefined) return { ...waiting.introduction, memberId: waiting.self.id };
+  if (waiting !== undefined) return { ...waiting.listing, memberId: waiting.self.id };
   if (started[0] !== undefined)
     throw startedBeforeError(directory, name, started[0].self.id, started[0].peer);
   return undefined;

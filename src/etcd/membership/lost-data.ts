@@ -48,8 +48,8 @@ export interface EmptyLogGuardOptions {
 }
 
 /**
- * While the log is empty, blocks the Raft messages of each peer until that peer has confirmed that it does not
- * know this member as started. This covers the peers that were unreachable when the member bootstrapped.
+ * While the log is empty, blocks the Raft messages of each peer until that peer has confirmed that it does
+ * not know this member as started. This covers the peers that were unreachable when the member bootstrapped.
  */
 export class EmptyLogGuard {
   readonly #options: EmptyLogGuardOptions;

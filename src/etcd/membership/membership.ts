@@ -1,3 +1,5 @@
+/** This directory manages the cluster's membership: bootstrap, joining, reconfiguration and versions. */
+
 import { assert, must } from '../../base/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { compareStrings } from '../../base/order.ts';

@@ -1,3 +1,5 @@
+/** This directory carries the traffic between members: Raft messages, snapshots and peer requests. */
+
 import type { Link, LinkEvents } from '../../platform/links.ts';
 import type { Address, Listener } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';

@@ -18,8 +18,8 @@ export interface PeerRequestsOptions {
   readonly idPrefix: string;
   readonly send: (to: MemberId, message: RequestMessage) => void;
   /** Serves the requests of other members. Each handler rejects with an EtcdError on failure. */
-  readonly answers: {
-    readonly lease: (id: LeaseId, ask: LeaseOperation) => Promise<number>;
+  readonly handlers: {
+    readonly lease: (id: LeaseId, operation: LeaseOperation) => Promise<number>;
     readonly hash: (revision: number) => Promise<Required<HashResponse>>;
     readonly promote: (member: MemberId) => Promise<void>;
   };
@@ -53,9 +53,9 @@ export class PeerRequests {
    *
    * @throws EtcdError on timeout
    */
-  lease(leader: MemberId, leaseId: LeaseId, ask: LeaseOperation): Promise<number> {
+  lease(leader: MemberId, leaseId: LeaseId, operation: LeaseOperation): Promise<number> {
     return this.#request<number>((requestId) =>
-      this.#options.send(leader, { type: 'lease-ask', requestId, ask, leaseId }),
+      this.#options.send(leader, { type: 'lease-ask', requestId, ask: operation, leaseId }),
     );
   }
 
@@ -68,19 +68,19 @@ export class PeerRequests {
 
   /** Forwards a learner promotion to the leader. @throws EtcdError if the leader rejects it, or on timeout */
   async promote(leader: MemberId, memberId: MemberId): Promise<void> {
-    const refusal = await this.#request<{ readonly code: string; readonly message: string } | undefined>(
+    const rejection = await this.#request<{ readonly code: string; readonly message: string } | undefined>(
       (requestId) => this.#options.send(leader, { type: 'promote-ask', requestId, memberId }),
     );
-    if (refusal !== undefined) throw new EtcdError(refusal.code as EtcdError['code'], refusal.message);
+    if (rejection !== undefined) throw new EtcdError(rejection.code as EtcdError['code'], rejection.message);
   }
 
   /** Handles another member's request, or its response to a request of this member. */
   receive(from: MemberId, message: RequestMessage): void {
-    const { answers, logger, send } = this.#options;
+    const { handlers, logger, send } = this.#options;
     const { requestId } = message;
     switch (message.type) {
       case 'lease-ask':
-        answers.lease(message.leaseId as LeaseId, message.ask).then(
+        handlers.lease(message.leaseId as LeaseId, message.ask).then(
           (seconds) => send(from, { type: 'lease-answer', requestId, seconds }),
           // This member is not the leader, or no longer. The requester fails its client's call on timeout.
           (error: unknown) =>
@@ -88,14 +88,14 @@ export class PeerRequests {
         );
         return;
       case 'hash-ask':
-        answers.hash(message.revision).then(
+        handlers.hash(message.revision).then(
           ({ hash, compactRevision }) =>
             send(from, { type: 'hash-answer', requestId, hash, compactRevision }),
           () => send(from, { type: 'hash-answer', requestId }),
         );
         return;
       case 'promote-ask':
-        answers.promote(message.memberId).then(
+        handlers.promote(message.memberId).then(
           () => send(from, { type: 'promote-answer', requestId }),
           ({ code, message: text }: EtcdError) =>
             send(from, { type: 'promote-answer', requestId, refusal: { code, message: text } }),

@@ -1,3 +1,5 @@
+/** This directory exposes a member to clients: gRPC, the JSON gateway, health checks and metrics. */
+
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { addContainmentMetrics } from '../../platform/containment.ts';
 import type { Bcrypt, OpenTokenSigner } from '../../platform/credentials.ts';

@@ -187,7 +187,7 @@ function mutation<Q extends object>(
     throwIfDenied(member.auth.checkNamed(context.authenticate(call)));
     const change = await toChange(decoded, call);
     const auth = context.authenticate(call);
-    return { facts: await member.propose({ type: 'auth', request: change }, { auth }) };
+    return { header: await member.propose({ type: 'auth', request: change }, { auth }) };
   });
 }
 
@@ -230,7 +230,7 @@ async function authenticate(
     const applied = await member.propose({ type: 'auth', request });
     if (member.auth.revision === checked) {
       const token = await tokens.issue(name, checked, applied.response.token);
-      return { body: { token }, facts: applied };
+      return { body: { token }, header: applied };
     }
     if (attempt >= authenticateAttemptsMax) throw fromAuthError('auth-revision-old');
   }

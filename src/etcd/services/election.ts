@@ -34,24 +34,24 @@ export function electionService(context: ServiceContext): GrpcMethods {
       const session = await queue.session(lease as LeaseId);
       const key = queue.keyOf(session);
       const entered = await queue.txn(enterQueue(key, value, session, []));
-      const place = entryOf(key, entered);
+      const entry = entryOf(key, entered);
       if (!entered.succeeded && !equalBytes(firstOf(entered.responses[0]).value, value)) {
         try {
-          await proclaim(queue, place, session, value);
+          await proclaim(queue, entry, session, value);
         } catch (error) {
-          resign(queue, place).catch(ignoreEtcdError);
+          resign(queue, entry).catch(ignoreEtcdError);
           throw error;
         }
       }
       try {
-        await queue.waitFor(place, signalOf(call));
+        await queue.waitFor(entry, signalOf(call));
       } catch (error) {
         // A candidate whose client has disconnected must not become the leader.
-        if (call.cancelled) resign(queue, place).catch(ignoreEtcdError);
+        if (call.cancelled) resign(queue, entry).catch(ignoreEtcdError);
         throw error;
       }
-      const leader = { name, key: bytesOfByteString(key), rev: place.revision, lease: session };
-      return { body: { leader }, facts: entered.header };
+      const leader = { name, key: bytesOfByteString(key), rev: entry.revision, lease: session };
+      return { body: { leader }, header: entered.header };
     },
   );
 
@@ -60,8 +60,8 @@ export function electionService(context: ServiceContext): GrpcMethods {
     pb.ProclaimRequest,
     pb.ProclaimResponse,
     async ({ leader, value }, call) => {
-      const { queue, place, lease } = parseClaim(context, call, leader);
-      return { facts: await proclaim(queue, place, lease, value) };
+      const { queue, entry, lease } = parseClaim(context, call, leader);
+      return { header: await proclaim(queue, entry, lease, value) };
     },
   );
 
@@ -70,8 +70,8 @@ export function electionService(context: ServiceContext): GrpcMethods {
     pb.ResignRequest,
     pb.ResignResponse,
     async ({ leader }, call) => {
-      const { queue, place } = parseClaim(context, call, leader);
-      return { facts: await resign(queue, place) };
+      const { queue, entry } = parseClaim(context, call, leader);
+      return { header: await resign(queue, entry) };
     },
   );
 
@@ -80,9 +80,9 @@ export function electionService(context: ServiceContext): GrpcMethods {
     pb.LeaderRequest,
     pb.LeaderResponse,
     async ({ name }, call) => {
-      const { kv, header: facts } = await new PrefixQueue(context, call, byteStringOf(name)).head();
+      const { kv, header } = await new PrefixQueue(context, call, byteStringOf(name)).head();
       if (kv === undefined) throw new EtcdError('unknown', 'election: no leader');
-      return { body: { kv: toTable(kv) }, facts };
+      return { body: { kv: toTable(kv) }, header };
     },
   );
 
@@ -99,7 +99,7 @@ type LeaderKey = NonNullable<(typeof pb.LeaderKey)['value']>;
 
 interface Claim {
   readonly queue: PrefixQueue;
-  readonly place: QueueEntry;
+  readonly entry: QueueEntry;
   readonly lease: LeaseId;
 }
 
@@ -108,7 +108,7 @@ function parseClaim(context: ServiceContext, call: ServerCall, leader: LeaderKey
   if (leader === undefined) throw new EtcdError('unknown', '"leader" field must be provided');
   return {
     queue: new PrefixQueue(context, call, byteStringOf(leader.name)),
-    place: { key: byteStringOf(leader.key), revision: leader.rev },
+    entry: { key: byteStringOf(leader.key), revision: leader.rev },
     lease: leader.lease as LeaseId,
   };
 }
@@ -120,23 +120,23 @@ async function proclaim(
   lease: LeaseId,
   value: Uint8Array,
 ): Promise<HeaderFields> {
-  const { succeeded, header: facts } = await queue.txn({
+  const { succeeded, header } = await queue.txn({
     compare: [{ key, target: 'create', createRevision: revision, result: 'equal' }],
     success: [{ type: 'put', request: { key, value, lease } }],
     failure: [],
   });
   if (!succeeded) throw new EtcdError('unknown', 'election: not leader');
-  return facts;
+  return header;
 }
 
 /** Leaves the queue. Does nothing if the key has since been deleted or recreated. */
 async function resign(queue: PrefixQueue, { key, revision }: QueueEntry): Promise<HeaderFields> {
-  const { header: facts } = await queue.txn({
+  const { header } = await queue.txn({
     compare: [{ key, target: 'create', createRevision: revision, result: 'equal' }],
     success: [{ type: 'delete-range', request: { key } }],
     failure: [],
   });
-  return facts;
+  return header;
 }
 
 interface Observed {
@@ -207,14 +207,14 @@ class Observation implements CallEvents {
    * Returns the current leader, or waits for the first candidate if there is none. Undefined means try again.
    */
   async #leader(queue: PrefixQueue): Promise<Observed | undefined> {
-    const { kv, header: facts } = await queue.head();
-    if (kv !== undefined) return { kv, header: facts };
+    const { kv, header } = await queue.head();
+    if (kv !== undefined) return { kv, header };
     let entered: KeyValue | undefined;
-    await queue.until(queue.range(), facts.revision, this.#cancelled.signal, (event) => {
+    await queue.until(queue.range(), header.revision, this.#cancelled.signal, (event) => {
       if (event.type === 'put') entered = event.kv;
       return event.type === 'put';
     });
-    return entered && { kv: entered, header: { ...facts, revision: entered.modRevision } };
+    return entered && { kv: entered, header: { ...header, revision: entered.modRevision } };
   }
 
   /** Streams the leader's values, and resolves when its key is deleted. */
@@ -240,7 +240,7 @@ class Observation implements CallEvents {
     while (!this.#blocked && !this.#cancelled.signal.aborted) {
       const next = this.#waiting.shift();
       if (next === undefined) return;
-      const result = { body: { kv: toTable(next.kv) }, facts: next.header };
+      const result = { body: { kv: toTable(next.kv) }, header: next.header };
       this.#blocked = !this.#call.send(encodeResult(this.#context, pb.LeaderResponse, result));
     }
   }

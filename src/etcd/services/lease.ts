@@ -43,7 +43,7 @@ export async function grantLease(
   const rejection = checkQuota(member, request);
   if (rejection !== undefined) throw await rejection;
   const header = await member.propose(request, { auth });
-  return { body: { ID: id, TTL: ttlSeconds }, facts: header };
+  return { body: { ID: id, TTL: ttlSeconds }, header };
 }
 
 /**
@@ -68,7 +68,7 @@ export function leaseService(context: ServiceContext): GrpcMethods {
     pb.LeaseRevokeRequest,
     pb.LeaseRevokeResponse,
     async ({ ID }, call) => ({
-      facts: await member.propose({ type: 'lease-revoke', id: ID as LeaseId }, { auth: requireNamed(call) }),
+      header: await member.propose({ type: 'lease-revoke', id: ID as LeaseId }, { auth: requireNamed(call) }),
     }),
   );
 
@@ -183,7 +183,7 @@ class KeepAliveStream implements CallEvents {
     // was revoked.
     const header = currentHeader(member);
     const TTL = await member.leaseKeepAlive(ID as LeaseId);
-    return encodeResult(this.#context, pb.LeaseKeepAliveResponse, { body: { ID, TTL }, facts: header });
+    return encodeResult(this.#context, pb.LeaseKeepAliveResponse, { body: { ID, TTL }, header });
   }
 
   #finish(): void {

@@ -21,13 +21,13 @@ export function lockService(context: ServiceContext): GrpcMethods {
     const entered = await queue.txn(
       enterQueue(key, emptyBytes, session, [{ type: 'range', request: queue.headRequest() }]),
     );
-    const place = entryOf(key, entered);
+    const entry = entryOf(key, entered);
     const response = { key: bytesOfByteString(key) };
-    if (firstOf(entered.responses[1]).createRevision === place.revision) {
-      return { body: response, facts: entered.header };
+    if (firstOf(entered.responses[1]).createRevision === entry.revision) {
+      return { body: response, header: entered.header };
     }
     try {
-      await queue.waitFor(place, signalOf(call));
+      await queue.waitFor(entry, signalOf(call));
     } catch (error) {
       leave(call, key);
       throw error;
@@ -35,12 +35,12 @@ export function lockService(context: ServiceContext): GrpcMethods {
     // The lease may have expired during the wait, which deletes the key (found by Jepsen in 2020).
     const own = await queue.get(key);
     if (own.kv === undefined) throw new EtcdError('unknown', 'mutex: session is expired');
-    return { body: response, facts: own.header };
+    return { body: response, header: own.header };
   });
 
   const unlock = clientSideMethod(context, pb.UnlockRequest, pb.UnlockResponse, async ({ key }, call) => {
     if (key.length === 0) throw fromMvccError('key-not-provided');
-    return { facts: await remove(call, byteStringOf(key)) };
+    return { header: await remove(call, byteStringOf(key)) };
   });
 
   function remove(call: ServerCall, key: Key): ReturnType<typeof member.propose> {

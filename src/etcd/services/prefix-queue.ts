@@ -103,9 +103,9 @@ export class PrefixQueue {
       maxCreateRevision: entry.revision - 1,
     });
     for (;;) {
-      const { kv, header: facts } = await this.#first(before);
+      const { kv, header } = await this.#first(before);
       if (kv === undefined) return;
-      await this.until({ key: kv.key }, facts.revision, signal, ({ type }) => type === 'delete');
+      await this.until({ key: kv.key }, header.revision, signal, ({ type }) => type === 'delete');
     }
   }
 
@@ -196,9 +196,9 @@ export function enterQueue(
 /** Returns the entry that the txn of `enterQueue` created or found. */
 export function entryOf(
   key: Key,
-  { succeeded, responses, header: facts }: TxnResponse & { readonly header: HeaderFields },
+  { succeeded, responses, header }: TxnResponse & { readonly header: HeaderFields },
 ): QueueEntry {
-  if (succeeded) return { key, revision: facts.revision };
+  if (succeeded) return { key, revision: header.revision };
   return { key, revision: firstOf(responses[0]).createRevision };
 }
 

@@ -95,8 +95,8 @@ export class RangeStream implements CallEvents {
       remaining.count ??= found.count;
       remaining.limit -= found.kvCount;
       if (!found.more || remaining.limit <= 0 || found.kvCount === 0) {
-        const facts = { revision: member.store.revision, raftTerm: member.term };
-        const response = encodeRangeRuns(header, facts, { ...found, count: remaining.count });
+        const fields = { revision: member.store.revision, raftTerm: member.term };
+        const response = encodeRangeRuns(header, fields, { ...found, count: remaining.count });
         this.#remaining = undefined;
         this.#ended = true;
         this.#call.send(encodeRangeStreamResponse(response));

@@ -34,10 +34,10 @@ export function serveRange(
   auth: RequestAuth | undefined,
   request: RangeCall,
 ): Message {
-  const facts = { revision: member.store.revision, raftTerm: member.term };
-  if (!isSingleKey(request)) return encodeRangeRuns(header, facts, readRuns(member, auth, request));
+  const fields = { revision: member.store.revision, raftTerm: member.term };
+  if (!isSingleKey(request)) return encodeRangeRuns(header, fields, readRuns(member, auth, request));
   checkAccess(member, auth, request);
-  return encodeRangeResponse(header, facts, valueOf(member.store.rangeRecords(request)));
+  return encodeRangeResponse(header, fields, valueOf(member.store.rangeRecords(request)));
 }
 
 /** Reads a range as encoded runs. @throws EtcdError if permission is denied or the revision is unavailable */

@@ -12,7 +12,7 @@ import { type ServiceContext, unary } from './service.ts';
  */
 export interface MethodResult<T> {
   readonly body?: Partial<T>;
-  readonly facts?: HeaderFields;
+  readonly header?: HeaderFields;
 }
 
 /**
@@ -41,9 +41,9 @@ export function requireServing({ member }: ServiceContext, call: ServerCall): vo
 export function encodeResult<S extends object>(
   { member, header }: ServiceContext,
   response: MessageType<S>,
-  { body, facts }: MethodResult<S>,
+  { body, header: fields }: MethodResult<S>,
 ): Uint8Array {
-  const { revision, raftTerm } = facts ?? currentHeader(member);
+  const { revision, raftTerm } = fields ?? currentHeader(member);
   return concatBytes([header.headerOnly(revision, raftTerm), response.encode(body ?? {})]);
 }
 

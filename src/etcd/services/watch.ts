@@ -248,8 +248,8 @@ class WatchStream implements CallEvents {
 
   #sendBatch(id: WatchId, events: readonly Event[], fragment: boolean): void {
     const { header, member } = this.#context;
-    const facts = { revision: member.store.revision, raftTerm: member.term };
-    const head = encodeWatchHead(header, facts, id, fragment);
+    const fields = { revision: member.store.revision, raftTerm: member.term };
+    const head = encodeWatchHead(header, fields, id, fragment);
     const encoded = this.#shared.of(events);
     this.#sent(this.#call.send({ pieces: [head, encoded], length: head.length + encoded.length }));
   }

@@ -1,3 +1,5 @@
+/** This directory manages a member's data directory: the log, the state machine, and offline tools. */
+
 import { must } from '../../base/assert.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { settled } from '../../base/microtask.ts';

@@ -48,7 +48,7 @@ export class ClientFaultRun {
   readonly #violations = new Violations();
   readonly #leases: LeaseChecker;
   readonly faultLog: string[] = [];
-  #phase: 'begun' | 'faults' | 'over' = 'begun';
+  #phase: 'setup' | 'faults' | 'over' = 'setup';
   #running = 0;
   /** How often the run reached each situation of interest. */
   readonly coverage = {
@@ -197,7 +197,7 @@ export class ClientFaultRun {
     const first = host === this.#clients[0];
     if (this.#withAuth && first) await enableAuth(platform, must(this.#cluster.endpoints[0]), credentials);
     if (first) this.#phase = 'faults';
-    while (this.#phase === 'begun') await platform.clock.sleep(20);
+    while (this.#phase === 'setup') await platform.clock.sleep(20);
     const etcd = new GrpcEtcdClient(platform, {
       endpoints: this.#cluster.endpoints,
       requestTimeoutMillis: 2500,

@@ -52,19 +52,19 @@ class Fixture {
   }
 
   /** Watches all keys and records the callbacks. */
-  watch(etcd: GrpcEtcdClient): { readonly told: string[]; readonly events: Event[] } {
-    const log = { told: [] as string[], events: [] as Event[] };
+  watch(etcd: GrpcEtcdClient): { readonly calls: string[]; readonly events: Event[] } {
+    const log = { calls: [] as string[], events: [] as Event[] };
     const watch = (): unknown =>
       etcd.watch(
         { key: '\0', rangeEnd: '\0' },
         {
-          created: () => log.told.push('created'),
+          created: () => log.calls.push('created'),
           events: (events) => {
-            log.told.push(...events.map(({ kv }) => kv.key));
+            log.calls.push(...events.map(({ kv }) => kv.key));
             log.events.push(...events);
           },
-          progress: () => log.told.push('progress'),
-          closed: () => log.told.push('closed'),
+          progress: () => log.calls.push('progress'),
+          closed: () => log.calls.push('closed'),
         },
       );
     this.world.schedule(0, 'test', () => void watch());
@@ -99,7 +99,7 @@ describe('a gRPC client of a simulated cluster', () => {
     const { id } = await fixture.settle('a lease', () => etcd.leaseGrant(60));
     await fixture.settle('a renewal', () => etcd.leaseKeepAlive(id));
     const log = fixture.watch(etcd);
-    await fixture.until('the watch is created', () => log.told.length > 0);
+    await fixture.until('the watch is created', () => log.calls.length > 0);
     expect(fixture.moves).toEqual([]);
     for (const other of fixture.cluster.hosts) if (other !== cutOff) fixture.world.cut(cutOff, other);
     const elsewhere = fixture.connect(must(fixture.cluster.hosts.find((host) => host !== cutOff)));
@@ -108,7 +108,7 @@ describe('a gRPC client of a simulated cluster', () => {
     );
     // The stream ends after three election timeouts without a leader, with no further call needed.
     await fixture.until('the watch resumes on another member', () => log.events.length === 1, 3000);
-    expect(log.told).toEqual(['created', 'a']);
+    expect(log.calls).toEqual(['created', 'a']);
     expect(fixture.moves).toHaveLength(1);
     expect(await fixture.settle('a renewal', () => etcd.leaseKeepAlive(id), 3000)).toBe(60);
   });
@@ -118,7 +118,7 @@ describe('a gRPC client of a simulated cluster', () => {
     const silent = fixture.follower();
     const etcd = fixture.connect(silent);
     const log = fixture.watch(etcd);
-    await fixture.until('the watch is created', () => log.told.length > 0);
+    await fixture.until('the watch is created', () => log.calls.length > 0);
     silent.pause(60_000);
     const elsewhere = fixture.connect(must(fixture.cluster.hosts.find((host) => host !== silent)));
     await fixture.settle('a write', () => elsewhere.put({ key: 'a', value }));
@@ -166,7 +166,7 @@ describe('a gRPC client of a simulated cluster', () => {
     const fixture = await Fixture.start();
     const etcd = fixture.connect(must(fixture.cluster.hosts[0]));
     const log = fixture.watch(etcd);
-    await fixture.until('the watch is created', () => log.told.length > 0);
+    await fixture.until('the watch is created', () => log.calls.length > 0);
     for (const host of fixture.cluster.hosts) fixture.world.cut(host, fixture.user);
     await fixture.world.run({ forMillis: 60_000 });
     // Each attempt takes up to 3 s of backoff and 0.5 s for the connection timeout.
@@ -178,7 +178,7 @@ describe('a gRPC client of a simulated cluster', () => {
       fixture.connect(must(fixture.cluster.hosts[0])).put({ key: 'a', value }),
     );
     await fixture.until('the watch resumes', () => log.events.length === 1, 4000);
-    expect(log.told).toEqual(['created', 'a']);
+    expect(log.calls).toEqual(['created', 'a']);
     expect(fixture.moves.length).toBeLessThan(before + 3);
   });
 
@@ -187,7 +187,7 @@ describe('a gRPC client of a simulated cluster', () => {
     const stopping = fixture.follower();
     const etcd = fixture.connect(stopping);
     const logs = Array.from({ length: 50 }, () => fixture.watch(etcd));
-    await fixture.until('the watches are created', () => logs.every(({ told }) => told.length > 0));
+    await fixture.until('the watches are created', () => logs.every(({ calls }) => calls.length > 0));
     fixture.cluster.stop(stopping);
     const writer = fixture.connect(must(fixture.cluster.hosts.find((host) => host !== stopping)));
     for (let i = 0; i < 5; i++) await fixture.settle('a write', () => writer.put({ key: `${i}`, value }));
@@ -196,6 +196,6 @@ describe('a gRPC client of a simulated cluster', () => {
       () => logs.every(({ events }) => events.length === 5),
       3000,
     );
-    for (const { told } of logs) expect(told).toEqual(['created', '0', '1', '2', '3', '4']);
+    for (const { calls } of logs) expect(calls).toEqual(['created', '0', '1', '2', '3', '4']);
   });
 });

@@ -31,7 +31,7 @@ class ScriptedServer {
   #call: ServerCall | undefined;
   streams = 0;
 
-  static async start(): Promise<{ puppet: ScriptedServer; etcd: GrpcEtcdClient }> {
+  static async start(): Promise<{ scripted: ScriptedServer; etcd: GrpcEtcdClient }> {
     const scripted = new ScriptedServer();
     const server = new GrpcServer(platform, {
       methods: new Map([
@@ -63,7 +63,7 @@ class ScriptedServer {
       () => server.close(),
       () => etcd.close(),
     );
-    return { puppet: scripted, etcd };
+    return { scripted, etcd };
   }
 
   /** Waits for the next request of a type, and removes it from the list. */
@@ -104,11 +104,11 @@ const events = (...all: readonly (readonly [key: string, revision: number])[]): 
     },
   })),
 });
-const told = (log: WatchLog): string[] => log.events.map(({ kv }) => `${kv.key}@${kv.modRevision}`);
+const delivered = (log: WatchLog): string[] => log.events.map(({ kv }) => `${kv.key}@${kv.modRevision}`);
 const quiet = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 50));
 
 it('reassembles fragments into whole revisions, and restarts an interrupted revision', async () => {
-  const { puppet: scripted, etcd } = await ScriptedServer.start();
+  const { scripted, etcd } = await ScriptedServer.start();
   const log = WatchLog.start(etcd, { key: 'a', rangeEnd: 'z', startRevision: 5 });
   const { watchId, fragment, startRevision } = await scripted.next('create');
   expect([fragment, startRevision]).toEqual([true, 5]);
@@ -128,12 +128,12 @@ it('reassembles fragments into whole revisions, and restarts an interrupted revi
   scripted.respond(8, { watchId: again.watchId, created: true });
   scripted.respond(8, { watchId: again.watchId, ...events(['f', 8], ['g', 8]) });
   await eventually('the whole revision', () => log.events.length === 7);
-  expect(told(log).slice(5)).toEqual(['f@8', 'g@8']);
+  expect(delivered(log).slice(5)).toEqual(['f@8', 'g@8']);
   expect(log.calls.filter((call) => call !== 'events')).toEqual(['created']);
 });
 
 it('ignores old events and progress from a lagging member', async () => {
-  const { puppet: scripted, etcd } = await ScriptedServer.start();
+  const { scripted, etcd } = await ScriptedServer.start();
   const log = WatchLog.start(etcd, { key: 'a', rangeEnd: 'z' });
   const first = await scripted.next('create');
   scripted.respond(5, { watchId: first.watchId, created: true });
@@ -152,7 +152,7 @@ it('ignores old events and progress from a lagging member', async () => {
   scripted.respond(6, { watchId, ...events(['a', 6]) });
   scripted.respond(8, { watchId, ...events(['b', 7], ['c', 8]) });
   await eventually('the new event', () => log.events.length === 3);
-  expect(told(log)).toEqual(['a@6', 'b@7', 'c@8']);
+  expect(delivered(log)).toEqual(['a@6', 'b@7', 'c@8']);
   expect(log.progress).toEqual([]);
   // No progress was delivered, so the client repeats its request.
   await scripted.next('progress');
@@ -162,7 +162,7 @@ it('ignores old events and progress from a lagging member', async () => {
 });
 
 it('does not give a watch the progress that was requested before its creation', async () => {
-  const { puppet: scripted, etcd } = await ScriptedServer.start();
+  const { scripted, etcd } = await ScriptedServer.start();
   const older = WatchLog.start(etcd, { key: 'a' });
   const a = await scripted.next('create');
   scripted.respond(10, { watchId: a.watchId, created: true });
@@ -186,7 +186,7 @@ it('does not give a watch the progress that was requested before its creation', 
 });
 
 it('cancels a compacted watch, because etcd otherwise sends no progress on the stream', async () => {
-  const { puppet: scripted, etcd } = await ScriptedServer.start();
+  const { scripted, etcd } = await ScriptedServer.start();
   const log = WatchLog.start(etcd, { key: 'a', startRevision: 2 });
   const other = WatchLog.start(etcd, { key: 'b' });
   const { watchId } = await scripted.next('create');
@@ -205,7 +205,7 @@ it('cancels a compacted watch, because etcd otherwise sends no progress on the s
 });
 
 it('matches a rejection to its watch, with or without a watch ID', async () => {
-  const { puppet: scripted, etcd } = await ScriptedServer.start();
+  const { scripted, etcd } = await ScriptedServer.start();
   const logs = ['a', 'b', 'c', 'd'].map((key) => WatchLog.start(etcd, { key }));
   const ids: number[] = [];
   for (const _ of logs) ids.push((await scripted.next('create')).watchId);
@@ -220,7 +220,7 @@ it('matches a rejection to its watch, with or without a watch ID', async () => {
 });
 
 it('reopens the stream after a malformed response, and resumes its watches', async () => {
-  const { puppet: scripted, etcd } = await ScriptedServer.start();
+  const { scripted, etcd } = await ScriptedServer.start();
   const log = WatchLog.start(etcd, { key: 'a' });
   const { watchId } = await scripted.next('create');
   scripted.respond(4, { watchId, created: true });

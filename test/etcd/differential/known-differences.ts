@@ -143,11 +143,11 @@ export const knownDifferences: readonly KnownDifference[] = [
       'a watch with a negative start revision is rejected immediately (etcd#20693); 3.5.16 creates it and cancels it later or never',
     align: (step, etcd, drydock) => {
       if (!('settle' in step)) return etcd;
-      const [told, fromDrydock] = [etcd, drydock].map(
+      const [fromEtcd, fromDrydock] = [etcd, drydock].map(
         (streams) => (streams as ResponseFields)['before time'] as ResponseFields,
       );
-      if (told === undefined || fromDrydock === undefined) return etcd;
-      const { ended, ...watches } = told;
+      if (fromEtcd === undefined || fromDrydock === undefined) return etcd;
+      const { ended, ...watches } = fromEtcd;
       const created = Object.values(watches)
         .flat()
         .filter((message) => (message as ResponseFields)['created'] === true);

@@ -227,7 +227,7 @@ export function firstDifference(left: unknown, right: unknown, path = ''): strin
     }
     return Array.isArray(left) === Array.isArray(right) ? undefined : `${path}: a list and an object`;
   }
-  return `${path === '' ? 'answer' : path.slice(1)}: ${show(left)} and ${show(right)}`;
+  return `${path === '' ? 'response' : path.slice(1)}: ${show(left)} and ${show(right)}`;
 }
 
 function isApproximate(value: unknown): value is Approximate {

@@ -74,7 +74,7 @@ export class Pair {
    * @throws DifferenceError at the first difference. With `continueOnDifference`, which suits independent
    * steps, it throws at the end with all differences.
    */
-  async run(steps: readonly Step[], { goOn: continueOnDifference = false } = {}): Promise<void> {
+  async run(steps: readonly Step[], { continueOnDifference = false } = {}): Promise<void> {
     const found: DifferenceError[] = [];
     for (const [index, step] of steps.entries()) {
       try {
@@ -128,7 +128,7 @@ export class Pair {
       if (this.#messageCount() !== before) continue;
       // On a busy machine, elapsed time alone does not show that the servers have run.
       const late = performance.now() - startedAt >= agreeMillisMax && round >= agreeRoundsMin;
-      if (!late && this.#sides.some((side) => !side.answered)) continue;
+      if (!late && this.#sides.some((side) => !side.responded)) continue;
       const [left, right] = this.#sides.map((side) =>
         Object.fromEntries(
           [...side.streams].map(([name, log]) => [

@@ -43,7 +43,7 @@ describe('edge cases of the API get the same responses as from a real etcd', req
     async (name, steps) => {
       const pair = await Pair.start(name);
       try {
-        await pair.run(steps, { goOn: true });
+        await pair.run(steps, { continueOnDifference: true });
         expect(pair.comparisons).toBeGreaterThan(5);
       } finally {
         await pair.close();

@@ -72,7 +72,7 @@ export class Side {
     const own =
       method === undefined ? Buffer.alloc(0) : encode(method.request, this.#resolve(request) as Fields);
     const bytes = raw === undefined ? own : Buffer.concat([own, bytesOf(raw)]);
-    const answer = new Promise<Response>((resolve) => {
+    const result = new Promise<Response>((resolve) => {
       this.#client.makeUnaryRequest(
         method?.path ?? call,
         identity,
@@ -91,8 +91,8 @@ export class Side {
         },
       );
     });
-    if (background === undefined) return answer;
-    this.#background.set(background, answer);
+    if (background === undefined) return result;
+    this.#background.set(background, result);
     return { ok: {}, type: 'Empty' };
   }
 
@@ -174,7 +174,7 @@ export class Side {
   }
 
   /** Whether every stream has received the responses that it is guaranteed. */
-  get answered(): boolean {
+  get responded(): boolean {
     return [...this.#streams.values()].every(({ log }) => log.awaited <= 0 || log.ended !== undefined);
   }
 
@@ -189,8 +189,8 @@ export class Side {
   /** Waits for the cluster version, which a new cluster decides shortly after it starts serving. */
   async clusterVersionDecided(): Promise<void> {
     for (let attempt = 0; attempt < 50; attempt++) {
-      const answer = await this.http({ http: 'GET', path: '/version' });
-      if ('body' in answer && !answer.body.includes('not_decided')) return;
+      const result = await this.http({ http: 'GET', path: '/version' });
+      if ('body' in result && !result.body.includes('not_decided')) return;
       await sleep(100);
     }
   }
@@ -220,13 +220,13 @@ export class Side {
     return metadata;
   }
 
-  #remember({ bind = {}, login }: UnaryStep, answer: Fields): void {
-    const revision = (answer['header'] as Fields | undefined)?.['revision'];
+  #remember({ bind = {}, login }: UnaryStep, result: Fields): void {
+    const revision = (result['header'] as Fields | undefined)?.['revision'];
     if (Number(revision) > Number(this.bindings.get('revision')))
       this.bindings.set('revision', must(revision));
-    if (login !== undefined) this.bindings.set(`token ${login}`, must(answer['token']));
+    if (login !== undefined) this.bindings.set(`token ${login}`, must(result['token']));
     for (const [name, path] of Object.entries(bind)) {
-      let value: unknown = answer;
+      let value: unknown = result;
       for (const part of path.split('.')) value = (value as Record<string, unknown> | undefined)?.[part];
       this.bindings.set(name, must(value as Value | undefined, `the response has no ${path}`));
     }

@@ -21,12 +21,12 @@ function setUp() {
     },
     supportsCheckpoints: () => true,
   });
-  return { clock, told: checkpointed, keeper: tracker, world };
+  return { clock, checkpointed, tracker, world };
 }
 
 describe('a lease with a checkpoint', () => {
   it('has its checkpoint cleared once, before its renewal is acknowledged', async () => {
-    const { told: checkpointed, keeper: tracker } = setUp();
+    const { checkpointed, tracker } = setUp();
     tracker.promote([{ id, ttlSeconds: 600, remainingTtlSeconds: 5 }], 0);
     expect(await tracker.renew(id)).toBe(600);
     expect(checkpointed).toEqual([{ id, remainingTtlSeconds: 0 }]);
@@ -36,7 +36,7 @@ describe('a lease with a checkpoint', () => {
   });
 
   it('is not renewed if clearing the checkpoint fails, and the next renewal tries again', async () => {
-    const { told: checkpointed, keeper: tracker, world } = setUp();
+    const { checkpointed, tracker, world } = setUp();
     tracker.promote([{ id, ttlSeconds: 600, remainingTtlSeconds: 5 }], 0);
     world.failing = true;
     await expect(tracker.renew(id)).rejects.toThrow('no quorum');
@@ -48,7 +48,7 @@ describe('a lease with a checkpoint', () => {
   });
 
   it('results from a periodic checkpoint, which skips leases no longer than the interval', async () => {
-    const { clock, told: checkpointed, keeper: tracker } = setUp();
+    const { clock, checkpointed, tracker } = setUp();
     tracker.promote([], 0);
     tracker.granted(id, 600);
     tracker.granted(8n as LeaseId, 300);
@@ -81,11 +81,11 @@ describe('expired leases', () => {
       supportsCheckpoints: () => false,
     });
     const ids = Array.from({ length: count }, (_, i) => BigInt(i + 1) as LeaseId);
-    return { clock, seen, keeper: tracker, ids };
+    return { clock, seen, tracker, ids };
   }
 
   it('are revoked by the thousand per second, in bounded batches that each confirm leadership', async () => {
-    const { clock, seen, keeper: tracker, ids } = setUpExpiry(3000);
+    const { clock, seen, tracker, ids } = setUpExpiry(3000);
     tracker.promote([], 0);
     for (const lease of ids) tracker.granted(lease, 2);
     await clock.advance(1999);
@@ -96,7 +96,7 @@ describe('expired leases', () => {
   });
 
   it('are revoked at more than 1000 per second after a change of leader too', async () => {
-    const { clock, seen, keeper: tracker, ids } = setUpExpiry(3000);
+    const { clock, seen, tracker, ids } = setUpExpiry(3000);
     tracker.promote(
       ids.map((lease) => ({ id: lease, ttlSeconds: 2, remainingTtlSeconds: 0 })),
       0,
@@ -107,7 +107,7 @@ describe('expired leases', () => {
   });
 
   it('are retried once per check while revocations fail', async () => {
-    const { clock, seen, keeper: tracker, ids } = setUpExpiry(600, new Error('too many requests'));
+    const { clock, seen, tracker, ids } = setUpExpiry(600, new Error('too many requests'));
     tracker.promote([], 0);
     for (const lease of ids) tracker.granted(lease, 2);
     await clock.advance(2600);

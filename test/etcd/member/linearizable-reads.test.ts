@@ -22,7 +22,7 @@ function setUp() {
     });
     reads.startRound();
   };
-  return { clock, asked: requested, reads, served, read };
+  return { clock, requested, reads, served, read };
 }
 
 describe('linearizable reads (thesis §6.4)', () => {
@@ -40,7 +40,7 @@ describe('linearizable reads (thesis §6.4)', () => {
   });
 
   it('that start while a round is in flight wait for the next round', async () => {
-    const { asked: requested, reads, served, read } = setUp();
+    const { requested, reads, served, read } = setUp();
     reads.applied(index(9));
     read('a');
     read('b');
@@ -56,7 +56,7 @@ describe('linearizable reads (thesis §6.4)', () => {
   });
 
   it('ignore the response for an earlier context', async () => {
-    const { clock, asked: requested, reads, served, read } = setUp();
+    const { clock, requested, reads, served, read } = setUp();
     reads.applied(index(9));
     read('a');
     await clock.advance(501);

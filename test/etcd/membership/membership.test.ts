@@ -149,7 +149,7 @@ describe('membership', () => {
     await cluster.world.run({ forMillis: 6000 });
     const at = cluster.member(leader)!;
     const errorOf = async (work: () => Promise<unknown>): Promise<string> =>
-      await cluster.settle('refusal', work).then(
+      await cluster.settle('membership change', work).then(
         () => 'accepted',
         (error: Error) => error.message,
       );

@@ -113,7 +113,7 @@ describe('the hand-written request codecs', () => {
   it('mark an invalid sort option', () => {
     const range = { key: Uint8Array.of(1), sortOrder: 9 };
     const bytes = pb.RangeRequest.encode(range);
-    expect(requests.decodeRangeRequest(bytes)).toMatchObject({ flaw: 'invalid-sort' });
+    expect(requests.decodeRangeRequest(bytes)).toMatchObject({ decodeError: 'invalid-sort' });
     const txn = pb.TxnRequest.encode({
       success: [{ requestTxn: { success: [{ requestRange: range }] } }],
     });

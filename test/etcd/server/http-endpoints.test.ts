@@ -27,7 +27,7 @@ function endpoints(state: Partial<EtcdServer> = {}, byCertificate = false): Http
   return new HttpEndpoints(member, new Map(), new Metrics(), byCertificate);
 }
 
-async function ask(handle: HttpHandler, path: string, method = 'GET') {
+async function send(handle: HttpHandler, path: string, method = 'GET') {
   const { status, headers, body } = await handle({
     method,
     path,
@@ -75,27 +75,29 @@ describe('the gateway', () => {
 describe('the paths around the gateway', () => {
   it('redirect /v3 to /v3/, as Go does', async () => {
     const { handle } = endpoints();
-    expect(await ask(handle, '/v3')).toEqual({
+    expect(await send(handle, '/v3')).toEqual({
       status: 301,
       headers: { location: '/v3/', 'content-type': 'text/html; charset=utf-8' },
       body: '<a href="/v3/">Moved Permanently</a>.\n\n',
     });
-    const moved = await ask(handle, '/v3?a=1&b="<2>"');
+    const moved = await send(handle, '/v3?a=1&b="<2>"');
     expect(moved.headers['location']).toBe('/v3/?a=1&b="<2>"');
     expect(moved.body).toBe('<a href="/v3/?a=1&amp;b=&#34;&lt;2&gt;&#34;">Moved Permanently</a>.\n\n');
-    expect(await ask(handle, '/v3', 'POST')).toEqual({
+    expect(await send(handle, '/v3', 'POST')).toEqual({
       status: 301,
       headers: { location: '/v3/' },
       body: '',
     });
-    expect((await ask(handle, '/v3x')).status).toBe(404);
+    expect((await send(handle, '/v3x')).status).toBe(404);
   });
 
   it('accept the old /v3beta prefix', async () => {
     const { handle } = endpoints();
-    expect(await ask(handle, '/v3beta/kv/range')).toEqual(await ask(handle, '/v3/kv/range'));
-    expect(await ask(handle, '/v3beta/kv/range', 'POST')).toEqual(await ask(handle, '/v3/kv/range', 'POST'));
-    expect((await ask(handle, '/v3beta')).body).toBe('404 page not found\n');
+    expect(await send(handle, '/v3beta/kv/range')).toEqual(await send(handle, '/v3/kv/range'));
+    expect(await send(handle, '/v3beta/kv/range', 'POST')).toEqual(
+      await send(handle, '/v3/kv/range', 'POST'),
+    );
+    expect((await send(handle, '/v3beta')).body).toBe('404 page not found\n');
   });
 });
 
@@ -109,13 +111,13 @@ describe('/health', () => {
     ['/health?serializable=true', noLeader, 200, '{"health":"true","reason":""}'],
     ['/health', noQuorum, 503, '{"health":"false","reason":"RANGE ERROR:etcdserver: request timed out"}\n'],
   ])('%s', async (path, state, status, body) => {
-    const response = await ask(endpoints(state).handle, path);
+    const response = await send(endpoints(state).handle, path);
     expect([response.status, response.body]).toEqual([status, body]);
     expect(response.headers['content-type']).toBe('text/plain; charset=utf-8');
   });
 
   it('accepts only GET', async () => {
-    const response = await ask(endpoints().handle, '/health', 'POST');
+    const response = await send(endpoints().handle, '/health', 'POST');
     expect(response).toMatchObject({ status: 405, body: 'Method Not Allowed\n', headers: { allow: 'GET' } });
   });
 });
@@ -146,7 +148,7 @@ describe('/livez and /readyz', () => {
     ['/livez/linearizable_read', {}, 404, '404 page not found\n'],
     ['/readyz/', {}, 404, '404 page not found\n'],
   ])('%s', async (path, state, status, body) => {
-    const response = await ask(endpoints(state).handle, path);
+    const response = await send(endpoints(state).handle, path);
     expect([response.status, response.body]).toEqual([status, body]);
   });
 });
@@ -156,13 +158,13 @@ describe('/version', () => {
     ['3.6.0', '{"etcdserver":"3.6.0","etcdcluster":"3.6.0","storage":"3.6.0"}'],
     [undefined, '{"etcdserver":"3.6.0","etcdcluster":"not_decided","storage":"unknown"}'],
   ])('with cluster version %s', async (clusterVersion, body) => {
-    expect((await ask(endpoints({ clusterVersion }).handle, '/version')).body).toBe(body);
+    expect((await send(endpoints({ clusterVersion }).handle, '/version')).body).toBe(body);
   });
 
   it('is not served on the metrics addresses', async () => {
-    expect((await ask(endpoints().handleMetrics, '/version')).status).toBe(404);
-    expect((await ask(endpoints().handleMetrics, '/v3/kv/range', 'POST')).status).toBe(404);
-    expect((await ask(endpoints().handleMetrics, '/health')).status).toBe(200);
+    expect((await send(endpoints().handleMetrics, '/version')).status).toBe(404);
+    expect((await send(endpoints().handleMetrics, '/v3/kv/range', 'POST')).status).toBe(404);
+    expect((await send(endpoints().handleMetrics, '/health')).status).toBe(200);
   });
 });
 

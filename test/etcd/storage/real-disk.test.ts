@@ -25,10 +25,10 @@ import { LmdbBackends } from ${from('platform/os/lmdb-backend.js')};
 import { LocalEtcdClient } from ${from('etcd/client/local-client.js')};
 import { encodeUtf8, decodeUtf8 } from ${from('base/bytes.js')};
 
-const [directory, life] = process.argv.slice(1);
-const tell = (fact) => writeSync(1, JSON.stringify(fact) + '\\n');
+const [directory, run] = process.argv.slice(1);
+const report = (message) => writeSync(1, JSON.stringify(message) + '\\n');
 const os = createOsPlatform({ hostname: 'a', logger: { debug() {}, info() {}, warn() {}, error() {} } });
-// A member alone is dialled by nobody.
+// A single member has no peers, so it needs no listener.
 const links = { listen: async () => ({ close: async () => {} }) };
 const platform = { ...os, network: { ...os.network, links } };
 const member = await Member.start(platform, {
@@ -46,14 +46,14 @@ const client = new LocalEtcdClient(member);
 const { kvs, header } = await client.range({ key: '\\0', rangeEnd: '\\0' });
 member.checkInvariants();
 const held = kvs.map((kv) => [kv.key, decodeUtf8(kv.value), kv.modRevision]);
-tell({ type: 'started', revision: header.revision, held });
+report({ type: 'started', revision: header.revision, held });
 for (let writer = 0; writer < 8; writer++) {
   void (async () => {
     for (let i = 0; ; i++) {
       const key = 'k' + writer + '-' + (i % 5);
-      const value = life + '.' + i;
+      const value = run + '.' + i;
       const { header } = await client.put({ key, value: encodeUtf8(value.padEnd(10 + ((i * 37) % 400), ' ')) });
-      tell({ type: 'acknowledged', key, value, revision: header.revision });
+      report({ type: 'acknowledged', key, value, revision: header.revision });
     }
   })();
 }
