@@ -3,10 +3,10 @@ import { traceNode, tracePod } from './traces/objects.ts';
 import type { Node } from '../../src/api/types/node.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import { must } from '../../src/base/assert.ts';
-import { SchedulerCache } from '../../src/scheduler/cache.ts';
-import { SchedulingCycle, type Decision } from '../../src/scheduler/cycle.ts';
+import { SchedulerCache } from '../../src/scheduler/state/cache.ts';
+import { SchedulingCycle, type Decision } from '../../src/scheduler/cycle/cycle.ts';
 import type { Plugin } from '../../src/scheduler/framework.ts';
-import { PodViews } from '../../src/scheduler/pod-view.ts';
+import { PodViews } from '../../src/scheduler/state/pod-view.ts';
 import { scoredBy } from '../../src/scheduler/policies/policy.ts';
 
 /**

@@ -10,7 +10,7 @@ import type { EtcdClient } from '../../src/etcd/client/client.ts';
 import { connectEtcd } from '../../src/etcd/client/link-client.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import type { DecisionRecord } from '../../src/scheduler/decision-record.ts';
+import type { DecisionRecord } from '../../src/scheduler/cycle/decision-record.ts';
 import type { Host } from '../core/host.ts';
 import type { ClientUser } from './cluster-observations.ts';
 import { differences } from './differences.ts';

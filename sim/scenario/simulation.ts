@@ -1,5 +1,5 @@
 import { AssertionError, must } from '../../src/base/assert.ts';
-import type { DecisionRecord } from '../../src/scheduler/decision-record.ts';
+import type { DecisionRecord } from '../../src/scheduler/cycle/decision-record.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { ScenarioError } from '../actions/action.ts';
 import { judgesOf } from '../checkers/bounds.ts';

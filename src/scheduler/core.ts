@@ -2,18 +2,18 @@ import { assert, must } from '../base/assert.ts';
 import { isPodTerminal } from '../api/pods/state.ts';
 import type { Node } from '../api/types/node.ts';
 import type { Pod } from '../api/types/pod.ts';
-import { SchedulerCache } from './cache.ts';
-import type { ObjectKinds } from './cluster-objects.ts';
-import { SchedulingCycle, type DecideOptions, type Decision, type Scheduled } from './cycle.ts';
-import type { DecisionRecord } from './decision-record.ts';
-import { recordOf } from './decision-record.ts';
-import { pluginsOf, type ExtenderAnswers } from './extender-answers.ts';
+import { SchedulerCache } from './state/cache.ts';
+import type { ObjectKinds } from './state/cluster-objects.ts';
+import { SchedulingCycle, type DecideOptions, type Decision, type Scheduled } from './cycle/cycle.ts';
+import type { DecisionRecord } from './cycle/decision-record.ts';
+import { recordOf } from './cycle/decision-record.ts';
+import { pluginsOf, type ExtenderAnswers } from './extenders/extender-answers.ts';
 import type { ClusterEvent, Nomination, Plugin, Profile, QueuedPod, Rejection } from './framework.ts';
-import { Gangs, gangOf, gangScheduling, helpsGang } from './gang.ts';
-import type { NodeSnapshot } from './node-view.ts';
-import { PodViews, type PodShape, type PodView } from './pod-view.ts';
+import { Gangs, gangOf, gangScheduling, helpsGang } from './cycle/gang.ts';
+import type { NodeSnapshot } from './state/node-view.ts';
+import { PodViews, type PodShape, type PodView } from './state/pod-view.ts';
 import { SchedulingQueue, type BackoffTiming, type QueueCounts } from './queue.ts';
-import { seededIntegers } from './tie-break.ts';
+import { seededIntegers } from './cycle/tie-break.ts';
 
 /** What the core hears of the world, as plain JSON: a list of these is all that a replay needs. */
 export type Input = { readonly atMillis: number } & (

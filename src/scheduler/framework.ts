@@ -1,9 +1,9 @@
 import type { JsonMap } from '../api/formats/json.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import type { ObjectKinds } from './cluster-objects.ts';
-import type { NodeSnapshot, NodeView } from './node-view.ts';
-import type { PodShape, PodView } from './pod-view.ts';
-import type { TypicalPod } from './typical-pods.ts';
+import type { ObjectKinds } from './state/cluster-objects.ts';
+import type { NodeSnapshot, NodeView } from './state/node-view.ts';
+import type { PodShape, PodView } from './state/pod-view.ts';
+import type { TypicalPod } from './policies/typical-pods.ts';
 
 /**
  * The scheduling framework: what a plugin may decide, in kube-scheduler's words and order. A plugin is one file and

@@ -1,6 +1,6 @@
 import { Heap } from '../base/heap.ts';
 import type { ClusterEvent, QueuedPod, Verdict } from './framework.ts';
-import type { PodShape, PodView } from './pod-view.ts';
+import type { PodShape, PodView } from './state/pod-view.ts';
 
 /** A pod nobody woke is tried again after this (kube: flushed from unschedulablePods after 5 min). */
 const unschedulableMillisMax = 300_000;

@@ -39,16 +39,16 @@ import { runContained } from '../platform/containment.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { internalErrorMessage, SchedulerCore, type Action, type CoreOptions, type News } from './core.ts';
-import type { ExtenderConfiguration } from './configuration.ts';
-import type { ExtenderAnswers } from './extender-answers.ts';
-import { Extenders, haveASay } from './extenders.ts';
+import type { ExtenderConfiguration } from './config/configuration.ts';
+import type { ExtenderAnswers } from './extenders/extender-answers.ts';
+import { Extenders, haveASay } from './extenders/extenders.ts';
 import type { Effect, Plugin, Profile } from './framework.ts';
-import { objectInformers } from './object-informers.ts';
-import type { PodView } from './pod-view.ts';
-import { PodWriter } from './pod-writer.ts';
+import { objectInformers } from './driver/object-informers.ts';
+import type { PodView } from './state/pod-view.ts';
+import { PodWriter } from './driver/pod-writer.ts';
 import { defaultPolicy } from './policies/registry.ts';
-import type { RecordedLine } from './recording.ts';
-import type { AttemptResult, SchedulerMetrics } from './scheduler-metrics.ts';
+import type { RecordedLine } from './driver/recording.ts';
+import type { AttemptResult, SchedulerMetrics } from './driver/scheduler-metrics.ts';
 
 export interface SchedulerOptions extends Partial<Pick<CoreOptions, 'profiles' | 'backoff' | 'onDecision'>> {
   readonly client: ApiClient;

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { findDecision, openDecisionLog } from '../../src/host/files/decision-log.ts';
 import { formatExplanation } from '../../src/cli/output/explanation.ts';
-import type { DecisionRecord } from '../../src/scheduler/decision-record.ts';
+import type { DecisionRecord } from '../../src/scheduler/cycle/decision-record.ts';
 
 let directory: string;
 beforeAll(() => (directory = mkdtempSync(join(tmpdir(), 'drydock-decisions-'))));

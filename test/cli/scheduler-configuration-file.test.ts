@@ -6,7 +6,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { FlagSet, type ExplicitFlags } from '../../src/cli/flags/flag-set.ts';
 import { readSchedulerConfiguration } from '../../src/cli/flags/scheduler-configuration-file.ts';
 import { flagGroups, type FlagName } from '../../src/cli/flags/scheduler-flag-table.ts';
-import type { SchedulerConfiguration } from '../../src/scheduler/configuration.ts';
+import type { SchedulerConfiguration } from '../../src/scheduler/config/configuration.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-scheduler-'));
 afterAll(() => rmSync(directory, { recursive: true }));

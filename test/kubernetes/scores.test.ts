@@ -3,10 +3,10 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 
 import type { Node } from '../../src/api/types/node.ts';
 import type { Container, Pod } from '../../src/api/types/pod.ts';
-import { SchedulerCache } from '../../src/scheduler/cache.ts';
-import { SchedulingCycle, type Decision } from '../../src/scheduler/cycle.ts';
+import { SchedulerCache } from '../../src/scheduler/state/cache.ts';
+import { SchedulingCycle, type Decision } from '../../src/scheduler/cycle/cycle.ts';
 import { plugins } from '../../src/scheduler/plugins/registry.ts';
-import { PodViews } from '../../src/scheduler/pod-view.ts';
+import { PodViews } from '../../src/scheduler/state/pod-view.ts';
 import { ApiServerProcess } from '../e2e/apiserver-process.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 
 import type { Node, Taint } from '../../src/api/types/node.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
-import type { GpuRequest } from '../../src/scheduler/gpus.ts';
+import type { GpuRequest } from '../../src/scheduler/state/gpus.ts';
 import { node, pod } from './objects.ts';
 import { unnamedNode, unnamedPod } from './worlds.ts';
 

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { SchedulerCache } from '../../src/scheduler/cache.ts';
-import type { NodeView } from '../../src/scheduler/node-view.ts';
-import type { PodIndex } from '../../src/scheduler/pod-indexes.ts';
-import type { PodView } from '../../src/scheduler/pod-view.ts';
+import { SchedulerCache } from '../../src/scheduler/state/cache.ts';
+import type { NodeView } from '../../src/scheduler/state/node-view.ts';
+import type { PodIndex } from '../../src/scheduler/state/pod-indexes.ts';
+import type { PodView } from '../../src/scheduler/state/pod-view.ts';
 import { node, view, type PodWords } from './objects.ts';
 
 const requests = { cpu: '1', memory: '1Gi' };

@@ -2,7 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 
 import { ConfigurationError, type Plugin } from '../../src/scheduler/framework.ts';
-import { schedulerConfiguration, type SchedulerConfiguration } from '../../src/scheduler/configuration.ts';
+import {
+  schedulerConfiguration,
+  type SchedulerConfiguration,
+} from '../../src/scheduler/config/configuration.ts';
 import { defaultPlugins } from '../../src/scheduler/plugins/registry.ts';
 import { nodeInfo, view } from './objects.ts';
 

@@ -2,12 +2,12 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import { SchedulerCache } from '../../src/scheduler/cache.ts';
-import { SchedulingCycle, type Decision } from '../../src/scheduler/cycle.ts';
+import { SchedulerCache } from '../../src/scheduler/state/cache.ts';
+import { SchedulingCycle, type Decision } from '../../src/scheduler/cycle/cycle.ts';
 import type { Profile } from '../../src/scheduler/framework.ts';
-import type { NodeSnapshot, NodeView } from '../../src/scheduler/node-view.ts';
+import type { NodeSnapshot, NodeView } from '../../src/scheduler/state/node-view.ts';
 import { defaultPolicy, policies } from '../../src/scheduler/policies/registry.ts';
-import { PodViews, type PodView } from '../../src/scheduler/pod-view.ts';
+import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
 import { anyNodes, anyPods } from './arbitraries.ts';
 import { decideNaively } from './naive.ts';
 import { node, snapshotOf, view } from './objects.ts';

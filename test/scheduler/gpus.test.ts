@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import { SchedulerCache } from '../../src/scheduler/cache.ts';
-import { tightestDevices, type GpuRequest } from '../../src/scheduler/gpus.ts';
+import { SchedulerCache } from '../../src/scheduler/state/cache.ts';
+import { tightestDevices, type GpuRequest } from '../../src/scheduler/state/gpus.ts';
 import { gpuShare } from '../../src/scheduler/plugins/gpu-share.ts';
-import { PodViews, type PodView } from '../../src/scheduler/pod-view.ts';
+import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
 import { node, nodeInfo, pod, view } from './objects.ts';
 
 const asks = (count: number, milli: number, ...models: string[]): GpuRequest => ({ count, milli, models });

@@ -1,6 +1,6 @@
 import type { Plugin, Profile } from '../../src/scheduler/framework.ts';
-import type { NodeSnapshot, NodeView } from '../../src/scheduler/node-view.ts';
-import type { PodView } from '../../src/scheduler/pod-view.ts';
+import type { NodeSnapshot, NodeView } from '../../src/scheduler/state/node-view.ts';
+import type { PodView } from '../../src/scheduler/state/pod-view.ts';
 
 /** The framework in the most straightforward way: every plugin asked for every node, nothing remembered. */
 

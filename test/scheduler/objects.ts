@@ -1,9 +1,9 @@
 import type { Node, ResourceList, Taint } from '../../src/api/types/node.ts';
 import type { Pod, PodSpec } from '../../src/api/types/pod.ts';
-import { SchedulerCache } from '../../src/scheduler/cache.ts';
-import { gpuAnnotations, nodeWithGpus, type GpuRequest } from '../../src/scheduler/gpus.ts';
-import { NodeInfo, type NodeSnapshot } from '../../src/scheduler/node-view.ts';
-import { PodViews, type PodView } from '../../src/scheduler/pod-view.ts';
+import { SchedulerCache } from '../../src/scheduler/state/cache.ts';
+import { gpuAnnotations, nodeWithGpus, type GpuRequest } from '../../src/scheduler/state/gpus.ts';
+import { NodeInfo, type NodeSnapshot } from '../../src/scheduler/state/node-view.ts';
+import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
 
 /** Objects and views with only what a test wants to say. */
 

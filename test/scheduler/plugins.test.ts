@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 
 import type { NodeSelectorTerm, Taint, Toleration } from '../../src/api/types/node.ts';
 import type { Plugin } from '../../src/scheduler/framework.ts';
-import type { NodeView } from '../../src/scheduler/node-view.ts';
+import type { NodeView } from '../../src/scheduler/state/node-view.ts';
 import { nodeAffinity as nodeAffinityWith } from '../../src/scheduler/plugins/node-affinity.ts';
 import { nodeName } from '../../src/scheduler/plugins/node-name.ts';
 import { nodeResourcesFit } from '../../src/scheduler/plugins/node-resources-fit.ts';
 import { nodeUnschedulable } from '../../src/scheduler/plugins/node-unschedulable.ts';
 import { taintToleration } from '../../src/scheduler/plugins/taint-toleration.ts';
-import type { PodView } from '../../src/scheduler/pod-view.ts';
+import type { PodView } from '../../src/scheduler/state/pod-view.ts';
 import { nodeInfo, snapshotOf, view } from './objects.ts';
 
 const leastAllocated = nodeResourcesFit();

@@ -1,6 +1,6 @@
-import { SchedulingCycle } from '../../../src/scheduler/cycle.ts';
-import { SchedulerCache } from '../../../src/scheduler/cache.ts';
-import { PodViews } from '../../../src/scheduler/pod-view.ts';
+import { SchedulingCycle } from '../../../src/scheduler/cycle/cycle.ts';
+import { SchedulerCache } from '../../../src/scheduler/state/cache.ts';
+import { PodViews } from '../../../src/scheduler/state/pod-view.ts';
 import { defaultPolicy } from '../../../src/scheduler/policies/registry.ts';
 import { syntheticDefaults, syntheticTrace } from '../../scheduling/traces/synthetic.ts';
 

@@ -1,7 +1,7 @@
-import { haveASay } from '../../../src/scheduler/extenders.ts';
-import { Rehearing, type Choice, type RecordedLine } from '../../../src/scheduler/recording.ts';
+import { haveASay } from '../../../src/scheduler/extenders/extenders.ts';
+import { Rehearing, type Choice, type RecordedLine } from '../../../src/scheduler/driver/recording.ts';
 import { DecisionLog } from './decision-log.ts';
-import type { SchedulerConfiguration } from '../../../src/scheduler/configuration.ts';
+import type { SchedulerConfiguration } from '../../../src/scheduler/config/configuration.ts';
 
 /** The maximum number of differing decisions that are listed. */
 const examplesMax = 5;

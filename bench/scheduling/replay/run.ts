@@ -1,5 +1,5 @@
 import type { Profile } from '../../../src/scheduler/framework.ts';
-import type { DecisionRecord } from '../../../src/scheduler/decision-record.ts';
+import type { DecisionRecord } from '../../../src/scheduler/cycle/decision-record.ts';
 import { loadPolicy } from '../load-policy.ts';
 import { readTraceSource, type TraceSource } from '../traces/registry.ts';
 import { defaultFaults } from './faults.ts';

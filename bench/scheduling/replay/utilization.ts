@@ -1,8 +1,8 @@
-import { totalMilliLeft } from '../../../src/scheduler/gpus.ts';
-import { nodeFragmentation } from '../../../src/scheduler/fragmentation.ts';
-import type { NodeSnapshot, NodeView } from '../../../src/scheduler/node-view.ts';
-import type { PodShape } from '../../../src/scheduler/pod-view.ts';
-import type { TypicalPod } from '../../../src/scheduler/typical-pods.ts';
+import { totalMilliLeft } from '../../../src/scheduler/state/gpus.ts';
+import { nodeFragmentation } from '../../../src/scheduler/policies/fragmentation.ts';
+import type { NodeSnapshot, NodeView } from '../../../src/scheduler/state/node-view.ts';
+import type { PodShape } from '../../../src/scheduler/state/pod-view.ts';
+import type { TypicalPod } from '../../../src/scheduler/policies/typical-pods.ts';
 import { TimeWeighted } from './time-weighted.ts';
 
 /**

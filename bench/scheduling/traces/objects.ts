@@ -1,6 +1,6 @@
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { gpuAnnotations, nodeWithGpus, type GpuRequest } from '../../../src/scheduler/gpus.ts';
+import { gpuAnnotations, nodeWithGpus, type GpuRequest } from '../../../src/scheduler/state/gpus.ts';
 
 /**
  * Builds minimal API objects from a trace, so that the scheduler reads them as it reads those of a real

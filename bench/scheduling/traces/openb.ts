@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { UserError } from '../../../src/base/user-error.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import type { GpuRequest } from '../../../src/scheduler/gpus.ts';
+import type { GpuRequest } from '../../../src/scheduler/state/gpus.ts';
 import type { Job } from '../replay/trace.ts';
 import { traceNode, tracePod } from './objects.ts';
 import { readCsv, RowError, type CsvRow, type Rows } from './rows.ts';

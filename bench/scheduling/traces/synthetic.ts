@@ -1,7 +1,7 @@
 import { must } from '../../../src/base/assert.ts';
 import type { Node, Taint, Toleration } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { listedAmounts } from '../../../src/scheduler/amounts.ts';
+import { listedAmounts } from '../../../src/scheduler/state/amounts.ts';
 import { RandomStream } from '../statistics/random-stream.ts';
 import type { Job, Trace } from '../replay/trace.ts';
 

@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import type { Logger } from '../../platform/logger.ts';
 import { processFacts } from '../../platform/os/process-facts.ts';
 import { Scheduler } from '../../scheduler/scheduler.ts';
-import { SchedulerMetrics } from '../../scheduler/scheduler-metrics.ts';
+import { SchedulerMetrics } from '../../scheduler/driver/scheduler-metrics.ts';
 import { connect } from '../../host/api-connection.ts';
 import { serveComponentPages } from '../flags/component-serving.ts';
 import { openDecisionLog } from '../../host/files/decision-log.ts';

@@ -6,7 +6,7 @@ import {
   schedulerConfiguration,
   type ExtenderConfiguration,
   type SchedulerConfiguration,
-} from '../../scheduler/configuration.ts';
+} from '../../scheduler/config/configuration.ts';
 import { ConfigurationError } from '../../scheduler/framework.ts';
 import { UserError } from '../../base/user-error.ts';
 import { durationMillis, type FlagValues, type ExplicitFlags } from './flag-set.ts';

@@ -1,4 +1,4 @@
-import type { DecisionRecord, RejectedNodes, ScoredNode } from '../../scheduler/decision-record.ts';
+import type { DecisionRecord, RejectedNodes, ScoredNode } from '../../scheduler/cycle/decision-record.ts';
 import type { LoggedDecision } from '../../host/files/decision-log.ts';
 import { textTable } from './tables.ts';
 

@@ -12,7 +12,7 @@ import type { KeyRing, SignCertificate } from '../../platform/credentials.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
-import type { DecisionRecord } from '../../scheduler/decision-record.ts';
+import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
 import { Scheduler } from '../../scheduler/scheduler.ts';
 import { withHttp2 } from '../http2.ts';
 import { joinService, type JoinServiceAdapters } from '../join/join-service.ts';

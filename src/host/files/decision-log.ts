@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-import type { DecisionRecord } from '../../scheduler/decision-record.ts';
+import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readInput } from './input-file.ts';
 import { listBackups, RotatingFile } from './rotating-file.ts';

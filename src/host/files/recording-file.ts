@@ -2,7 +2,7 @@ import { createReadStream, createWriteStream, openSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 
 import type { Logger } from '../../platform/logger.ts';
-import type { RecordedLine } from '../../scheduler/recording.ts';
+import type { RecordedLine } from '../../scheduler/driver/recording.ts';
 import { UserError } from '../../base/user-error.ts';
 
 /**

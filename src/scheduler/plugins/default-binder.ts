@@ -1,7 +1,7 @@
 import type { Binding } from '../../api/types/pod.ts';
 import { pods } from '../../client/resources.ts';
 import type { Plugin } from '../framework.ts';
-import { deviceAnnotations } from '../gpus.ts';
+import { deviceAnnotations } from '../state/gpus.ts';
 
 /** Binds through the pod's `binding` subresource, which refuses a pod that has a node. */
 export const defaultBinder: Plugin = {

@@ -1,11 +1,11 @@
 import { matchesLabelSelector } from '../../api/meta/selector.ts';
 import { fnv1a64 } from '../../base/hash.ts';
-import type { DisruptionBudget } from '../cluster-objects.ts';
-import { fields, integer, type Decoder } from '../decoders.ts';
+import type { DisruptionBudget } from '../state/cluster-objects.ts';
+import { fields, integer, type Decoder } from '../config/decoders.ts';
 import type { Nomination, Plugin, Trial } from '../framework.ts';
-import type { NodeSnapshot, NodeView } from '../node-view.ts';
-import type { PodIndex } from '../pod-indexes.ts';
-import type { PodShape, PodView } from '../pod-view.ts';
+import type { NodeSnapshot, NodeView } from '../state/node-view.ts';
+import type { PodIndex } from '../state/pod-indexes.ts';
+import type { PodShape, PodView } from '../state/pod-view.ts';
 
 export interface DefaultPreemptionArgs {
   /** So many nodes are tried out at least: per cent of all, and a number. */

@@ -1,6 +1,6 @@
 import type { LabelSelector } from '../../api/types/meta.ts';
-import type { ClusterObjects } from '../cluster-objects.ts';
-import type { PodShape } from '../pod-view.ts';
+import type { ClusterObjects } from '../state/cluster-objects.ts';
+import type { PodShape } from '../state/pod-view.ts';
 
 /**
  * What selects the pods that belong together with this one: by the services in front of it and by its workload.

@@ -1,5 +1,5 @@
-import type { NodeSnapshot, NodeView } from '../node-view.ts';
-import type { Topology } from '../topology.ts';
+import type { NodeSnapshot, NodeView } from '../state/node-view.ts';
+import type { Topology } from '../state/topology.ts';
 
 interface KeySums {
   readonly key: string;

@@ -1,8 +1,8 @@
-import { fields, integer, truth, type Decoder } from '../decoders.ts';
+import { fields, integer, truth, type Decoder } from '../config/decoders.ts';
 import { nodeScoreMax, unresolvable, unschedulable, type NodeFilter, type Plugin } from '../framework.ts';
-import type { NodeSnapshot, NodeView } from '../node-view.ts';
-import type { PodIndex, PodIndexMaker } from '../pod-indexes.ts';
-import type { PodShape, PodView } from '../pod-view.ts';
+import type { NodeSnapshot, NodeView } from '../state/node-view.ts';
+import type { PodIndex, PodIndexMaker } from '../state/pod-indexes.ts';
+import type { PodShape, PodView } from '../state/pod-view.ts';
 import { DomainSums } from './domain-sums.ts';
 import { affinityTermsOf, isAbout, type AffinityTerm } from './pod-affinity-terms.ts';
 

@@ -5,10 +5,10 @@ import {
 } from '../../api/nodes/node-selector.ts';
 import type { NodeAffinity } from '../../api/types/node.ts';
 import { checkAffinity } from '../../api/pods/affinity.ts';
-import { fields, struct, type Decoder } from '../decoders.ts';
+import { fields, struct, type Decoder } from '../config/decoders.ts';
 import { unresolvable, type Plugin } from '../framework.ts';
-import type { NodeView } from '../node-view.ts';
-import type { PodShape } from '../pod-view.ts';
+import type { NodeView } from '../state/node-view.ts';
+import type { PodShape } from '../state/pod-view.ts';
 import { normalizeToMax } from './normalize.ts';
 
 export interface NodeAffinityArgs {

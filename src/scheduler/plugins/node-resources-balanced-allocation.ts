@@ -1,4 +1,4 @@
-import { fields, type Decoder } from '../decoders.ts';
+import { fields, type Decoder } from '../config/decoders.ts';
 import { nodeScoreMax, type Plugin } from '../framework.ts';
 import { amountOf, cpuAndMemory, resourceSpecs, resourceUse, type ResourceSpec } from './resources.ts';
 

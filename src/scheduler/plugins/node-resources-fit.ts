@@ -1,5 +1,5 @@
-import { amountNamed } from '../amounts.ts';
-import { fields, integer, list, oneOf, text, type Decoder } from '../decoders.ts';
+import { amountNamed } from '../state/amounts.ts';
+import { fields, integer, list, oneOf, text, type Decoder } from '../config/decoders.ts';
 import {
   ConfigurationError,
   nodeScoreMax,
@@ -8,8 +8,8 @@ import {
   type Plugin,
   type Verdict,
 } from '../framework.ts';
-import type { NodeView } from '../node-view.ts';
-import type { PodShape } from '../pod-view.ts';
+import type { NodeView } from '../state/node-view.ts';
+import type { PodShape } from '../state/pod-view.ts';
 import { cpuAndMemory, resourceSpecs, resourceUse, type ResourceSpec } from './resources.ts';
 
 export interface NodeResourcesFitArgs {

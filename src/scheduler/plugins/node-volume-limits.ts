@@ -1,6 +1,6 @@
-import type { ClusterObjects } from '../cluster-objects.ts';
+import type { ClusterObjects } from '../state/cluster-objects.ts';
 import { unschedulable, type Plugin } from '../framework.ts';
-import type { PodView } from '../pod-view.ts';
+import type { PodView } from '../state/pod-view.ts';
 
 const tooMany = unschedulable('node(s) exceed max volume count');
 

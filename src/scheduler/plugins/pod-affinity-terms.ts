@@ -2,8 +2,8 @@ import { selectorWithKeys } from '../../api/pods/label-keys.ts';
 import { matchesLabelSelector } from '../../api/meta/selector.ts';
 import type { LabelSelector } from '../../api/types/meta.ts';
 import type { PodAffinity, PodAffinityTerm } from '../../api/types/pod.ts';
-import type { ClusterObjects } from '../cluster-objects.ts';
-import type { PodShape } from '../pod-view.ts';
+import type { ClusterObjects } from '../state/cluster-objects.ts';
+import type { PodShape } from '../state/pod-view.ts';
 
 /** A term of a pod's affinity to other pods, with what it takes from the pod itself. */
 export interface AffinityTerm {

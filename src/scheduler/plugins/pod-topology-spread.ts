@@ -1,6 +1,6 @@
 import { checkSpreadConstraints } from '../../api/pods/scheduling.ts';
 import type { TopologySpreadConstraint } from '../../api/types/pod.ts';
-import { fields, list, oneOf, struct, type Decoder } from '../decoders.ts';
+import { fields, list, oneOf, struct, type Decoder } from '../config/decoders.ts';
 import {
   nodeScoreMax,
   unresolvable,
@@ -10,8 +10,8 @@ import {
   type Plugin,
   type Verdict,
 } from '../framework.ts';
-import type { NodeView } from '../node-view.ts';
-import type { PodShape, PodView } from '../pod-view.ts';
+import type { NodeView } from '../state/node-view.ts';
+import type { PodShape, PodView } from '../state/pod-view.ts';
 import { hostname, type SpreadCounts } from './spread-counts.ts';
 import { SpreadRules } from './spread-rules.ts';
 

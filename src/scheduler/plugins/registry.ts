@@ -1,4 +1,4 @@
-import { fields, type Decoder } from '../decoders.ts';
+import { fields, type Decoder } from '../config/decoders.ts';
 import type { Plugin, PluginFactory, Profile } from '../framework.ts';
 import { defaultBinder } from './default-binder.ts';
 import { defaultPreemption, defaultPreemptionArgs } from './default-preemption.ts';

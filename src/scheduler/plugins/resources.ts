@@ -1,8 +1,8 @@
-import { amountNamed, type Amounts } from '../amounts.ts';
-import { fields, integer, list, text, type Decoder } from '../decoders.ts';
+import { amountNamed, type Amounts } from '../state/amounts.ts';
+import { fields, integer, list, text, type Decoder } from '../config/decoders.ts';
 import { ConfigurationError } from '../framework.ts';
-import type { NodeView } from '../node-view.ts';
-import type { PodShape } from '../pod-view.ts';
+import type { NodeView } from '../state/node-view.ts';
+import type { PodShape } from '../state/pod-view.ts';
 
 /** A resource that a plugin scores, as KubeSchedulerConfiguration names it. */
 export interface ResourceSpec {

@@ -1,7 +1,7 @@
 import type { TopologySpreadConstraint } from '../../api/types/pod.ts';
-import type { ClusterObjects } from '../cluster-objects.ts';
-import type { PodIndexMaker } from '../pod-indexes.ts';
-import type { PodShape } from '../pod-view.ts';
+import type { ClusterObjects } from '../state/cluster-objects.ts';
+import type { PodIndexMaker } from '../state/pod-indexes.ts';
+import type { PodShape } from '../state/pod-view.ts';
 import { defaultSelectorOf } from './default-selector.ts';
 import { SpreadCounts, spreadOf } from './spread-counts.ts';
 

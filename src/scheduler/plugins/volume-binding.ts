@@ -11,11 +11,11 @@ import {
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/types/storage.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { persistentVolumeClaims, persistentVolumes } from '../../client/resources.ts';
-import type { ClusterObjects } from '../cluster-objects.ts';
-import { fields, integer, type Decoder } from '../decoders.ts';
+import type { ClusterObjects } from '../state/cluster-objects.ts';
+import { fields, integer, type Decoder } from '../config/decoders.ts';
 import { unresolvable, type Plugin, type Rejection } from '../framework.ts';
-import type { NodeView } from '../node-view.ts';
-import type { PodShape, PodView } from '../pod-view.ts';
+import type { NodeView } from '../state/node-view.ts';
+import type { PodShape, PodView } from '../state/pod-view.ts';
 
 export interface VolumeBindingArgs {
   /** How long a volume may take that somebody has to make. */

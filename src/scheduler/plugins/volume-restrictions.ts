@@ -1,6 +1,6 @@
-import { areInConflict } from '../disks.ts';
+import { areInConflict } from '../state/disks.ts';
 import { unschedulable, type Plugin } from '../framework.ts';
-import type { PodView } from '../pod-view.ts';
+import type { PodView } from '../state/pod-view.ts';
 
 const inUse = unschedulable(
   'node has pod using PersistentVolumeClaim with the same name and ReadWriteOncePod access mode',

@@ -1,6 +1,6 @@
-import { milliCpuLeft } from '../fragmentation.ts';
+import { milliCpuLeft } from './fragmentation.ts';
 import { nodeScoreMax, type Plugin } from '../framework.ts';
-import { totalMilliLeft } from '../gpus.ts';
+import { totalMilliLeft } from '../state/gpus.ts';
 import { largestNode, limitedScore } from './largest-node.ts';
 import { scoredBy } from './policy.ts';
 

@@ -1,9 +1,9 @@
-import { fragmentation, milliCpuLeft, nodeFragmentation } from '../fragmentation.ts';
+import { fragmentation, milliCpuLeft, nodeFragmentation } from './fragmentation.ts';
 import { nodeScoreMax, type Plugin } from '../framework.ts';
-import { tightestDevices, wholeGpuMilli } from '../gpus.ts';
-import type { NodeView } from '../node-view.ts';
-import type { PodShape } from '../pod-view.ts';
-import type { TypicalPod } from '../typical-pods.ts';
+import { tightestDevices, wholeGpuMilli } from '../state/gpus.ts';
+import type { NodeView } from '../state/node-view.ts';
+import type { PodShape } from '../state/pod-view.ts';
+import type { TypicalPod } from './typical-pods.ts';
 import { scoredBy } from './policy.ts';
 
 const one = { count: 1, milli: wholeGpuMilli, models: [] };

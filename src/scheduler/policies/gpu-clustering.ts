@@ -1,6 +1,6 @@
 import { nodeScoreMax, type Plugin } from '../framework.ts';
-import { totalMilliLeft, wholeGpuMilli, type GpuRequest } from '../gpus.ts';
-import type { NodeView } from '../node-view.ts';
+import { totalMilliLeft, wholeGpuMilli, type GpuRequest } from '../state/gpus.ts';
+import type { NodeView } from '../state/node-view.ts';
 import { largestNode, limitedScore } from './largest-node.ts';
 import { scoredBy } from './policy.ts';
 

@@ -1,5 +1,5 @@
 import { nodeScoreMax, type Plugin } from '../framework.ts';
-import { tightestDevices, wholeGpuMilli } from '../gpus.ts';
+import { tightestDevices, wholeGpuMilli } from '../state/gpus.ts';
 import { scoredBy } from './policy.ts';
 
 const half = nodeScoreMax / 2;

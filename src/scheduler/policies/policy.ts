@@ -1,7 +1,7 @@
 import type { Plugin, Profile } from '../framework.ts';
 import { gpuShare } from '../plugins/gpu-share.ts';
 import { defaultPlugins } from '../plugins/registry.ts';
-import type { TypicalPod } from '../typical-pods.ts';
+import type { TypicalPod } from './typical-pods.ts';
 
 /** All nodes are looked at, and of equal ones the first by name is taken: nothing is left to chance.
  * GPUs are given to nobody twice. */

@@ -1,6 +1,6 @@
 import type { Plugin } from '../framework.ts';
-import type { GpuRequest } from '../gpus.ts';
-import type { NodeView } from '../node-view.ts';
+import type { GpuRequest } from '../state/gpus.ts';
+import type { NodeView } from '../state/node-view.ts';
 import { scoredBy } from './policy.ts';
 
 const plugin: Plugin = {

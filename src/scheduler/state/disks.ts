@@ -1,4 +1,4 @@
-import type { PodSpec } from '../api/types/pod.ts';
+import type { PodSpec } from '../../api/types/pod.ts';
 
 /** A disk that a pod names itself, without a claim. */
 export interface Disk {

@@ -1,6 +1,6 @@
-import { compareStrings } from '../base/order.ts';
-import type { GpuRequest } from './gpus.ts';
-import type { PodShape } from './pod-view.ts';
+import { compareStrings } from '../../base/order.ts';
+import type { GpuRequest } from '../state/gpus.ts';
+import type { PodShape } from '../state/pod-view.ts';
 
 /** One kind of pod that a cluster sees often. */
 export interface TypicalPod {

@@ -1,10 +1,10 @@
-import type { JsonMap } from '../api/formats/json.ts';
-import { hostPortsOf, type HostPort } from '../api/pods/host-ports.ts';
-import { podTotals, type Totals } from '../api/pods/totals.ts';
-import { mustParseQuantity } from '../api/formats/quantity.ts';
-import { claimsOf } from '../api/storage/binding.ts';
-import type { Toleration } from '../api/types/node.ts';
-import type { Affinity, Pod, PodSpec, TopologySpreadConstraint } from '../api/types/pod.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import { hostPortsOf, type HostPort } from '../../api/pods/host-ports.ts';
+import { podTotals, type Totals } from '../../api/pods/totals.ts';
+import { mustParseQuantity } from '../../api/formats/quantity.ts';
+import { claimsOf } from '../../api/storage/binding.ts';
+import type { Toleration } from '../../api/types/node.ts';
+import type { Affinity, Pod, PodSpec, TopologySpreadConstraint } from '../../api/types/pod.ts';
 import { amountsOf, type Amounts, type CpuAndMemory } from './amounts.ts';
 import { disksOf, type Disk } from './disks.ts';
 import { assignedDevices, gpuRequestOf, type GpuRequest } from './gpus.ts';

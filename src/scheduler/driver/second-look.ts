@@ -1,20 +1,20 @@
-import { timeout } from '../api/meta/errors.ts';
-import { isPodTerminal } from '../api/pods/state.ts';
-import { isApiError } from '../api/meta/status.ts';
-import type { ApiObject } from '../api/types/meta.ts';
-import type { Node } from '../api/types/node.ts';
-import type { Pod } from '../api/types/pod.ts';
-import type { ApiClient, ListOptions, ResourceRef } from '../client/api-client.ts';
-import { listAllPages } from '../client/reflector.ts';
-import * as resources from '../client/resources.ts';
-import { runTogether } from '../client/run-together.ts';
-import type { Platform } from '../platform/platform.ts';
-import { SchedulerCache } from './cache.ts';
-import { SchedulingCycle } from './cycle.ts';
-import { recordOf, type DecisionRecord } from './decision-record.ts';
-import type { Profile } from './framework.ts';
+import { timeout } from '../../api/meta/errors.ts';
+import { isPodTerminal } from '../../api/pods/state.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
+import type { ApiClient, ListOptions, ResourceRef } from '../../client/api-client.ts';
+import { listAllPages } from '../../client/reflector.ts';
+import * as resources from '../../client/resources.ts';
+import { runTogether } from '../../client/run-together.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { SchedulerCache } from '../state/cache.ts';
+import { SchedulingCycle } from '../cycle/cycle.ts';
+import { recordOf, type DecisionRecord } from '../cycle/decision-record.ts';
+import type { Profile } from '../framework.ts';
 import { objectInformers } from './object-informers.ts';
-import { PodViews } from './pod-view.ts';
+import { PodViews } from '../state/pod-view.ts';
 
 export interface Known {
   readonly nodes: readonly Node[];

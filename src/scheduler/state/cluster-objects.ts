@@ -1,6 +1,6 @@
-import type { Labels } from '../api/meta/selector.ts';
-import type { LabelSelector } from '../api/types/meta.ts';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../api/types/storage.ts';
+import type { Labels } from '../../api/meta/selector.ts';
+import type { LabelSelector } from '../../api/types/meta.ts';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/types/storage.ts';
 
 /** Kinds of workloads that say by a selector which pods are theirs. */
 export type OwnerKind = 'ReplicationController' | 'ReplicaSet' | 'StatefulSet';

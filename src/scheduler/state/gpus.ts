@@ -1,5 +1,5 @@
-import type { ObjectMeta } from '../api/types/meta.ts';
-import type { ResourceList } from '../api/types/node.ts';
+import type { ObjectMeta } from '../../api/types/meta.ts';
+import type { ResourceList } from '../../api/types/node.ts';
 import { amountNamed, type Amounts } from './amounts.ts';
 
 /**

@@ -1,11 +1,11 @@
-import type { Totals } from '../api/pods/totals.ts';
+import type { Totals } from '../../api/pods/totals.ts';
 import {
   mustParseQuantity,
   quantityMilliValue,
   quantityValue,
   type Quantity,
-} from '../api/formats/quantity.ts';
-import type { ResourceList } from '../api/types/node.ts';
+} from '../../api/formats/quantity.ts';
+import type { ResourceList } from '../../api/types/node.ts';
 
 /** The two resources that every pod uses, and so the two that scores look at. */
 export interface CpuAndMemory {

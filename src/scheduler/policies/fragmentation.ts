@@ -1,5 +1,5 @@
-import type { Gpus } from './gpus.ts';
-import type { NodeView } from './node-view.ts';
+import type { Gpus } from '../state/gpus.ts';
+import type { NodeView } from '../state/node-view.ts';
 import type { TypicalPod } from './typical-pods.ts';
 
 /**

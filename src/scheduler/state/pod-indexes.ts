@@ -1,4 +1,4 @@
-import { must } from '../base/assert.ts';
+import { must } from '../../base/assert.ts';
 import type { NodeSnapshot, NodeView } from './node-view.ts';
 import type { PodView } from './pod-view.ts';
 

@@ -1,4 +1,4 @@
-import type { Node, Taint } from '../api/types/node.ts';
+import type { Node, Taint } from '../../api/types/node.ts';
 import { amountNamed, listedAmounts, RunningTotal, type Amounts, type CpuAndMemory } from './amounts.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
 import { gpuCountOf, gpuModelOf, wholeGpuMilli, type Gpus } from './gpus.ts';

@@ -1,8 +1,8 @@
-import { fieldErrorText } from '../api/validation/field-error.ts';
-import { FieldErrors } from '../api/validation/field-errors.ts';
-import { isMap, type JsonMap } from '../api/formats/json.ts';
-import { findSchemaMismatch } from '../api/schema/canonical.ts';
-import { ConfigurationError } from './framework.ts';
+import { fieldErrorText } from '../../api/validation/field-error.ts';
+import { FieldErrors } from '../../api/validation/field-errors.ts';
+import { isMap, type JsonMap } from '../../api/formats/json.ts';
+import { findSchemaMismatch } from '../../api/schema/canonical.ts';
+import { ConfigurationError } from '../framework.ts';
 
 /**
  * Reads a value out of a configuration; `field` says where it was, as `a.b[0]`.

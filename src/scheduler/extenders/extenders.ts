@@ -1,14 +1,14 @@
-import { decodeUtf8, encodeUtf8, gatherBytes } from '../base/bytes.ts';
-import { isMap, listOf, mapOf, textOf, type JsonMap } from '../api/formats/json.ts';
-import type { Node } from '../api/types/node.ts';
-import type { Pod } from '../api/types/pod.ts';
-import { NetworkError } from '../platform/errors.ts';
-import type { ForeignTls } from '../platform/http.ts';
-import type { Address } from '../platform/network.ts';
-import type { Platform } from '../platform/platform.ts';
-import type { ExtenderConfiguration } from './configuration.ts';
+import { decodeUtf8, encodeUtf8, gatherBytes } from '../../base/bytes.ts';
+import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { ForeignTls } from '../../platform/http.ts';
+import type { Address } from '../../platform/network.ts';
+import type { Platform } from '../../platform/platform.ts';
+import type { ExtenderConfiguration } from '../config/configuration.ts';
 import type { ExtenderAnswer, ExtenderAnswers } from './extender-answers.ts';
-import type { PodShape, PodView } from './pod-view.ts';
+import type { PodShape, PodView } from '../state/pod-view.ts';
 
 const timeoutMillisDefault = 5000;
 const answerBytesMax = 64 * 1024 * 1024;

@@ -1,15 +1,15 @@
-import { decodeBase64 } from '../base/base64.ts';
-import { decodeUtf8 } from '../base/bytes.ts';
-import { isMap, listOf, type JsonMap } from '../api/formats/json.ts';
-import { parseUrl } from '../api/formats/url.ts';
-import type { LeaderElectionTiming } from '../client/leader-elector.ts';
+import { decodeBase64 } from '../../base/base64.ts';
+import { decodeUtf8 } from '../../base/bytes.ts';
+import { isMap, listOf, type JsonMap } from '../../api/formats/json.ts';
+import { parseUrl } from '../../api/formats/url.ts';
+import type { LeaderElectionTiming } from '../../client/leader-elector.ts';
 import { fields, integer, list, oneOf, text, truth, type Decoded, type Decoder } from './decoders.ts';
-import { ConfigurationError, type Plugin, type Profile, type Sampling, tieBreaks } from './framework.ts';
-import { gpuShare } from './plugins/gpu-share.ts';
-import { plugins } from './plugins/registry.ts';
-import { policies } from './policies/registry.ts';
+import { ConfigurationError, type Plugin, type Profile, type Sampling, tieBreaks } from '../framework.ts';
+import { gpuShare } from '../plugins/gpu-share.ts';
+import { plugins } from '../plugins/registry.ts';
+import { policies } from '../policies/registry.ts';
 import { extensionPoints, pluginsOfProfile, type PluginSet } from './plugin-sets.ts';
-import type { BackoffTiming } from './queue.ts';
+import type { BackoffTiming } from '../queue.ts';
 
 /** What a KubeSchedulerConfiguration asks for, in our terms. */
 export interface SchedulerConfiguration {

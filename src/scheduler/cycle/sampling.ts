@@ -1,4 +1,4 @@
-import type { Sampling } from './framework.ts';
+import type { Sampling } from '../framework.ts';
 
 const feasibleMin = 100;
 const percentMin = 5;

@@ -1,5 +1,5 @@
-import { FreshAnswers, type LocalFilter, type Refusal } from './answers.ts';
-import type { NodeFilter, TrialNode } from './framework.ts';
+import { FreshAnswers, type LocalFilter, type Refusal } from '../cycle/answers.ts';
+import type { NodeFilter, TrialNode } from '../framework.ts';
 import { NodeInfo, type NodeView } from './node-view.ts';
 import type { PodShape, PodView } from './pod-view.ts';
 

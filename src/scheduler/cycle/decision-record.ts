@@ -1,6 +1,6 @@
-import { must } from '../base/assert.ts';
+import { must } from '../../base/assert.ts';
 import type { Decision, Explanation, Rejected } from './cycle.ts';
-import type { PodView } from './pod-view.ts';
+import type { PodView } from '../state/pod-view.ts';
 
 /** How much of a decision is written down, where there are many nodes. */
 export interface RecordBounds {

@@ -1,6 +1,6 @@
-import { assert, must } from '../base/assert.ts';
-import { compareStrings } from '../base/order.ts';
-import type { Node } from '../api/types/node.ts';
+import { assert, must } from '../../base/assert.ts';
+import { compareStrings } from '../../base/order.ts';
+import type { Node } from '../../api/types/node.ts';
 import { KnownObjects, type ObjectKinds } from './cluster-objects.ts';
 import { NodeInfo, type NodeSnapshot, type NodeView } from './node-view.ts';
 import { PodIndexes } from './pod-indexes.ts';

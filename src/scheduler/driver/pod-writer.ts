@@ -1,16 +1,16 @@
-import { ApiError } from '../api/meta/status.ts';
-import { formatTime } from '../api/formats/time.ts';
-import type { Condition } from '../api/types/meta.ts';
-import type { Pod } from '../api/types/pod.ts';
-import type { ApiClient } from '../client/api-client.ts';
-import type { EventRecorder } from '../client/event-recorder.ts';
-import type { Lister } from '../client/informer.ts';
-import { pods } from '../client/resources.ts';
-import { NetworkError } from '../platform/errors.ts';
-import type { Clock } from '../platform/clock.ts';
-import type { Logger } from '../platform/logger.ts';
-import type { Action } from './core.ts';
-import type { PodView } from './pod-view.ts';
+import { ApiError } from '../../api/meta/status.ts';
+import { formatTime } from '../../api/formats/time.ts';
+import type { Condition } from '../../api/types/meta.ts';
+import type { Pod } from '../../api/types/pod.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import type { EventRecorder } from '../../client/event-recorder.ts';
+import type { Lister } from '../../client/informer.ts';
+import { pods } from '../../client/resources.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Logger } from '../../platform/logger.ts';
+import type { Action } from '../core.ts';
+import type { PodView } from '../state/pod-view.ts';
 
 export interface PodWriterOptions {
   readonly client: ApiClient;

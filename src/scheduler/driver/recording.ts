@@ -1,5 +1,5 @@
-import { must } from '../base/assert.ts';
-import { SchedulerCore, type CoreOptions, type Input } from './core.ts';
+import { must } from '../../base/assert.ts';
+import { SchedulerCore, type CoreOptions, type Input } from '../core.ts';
 
 /** A line of a recording: all that a scheduler heard, in order, and what it decided. */
 export type RecordedLine = TermBegun | Input | Choice;

@@ -1,5 +1,5 @@
-import type { TieBreak } from './framework.ts';
-import type { NodeView } from './node-view.ts';
+import type { TieBreak } from '../framework.ts';
+import type { NodeView } from '../state/node-view.ts';
 
 /** Whole numbers from 0 to below `bound`, as the host supplies them. */
 export type RandomInteger = (bound: number) => number;

@@ -1,8 +1,8 @@
-import { exponentialBounds, HistogramFamily, Metrics } from '../base/metrics.ts';
-import type { CounterFamily } from '../base/metrics.ts';
-import { addProcessMetrics, type ProcessFacts } from '../base/process-metrics.ts';
-import { addContainmentMetrics, type Containment } from '../platform/containment.ts';
-import type { QueueCounts } from './queue.ts';
+import { exponentialBounds, HistogramFamily, Metrics } from '../../base/metrics.ts';
+import type { CounterFamily } from '../../base/metrics.ts';
+import { addProcessMetrics, type ProcessFacts } from '../../base/process-metrics.ts';
+import { addContainmentMetrics, type Containment } from '../../platform/containment.ts';
+import type { QueueCounts } from '../queue.ts';
 
 export type AttemptResult = 'scheduled' | 'unschedulable' | 'error';
 

@@ -1,6 +1,6 @@
-import { compareStrings } from '../base/order.ts';
-import type { ClusterEvent } from './framework.ts';
-import type { PodShape, PodView } from './pod-view.ts';
+import { compareStrings } from '../../base/order.ts';
+import type { ClusterEvent } from '../framework.ts';
+import type { PodShape, PodView } from '../state/pod-view.ts';
 
 /** Who rejects a pod whose group is not complete. */
 export const gangScheduling = 'GangScheduling';

@@ -1,5 +1,5 @@
-import { ConfigurationError, type Plugin, type Profile } from './framework.ts';
-import { plugins } from './plugins/registry.ts';
+import { ConfigurationError, type Plugin, type Profile } from '../framework.ts';
+import { plugins } from '../plugins/registry.ts';
 
 /** At each of kube-scheduler's points a profile may have other plugins, in another order. */
 export const extensionPoints = [

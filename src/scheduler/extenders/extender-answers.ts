@@ -1,4 +1,4 @@
-import { nodeScoreMax, unresolvable, unschedulable, type Profile } from './framework.ts';
+import { nodeScoreMax, unresolvable, unschedulable, type Profile } from '../framework.ts';
 
 /** What extenders scored the best with. */
 const extenderScoreMax = 10;

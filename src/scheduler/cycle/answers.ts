@@ -1,7 +1,7 @@
-import { AssertionError } from '../base/assert.ts';
-import { nodeScoreMax, type Plugin, type Rejection } from './framework.ts';
-import type { NodeView } from './node-view.ts';
-import type { PodShape } from './pod-view.ts';
+import { AssertionError } from '../../base/assert.ts';
+import { nodeScoreMax, type Plugin, type Rejection } from '../framework.ts';
+import type { NodeView } from '../state/node-view.ts';
+import type { PodShape } from '../state/pod-view.ts';
 
 export type LocalFilter = Required<Pick<Plugin, 'name' | 'filter'>>;
 export interface LocalScorer {

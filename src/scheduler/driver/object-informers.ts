@@ -1,11 +1,11 @@
-import type { ApiObject } from '../api/types/meta.ts';
-import type { ApiClient, ResourceRef } from '../client/api-client.ts';
-import { keyOf, type Informer } from '../client/informer.ts';
-import * as resources from '../client/resources.ts';
-import { createInformer } from '../client/shared-informer.ts';
-import type { Platform } from '../platform/platform.ts';
-import type { ObjectKinds, OwnerKind } from './cluster-objects.ts';
-import type { ObjectInput } from './core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
+import { keyOf, type Informer } from '../../client/informer.ts';
+import * as resources from '../../client/resources.ts';
+import { createInformer } from '../../client/shared-informer.ts';
+import type { Platform } from '../../platform/platform.ts';
+import type { ObjectKinds, OwnerKind } from '../state/cluster-objects.ts';
+import type { ObjectInput } from '../core.ts';
 
 type Tell = (input: ObjectInput) => void;
 

@@ -1,5 +1,5 @@
-import { must } from '../base/assert.ts';
-import { compareStrings } from '../base/order.ts';
+import { must } from '../../base/assert.ts';
+import { compareStrings } from '../../base/order.ts';
 import {
   FreshAnswers,
   inRange,
@@ -13,7 +13,7 @@ import {
   type Refusal,
   type Survey,
 } from './answers.ts';
-import { tightestDevices } from './gpus.ts';
+import { tightestDevices } from '../state/gpus.ts';
 import {
   unresolvable,
   type ClusterEvent,
@@ -24,12 +24,12 @@ import {
   type Rejection,
   type Trial,
   type Verdict,
-} from './framework.ts';
-import type { NodeSnapshot, NodeView } from './node-view.ts';
-import type { PodShape, PodView } from './pod-view.ts';
-import type { QueueRules } from './queue.ts';
+} from '../framework.ts';
+import type { NodeSnapshot, NodeView } from '../state/node-view.ts';
+import type { PodShape, PodView } from '../state/pod-view.ts';
+import type { QueueRules } from '../queue.ts';
 import { feasibleNodesWanted } from './sampling.ts';
-import { NodeTrial, refusalBy, type CycleFilter } from './trial.ts';
+import { NodeTrial, refusalBy, type CycleFilter } from '../state/trial.ts';
 import { breakerOf, type Breaker, type RandomInteger } from './tie-break.ts';
 
 /** What the scheduling cycle decided for one pod. */
