@@ -4,7 +4,7 @@ import { NetworkError } from '../platform/errors.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 
-export interface HttpAnswer {
+export interface TextResponse {
   readonly status: number;
   readonly text: string;
 }
@@ -15,14 +15,16 @@ export async function httpGet(
   address: Address,
   path: string,
   options: { readonly tls: 'mutual' | 'none'; readonly timeoutMillis: number },
-): Promise<HttpAnswer> {
+): Promise<TextResponse> {
   const request = { method: 'GET', path, headers: { connection: 'close' }, body: new Uint8Array(0) };
   const response = await platform.network.http.request(address, request, options);
   return { status: response.status, text: decodeUtf8(await readAll(response)) };
 }
 
 /** Like `httpGet`, but returns undefined on a network error. */
-export async function tryHttpGet(...parameters: Parameters<typeof httpGet>): Promise<HttpAnswer | undefined> {
+export async function tryHttpGet(
+  ...parameters: Parameters<typeof httpGet>
+): Promise<TextResponse | undefined> {
   try {
     return await httpGet(...parameters);
   } catch (error) {

@@ -62,15 +62,15 @@ export async function runUntilSignal(
   run: (signal: AbortSignal, extendShutdown: (millis: number) => void) => Promise<void>,
 ): Promise<void> {
   const stop = new AbortController();
-  let askedAt = 0;
+  let signalledAt = 0;
   let deadlineMillis = shutdownMillisMax;
   let deadline: NodeJS.Timeout | undefined;
   const onSignal = (): void => {
     if (stop.signal.aborted) {
-      if (performance.now() - askedAt > sameSignalMillis) process.exit(130);
+      if (performance.now() - signalledAt > sameSignalMillis) process.exit(130);
       return;
     }
-    askedAt = performance.now();
+    signalledAt = performance.now();
     deadline = setTimeout(() => {
       process.stderr.write(`drydock: shutdown did not finish within ${deadlineMillis / 1000} s, exiting\n`);
       process.exit(1);

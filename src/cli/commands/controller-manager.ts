@@ -27,7 +27,7 @@ import {
 } from '../flags/flag-set.ts';
 import { actAsComponent, componentLogger, electionTiming } from '../flags/kube-command.ts';
 import { checkTlsParts } from '../../host/pki/tls-files.ts';
-import { keyRingOf } from '../../host/pki/token-key.ts';
+import { openTokenKeyRing } from '../../host/pki/token-key.ts';
 import { usageError } from '../../host/options.ts';
 
 type Flags = FlagValues<FlagName>;
@@ -133,7 +133,8 @@ async function readClusterFacts(flags: Flags, apiServerCa: string): Promise<Clus
   const tokenKey = readFlagFile(flags, tokenFlag);
   return {
     rootCa: readFlagFile(flags, 'root-ca-file') ?? apiServerCa,
-    tokenKeys: tokenKey === undefined ? undefined : await keyRingOf(String(flags[tokenFlag]), tokenKey),
+    tokenKeys:
+      tokenKey === undefined ? undefined : await openTokenKeyRing(String(flags[tokenFlag]), tokenKey),
     signCertificate: await readSigner(flags),
     clusterCidrs: flags['allocate-node-cidrs'] === true ? readClusterCidrs(flags) : undefined,
   };

@@ -6,7 +6,7 @@ import { UserError } from '../../base/user-error.ts';
 import type { AdministratorOptions } from '../../host/admin/administrator.ts';
 import { defaultDataDirectory } from '../../host/machine-address.ts';
 import { readServerConfig } from '../../host/server/open-server.ts';
-import { refuseRunning, serverConfigFile } from '../../host/server/server-files.ts';
+import { requireStopped, serverConfigFile } from '../../host/server/server-files.ts';
 import { addAdministratorOption } from '../flags/administrator-option.ts';
 import { readSnapshotContent, restoreServer, saveSnapshot } from '../../host/admin/snapshots.ts';
 
@@ -48,7 +48,7 @@ Agents reconnect automatically. The previous store is retained in the data direc
           `${directory} is not a server data directory (${serverConfigFile} is missing): specify --data-dir`,
         );
       }
-      await refuseRunning(directory, 'server');
+      await requireStopped(directory, 'server');
       const { records, replaced } = await restoreServer(
         directory,
         config,

@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 
 import { UserError } from '../../base/user-error.ts';
-import { endNode } from '../runtime/node-cleanup.ts';
+import { cleanUpNode } from '../runtime/node-cleanup.ts';
 import { defaultDataDirectory } from '../machine-address.ts';
 import { readAgentConfig } from '../agent/open-agent.ts';
-import { refuseRunning } from '../server/server-files.ts';
+import { requireStopped } from '../server/server-files.ts';
 import { unitDirectory, unitName } from '../systemd.ts';
 
 /** Returns the systemd unit and the default data directory of each role, in the order of removal. */
@@ -28,9 +28,9 @@ export function installedPaths(): readonly string[] {
 export async function uninstall(runtimeEndpoint: string | undefined): Promise<void> {
   for (const { command, unit, directory } of roles()) {
     if (existsSync(unit)) stopUnit(unitName(command));
-    await refuseRunning(directory, command);
+    await requireStopped(directory, command);
     const agent = command === 'agent' ? readAgentConfig(directory) : undefined;
-    if (agent !== undefined) await endNode(directory, agent, runtimeEndpoint);
+    if (agent !== undefined) await cleanUpNode(directory, agent, runtimeEndpoint);
     rmSync(unit, { force: true });
     rmSync(directory, { recursive: true, force: true });
   }

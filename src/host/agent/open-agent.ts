@@ -74,7 +74,7 @@ export interface AgentOptions {
 }
 
 /** Pod CIDR of a non-root agent. It is on the loopback, because the agent cannot assign cluster addresses. */
-const podBlock = '127.112.0.0/24';
+const loopbackPodCidr = '127.112.0.0/24';
 
 /**
  * Returns the stored configuration of the agent in `directory` (H2 in cluster/join/join-service.ts). Without
@@ -84,8 +84,8 @@ const podBlock = '127.112.0.0/24';
  * @throws UserError
  */
 export async function openAgent(directory: string, options: AgentOptions): Promise<AgentConfig> {
-  const known = readAgentConfig(directory);
-  if (known !== undefined) return known;
+  const stored = readAgentConfig(directory);
+  if (stored !== undefined) return stored;
   if (options.server === undefined || options.token === undefined) {
     throw new UserError(
       `${directory} is not an agent data directory (${agentConfigFile} is missing): to join a cluster, run the command that \`drydock token create\` prints on a server; for an agent of \`drydock up\`, specify its --data-dir, such as .drydock/agent-1`,
@@ -106,7 +106,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   const { clock } = platform;
   const requester = { clock, store: nodeCertificateFiles(pkiDirectory), nodeName, address: host };
   const userAgent = `drydock-agent/${nodeName}`;
-  const stranger = createApiClient(platform, {
+  const bootstrapClient = createApiClient(platform, {
     servers: [server],
     tls: 'mutual',
     userAgent,
@@ -116,13 +116,13 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   try {
     // Once the Node exists, a token no longer gets a certificate for its name.
     if (!(await hasClientCertificate(pkiDirectory, nodeName)))
-      await obtainCertificate({ ...requester, client: stranger }, 'client');
+      await obtainCertificate({ ...requester, client: bootstrapClient }, 'client');
   } catch (error) {
     if (isApiError(error, 'Unauthorized')) throw tokenRefused(server, token);
     throw error;
   }
-  const clientWith = async (folder: string): Promise<ApiClient> =>
-    createApiClient(await createComponentPlatform(nodeName, folder), {
+  const clientWith = async (certificateDirectory: string): Promise<ApiClient> =>
+    createApiClient(await createComponentPlatform(nodeName, certificateDirectory), {
       servers: [server],
       tls: 'mutual',
       userAgent,
@@ -133,7 +133,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
     nodeName,
     agentId: ensureAgentId(directory),
     address: host,
-    podCidr: podNetwork === 'loopback' ? podBlock : undefined,
+    podCidr: podNetwork === 'loopback' ? loopbackPodCidr : undefined,
     podNetwork,
   });
   await Promise.all(

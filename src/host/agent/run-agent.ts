@@ -16,7 +16,7 @@ import { nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 import { checkPortsFree } from '../ports.ts';
 import { openContainerd, type RuntimeChoice } from '../runtime/agent-runtime.ts';
 import { updateCniPodCidr } from '../runtime/cni-pod-cidr.ts';
-import { endNode, stopPods } from '../runtime/node-cleanup.ts';
+import { cleanUpNode, stopPods } from '../runtime/node-cleanup.ts';
 import { containerdNode, openNodeRuntime } from '../runtime/node-runtime.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { ensureAgentId, updateAgentConfig } from './open-agent.ts';
@@ -80,7 +80,7 @@ function runtimeAdapters(
     openEmbeddedRuntime: (podCidr, network) =>
       openNodeRuntime(platform, { directory, podCidr, choice: runtime, network }),
     stopPods: (podCidr) =>
-      endNode(directory, { ...config, podCidr }, options.containerRuntimeEndpoint, stopPods),
+      cleanUpNode(directory, { ...config, podCidr }, options.containerRuntimeEndpoint, stopPods),
     changePodCidr(previous, podCidr) {
       if (runtime === 'containerd' || runtime === 'auto')
         updateCniPodCidr(platform.logger, previous, podCidr);

@@ -3,7 +3,7 @@ import type { JSONSchemaType } from 'ajv';
 import type { Reserved } from '../../kubelet/node/allocatable.ts';
 import type { EvictionPolicy, EvictionThresholds } from '../../kubelet/eviction/eviction.ts';
 import type { Address } from '../../platform/network.ts';
-import type { AgentConfig, KeptPlan, ServerConfig } from '../supervisor/cluster-plan.ts';
+import type { AgentConfig, SavedPlan, ServerConfig } from '../supervisor/cluster-plan.ts';
 import {
   deploymentModes,
   podNetworkModes,
@@ -35,7 +35,7 @@ const member: JSONSchemaType<ServerMember> = {
   required: ['name', 'peerAddress', 'user'],
 };
 
-export const keptPlanSchema: JSONSchemaType<KeptPlan> = {
+export const savedPlanSchema: JSONSchemaType<SavedPlan> = {
   type: 'object',
   properties: {
     token: text,

@@ -15,23 +15,23 @@ export const administratorFile = 'admin.kubeconfig';
  *
  * Returns the CA certificate. `servingCert` is the certificate of the server at `address`.
  */
-export async function keepAdministrator(
+export async function ensureAdministrator(
   directory: string,
   address: Address,
   servingCert: string,
 ): Promise<string> {
-  const [authorityPath, configPath] = [join(directory, 'ca.crt'), join(directory, administratorFile)];
+  const [caPath, configPath] = [join(directory, 'ca.crt'), join(directory, administratorFile)];
   // If the address has changed, write a new kubeconfig with the same CA.
   if (!existsSync(configPath) || !readFileSync(configPath, 'utf8').includes(httpsUrl(address))) {
     // Import lazily: loading the certificate library takes longer than starting a server.
     const { createAuthority, issueCertificate, loadAuthority } = await import('../../platform/os/pki.ts');
-    const authority = existsSync(authorityPath)
+    const ca = existsSync(caPath)
       ? await loadAuthority(directory)
       : await createAuthority(directory, 'drydock-apiserver-ca');
     const admin = { commonName: 'admin', organizations: ['system:masters'], hosts: [] };
-    const { cert, key } = await issueCertificate(authority, admin);
+    const { cert, key } = await issueCertificate(ca, admin);
     const server = { name: 'apiserver', apiListen: address };
     writeFileAtomically(configPath, kubeconfig([server], { ca: servingCert, cert, key }));
   }
-  return readFileSync(authorityPath, 'utf8');
+  return readFileSync(caPath, 'utf8');
 }

@@ -12,7 +12,7 @@ import { UserError } from '../../base/user-error.ts';
  *
  * @throws UserError, DiskError
  */
-export function keepTokenKey(path: string): string {
+export function ensureTokenKey(path: string): string {
   if (!existsSync(path)) {
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     writeFileAtomically(path, privateKey.export({ type: 'pkcs8', format: 'pem' }) as string);
@@ -25,7 +25,7 @@ export function keepTokenKey(path: string): string {
 }
 
 /** Opens the key ring for service account tokens. @throws UserError naming `path`, the private key's file */
-export async function keyRingOf(
+export async function openTokenKeyRing(
   path: string,
   privatePem: string,
   publicPems: readonly string[] = [],
@@ -33,7 +33,7 @@ export async function keyRingOf(
   try {
     return await openKeyRing(publicPems, privatePem);
   } catch (error) {
-    const why = (error as Error).message;
-    throw new UserError(`${path} does not contain a valid token signing key (${why})`, { cause: error });
+    const reason = (error as Error).message;
+    throw new UserError(`${path} does not contain a valid token signing key (${reason})`, { cause: error });
   }
 }

@@ -16,7 +16,7 @@ export interface RuntimeChoice {
 }
 
 /** The sockets of a standalone containerd and of the one in k3s. */
-const usualSockets = ['/run/containerd/containerd.sock', '/run/k3s/containerd/containerd.sock'];
+const standardSockets = ['/run/containerd/containerd.sock', '/run/k3s/containerd/containerd.sock'];
 
 /**
  * Connects to containerd if `choice` selects it. Returns undefined if the embedded runtime should be used.
@@ -32,7 +32,7 @@ export async function openContainerd(
   if (socket === undefined) {
     if (isOptional) return undefined;
     throw new UserError(
-      `no containerd socket found at ${usualSockets.join(' or ')}: start containerd, or specify --container-runtime-endpoint`,
+      `no containerd socket found at ${standardSockets.join(' or ')}: start containerd, or specify --container-runtime-endpoint`,
     );
   }
   try {
@@ -57,14 +57,14 @@ export async function openContainerd(
 }
 
 async function findSocket(platform: Platform, endpoint: string | undefined): Promise<string | undefined> {
-  const named = endpoint ?? process.env['CONTAINER_RUNTIME_ENDPOINT'];
-  if (named !== undefined && named !== '') {
-    const path = named.replace(/^unix:\/\//, '');
+  const configured = endpoint ?? process.env['CONTAINER_RUNTIME_ENDPOINT'];
+  if (configured !== undefined && configured !== '') {
+    const path = configured.replace(/^unix:\/\//, '');
     if (path.startsWith('/')) return path;
     throw new UserError(
-      `invalid container runtime endpoint "${named}": expected a Unix socket such as unix:///run/containerd/containerd.sock`,
+      `invalid container runtime endpoint "${configured}": expected a Unix socket such as unix:///run/containerd/containerd.sock`,
     );
   }
-  for (const path of usualSockets) if (await platform.disk.exists(path)) return path;
+  for (const path of standardSockets) if (await platform.disk.exists(path)) return path;
   return undefined;
 }

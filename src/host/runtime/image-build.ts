@@ -54,7 +54,7 @@ async function writeLayout(layout: string, { directory, name, architecture, conf
   const blobs = join(layout, 'blobs/sha256');
   mkdirSync(blobs, { recursive: true });
   const draft = join(blobs, 'layer');
-  packFolder(directory, draft);
+  packDirectory(directory, draft);
   const hash = createHash('sha256');
   await pipeline(createReadStream(draft), hash);
   const digest = hash.digest('hex');
@@ -63,9 +63,9 @@ async function writeLayout(layout: string, { directory, name, architecture, conf
   const layer = { mediaType: 'application/vnd.oci.image.layer.v1.tar', digest: `sha256:${digest}`, size };
   const add = (mediaType: string, value: object): Descriptor => {
     const text = JSON.stringify(value);
-    const own = createHash('sha256').update(text).digest('hex');
-    writeFileSync(join(blobs, own), text);
-    return { mediaType, digest: `sha256:${own}`, size: Buffer.byteLength(text) };
+    const blobDigest = createHash('sha256').update(text).digest('hex');
+    writeFileSync(join(blobs, blobDigest), text);
+    return { mediaType, digest: `sha256:${blobDigest}`, size: Buffer.byteLength(text) };
   };
   const manifest = {
     schemaVersion: 2,
@@ -92,7 +92,7 @@ async function writeLayout(layout: string, { directory, name, architecture, conf
 }
 
 /** Packs a directory into a tar archive. All files are owned by root, as in most images. */
-function packFolder(directory: string, archive: string): void {
+function packDirectory(directory: string, archive: string): void {
   const options = ['--sort=name', '--owner=0', '--group=0', '--numeric-owner', '--format=posix'];
   // Access times and tar's PID would make the archive differ between builds.
   const headers = '--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime';

@@ -10,11 +10,11 @@ import { openNodeRuntime } from './node-runtime.ts';
  * host. `endpoint` is the containerd socket, if it is not a standard one. `cleanUp` is applied to each
  * runtime.
  */
-export async function endNode(
+export async function cleanUpNode(
   directory: string,
   { nodeName, podCidr, podNetwork, kubeletListen }: AgentConfig,
   endpoint: string | undefined,
-  end: (runtime: Runtime) => Promise<void> = endPods,
+  cleanUp: (runtime: Runtime) => Promise<void> = removePods,
 ): Promise<void> {
   const platform = createOsPlatform({ hostname: nodeName });
   // The agent may have used containerd in an earlier run, so clean it up whenever it is available.
@@ -23,7 +23,7 @@ export async function endNode(
     { runtime: 'auto', ...(endpoint !== undefined && { containerRuntimeEndpoint: endpoint }) },
     { nodeName, dataDirectory: directory, hostIP: kubeletListen.host },
   );
-  if (containerd !== undefined) await end(containerd);
+  if (containerd !== undefined) await cleanUp(containerd);
   const network = await openLeftNetwork(platform, { podCidr, podNetwork });
   const { runtime } = await openNodeRuntime(platform, {
     directory,
@@ -31,12 +31,12 @@ export async function endNode(
     choice: 'auto',
     network: network?.pods,
   });
-  await end(runtime);
+  await cleanUp(runtime);
   await network?.remove();
 }
 
 /** Removes this node's pods. The runtime lists only those, because several nodes may share one containerd. */
-export async function endPods(runtime: Runtime): Promise<void> {
+export async function removePods(runtime: Runtime): Promise<void> {
   const sandboxes = await runtime.listPodSandbox();
   await Promise.all(sandboxes.map(({ id }) => runtime.removePodSandbox(id)));
   await runtime.shutdown();

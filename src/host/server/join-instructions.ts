@@ -22,7 +22,7 @@ export const tokenFiles: Readonly<Record<Joiner, string>> = { server: 'server-to
  * Creates the initial join tokens once the first server is serving, and prints how to use and join the
  * cluster.
  */
-export async function tellFirstSteps(
+export async function printJoinInstructions(
   { clock }: Platform,
   {
     client,
@@ -38,28 +38,28 @@ export async function tellFirstSteps(
   signal: AbortSignal,
 ): Promise<void> {
   const ca = readFileSync(join(config.pkiDirectory, tlsFiles.ca), 'utf8');
-  const make = async (joiner: Joiner): Promise<string> => {
+  const createToken = async (joiner: Joiner): Promise<string> => {
     const token = formatJoinToken(await createJoinToken(client, { ca, joiner, hours: tokenHoursDefault }));
     writeFileAtomically(join(directory, tokenFiles[joiner]), `${token}\n`);
     return token;
   };
   while (!signal.aborted) {
     try {
-      const [server, agent] = [await make('server'), await make('agent')];
+      const [server, agent] = [await createToken('server'), await createToken('agent')];
       const url = httpsUrl(config.apiListen);
-      const isSeen = process.stdout.isTTY;
+      const isTerminal = process.stdout.isTTY;
       // Print the tokens only to a terminal. Other output may go to a log whose readers must not be able to
       // join.
-      const shown = (joiner: Joiner, token: string): string =>
-        isSeen ? token : `$(cat ${join(directory, tokenFiles[joiner])})`;
+      const tokenArgument = (joiner: Joiner, token: string): string =>
+        isTerminal ? token : `$(cat ${join(directory, tokenFiles[joiner])})`;
       print(`
 The cluster runs. From here:
   export KUBECONFIG=${join(directory, kubeconfigFile)}
   kubectl get nodes
 On each host that is to run pods:
-  drydock agent --server ${url} --token ${shown('agent', agent)}
+  drydock agent --server ${url} --token ${tokenArgument('agent', agent)}
 On two more hosts, so that the loss of any one is borne:
-  drydock server --join ${url} --token ${shown('server', server)}
+  drydock server --join ${url} --token ${tokenArgument('server', server)}
 The tokens end after ${tokenHoursDefault} hours; \`drydock token create\` makes new ones.
 
 `);

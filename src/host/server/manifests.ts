@@ -12,27 +12,27 @@ import type { Platform } from '../../platform/platform.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 
 /** Subdirectory of a server's data directory whose files are applied whenever they change. */
-export const manifestsFolder = 'manifests';
+export const manifestsDirectory = 'manifests';
 
 const fieldManager = 'drydock-manifests';
-const lookAgainMillis = 5_000;
+const pollMillis = 5_000;
 
 /**
  * Applies the YAML and JSON files of a directory in name order, and reapplies a file after it changes or
  * fails. Objects are never deleted, because a server with an empty directory must not remove what another
  * server applied.
  */
-export async function keepManifests(
+export async function runManifestLoop(
   { clock, containment, logger }: Platform,
   client: ApiClient,
-  folder: string,
+  directory: string,
   signal: AbortSignal,
 ): Promise<void> {
   const applied = new Map<string, number>();
-  let told = '';
+  let lastWarning = '';
   while (!signal.aborted) {
-    for (const name of filesIn(folder)) {
-      const path = join(folder, name);
+    for (const name of filesIn(directory)) {
+      const path = join(directory, name);
       try {
         const changedMillis = statSync(path, { throwIfNoEntry: false })?.mtimeMs;
         if (changedMillis === undefined || applied.get(path) === changedMillis) continue;
@@ -53,12 +53,12 @@ export async function keepManifests(
           continue;
         }
         // Suppress repeats: a server that is still starting rejects requests for a while.
-        if (`${path} ${error.message}` !== told)
+        if (`${path} ${error.message}` !== lastWarning)
           logger.warn('failed to apply manifest, retrying', { path, problem: error.message });
-        told = `${path} ${error.message}`;
+        lastWarning = `${path} ${error.message}`;
       }
     }
-    await clock.sleep(lookAgainMillis, signal);
+    await clock.sleep(pollMillis, signal);
   }
 }
 
@@ -95,9 +95,9 @@ async function apply(client: ApiClient, path: string): Promise<number> {
   return objects.value.length;
 }
 
-function filesIn(folder: string): readonly string[] {
-  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
-  return readdirSync(folder)
+function filesIn(directory: string): readonly string[] {
+  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
+  return readdirSync(directory)
     .filter((name) => /\.(ya?ml|json)$/.test(name))
     .toSorted(compareStrings);
 }

@@ -15,7 +15,7 @@ import { meetCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
 import { askToJoin } from '../../cluster/join/join-cluster.ts';
 import { parseJoinToken } from '../../cluster/join/join-token.ts';
 import { machineAddress, machineName } from '../machine-address.ts';
-import { foundCluster, keepJoinedServer, serverConfigFile } from './server-files.ts';
+import { bootstrapCluster, saveJoinedServer, serverConfigFile } from './server-files.ts';
 import { deploymentModeOf } from '../files/deployment-settings.ts';
 import { discoveryAdapters } from '../pki/ca-pin.ts';
 
@@ -59,10 +59,10 @@ export async function openServer(
   directory: string,
   options: ServerOptions,
 ): Promise<{ readonly config: ServerConfig; readonly isNew: boolean }> {
-  const known = readServerConfig(directory);
-  if (known !== undefined) {
-    refuseChanges(directory, known, options);
-    return { config: known, isNew: false };
+  const stored = readServerConfig(directory);
+  if (stored !== undefined) {
+    rejectConflictingFlags(directory, stored, options);
+    return { config: stored, isNew: false };
   }
   if (existsSync(join(directory, 'etcd'))) {
     throw new UserError(
@@ -73,8 +73,8 @@ export async function openServer(
   const host = options.advertiseAddress ?? (await machineAddress());
   const port = integerOption('--port', options.port, 1, 65_535);
   const peerPort = integerOption('--peer-port', options.peerPort, 1, 65_535);
-  const own: ServerMember = { name, peerAddress: { host, port: peerPort }, user: serverUser(name) };
-  const place = {
+  const self: ServerMember = { name, peerAddress: { host, port: peerPort }, user: serverUser(name) };
+  const local = {
     name,
     mode: deploymentModeOf(host),
     apiListen: { host, port },
@@ -83,29 +83,29 @@ export async function openServer(
     pkiDirectory: join(directory, 'pki'),
   };
   if (options.join !== undefined)
-    return { config: await joinCluster(directory, options, own, place), isNew: true };
+    return { config: await joinCluster(directory, options, self, local), isNew: true };
   if (options.token !== undefined) {
     throw new UserError('--token requires --join https://HOST:6443 with the address of an existing server', {
       exitCode: 2,
     });
   }
   const config: ServerConfig = {
-    ...place,
+    ...local,
     clusterToken: randomBytes(16).toString('hex'),
-    members: [own],
+    members: [self],
     serviceCidr: checkedCidr('--service-cidr', options.serviceCidr ?? serviceCidrDefault),
     clusterCidr: checkedCidr('--cluster-cidr', options.clusterCidr ?? clusterCidrDefault),
     failover: options.failover ?? 'default',
   };
-  await foundCluster(directory, config);
+  await bootstrapCluster(directory, config);
   return { config, isNew: true };
 }
 
 async function joinCluster(
   directory: string,
   options: ServerOptions,
-  own: ServerMember,
-  place: Pick<ServerConfig, 'name' | 'mode' | 'apiListen' | 'apiServers' | 'pkiDirectory'>,
+  self: ServerMember,
+  local: Pick<ServerConfig, 'name' | 'mode' | 'apiListen' | 'apiServers' | 'pkiDirectory'>,
 ): Promise<ServerConfig> {
   for (const flag of ['serviceCidr', 'clusterCidr', 'failover'] as const) {
     if (options[flag] === undefined) continue;
@@ -126,13 +126,13 @@ async function joinCluster(
   const token = parseJoinToken(options.token);
   const introduction = await meetCluster(parseServerUrl('--join', options.join!), token, discoveryAdapters);
   const { logger } = introduction.platform;
-  logger.info('joining cluster', { server: httpsUrl(introduction.server), name: own.name });
-  const { cluster, authorityKey, tokenKey } = await askToJoin(introduction, token, own);
+  logger.info('joining cluster', { server: httpsUrl(introduction.server), name: self.name });
+  const { cluster, authorityKey, tokenKey } = await askToJoin(introduction, token, self);
   logger.info('added to the cluster as a learner', {
     servers: cluster.members.map(({ name }) => name).join(' '),
   });
-  const config: ServerConfig = { ...cluster, ...place, hasJoined: true };
-  await keepJoinedServer(directory, config, { ca: introduction.ca, authorityKey, tokenKey });
+  const config: ServerConfig = { ...cluster, ...local, hasJoined: true };
+  await saveJoinedServer(directory, config, { ca: introduction.ca, authorityKey, tokenKey });
   return config;
 }
 
@@ -140,18 +140,18 @@ async function joinCluster(
  * Rejects flags that conflict with the stored configuration. These settings are immutable, and ignoring a
  * conflict would mislead the operator.
  */
-function refuseChanges(directory: string, known: ServerConfig, options: ServerOptions): void {
-  const wishes = [
-    ['--name', options.name, known.name],
-    ['--advertise-address', options.advertiseAddress, known.apiListen.host],
-    ['--service-cidr', options.serviceCidr, known.serviceCidr],
-    ['--cluster-cidr', options.clusterCidr, known.clusterCidr],
-    ['--failover', options.failover, known.failover],
+function rejectConflictingFlags(directory: string, stored: ServerConfig, options: ServerOptions): void {
+  const settings = [
+    ['--name', options.name, stored.name],
+    ['--advertise-address', options.advertiseAddress, stored.apiListen.host],
+    ['--service-cidr', options.serviceCidr, stored.serviceCidr],
+    ['--cluster-cidr', options.clusterCidr, stored.clusterCidr],
+    ['--failover', options.failover, stored.failover],
   ] as const;
-  for (const [flag, wanted, is] of wishes) {
-    if (wanted === undefined || wanted === is) continue;
+  for (const [flag, requested, current] of settings) {
+    if (requested === undefined || requested === current) continue;
     throw new UserError(
-      `the server in ${directory} was created with ${flag} ${is}, not ${wanted}: omit the flag, or choose another --data-dir`,
+      `the server in ${directory} was created with ${flag} ${current}, not ${requested}: omit the flag, or choose another --data-dir`,
     );
   }
 }

@@ -15,12 +15,12 @@ import { createComponentPlatform } from '../component.ts';
 import { finishRenewals } from '../pki/certificates.ts';
 import { readClusterCa } from '../pki/derived-cas.ts';
 import { isDue } from '../pki/node-certificate-files.ts';
-import { keepTokenKey, keyRingOf } from '../pki/token-key.ts';
+import { ensureTokenKey, openTokenKeyRing } from '../pki/token-key.ts';
 import { checkPortsFree } from '../ports.ts';
 import { startStoreWorker, type StoreWorker } from '../store/store-worker.ts';
 import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
-import { tellFirstSteps } from './join-instructions.ts';
-import { keepManifests, manifestsFolder } from './manifests.ts';
+import { printJoinInstructions } from './join-instructions.ts';
+import { runManifestLoop, manifestsDirectory } from './manifests.ts';
 import { issueServerCertificates } from './server-files.ts';
 
 export interface ServerStartOptions {
@@ -53,11 +53,13 @@ export async function runServer(
     runContained(platform, task, run, each);
   const tasks = [
     (each: AbortSignal) => startServer(platform, config, adapters, each),
-    contained('manifests', (each) => keepManifests(platform, client, join(directory, manifestsFolder), each)),
+    contained('manifests', (each) =>
+      runManifestLoop(platform, client, join(directory, manifestsDirectory), each),
+    ),
   ];
   if (printInstructions !== undefined) {
     const server = { client, directory, config, print: printInstructions };
-    tasks.push(contained('join-instructions', (each) => tellFirstSteps(platform, server, each)));
+    tasks.push(contained('join-instructions', (each) => printJoinInstructions(platform, server, each)));
   }
   await runTogether(tasks, signal);
 }
@@ -78,7 +80,7 @@ async function prepareServer(
   const tokenKeyPath = join(pkiDirectory, tokenKeyFile);
   const credentials = {
     identities: { 'kube-scheduler': scheduler, 'kube-controller-manager': controllerManager },
-    tokenKeys: await keyRingOf(tokenKeyPath, keepTokenKey(tokenKeyPath)),
+    tokenKeys: await openTokenKeyRing(tokenKeyPath, ensureTokenKey(tokenKeyPath)),
     clusterCa: readClusterCa(pkiDirectory),
   };
   await checkPortsFree([api, peer], 'change it in server.json');

@@ -15,8 +15,8 @@ import { writeConfig } from '../files/config-file.ts';
 import { derivedCas, ensureCaCertificate, readClusterCa } from '../pki/derived-cas.ts';
 import { issueFrontProxyCertificate } from '../pki/front-proxy.ts';
 import { kubeconfig } from '../files/kubeconfig.ts';
-import { keepTokenKey } from '../pki/token-key.ts';
-import { manifestsFolder } from './manifests.ts';
+import { ensureTokenKey } from '../pki/token-key.ts';
+import { manifestsDirectory } from './manifests.ts';
 
 /** File names in a server's data directory. */
 export const serverConfigFile = 'server.json';
@@ -31,20 +31,18 @@ const loadPki = () => import('../../platform/os/pki.ts');
  * Creates the CA and all files of a new cluster's first server. `server.json` is written last, because its
  * presence marks the server as initialized.
  */
-export async function foundCluster(directory: string, config: ServerConfig): Promise<void> {
+export async function bootstrapCluster(directory: string, config: ServerConfig): Promise<void> {
   const pki = config.pkiDirectory;
   const { createAuthority, loadAuthority } = await loadPki();
   // Reuse the CA of an interrupted attempt. Nothing depends on it yet, so it is as good as a new one.
-  const authority = existsSync(join(pki, authorityKeyFile))
-    ? await loadAuthority(pki)
-    : await createAuthority(pki);
-  keepTokenKey(join(pki, tokenKeyFile));
-  await issueServerCertificates(authority, directory, config);
+  const ca = existsSync(join(pki, authorityKeyFile)) ? await loadAuthority(pki) : await createAuthority(pki);
+  ensureTokenKey(join(pki, tokenKeyFile));
+  await issueServerCertificates(ca, directory, config);
   writeConfig(join(directory, serverConfigFile), config);
 }
 
 /** Writes the files of a joining server, using the keys that it received. `server.json` is written last. */
-export async function keepJoinedServer(
+export async function saveJoinedServer(
   directory: string,
   config: ServerConfig,
   keys: { readonly ca: string; readonly authorityKey: string; readonly tokenKey: string },
@@ -59,7 +57,7 @@ export async function keepJoinedServer(
 
 /** Issues new certificates for a server's components and its administrator, and rewrites the kubeconfig. */
 export async function issueServerCertificates(
-  authority: Authority,
+  ca: Authority,
   directory: string,
   { name, apiListen, serviceCidr, pkiDirectory }: ServerConfig,
 ): Promise<void> {
@@ -74,13 +72,13 @@ export async function issueServerCertificates(
     ...['', '.default', '.default.svc', '.default.svc.cluster.local'].map((domain) => `kubernetes${domain}`),
   ];
   const issue = (
-    folder: string,
+    target: string,
     commonName: string,
     organizations: readonly string[],
-    own: readonly string[],
+    certificateHosts: readonly string[],
   ) =>
-    issueCertificate(authority, { commonName, organizations, hosts: own }).then(async (material) => {
-      await saveTlsMaterial(folder, material);
+    issueCertificate(ca, { commonName, organizations, hosts: certificateHosts }).then(async (material) => {
+      await saveTlsMaterial(target, material);
       return material;
     });
   const [admin] = await Promise.all([
@@ -92,14 +90,14 @@ export async function issueServerCertificates(
   const clusterCa = must(readClusterCa(pkiDirectory), 'the CA was loaded from this directory');
   await ensureCaCertificate(pkiDirectory, clusterCa, derivedCas.kubeletServing);
   await issueFrontProxyCertificate(pkiDirectory, clusterCa);
-  makeDirectory(join(directory, manifestsFolder));
+  makeDirectory(join(directory, manifestsDirectory));
   writeFileAtomically(join(directory, kubeconfigFile), kubeconfig([{ name, apiListen }], admin));
   // Issue this one last: its age decides when all are renewed, so a crash before this point causes a retry.
   await issue(pkiDirectory, serverUser(name), ['system:masters'], [...new Set(hosts)]);
 }
 
 /** Checks that no process is using the data directory. @throws UserError if one is */
-export async function refuseRunning(directory: string, command: 'server' | 'agent'): Promise<void> {
+export async function requireStopped(directory: string, command: 'server' | 'agent'): Promise<void> {
   // On a server, the store locks its own subdirectory.
   const locked = command === 'server' ? join(directory, 'etcd') : directory;
   if (!existsSync(locked)) return;

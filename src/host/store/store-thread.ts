@@ -15,7 +15,7 @@ import { UserError } from '../../base/user-error.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 import { createComponentPlatform } from '../component.ts';
 import { administrationOf, type StoreAdministration } from './store-administration.ts';
-import type { StoreQuestion, StoreThreadData, StoreThreadOrder, StoreThreadReport } from './store-worker.ts';
+import type { StoreRequest, StoreThreadData, StoreThreadCommand, StoreThreadReport } from './store-worker.ts';
 
 /**
  * Entry point of the store member's thread. The member has its own thread so that a large list in the API
@@ -53,8 +53,8 @@ async function main(): Promise<void> {
     // A pending connection attempt to a peer would keep the thread alive until it times out.
     process.exit(0);
   };
-  must(parentPort).on('message', (order: StoreThreadOrder) => {
-    void (order.type === 'ask' ? answer(administration, order) : stop());
+  must(parentPort).on('message', (command: StoreThreadCommand) => {
+    void (command.type === 'ask' ? handleRequest(administration, command) : stop());
   });
   report({ type: 'started' });
   if (data.clientSocket === undefined) return;
@@ -68,13 +68,13 @@ async function main(): Promise<void> {
   }
 }
 
-async function answer(
+async function handleRequest(
   administration: StoreAdministration,
-  { id, method, args }: StoreQuestion,
+  { id, method, args }: StoreRequest,
 ): Promise<void> {
-  const ask = administration[method] as (...rest: readonly unknown[]) => Promise<unknown>;
+  const call = administration[method] as (...rest: readonly unknown[]) => Promise<unknown>;
   try {
-    report({ type: 'answer', id, value: await ask(...args) });
+    report({ type: 'answer', id, value: await call(...args) });
   } catch (error) {
     if (!(error instanceof EtcdError) && !isEnvironmentError(error)) throw error;
     const code = error instanceof EtcdError ? error.code : 'internal';

@@ -22,7 +22,7 @@ export interface StoreThreadData {
 }
 
 /** A request to call a StoreAdministration method. */
-export interface StoreQuestion {
+export interface StoreRequest {
   readonly type: 'ask';
   readonly id: number;
   readonly method: keyof StoreAdministration;
@@ -30,7 +30,7 @@ export interface StoreQuestion {
 }
 
 /** Messages from the parent to the store thread. */
-export type StoreThreadOrder = { readonly type: 'stop' } | StoreQuestion;
+export type StoreThreadCommand = { readonly type: 'stop' } | StoreRequest;
 
 /** Messages from the store thread to its parent. */
 export type StoreThreadReport =
@@ -64,16 +64,16 @@ export async function startStoreWorker(data: Omit<StoreThreadData, 'port'>): Pro
   const failed = new Promise<string>((resolve) => {
     fail = resolve;
   });
-  const asked = new Map<number, Deferred<unknown>>();
+  const pending = new Map<number, Deferred<unknown>>();
   await new Promise<void>((resolve, reject) => {
     worker.on('message', (report: StoreThreadReport) => {
       if (report.type === 'started') resolve();
       else if (report.type === 'refused') reject(new UserError(report.message));
       else if (report.type === 'answer') {
         const { id, value, error } = report;
-        if (error === undefined) asked.get(id)?.resolve(value);
-        else asked.get(id)?.reject(new EtcdError(error.code, error.message));
-        asked.delete(id);
+        if (error === undefined) pending.get(id)?.resolve(value);
+        else pending.get(id)?.reject(new EtcdError(error.code, error.message));
+        pending.delete(id);
       } else if (report.type === 'failed') fail(report.message);
     });
     worker.once('error', (error) => {
@@ -81,19 +81,19 @@ export async function startStoreWorker(data: Omit<StoreThreadData, 'port'>): Pro
       fail(`the store thread crashed: ${error.stack ?? error.message}`);
     });
   });
-  let questions = 0;
-  const ask =
+  let nextId = 0;
+  const proxyMethod =
     (method: keyof StoreAdministration) =>
     (...args: readonly unknown[]): Promise<unknown> => {
-      const answer = deferred<unknown>();
-      const id = questions++;
-      asked.set(id, answer);
-      worker.postMessage({ type: 'ask', id, method, args } satisfies StoreThreadOrder);
-      return answer.promise;
+      const response = deferred<unknown>();
+      const id = nextId++;
+      pending.set(id, response);
+      worker.postMessage({ type: 'ask', id, method, args } satisfies StoreThreadCommand);
+      return response.promise;
     };
   return {
     administration: Object.fromEntries(
-      administrationMethods.map((method) => [method, ask(method)]),
+      administrationMethods.map((method) => [method, proxyMethod(method)]),
     ) as unknown as StoreAdministration,
     client: new LinkEtcdClient((events) => linkOverPort(port1, events)),
     failed,
@@ -101,7 +101,7 @@ export async function startStoreWorker(data: Omit<StoreThreadData, 'port'>): Pro
       await worker.terminate();
     },
     async stop() {
-      worker.postMessage({ type: 'stop' } satisfies StoreThreadOrder);
+      worker.postMessage({ type: 'stop' } satisfies StoreThreadCommand);
       await exited;
     },
   };

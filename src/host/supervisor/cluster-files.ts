@@ -14,15 +14,15 @@ import { diskError } from '../../platform/os/system-errors.ts';
 import { authorityKeyFile, tlsFiles, type TlsMaterial } from '../../platform/os/tls.ts';
 import { loadCertificate } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
-import { planCluster, type ClusterPlan, type KeptPlan, tokenKeyFile } from './cluster-plan.ts';
+import { planCluster, type ClusterPlan, type SavedPlan, tokenKeyFile } from './cluster-plan.ts';
 import { proxyComponent, serverComponents, serverUser } from '../../cluster/settings.ts';
-import { keptPlanSchema } from '../files/config-schemas.ts';
+import { savedPlanSchema } from '../files/config-schemas.ts';
 import { readConfig, writeConfig } from '../files/config-file.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { deriveCa, derivedCas, ensureCaCertificate } from '../pki/derived-cas.ts';
 import { ensureFrontProxyCertificate } from '../pki/front-proxy.ts';
 import { saveNodeCertificate } from '../pki/node-certificate-files.ts';
-import { keepTokenKey } from '../pki/token-key.ts';
+import { ensureTokenKey } from '../pki/token-key.ts';
 import { integerOption } from '../options.ts';
 
 /** The unparsed flags of `drydock up` that define the cluster. */
@@ -72,7 +72,7 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
 export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
   if (readSavedPlan(dataDirectory) === undefined) {
     const { token, servers, basePort, loopbackBlock } = plan;
-    const kept: KeptPlan = { token, servers: servers.length, basePort, loopbackBlock };
+    const kept: SavedPlan = { token, servers: servers.length, basePort, loopbackBlock };
     writeConfig(join(dataDirectory, 'cluster.json'), kept);
   }
   for (const server of plan.servers) writeConfig(join(dataDirectory, server.name, 'server.json'), server);
@@ -80,10 +80,10 @@ export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
 }
 
 /** Reads the saved plan in `dataDirectory`. Returns undefined if there is no cluster. @throws UserError */
-export function readSavedPlan(dataDirectory: string): KeptPlan | undefined {
+export function readSavedPlan(dataDirectory: string): SavedPlan | undefined {
   return readConfig(
     join(dataDirectory, 'cluster.json'),
-    keptPlanSchema,
+    savedPlanSchema,
     'restore it from a backup, or choose another --data-dir',
   );
 }
@@ -140,7 +140,7 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
     cert: ca.certificatePem,
     key: readFileSync(join(dataDirectory, 'pki', authorityKeyFile), 'utf8'),
   };
-  const tokenKey = keepTokenKey(join(dataDirectory, 'pki', tokenKeyFile));
+  const tokenKey = ensureTokenKey(join(dataDirectory, 'pki', tokenKeyFile));
   for (const { name, pkiDirectory } of plan.servers) {
     writeFileAtomically(join(pkiDirectory, tokenKeyFile), tokenKey);
     // Every server needs the CA key, because whichever one leads the controllers signs certificate requests.

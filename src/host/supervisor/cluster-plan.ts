@@ -17,7 +17,7 @@ export interface AgentConfig extends AgentSettings {
 }
 
 /** The content of cluster.json. */
-export interface KeptPlan {
+export interface SavedPlan {
   readonly token: string;
   readonly servers: number;
   readonly basePort: number;

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { must } from '../../../src/base/assert.ts';
-import { endPods } from '../../../src/host/runtime/node-cleanup.ts';
+import { removePods } from '../../../src/host/runtime/node-cleanup.ts';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';
 import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
@@ -85,7 +85,7 @@ describe('CriRuntime on containerd', { ...requires('containerd'), timeout: 120_0
     const sandbox = await runtime.runPodSandbox(pod);
     vi.spyOn(runtime, 'pullImage').mockResolvedValue(`sha256:${'0'.repeat(64)}`);
     const config = { name: 'main', attempt: 0, image, command: ['sh'], environment: {} };
-    const created = runtime.createContainer(sandbox, config).finally(() => endPods(runtime));
+    const created = runtime.createContainer(sandbox, config).finally(() => removePods(runtime));
     await expect(created).rejects.toMatchObject({ code: 'ImagePull' });
   });
 
@@ -116,7 +116,7 @@ describe('CriRuntime on containerd', { ...requires('containerd'), timeout: 120_0
       expect(output).toMatch(/ \/in\/HostToContainer \S+ master:\d+ - /);
       expect(output).toMatch(/ \/in\/Bidirectional \S+ shared:\d+ - /);
     } finally {
-      await endPods(runtime);
+      await removePods(runtime);
     }
   });
 
@@ -165,10 +165,10 @@ describe('CriRuntime on containerd', { ...requires('containerd'), timeout: 120_0
     await vi.waitFor(async () => expect(await read()).toMatch(/^line 0\n[^]*line 49\nafter\n$/), 20_000);
     unsubscribe();
     const other = await CriRuntime.open(platform, { ...options, nodeName: 'other' });
-    await endPods(other);
+    await removePods(other);
     expect(await runtime.containerStatus(id)).toMatchObject({ state: 'Running' });
     // Remove all pods, as `drydock uninstall` does.
-    await endPods(runtime);
+    await removePods(runtime);
     const last = await CriRuntime.open(platform, options);
     expect(await last.listPodSandbox()).toEqual([]);
     await last.shutdown();

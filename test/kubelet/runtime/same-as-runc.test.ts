@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
-import { endPods } from '../../../src/host/runtime/node-cleanup.ts';
+import { removePods } from '../../../src/host/runtime/node-cleanup.ts';
 import { openImages } from '../../../src/host/runtime/node-runtime.ts';
 import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
 import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';
@@ -136,7 +136,7 @@ describe(
     }, 120_000);
 
     afterAll(async () => {
-      for (const { runtime } of runtimes) await endPods(runtime);
+      for (const { runtime } of runtimes) await removePods(runtime);
       await containerd?.stop();
       await removeCgroups(cgroupParent);
     }, 120_000);

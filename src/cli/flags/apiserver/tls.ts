@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import type { ServerTls } from '../../../platform/http.ts';
 import type { Address, TlsMaterial, TlsPolicy } from '../../../platform/network.ts';
-import { keepAdministrator } from '../../../host/pki/apiserver-administrator.ts';
+import { ensureAdministrator } from '../../../host/pki/apiserver-administrator.ts';
 import { listValue } from '../flag-set.ts';
 import { certificateHosts, checkTlsParts, ciphersOf, ensureSelfSigned } from '../../../host/pki/tls-files.ts';
 import { usageError } from '../../../host/options.ts';
@@ -27,7 +27,8 @@ export async function readServingTls(
         { cert: join(directory, 'apiserver.crt'), key: join(directory, 'apiserver.key') },
         { commonName: 'kube-apiserver', hosts: serviceNames(addresses), days: selfSignedDays },
       );
-  const ca = readOptional(flags, 'client-ca-file') || (await keepAdministrator(directory, advertised, cert));
+  const ca =
+    readOptional(flags, 'client-ca-file') || (await ensureAdministrator(directory, advertised, cert));
   checkTlsParts([
     ['tls-cert-file', { cert }],
     ['tls-private-key-file', { cert, key }],

@@ -5,7 +5,7 @@ import { parseTokenTable } from '../../../apiserver/authentication/tokens/token-
 import type { ServiceAccountOptions } from '../../../apiserver/authentication/tokens/service-account-tokens.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
-import { keepTokenKey, keyRingOf } from '../../../host/pki/token-key.ts';
+import { ensureTokenKey, openTokenKeyRing } from '../../../host/pki/token-key.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 import { readTextFile } from '../../../host/files/input-file.ts';
 
@@ -19,7 +19,7 @@ export async function readServiceAccounts(flags: ApiServerFlags): Promise<Servic
   const signingFile = flags['service-account-signing-key-file'];
   const path = signingFile === undefined ? join(String(flags['cert-dir']), 'sa.key') : String(signingFile);
   const privatePem =
-    signingFile === undefined ? keepTokenKey(path) : readTextFile('service-account-signing-key-file', path);
+    signingFile === undefined ? ensureTokenKey(path) : readTextFile('service-account-signing-key-file', path);
   const publicPems = listValue(flags['service-account-key-file']).map((file) =>
     readTextFile('service-account-key-file', file),
   );
@@ -28,7 +28,7 @@ export async function readServiceAccounts(flags: ApiServerFlags): Promise<Servic
   const keysUri = flags['service-account-jwks-uri'];
   const maxExpiration = flags['service-account-max-token-expiration'];
   return {
-    keys: await keyRingOf(path, privatePem, publicPems),
+    keys: await openTokenKeyRing(path, privatePem, publicPems),
     issuers: issuers.length === 0 ? [defaultIssuer] : issuers,
     ...(audiences.length > 0 && { audiences }),
     ...(maxExpiration !== undefined && {
