@@ -37,10 +37,10 @@ export function checkPolicy(plugin: Plugin, examples: readonly PolicyExample[] =
     const nodes = trace.nodes.slice(i * nodesPerCase, (i + 1) * nodesPerCase);
     const pods = trace.jobs.slice(i * podsPerCase, (i + 1) * podsPerCase).map(({ pod }) => pod);
     try {
-      const [once, again, backwards] = [nodes, nodes, nodes.toReversed()].map((each) =>
-        decide(plugin, each, pods),
+      const [once, repeated, backwards] = [nodes, nodes, nodes.toReversed()].map((each) =>
+        describeOutcome(plugin, each, pods),
       );
-      if (once !== again)
+      if (once !== repeated)
         problems.add('the policy is not deterministic: it must not use clocks, randomness or mutable state');
       if (once !== backwards) problems.add("the policy's decisions depend on the order of the nodes");
     } catch (error) {
@@ -48,7 +48,7 @@ export function checkPolicy(plugin: Plugin, examples: readonly PolicyExample[] =
     }
   }
   for (const [i, example] of examples.entries()) {
-    const chosen = choiceOf(plugin, example);
+    const chosen = chooseNode(plugin, example);
     if (chosen !== example.best)
       problems.add(`example ${i + 1}: the policy chose ${chosen ?? 'no node'}, expected ${example.best}`);
   }
@@ -59,15 +59,15 @@ export function checkPolicy(plugin: Plugin, examples: readonly PolicyExample[] =
  * Schedules the last pod after placing all the others, and returns the outcome as a comparable string. The
  * pod that the plugin receives is frozen.
  */
-function decide(plugin: Plugin, nodes: readonly Node[], pods: readonly Pod[]): string {
+function describeOutcome(plugin: Plugin, nodes: readonly Node[], pods: readonly Pod[]): string {
   const names = nodes.map(({ metadata }) => metadata.name).toSorted();
-  const decision = decisionOf(plugin, nodes, pods, (i) => must(names[i % names.length]));
+  const decision = scheduleLastPod(plugin, nodes, pods, (i) => must(names[i % names.length]));
   return decision.type === 'scheduled'
     ? JSON.stringify(must(decision.explanation).scores.toSorted((a, b) => (a.node < b.node ? -1 : 1)))
     : decision.message;
 }
 
-function decisionOf(
+function scheduleLastPod(
   plugin: Plugin,
   nodes: readonly Node[],
   pods: readonly Pod[],
@@ -83,7 +83,7 @@ function decisionOf(
   return new SchedulingCycle(profile, () => 0).decide(must(pod), cache.snapshot(), { explains: true });
 }
 
-function choiceOf(plugin: Plugin, { pod, nodes }: PolicyExample): string | undefined {
+function chooseNode(plugin: Plugin, { pod, nodes }: PolicyExample): string | undefined {
   const entries = Object.entries(nodes);
   const exampleNodes = entries.map(([name, [cores]]) =>
     traceNode(name, { milliCpu: cores * 1000, memoryMib: 1_048_576 }),
@@ -91,9 +91,11 @@ function choiceOf(plugin: Plugin, { pod, nodes }: PolicyExample): string | undef
   const podOf = (name: string, cores: number): Pod =>
     tracePod(name, { milliCpu: cores * 1000, memoryMib: 1 });
   const allocated = entries.map(([name, [, cores]]) => podOf(`on-${name}`, cores));
-  // decisionOf places the pods in reverse order.
+  // scheduleLastPod places the pods in reverse order.
   const names = entries.map(([name]) => name).toReversed();
-  const decision = decisionOf(plugin, exampleNodes, [...allocated, podOf('pod', pod)], (i) => must(names[i]));
+  const decision = scheduleLastPod(plugin, exampleNodes, [...allocated, podOf('pod', pod)], (i) =>
+    must(names[i]),
+  );
   return decision.type === 'scheduled' ? decision.node : undefined;
 }
 

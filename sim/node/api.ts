@@ -10,7 +10,7 @@ import { stringify } from 'yaml';
 
 import { shippedScenarios } from './shipped-scenarios.ts';
 import { SimulationThread, type SimulationJob } from './simulation-thread.ts';
-import { checkMode, readScenario, scenarioOf } from './source.ts';
+import { checkMode, readScenario, loadScenario } from './source.ts';
 
 /**
  * The content of a scenario file as an object. It is validated when it runs; `drydock sim schema` prints the
@@ -108,7 +108,7 @@ export async function runScenario(
   const parsed =
     source.type === 'text'
       ? readScenario(source.text, source.file, source.directory)
-      : scenarioOf(source, seed);
+      : loadScenario(source, seed);
   checkMode(parsed, 'sim');
   // A simulation replaces the global timers and clocks with traps, so it must not share the caller's thread.
   const thread = new SimulationThread({ source, twice: checkDeterminism });

@@ -1,5 +1,5 @@
 import type { Scenario } from '../scenario/scenario.ts';
-import { timedSimulation, type TimedReport } from './scenario-run.ts';
+import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
 
 /** How many of the continuations that were reseeded at `atMillis` failed. */
 export interface FailureRate {
@@ -27,7 +27,7 @@ export async function* failureRates(
     let failed = 0;
     for (let n = 1; n <= continuations; n++) {
       const reseed = { atMillis, seed: seed * 1_000_003 + n };
-      const { violations } = await timedSimulation(scenario, { seed, reseed });
+      const { violations } = await runTimedSimulation(scenario, { seed, reseed });
       if (violations.some(({ checker }) => first === undefined || checker === first.checker)) failed++;
     }
     yield { atMillis, failed, of: continuations };

@@ -3,7 +3,7 @@ import { HistoryRecorder } from '../history/history-recorder.ts';
 import { jepsenEdn } from '../history/jepsen-edn.ts';
 import { porcupineJson } from '../history/porcupine-json.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { timedSimulation } from './scenario-run.ts';
+import { runTimedSimulation } from './scenario-run.ts';
 
 export const historyFormats = ['jsonl', 'edn', 'porcupine', 'raft'] as const;
 export type HistoryFormat = (typeof historyFormats)[number];
@@ -18,10 +18,10 @@ export async function exportHistory(
 ): Promise<string> {
   if (format === 'raft') {
     const lines: string[] = [];
-    await timedSimulation(scenario, { seed, raftTrace: (line) => void lines.push(line) });
+    await runTimedSimulation(scenario, { seed, raftTrace: (line) => void lines.push(line) });
     return `${lines.join('\n')}\n`;
   }
   const recorder = new HistoryRecorder();
-  await timedSimulation(scenario, { seed, recorders: [recorder] });
+  await runTimedSimulation(scenario, { seed, recorders: [recorder] });
   return serializers[format](recorder.events);
 }

@@ -6,7 +6,7 @@ import { stdoutColors } from '../../src/host/terminal/colors.ts';
 import type { RealReport } from '../live/real-report.ts';
 import type { TimedReport } from './scenario-run.ts';
 import { sourceText, type ScenarioSource } from './source.ts';
-import type { SweepReport, Tallied } from './sweep.ts';
+import type { SweepReport, OccurrenceCounts } from './sweep.ts';
 import { invocation } from '../../src/host/program.ts';
 
 /**
@@ -113,13 +113,13 @@ export function violationLines({ violations }: TimedReport): readonly string[] {
 }
 
 /** Formats how many of the counted points were reached, and lists those that were not. */
-function reachedLine(what: string, counts: Tallied): string {
+function reachedLine(what: string, counts: OccurrenceCounts): string {
   const never = Object.entries(counts).flatMap(([name, { runs }]) => (runs === 0 ? [name] : []));
   const all = Object.keys(counts).length;
   return `${what}: ${all - never.length} of ${all} reached${never.length === 0 ? '' : `; never: ${never.join(', ')}`}`;
 }
 
-function table(head: string[], counts: Tallied): string {
+function table(head: string[], counts: OccurrenceCounts): string {
   const rows = Object.entries(counts).toSorted((a, b) => b[1].runs - a[1].runs);
   if (rows.length === 0) return '';
   const output = new Table({ head, style: { head: [], border: [], compact: true } });

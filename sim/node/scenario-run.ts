@@ -14,7 +14,7 @@ export type TimedReport = SimulationReport & { readonly realMillis: number };
  * Simulates one seed and measures the wall-clock time. With `twice`, it runs the seed twice and requires
  * identical results.
  */
-export async function timedSimulation(
+export async function runTimedSimulation(
   scenario: Scenario,
   { twice = false, ...options }: Omit<SimulationOptions, 'engine'> & { readonly twice?: boolean },
 ): Promise<TimedReport> {

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 
 import { parse as parseYaml } from 'yaml';
 
-import { packageFolder } from '../../src/host/program.ts';
+import { packageDirectory } from '../../src/host/program.ts';
 import type { RawScenario } from '../scenario/parse-scenario.ts';
 
-const directory = join(packageFolder, 'scenarios');
+const directory = join(packageDirectory, 'scenarios');
 
 interface ShippedScenario {
   readonly name: string;

@@ -5,11 +5,11 @@ import { UserError } from '../../src/base/user-error.ts';
 import type { RawScenario } from '../scenario/parse-scenario.ts';
 import { shrink } from '../shrink/shrink.ts';
 import { scenarioText } from '../swarm/draw-scenario.ts';
-import { timedSimulation, type TimedReport } from './scenario-run.ts';
+import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
 import {
   baseDirectoryOf,
   locateScenario,
-  rawScenarioOf,
+  loadRawScenario,
   readScenario,
   rebaseManifests,
   type ScenarioSource,
@@ -47,8 +47,8 @@ export async function shrinkToFile(
   const path = options.out ?? defaultPath(source, seed);
   const directory = baseDirectoryOf(source);
   const run = async (raw: RawScenario): Promise<TimedReport> =>
-    await timedSimulation(readScenario(scenarioText(raw), path, directory), { seed });
-  const original = rawScenarioOf(source, seed);
+    await runTimedSimulation(readScenario(scenarioText(raw), path, directory), { seed });
+  const original = loadRawScenario(source, seed);
   const checker = (await run(original)).violations[0]?.checker;
   if (checker === undefined) {
     throw new UserError(

@@ -3,9 +3,9 @@
 import { parentPort, workerData } from 'node:worker_threads';
 
 import { must } from '../../src/base/assert.ts';
-import { timedSimulation } from './scenario-run.ts';
+import { runTimedSimulation } from './scenario-run.ts';
 import type { SimulationJob } from './simulation-thread.ts';
-import { readScenario, scenarioOf } from './source.ts';
+import { readScenario, loadScenario } from './source.ts';
 
 const port = must(parentPort);
 const { source, twice } = workerData as SimulationJob;
@@ -14,6 +14,6 @@ port.on('message', (seed: number) => {
   const scenario =
     source.type === 'text'
       ? readScenario(source.text, source.file, source.directory)
-      : scenarioOf(source, seed);
-  void timedSimulation(scenario, { seed, twice }).then((report) => port.postMessage(report));
+      : loadScenario(source, seed);
+  void runTimedSimulation(scenario, { seed, twice }).then((report) => port.postMessage(report));
 });

@@ -18,7 +18,7 @@ export type ScenarioSource =
   | { readonly type: 'swarm' };
 
 /** @throws UserError (exit code 2) unless exactly one of the two arguments is given */
-export function sourceOf(file: string | undefined, swarm: boolean | undefined): ScenarioSource {
+export function selectSource(file: string | undefined, swarm: boolean | undefined): ScenarioSource {
   if ((file === undefined) !== (swarm === true)) {
     throw new UserError(
       'expected either a scenario (a file, or a name from `drydock sim list`) or --swarm, which generates one from each seed',
@@ -34,19 +34,19 @@ export function sourceText(source: ScenarioSource): string {
 }
 
 /** @throws UserError (exit code 2) that lists the first validation errors with their line numbers */
-export function scenarioOf(source: ScenarioSource, seed: number): Scenario {
+export function loadScenario(source: ScenarioSource, seed: number): Scenario {
   if (source.type === 'swarm') {
     return readScenario(scenarioText(drawScenario(seed)), `swarm-${seed}.yaml`, process.cwd());
   }
   const { path, isShipped } = locateScenario(source.file);
-  return readScenario(textOf(path), isShipped ? source.file : relative(process.cwd(), path), dirname(path));
+  return readScenario(readText(path), isShipped ? source.file : relative(process.cwd(), path), dirname(path));
 }
 
 /** Returns the validated scenario as plain data, for printing and shrinking. @throws UserError */
-export function rawScenarioOf(source: ScenarioSource, seed: number): RawScenario {
+export function loadRawScenario(source: ScenarioSource, seed: number): RawScenario {
   if (source.type === 'swarm') return drawScenario(seed);
-  scenarioOf(source, seed);
-  return parseYaml(textOf(locateScenario(source.file).path)) as RawScenario;
+  loadScenario(source, seed);
+  return parseYaml(readText(locateScenario(source.file).path)) as RawScenario;
 }
 
 /** Returns the directory that the scenario's manifest paths are relative to. @throws UserError */
@@ -108,7 +108,7 @@ export function rebaseManifests(scenario: RawScenario, from: string, to: string)
   return { ...scenario, objects };
 }
 
-function textOf(path: string): string {
+function readText(path: string): string {
   const text = readInput(path);
   if (text === undefined) throw new UserError(`cannot read ${path}: it does not exist`, { exitCode: 2 });
   return text;

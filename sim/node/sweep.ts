@@ -21,7 +21,7 @@ export interface SweepOptions {
 }
 
 /** For each name, the number of runs in which it occurred and its total number of occurrences. */
-export type Tallied = Readonly<Record<string, { readonly runs: number; readonly times: number }>>;
+export type OccurrenceCounts = Readonly<Record<string, { readonly runs: number; readonly times: number }>>;
 
 /** The aggregated results of a sweep. They do not depend on the order in which runs finish. */
 export interface SweepReport {
@@ -34,14 +34,14 @@ export interface SweepReport {
   readonly realMillis: number;
   readonly events: number;
   /** The executed timeline steps, by action. */
-  readonly steps: Tallied;
+  readonly steps: OccurrenceCounts;
   /**
    * The faults that took effect. This and the following tallies include zero entries for what never occurred.
    */
-  readonly faults: Tallied;
-  readonly points: Tallied;
-  readonly branches: Tallied;
-  readonly probes: Tallied;
+  readonly faults: OccurrenceCounts;
+  readonly points: OccurrenceCounts;
+  readonly branches: OccurrenceCounts;
+  readonly probes: OccurrenceCounts;
 }
 
 /** The maximum number of failure reports that a sweep retains. */

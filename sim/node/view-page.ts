@@ -6,24 +6,24 @@ import { stringify } from 'yaml';
 
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
-import { packageFolder } from '../../src/host/program.ts';
+import { packageDirectory } from '../../src/host/program.ts';
 import type { PageData, Recording } from '../recording/recording.ts';
 import { recordSimulation } from '../scenario/simulation.ts';
 import { scenarioText } from '../swarm/draw-scenario.ts';
 import { style } from '../view/style.ts';
 import { nodeEngine } from './node-engine.ts';
-import { baseDirectoryOf, rawScenarioOf, readScenario, type ScenarioSource } from './source.ts';
+import { baseDirectoryOf, loadRawScenario, readScenario, type ScenarioSource } from './source.ts';
 
 /** Simulates one seed and returns the recording that the viewer displays. @throws UserError */
 export async function recordRun(source: ScenarioSource, seed: number): Promise<Recording> {
-  const text = scenarioText(rawScenarioOf(source, seed));
+  const text = scenarioText(loadRawScenario(source, seed));
   const scenario = readScenario(text, 'scenario.yaml', baseDirectoryOf(source));
   return await recordSimulation(scenario, text, { seed, engine: nodeEngine });
 }
 
 /** Renders a recording as a self-contained HTML page, which can also rerun the scenario. */
 export function renderViewPage(source: ScenarioSource, recording: Recording): string {
-  const raw = rawScenarioOf(source, recording.report.seed);
+  const raw = loadRawScenario(source, recording.report.seed);
   const directory = baseDirectoryOf(source);
   const files = Object.fromEntries(
     (raw.objects ?? []).flatMap((object) => {
@@ -61,7 +61,7 @@ function htmlOf(data: PageData): string {
 
 /** Reads a browser script that the build bundled from sim/view. */
 function readScript(name: 'page' | 'worker'): string {
-  const path = join(packageFolder, 'dist/view', `${name}.js`);
+  const path = join(packageDirectory, 'dist/view', `${name}.js`);
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {

@@ -5,7 +5,7 @@ import { podCidrProblem } from '../kubelet/network/address-block.ts';
 import { quoteAll } from '../kubelet/runtime/shell.ts';
 import { writeFileAtomically } from './files/atomic-file.ts';
 import { UserError } from '../base/user-error.ts';
-import { packageFolder } from './program.ts';
+import { packageDirectory } from './program.ts';
 
 export interface CniOptions {
   readonly podCidr: readonly string[];
@@ -26,7 +26,7 @@ export function installCni({ podCidr, binDir, confDir }: CniOptions): readonly s
   const plugin = join(resolve(binDir), 'drydock');
   const loopback = join(resolve(binDir), 'loopback');
   const configuration = join(resolve(confDir), '10-drydock.conflist');
-  const script = join(packageFolder, 'dist/cni/plugin.js');
+  const script = join(packageDirectory, 'dist/cni/plugin.js');
   writeFileAtomically(plugin, `#!/bin/sh\nexec ${quoteAll([process.execPath, script])}\n`);
   writeFileAtomically(loopback, loopbackPlugin);
   for (const path of [plugin, loopback]) chmodSync(path, 0o755);

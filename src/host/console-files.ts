@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { style } from '../console/style.ts';
 import type { HttpResponse } from '../platform/http.ts';
 import { UserError } from '../base/user-error.ts';
-import { packageFolder } from './program.ts';
+import { packageDirectory } from './program.ts';
 
 export const consolePath = '/console/';
 
@@ -33,7 +33,7 @@ const page = `<!doctype html>
  * @throws UserError if the console has not been built
  */
 export function consoleFiles(): ReadonlyMap<string, HttpResponse> {
-  const path = join(packageFolder, 'dist/console/page.js');
+  const path = join(packageDirectory, 'dist/console/page.js');
   let script: string;
   try {
     script = readFileSync(path, 'utf8');

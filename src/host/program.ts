@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { basename, delimiter, dirname, join, relative } from 'node:path';
 
 /** The directory that contains package.json. This module runs bundled, compiled and as source. */
-export const packageFolder = findPackageRoot(import.meta.dirname);
+export const packageDirectory = findPackageRoot(import.meta.dirname);
 
 function findPackageRoot(directory: string): string {
   const isRoot = existsSync(join(directory, 'package.json')) || directory === dirname(directory);
@@ -13,19 +13,19 @@ function findPackageRoot(directory: string): string {
 
 /** Returns the version in package.json. */
 export function packageVersion(): string {
-  const manifest = readFileSync(join(packageFolder, 'package.json'), 'utf8');
+  const manifest = readFileSync(join(packageDirectory, 'package.json'), 'utf8');
   return (JSON.parse(manifest) as { readonly version: string }).version;
 }
 
 /** Returns the commit that the build recorded (src/tools/build/commit.js), or `unknown`. */
 export function packageCommit(): string {
-  const file = join(packageFolder, 'dist/commit');
+  const file = join(packageDirectory, 'dist/commit');
   return existsSync(file) ? readFileSync(file, 'utf8').trim() : 'unknown';
 }
 
 /** Returns the path of a bundled script that runs as a process or a worker thread. */
 export function scriptPath(name: 'drydock' | 'sim-worker' | 'bench-worker' | 'store-thread'): string {
-  return join(packageFolder, 'dist/program/cli', `${name}.js`);
+  return join(packageDirectory, 'dist/program/cli', `${name}.js`);
 }
 
 /**

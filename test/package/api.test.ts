@@ -6,7 +6,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import { listPolicies, runReplay, type Policy } from '../../bench/scheduling/api.ts';
 import { listScenarios, runScenario } from '../../sim/node/api.ts';
-import { packageFolder, scriptPath } from '../../src/host/program.ts';
+import { packageDirectory, scriptPath } from '../../src/host/program.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-api-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -56,7 +56,9 @@ describe('drydock/sim', { timeout: 120_000 }, () => {
       expect: { always: ['no-double-bind'], finally: [{ 'pods-running': { count: 3 } }] },
       duration: '1s',
     };
-    const { violations } = await runScenario(withPods, { baseDirectory: join(packageFolder, 'scenarios') });
+    const { violations } = await runScenario(withPods, {
+      baseDirectory: join(packageDirectory, 'scenarios'),
+    });
     expect(violations).toEqual([]);
     await expect(runScenario(withPods, { baseDirectory: directory })).rejects.toThrow('manifests/hello.yaml');
   });

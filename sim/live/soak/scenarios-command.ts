@@ -7,7 +7,7 @@ import { playForReal } from '../play-for-real.ts';
 import type { RealReport } from '../real-report.ts';
 import { renderFailures, renderReal } from '../../node/report-text.ts';
 import { parseSeeds } from '../../node/seeds.ts';
-import { scenarioOf } from '../../node/source.ts';
+import { loadScenario } from '../../node/source.ts';
 import { sweep, type SweepReport } from '../../node/sweep.ts';
 import { drydock, positive } from './options.ts';
 
@@ -90,7 +90,7 @@ async function playAllForReal(names: readonly string[], options: Options): Promi
   const seeds = parseSeeds(options.seeds ?? '1..1', undefined);
   const reports: RealReport[] = [];
   for (const name of names) {
-    const scenario = scenarioOf({ type: 'file', file: join(folder, `${name}.yaml`) }, seeds.from);
+    const scenario = loadScenario({ type: 'file', file: join(folder, `${name}.yaml`) }, seeds.from);
     if (!scenario.modes.includes('real')) continue;
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
       const report = await playForReal(scenario, {

@@ -7,7 +7,7 @@ import { aborted, runUntilSignal } from '../../host/component.ts';
 import { consolePath } from '../../host/console-files.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { integerOption } from '../../host/options.ts';
-import { invocation, packageFolder } from '../../host/program.ts';
+import { invocation, packageDirectory } from '../../host/program.ts';
 import type { Child } from '../../host/supervisor/children.ts';
 import type { PlanOptions } from '../../host/supervisor/cluster-files.ts';
 import { withLocalCluster, type LocalCluster } from '../../host/supervisor/local-cluster.ts';
@@ -25,7 +25,7 @@ interface UpOptions extends PlanOptions {
   readonly json?: boolean;
 }
 
-const defaultManifest = join(packageFolder, 'scenarios/manifests/hello.yaml');
+const defaultManifest = join(packageDirectory, 'scenarios/manifests/hello.yaml');
 
 /** Adds `drydock up`. */
 export function addUpCommand(program: Command): void {

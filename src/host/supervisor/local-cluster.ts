@@ -45,7 +45,7 @@ interface LocalClusterOptions extends PlanOptions {
 }
 
 /** The state that the startup steps share. */
-interface Launch {
+interface StartupContext {
   readonly steps: Progress;
   readonly dataDirectory: string;
   readonly plan: ClusterPlan;
@@ -56,7 +56,7 @@ interface Launch {
 }
 
 /** A running cluster whose pods and Services have been verified. */
-export interface LocalCluster extends Omit<Launch, 'steps' | 'deadline'> {
+export interface LocalCluster extends Omit<StartupContext, 'steps' | 'deadline'> {
   readonly kubeconfigPath: string;
   /** The time until all nodes were Ready. */
   readonly readyMillis: number;
@@ -99,9 +99,9 @@ export async function withLocalCluster(
       requestTimeoutMillis: 2000,
     });
     const deadline = new Deadline(timeoutMillis, children, signal);
-    const launch: Launch = { steps, dataDirectory, plan, children, platform, client, deadline };
-    await startServers(launch);
-    await startAgents(launch);
+    const context: StartupContext = { steps, dataDirectory, plan, children, platform, client, deadline };
+    await startServers(context);
+    await startAgents(context);
     const readyMillis = steps.elapsedMillis;
     await steps.run(`apply ${basename(options.manifest)}`, (detail) =>
       deadline.until('the manifest to be accepted', detail, () => applyAll(client, objects)),
@@ -112,7 +112,7 @@ export async function withLocalCluster(
     );
     const kubeconfigPath = join(dataDirectory, 'kubeconfig');
     writeFileAtomically(kubeconfigPath, kubeconfig(plan.servers, admin));
-    await use({ ...launch, kubeconfigPath, readyMillis, pods });
+    await use({ ...context, kubeconfigPath, readyMillis, pods });
   } finally {
     await steps.run('stop every process', async () => {
       await children.stopAll();
@@ -125,8 +125,8 @@ export async function withLocalCluster(
   }
 }
 
-async function startServers(launch: Launch): Promise<void> {
-  const { steps, dataDirectory, plan, children, platform, deadline } = launch;
+async function startServers(context: StartupContext): Promise<void> {
+  const { steps, dataDirectory, plan, children, platform, deadline } = context;
   await steps.run(`${plan.servers.length} servers elect a leader and serve the API`, async (detail) => {
     for (const { name } of plan.servers) {
       children.start(name, ['server', '--data-dir', join(dataDirectory, name)]);
@@ -139,8 +139,8 @@ async function startServers(launch: Launch): Promise<void> {
   });
 }
 
-async function startAgents(launch: Launch): Promise<void> {
-  const { steps, dataDirectory, plan, children, client, deadline } = launch;
+async function startAgents(context: StartupContext): Promise<void> {
+  const { steps, dataDirectory, plan, children, client, deadline } = context;
   await steps.run(`${plan.agents.length} nodes register and become Ready`, async (detail) => {
     for (const { nodeName } of plan.agents) {
       children.start(nodeName, ['agent', '--data-dir', join(dataDirectory, nodeName)]);

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { packageFolder } from '../../host/program.ts';
+import { packageDirectory } from '../../host/program.ts';
 import { generateCliReference } from './reference.ts';
 
-writeFileSync(join(packageFolder, 'docs/reference/cli.md'), generateCliReference());
+writeFileSync(join(packageDirectory, 'docs/reference/cli.md'), generateCliReference());

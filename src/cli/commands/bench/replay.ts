@@ -4,7 +4,7 @@ import type { PoolResults } from '../../../../bench/scheduling/replay/pool.ts';
 import type { ReplayReport } from '../../../../bench/scheduling/replay/replay.ts';
 import { packageVersion } from '../../../host/program.ts';
 import { differencesTable, faultCostTable, meansTable } from './result-tables.ts';
-import { addRunOptions, plansOf, runAll, tracesHelp, type RunOptions } from './run-options.ts';
+import { addRunOptions, createPlans, runAll, tracesHelp, type RunOptions } from './run-options.ts';
 
 /** Adds `drydock bench replay`. */
 export function addReplayCommand(bench: Command): void {
@@ -20,7 +20,7 @@ Examples:
   drydock bench replay --trace swf:LCG.swf.gz,first=10000 --policies ./mine.ts,kube-default`,
     )
     .action(async (options: RunOptions) => {
-      const runs = await runAll(plansOf(options), options);
+      const runs = await runAll(createPlans(options), options);
       await writeOut(options, runs, options.faults === true);
       process.stdout.write(options.json === true ? jsonOf(runs.reports) : `${meansTable(runs.reports)}\n`);
     });
@@ -43,9 +43,9 @@ Examples:
   drydock bench compare --trace philly:philly.csv,window=5000 --policies best-fit,fgd --seeds 1..10 --faults`,
     )
     .action(async (options: RunOptions) => {
-      const baseline = await runAll(plansOf(options, false), options);
+      const baseline = await runAll(createPlans(options, false), options);
       await writeOut(options, baseline, false);
-      const faulty = options.faults === true ? await runAll(plansOf(options, true), options) : undefined;
+      const faulty = options.faults === true ? await runAll(createPlans(options, true), options) : undefined;
       if (options.json === true) {
         process.stdout.write(jsonOf([...baseline.reports, ...(faulty?.reports ?? [])]));
         return;

@@ -68,7 +68,7 @@ Append ,first=N to use the first N jobs of a recorded trace, ,window=N for N con
 position, or ,resample=N for N jobs sampled from it.`;
 
 /** Returns one plan for each combination of policy and seed. @throws UserError */
-export function plansOf(options: RunOptions, withFaults = options.faults === true): readonly RunPlan[] {
+export function createPlans(options: RunOptions, withFaults = options.faults === true): readonly RunPlan[] {
   const tieBreak = parseTieBreak(options.tieBreak);
   const seeds = [...seedsIn(parseSeeds(options.seeds, undefined))];
   const lateAfterMillis = integerOption('--late-after', options.lateAfter, 0, 1e9) * 1000;

@@ -5,7 +5,7 @@ import { runWhatIf, type LoggedRun } from '../../../../bench/scheduling/experime
 import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../../host/options.ts';
 import { textTable } from '../../output/tables.ts';
-import { addRunOptions, plansOf, tracesHelp, type RunOptions } from './run-options.ts';
+import { addRunOptions, createPlans, tracesHelp, type RunOptions } from './run-options.ts';
 
 interface WhatIfOptions extends RunOptions {
   readonly at: string;
@@ -36,7 +36,7 @@ Examples:
   drydock bench whatif --trace openb:gpu-v2023/csv --policies fgd --at 5000 --add 50x96c768g8gpu`,
     )
     .action(async (options: WhatIfOptions) => {
-      const [plan] = plansOf(options);
+      const [plan] = createPlans(options);
       const atDecision = integerOption('--at', options.at, 0, Number.MAX_SAFE_INTEGER);
       if ((options.swap ?? options.remove ?? options.add) === undefined) {
         throw new UserError('no change specified: add --swap, --remove or --add', { exitCode: 2 });
@@ -54,9 +54,16 @@ function render(before: LoggedRun, after: LoggedRun): string {
       ? 'All decisions are identical.'
       : `The first decision that differs is number ${first}:\n  before  ${before.decisions[first]!}\n  after   ${after.decisions[first] ?? 'none'}`;
   const rows = metrics.flatMap(({ name, unit }) => {
-    const [was, is] = [before.report.metrics[name], after.report.metrics[name]];
-    if (was === undefined || is === undefined || (was === 0 && is === 0)) return [];
-    return [[`${name}, ${unit}`, was.toPrecision(4), is.toPrecision(4), (is - was).toPrecision(3)]];
+    const [oldValue, newValue] = [before.report.metrics[name], after.report.metrics[name]];
+    if (oldValue === undefined || newValue === undefined || (oldValue === 0 && newValue === 0)) return [];
+    return [
+      [
+        `${name}, ${unit}`,
+        oldValue.toPrecision(4),
+        newValue.toPrecision(4),
+        (newValue - oldValue).toPrecision(3),
+      ],
+    ];
   });
   return `${divergence}\n\n${textTable(['', 'BEFORE', 'AFTER', 'DIFFERENCE'], rows)}`;
 }

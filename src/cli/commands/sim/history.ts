@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { Option, type Command } from 'commander';
 
 import { exportHistory, historyFormats, type HistoryFormat } from '../../../../sim/node/history-export.ts';
-import { scenarioOf, sourceOf } from '../../../../sim/node/source.ts';
+import { loadScenario, selectSource } from '../../../../sim/node/source.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 
 interface HistoryOptions {
@@ -36,7 +36,11 @@ Examples:
     )
     .action(async (file: string | undefined, options: HistoryOptions) => {
       const seed = parseSeed(options.seed);
-      const text = await exportHistory(scenarioOf(sourceOf(file, options.swarm), seed), seed, options.format);
+      const text = await exportHistory(
+        loadScenario(selectSource(file, options.swarm), seed),
+        seed,
+        options.format,
+      );
       if (options.out === undefined) process.stdout.write(text);
       else writeFileSync(options.out, text);
     });

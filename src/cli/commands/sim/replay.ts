@@ -6,8 +6,8 @@ import { integerOption } from '../../../host/options.ts';
 import { failureRates, type FailureRate } from '../../../../sim/node/continuations.ts';
 import type { Scenario } from '../../../../sim/scenario/scenario.ts';
 import { renderRun } from '../../../../sim/node/report-text.ts';
-import { timedSimulation } from '../../../../sim/node/scenario-run.ts';
-import { scenarioOf, sourceOf } from '../../../../sim/node/source.ts';
+import { runTimedSimulation } from '../../../../sim/node/scenario-run.ts';
+import { loadScenario, selectSource } from '../../../../sim/node/source.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 
@@ -54,9 +54,9 @@ Examples:
   drydock sim replay --swarm --seed 4711 --continuations 20`,
     )
     .action(async (file: string | undefined, options: ReplayOptions) => {
-      const source = sourceOf(file, options.swarm);
+      const source = selectSource(file, options.swarm);
       const seed = parseSeed(options.seed);
-      const scenario = scenarioOf(source, seed);
+      const scenario = loadScenario(source, seed);
       if (options.continuations !== undefined) {
         await printFailureRates(scenario, seed, options);
         return;
@@ -66,7 +66,7 @@ Examples:
       const onLog = (line: string): void => {
         if (Number.parseFloat(line) * 1000 >= fromMillis) process.stderr.write(`${line}\n`);
       };
-      const report = await timedSimulation(scenario, { seed, onLog, ...until });
+      const report = await runTimedSimulation(scenario, { seed, onLog, ...until });
       process.stdout.write(
         options.json === true ? `${JSON.stringify(report, null, 2)}\n` : `${renderRun(scenario, report)}\n`,
       );
@@ -89,7 +89,7 @@ function parseTime(flag: string, text: string): number {
 async function printFailureRates(scenario: Scenario, seed: number, options: ReplayOptions): Promise<void> {
   const continuations = integerOption('--continuations', options.continuations!, 1, 10_000);
   const intervals = integerOption('--points', options.points, 1, 1000);
-  const original = await timedSimulation(scenario, { seed });
+  const original = await runTimedSimulation(scenario, { seed });
   if (original.verdict === 'passed')
     process.stderr.write(`seed ${seed} passes; searching for continuations that fail\n`);
   const points: FailureRate[] = [];

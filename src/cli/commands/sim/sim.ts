@@ -12,7 +12,7 @@ import { addListCommand } from './list.ts';
 import { addReplayCommand } from './replay.ts';
 import { playForReal } from '../../../../sim/live/play-for-real.ts';
 import { missedProbes, renderReal, renderRun, renderSweep } from '../../../../sim/node/report-text.ts';
-import { timedSimulation } from '../../../../sim/node/scenario-run.ts';
+import { runTimedSimulation } from '../../../../sim/node/scenario-run.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { addSchemaCommand } from './schema.ts';
@@ -23,9 +23,9 @@ import {
   checkMode,
   locateScenario,
   rebaseManifests,
-  rawScenarioOf,
-  scenarioOf,
-  sourceOf,
+  loadRawScenario,
+  loadScenario,
+  selectSource,
   type ScenarioSource,
 } from '../../../../sim/node/source.ts';
 import { sweep } from '../../../../sim/node/sweep.ts';
@@ -103,7 +103,7 @@ Exit codes:
   2  the scenario or a flag is invalid`,
     )
     .action(async (file: string | undefined, options: SimOptions) => {
-      const source = sourceOf(file, options.swarm);
+      const source = selectSource(file, options.swarm);
       if (options.seeds !== undefined || options.minutes !== undefined) await runSweep(source, options);
       else await runOne(source, options);
     });
@@ -118,13 +118,13 @@ Exit codes:
 async function runOne(source: ScenarioSource, options: SimOptions): Promise<void> {
   const seed = parseSeed(options.seed ?? '1');
   if (options.print === true) {
-    const raw = rawScenarioOf(source, seed);
+    const raw = loadRawScenario(source, seed);
     // The printed copy of a shipped scenario must find its manifests when it is saved in this directory.
     const isShipped = source.type === 'file' && locateScenario(source.file).isShipped;
     process.stdout.write(scenarioText(isShipped ? rebaseManifests(raw, baseDirectoryOf(source), '.') : raw));
     return;
   }
-  const scenario = scenarioOf(source, seed);
+  const scenario = loadScenario(source, seed);
   const mode = options.real === true ? 'real' : 'sim';
   checkMode(scenario, mode);
   if (mode === 'real' && options.checkDeterminism === true) {
@@ -141,7 +141,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
   }
   const onLog = options.log === true ? (line: string) => void process.stderr.write(`${line}\n`) : undefined;
   const onDecision = options.decisions === undefined ? undefined : writeDecisions(options.decisions);
-  const report = await timedSimulation(scenario, {
+  const report = await runTimedSimulation(scenario, {
     seed,
     twice: options.checkDeterminism === true,
     ...(onLog === undefined ? {} : { onLog }),
@@ -182,7 +182,7 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
   const minutes = options.minutes === undefined ? undefined : parseMinutes(options.minutes);
   const jobs = integerOption('--jobs', options.jobs ?? String(availableParallelism()), 1, 1024);
   // Report an invalid scenario before any thread starts.
-  scenarioOf(source, seeds.from);
+  loadScenario(source, seeds.from);
   const report = await sweep({
     source,
     seeds,

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 
 import type { Command } from 'commander';
 
-import { sourceOf } from '../../../../sim/node/source.ts';
+import { selectSource } from '../../../../sim/node/source.ts';
 import { recordRun, renderViewPage, servePage } from '../../../../sim/node/view-page.ts';
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
@@ -37,7 +37,7 @@ Examples:
 }
 
 async function view(file: string | undefined, options: ViewOptions): Promise<void> {
-  const source = sourceOf(file, options.swarm);
+  const source = selectSource(file, options.swarm);
   const recording = await recordRun(source, parseSeed(options.seed));
   if (options.json === true) {
     process.stdout.write(`${JSON.stringify(recording)}\n`);
