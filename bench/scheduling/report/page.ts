@@ -4,7 +4,7 @@ import { meanOf } from '../statistics/summary.ts';
 import { chartsOf } from './charts.ts';
 import { escapeHtml } from './escape-html.ts';
 import { renderLineChart } from './line-chart.ts';
-import type { Manifest } from './results-directory.ts';
+import type { Manifest } from './manifest.ts';
 
 const style = `
   body { font: 15px/1.5 system-ui, sans-serif; max-width: 60rem; margin: 2rem auto; padding: 0 1rem; color: #222 }
