@@ -30,7 +30,7 @@ import { VirtualHandler } from './virtual/virtual-handler.ts';
 export interface RouterOptions
   extends
     DebugOptions,
-    Pick<ServedResourcesOptions, 'switchedOff'>,
+    Pick<ServedResourcesOptions, 'disabledGroupVersions'>,
     Pick<AuthenticationOptions, 'serviceAccounts'> {
   /** The host name that discovery and OIDC documents give to clients. Defaults to the advertised host. */
   readonly externalHost?: string | undefined;
@@ -89,7 +89,7 @@ export class Router {
       ...usageResources(platform, registries, {
         kubelets,
         isServed: (groupVersion) =>
-          options.switchedOff?.has(groupVersion) !== true && !aggregator.has(groupVersion),
+          options.disabledGroupVersions?.has(groupVersion) !== true && !aggregator.has(groupVersion),
       }),
     ]);
     this.#documents = new DocumentHandler({
@@ -150,7 +150,7 @@ export class Router {
       return this.#resources.handle(request, info, user, annotate);
     if (this.#virtual.serves(info.group, info.version)) throw unknownResource();
     // A group that is not served returns 404 for every method.
-    return unknownPathResponse(info.path, this.#options.switchedOff);
+    return unknownPathResponse(info.path, this.#options.disabledGroupVersions);
   }
 
   async #routeNonResource(request: HttpServerRequest, info: RequestInfo, user: User): Promise<HttpResponse> {
@@ -169,6 +169,6 @@ export class Router {
     if (path === tunnelPath) return this.#parts.kubelets.tunnels.accept(request, user);
     const document =
       this.#issuer.handle(request, path) ?? (await this.#documents.handle(request, path, query));
-    return document ?? unknownPathResponse(info.path, this.#options.switchedOff);
+    return document ?? unknownPathResponse(info.path, this.#options.disabledGroupVersions);
   }
 }

@@ -12,7 +12,7 @@ export interface ServedResourcesOptions {
   /** The CIDRs that cluster IPs are allocated from: one, or one per IP family for dual-stack services. */
   readonly serviceCidrs: readonly string[];
   /** Group versions that are not served, such as `batch/v1`. Only those of `optionalGroups` may be listed. */
-  readonly switchedOff?: ReadonlySet<string>;
+  readonly disabledGroupVersions?: ReadonlySet<string>;
   /** Validates the PEM request of a CertificateSigningRequest. If unset, it is accepted unchecked. */
   readonly checkCertificateRequest?: CheckCertificateRequest;
   /** Whether the whole cluster runs on this machine, with loopback addresses for pods. Defaults to false. */
@@ -34,10 +34,12 @@ export const optionalGroups: ReadonlySet<string> = new Set([
 
 /** Returns the built-in resources, adapted to the cluster's configuration. */
 export function servedResources(options: ServedResourcesOptions): readonly Resource[] {
-  const { serviceCidrs, checkCertificateRequest, isOnOneMachine, allowPrivileged, switchedOff } = options;
+  const { serviceCidrs, checkCertificateRequest, isOnOneMachine, allowPrivileged, disabledGroupVersions } =
+    options;
   const families = serviceCidrs.map((cidr) => new AddressRange(cidr).family);
   let resources = withServiceFamilies(builtinResources, families);
-  if (switchedOff !== undefined) resources = resources.filter((one) => !switchedOff.has(apiVersionOf(one)));
+  if (disabledGroupVersions !== undefined)
+    resources = resources.filter((one) => !disabledGroupVersions.has(apiVersionOf(one)));
   if (checkCertificateRequest !== undefined)
     resources = withSignedRequests(resources, checkCertificateRequest);
   if (isOnOneMachine === true) resources = withLoopbackEndpoints(resources);

@@ -9,12 +9,12 @@ import { textResponse } from './responses.ts';
  *
  * @throws ApiError NotFound where the response is a Status
  */
-export function unknownPathResponse(path: string, switchedOff?: ReadonlySet<string>): HttpResponse {
+export function unknownPathResponse(path: string, disabledGroupVersions?: ReadonlySet<string>): HttpResponse {
   const [, root, group] = path.split('/');
   const isBuiltInGroup =
     root === 'apis' &&
     allResourceInfos().some(
-      (one) => one.group === group && switchedOff?.has(`${group}/${one.version}`) !== true,
+      (one) => one.group === group && disabledGroupVersions?.has(`${group}/${one.version}`) !== true,
     );
   if (root === 'api' || root === 'version' || isBuiltInGroup) throw unknownResource();
   return textResponse(404, '404 page not found\n');

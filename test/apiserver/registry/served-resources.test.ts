@@ -20,7 +20,7 @@ it('rejects privileged containers in pods and templates if they are not allowed'
 });
 
 it('does not serve disabled group versions', async () => {
-  const h = await Harness.start({ more: { switchedOff: new Set(['batch/v1']) } });
+  const h = await Harness.start({ more: { disabledGroupVersions: new Set(['batch/v1']) } });
   expect((await h.get('/apis/batch/v1')).status).toBe(404);
   expect((await h.get('/apis/batch/v1/jobs')).text).toBe('404 page not found\n');
   expect((await h.get('/readyz')).text).toBe('ok');

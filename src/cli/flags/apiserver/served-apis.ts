@@ -15,9 +15,9 @@ const emptyApiSelectors: ReadonlySet<string> = new Set(['api/alpha', 'api/beta',
  *
  * @throws UserError if a group version is unknown or cannot be disabled
  */
-export function readServedApis(flags: ApiServerFlags): Pick<ApiServerOptions, 'switchedOff'> {
+export function readServedApis(flags: ApiServerFlags): Pick<ApiServerOptions, 'disabledGroupVersions'> {
   const known = new Set([...builtinResources.map(apiVersionOf), 'metrics.k8s.io/v1beta1']);
-  const switchedOff = new Set<string>();
+  const disabledGroupVersions = new Set<string>();
   for (const entry of listValue(flags['runtime-config'])) {
     const [key = '', value = 'true'] = entry.split('=', 2);
     const isOn = switchValue('runtime-config', value);
@@ -27,12 +27,12 @@ export function readServedApis(flags: ApiServerFlags): Pick<ApiServerOptions, 's
       throw usageError(
         `invalid --runtime-config: unknown API "${key}"; expected one of ${[...known].toSorted().join(', ')}`,
       );
-    if (isOn) switchedOff.delete(groupVersion);
-    else if (optionalGroups.has(groupVersion.split('/', 1)[0]!)) switchedOff.add(groupVersion);
+    if (isOn) disabledGroupVersions.delete(groupVersion);
+    else if (optionalGroups.has(groupVersion.split('/', 1)[0]!)) disabledGroupVersions.add(groupVersion);
     else
       throw usageError(
         `invalid --runtime-config: ${key} cannot be disabled because the API server depends on it`,
       );
   }
-  return { switchedOff };
+  return { disabledGroupVersions };
 }
