@@ -92,11 +92,11 @@ it('builds reproducibly and removes its temporary files', async () => {
   }
   expect(seen[0]).toBe(seen[1]);
   expect(layouts.filter((layout) => existsSync(layout))).toEqual([]);
-  await expect(withBuiltLayout(buildOf('App'), async () => {})).rejects.toThrow('not the name of an image');
+  await expect(withBuiltLayout(buildOf('App'), async () => {})).rejects.toThrow('invalid image name "App"');
 });
 
 it('parses a command as words or as a JSON array', () => {
   expect(parseWords('/bin/app  --port 80')).toEqual(['/bin/app', '--port', '80']);
   expect(parseWords('["say", "two words"]')).toEqual(['say', 'two words']);
-  expect(() => parseWords('["say", 2]')).toThrow('no list of words');
+  expect(() => parseWords('["say", 2]')).toThrow('not a JSON array of strings');
 });

@@ -50,13 +50,13 @@ export function addAgentCommand(program: Command): void {
       'after',
       `
 Examples:
-  A new node; \`drydock token create\` on a server prints this line:
+  Join a cluster (\`drydock token create\` on a server prints this command):
     drydock agent --server https://10.0.0.1:6443 --token abcdef.0123456789abcdef.5f3a…
-  Again after a restart (who it is, it knows):
+  Restart an agent that has already joined:
     drydock agent
   Restart an agent of \`drydock up\` that was stopped:
     drydock agent --data-dir .drydock/agent-1
-  Run its pods with containerd:
+  Run pods with containerd:
     drydock agent --runtime containerd`,
     )
     .action(

@@ -48,13 +48,13 @@ export function addServerCommand(program: Command): void {
       'after',
       `
 Examples:
-  The first server of a cluster; it prints how others join:
+  Start a new cluster (this prints the commands for joining it):
     drydock server
-  Two more, each on a host of its own, so that the loss of any one is borne:
+  Add two more servers on other hosts, to tolerate the loss of any one:
     drydock server --join https://10.0.0.1:6443 --token abcdef.0123456789abcdef.5f3a…
-  Again after a restart, on each of them (who it is, it knows):
+  Restart a server that is already part of a cluster:
     drydock server
-  So that \`etcdctl --endpoints unix:///run/etcd.sock\` works on this host:
+  Allow \`etcdctl --endpoints unix:///run/etcd.sock\` on this host:
     drydock server --etcd-socket /run/etcd.sock
   Restart a server of \`drydock up\` that was killed:
     drydock server --data-dir .drydock/server-2`,

@@ -53,14 +53,14 @@ export async function printJoinInstructions(
       const tokenArgument = (joiner: Joiner, token: string): string =>
         isTerminal ? token : `$(cat ${join(directory, tokenFiles[joiner])})`;
       print(`
-The cluster runs. From here:
+The cluster runs. To use it from this host:
   export KUBECONFIG=${join(directory, kubeconfigFile)}
   kubectl get nodes
-On each host that is to run pods:
+To add a node that runs pods, run this on it:
   drydock agent --server ${url} --token ${tokenArgument('agent', agent)}
-On two more hosts, so that the loss of any one is borne:
+To tolerate the loss of any one server, run this on two more hosts:
   drydock server --join ${url} --token ${tokenArgument('server', server)}
-The tokens end after ${tokenHoursDefault} hours; \`drydock token create\` makes new ones.
+The tokens expire after ${tokenHoursDefault} hours; \`drydock token create\` creates new ones.
 
 `);
       return;
