@@ -15,26 +15,26 @@ import { PodViews, type PodShape, type PodView } from './state/pod-view.ts';
 import { SchedulingQueue, type BackoffTiming, type QueueCounts } from './queue.ts';
 import { seededIntegers } from './cycle/tie-break.ts';
 
-/** What the core hears of the world, as plain JSON: a list of these is all that a replay needs. */
+/** An input to the core, as plain JSON. A sequence of inputs is sufficient to replay a scheduler. */
 export type Input = { readonly atMillis: number } & (
   | { readonly type: 'node'; readonly node: Node }
   | { readonly type: 'node-gone'; readonly name: string }
   | { readonly type: 'pod'; readonly pod: Pod }
   | { readonly type: 'pod-gone'; readonly pod: Pod }
   | ObjectInput
-  /** Try the next pod. */
+  /** Requests a scheduling cycle for the next pod. */
   | { readonly type: 'decide' }
-  /** What became of a binding. */
+  /** The result of a `bind` action. */
   | { readonly type: 'bound'; readonly uid: string }
   | { readonly type: 'binding-failed'; readonly uid: string }
-  /** What the extenders say of the pod that was asked about. */
+  /** The extenders' response to an `ask` action. */
   | { readonly type: 'extended'; readonly answer: ExtenderAnswers }
 );
 
-/** An input, but for when it came. */
+/** An Input without its timestamp. */
 export type News = Input extends infer I ? (I extends Input ? Omit<I, 'atMillis'> : never) : never;
 
-/** `value` is absent when the object is gone. */
+/** A change to an object that plugins look up. `value` is absent if the object was deleted. */
 export type ObjectInput = {
   readonly [K in keyof ObjectKinds]: {
     readonly type: 'object';
@@ -44,13 +44,13 @@ export type ObjectInput = {
   };
 }[keyof ObjectKinds];
 
-/** What the host is to do. */
+/** An effect that the driver must perform. */
 export type Action =
-  /** Answer with `bound` or `binding-failed`. `pod.devices` are those that it gets there. */
+  /** Bind the pod, then reply with `bound` or `binding-failed`. `pod.devices` are its assigned devices. */
   | { readonly type: 'bind'; readonly pod: PodView; readonly node: string }
-  /** Nothing for now: a plugin lets the pod wait with a node in hand. */
+  /** No effect is needed: a Permit plugin makes the pod wait while it keeps its reserved node. */
   | { readonly type: 'hold'; readonly pod: PodView }
-  /** Tell the pod's owner why it waits. */
+  /** Report why the pod is unschedulable. */
   | {
       readonly type: 'reject';
       readonly pod: PodView;
@@ -63,16 +63,16 @@ export type Action =
       readonly preemptor: PodView;
       readonly node: string;
     }
-  /** Answer with `extended`; nothing is decided until then. */
+  /** Call the extenders, then reply with `extended`. No other cycle runs until then. */
   | { readonly type: 'ask'; readonly pod: PodView; readonly nodes: readonly string[] };
 
 export interface CoreOptions {
-  /** By the schedulerName of the pods that each is for. */
+  /** Profiles by schedulerName. */
   readonly profiles: ReadonlyMap<string, Profile>;
-  /** For ties that are broken at random. */
+  /** Seed for random tie-breaking. */
   readonly seed: number;
   readonly backoff?: BackoffTiming;
-  /** Whether extenders have to be asked about a pod. */
+  /** Reports whether the extenders must be called for a pod. */
   readonly asksExtenders?: (pod: PodView) => boolean;
   readonly onDecision?: (record: DecisionRecord) => void;
   /**
@@ -85,12 +85,12 @@ export interface CoreOptions {
 /** The message of a pod's event and condition after an exception. */
 export const internalErrorMessage = "internal error: see the scheduler's log";
 
-/** A pod that has a node in hand. */
+/** A pod with a reserved node. */
 interface Placed {
   readonly entry: QueuedPod;
   readonly node: string;
   readonly devices: readonly number[];
-  /** When waiting for permission ends, by the plugin that said so. */
+  /** Set while the pod waits at Permit: the plugin that holds it, and the timeout. */
   readonly waits?: { readonly plugin: string; readonly untilMillis: number };
 }
 
@@ -101,18 +101,18 @@ interface Failed {
   readonly decision?: Extract<Decision, { type: 'unschedulable' }>;
 }
 
-/** Pods that are decided about together: a gang, or one. */
+/** The pods of one scheduling attempt: a gang or a single pod. */
 interface Attempt {
   readonly entries: readonly QueuedPod[];
-  /** So many of them must get a node. */
+  /** Minimum number of these pods that must be placed. */
   readonly needed: number;
   readonly answers: Map<string, ExtenderAnswers>;
 }
 
 /**
- * The scheduler without the world: cache, queue and cycles as one state machine. Synchronous, and a function of its options
- * and inputs alone, so that a benchmark, a simulation and a live cluster run the same thing, and what was recorded
- * in one is decided the same in another.
+ * The scheduler as a pure state machine: cache, queue and scheduling cycles, without I/O. It is synchronous
+ * and depends only on its options and inputs. Benchmarks, simulations and real clusters therefore run the
+ * same code, and a recording from one replays identically in another.
  *
  * ```ts
  * core.step({ type: 'node', node, atMillis });
@@ -127,13 +127,16 @@ export class SchedulerCore {
   readonly #queue: SchedulingQueue;
   readonly #views = new PodViews();
   readonly #gangs = new Gangs();
-  /** Our pods without a node, as the API shows them. */
+  /** This scheduler's unbound pods by uid, as last observed in the API. */
   readonly #pending = new Map<string, PodView>();
-  /** Pods with a node in hand that are not known to be bound. */
+  /** Pods with a reserved node whose binding is not yet confirmed. */
   readonly #placed = new Map<string, Placed>();
   #attempt: Attempt | undefined;
   #decisions = 0;
-  /** What the current cycle took from the queue, and the uids of the pods that it gave a node or a permit. */
+  /**
+   * The entries that the current cycle took from the queue, and the uids of the pods that it reserved or
+   * permitted.
+   */
   #taken: readonly QueuedPod[] = [];
   #granted: string[] = [];
 
@@ -145,7 +148,7 @@ export class SchedulerCore {
     assert(first !== undefined, 'a scheduler has a profile');
     this.#queue = new SchedulingQueue(
       {
-        // All profiles have the same order.
+        // All profiles use the same queue order.
         less: (a, b) => first.less(a, b),
         preEnqueue: (pod) => this.#cycleOf(pod).preEnqueue(pod),
         helps: (event, shape, rejectors) => {
@@ -162,17 +165,17 @@ export class SchedulerCore {
     );
   }
 
-  /** Goes on with other policies, for the same schedulerNames; the queue keeps its order. */
+  /** Switches to other profiles with the same schedulerNames. The queue keeps its order. */
   useProfiles(profiles: ReadonlyMap<string, Profile>): void {
     this.#cycles = cyclesOf(profiles, this.#options.seed);
   }
 
-  /** Whether pods with this schedulerName are ours. */
+  /** Reports whether this scheduler has a profile for `schedulerName`. */
   isOurs(schedulerName: string): boolean {
     return this.#cycles.has(schedulerName);
   }
 
-  /** Pods that wait in the queue. */
+  /** Number of pods in the queue. */
   get waitingCount(): number {
     return this.#queue.size;
   }
@@ -185,7 +188,7 @@ export class SchedulerCore {
     return this.#cache.snapshot();
   }
 
-  /** When `decide` may next have something to do, if nothing else happens. */
+  /** Returns the next time at which `decide` may have work, in the absence of other inputs. */
   nextWakeMillis(): number | undefined {
     if (this.#attempt !== undefined) return undefined;
     let next = this.#queue.nextWakeMillis() ?? Infinity;
@@ -193,7 +196,10 @@ export class SchedulerCore {
     return next === Infinity ? undefined : next;
   }
 
-  /** What is to be done now, in this order. After `decide`: nothing if there was no pod to try. */
+  /**
+   * Processes an input and returns the actions to perform, in order. `decide` returns none if no pod is
+   * ready.
+   */
   step(input: Input): readonly Action[] {
     const now = input.atMillis;
     switch (input.type) {
@@ -255,7 +261,10 @@ export class SchedulerCore {
     }
   }
 
-  /** The actions of a failed cycle are lost, so every pod that it touched returns to the queue with backoff (S3). */
+  /**
+   * Requeues every pod that a failed cycle touched, with backoff, because its actions are lost (S3 in
+   * scheduler.ts).
+   */
   #undoCycle(now: number): readonly Action[] {
     this.#attempt = undefined;
     const entries = new Map(this.#taken.map((entry) => [entry.pod.uid, entry]));
@@ -286,7 +295,7 @@ export class SchedulerCore {
       this.#pending.delete(uid);
       this.#gangs.placed(view);
       const isNews = this.#cache.confirm(view) || this.#placed.has(uid);
-      // Somebody else bound it elsewhere: the room that was kept for it is free.
+      // Another scheduler bound the pod to a different node, so the assumed resources are free again.
       if (assumedOn !== undefined && assumedOn !== nodeName) this.#left(view, assumedOn, now);
       if (isNews) this.#happened({ type: 'pod-placed', pod: view }, now);
     } else if (view.terminating) {
@@ -302,7 +311,8 @@ export class SchedulerCore {
     this.#pending.set(pod.uid, pod);
     if (this.#cache.has(pod.uid)) return;
     this.#gangs.waits(pod);
-    // Our own condition on it changes nothing; what waits goes on waiting.
+    // An update that leaves the shape unchanged, such as this scheduler's own condition, does not requeue the
+    // pod.
     if (this.#queue.holds(pod) || this.#isBeingDecided(pod.uid)) return;
     if (gangOf(pod.shape) !== undefined) this.#happened({ type: 'pod-waiting', pod }, now);
     this.#queue.add(pod, now);
@@ -334,7 +344,7 @@ export class SchedulerCore {
     this.#giveBack(placed);
     const pod = this.#pending.get(uid);
     if (pod !== undefined) this.#queue.returnFailed({ ...placed.entry, pod }, now);
-    // What was assumed is free again, for others too.
+    // The assumed resources are free again, which may help other pods.
     this.#left(placed.entry.pod, placed.node, now);
   }
 
@@ -358,14 +368,14 @@ export class SchedulerCore {
     );
   }
 
-  /** Has the extenders asked about one pod after the other; then all are placed. */
+  /** Calls the extenders for one pod at a time. Once all have responded, places the pods. */
   #ask(attempt: Attempt, now: number): readonly Action[] {
     const { asksExtenders } = this.#options;
     for (const entry of asksExtenders === undefined ? [] : attempt.entries) {
       const { pod } = entry;
       if (attempt.answers.has(pod.uid) || !asksExtenders!(pod)) continue;
       const nodes = this.#cycleOf(pod).feasible(pod, this.snapshot());
-      // Where there is nothing to ask about, the filters say why.
+      // With no feasible node, skip the extenders and let the filters report the reason.
       if (nodes.length === 0) continue;
       if (this.#attempt === undefined) for (const each of attempt.entries) this.#queue.hold(each);
       this.#attempt = attempt;
@@ -392,12 +402,15 @@ export class SchedulerCore {
     return this.#attempt?.entries.some(({ pod }) => pod.uid === uid) === true;
   }
 
-  /** Each pod on the snapshot that the one before it left; in the end all that are needed, or none. */
+  /**
+   * Places the pods in turn, each seeing the earlier reservations. Rolls back unless at least `needed` pods
+   * fit.
+   */
   #place({ entries, needed, answers }: Attempt, now: number): readonly Action[] {
     const placed: Placed[] = [];
     const failed: Failed[] = [];
     for (const entry of entries) {
-      // It may have gone while extenders were asked.
+      // The pod may have been deleted while the extenders were being called.
       if (!this.#pending.has(entry.pod.uid)) continue;
       const answer = answers.get(entry.pod.uid);
       const decision = this.#decideOn(entry, answer, now);
@@ -450,7 +463,7 @@ export class SchedulerCore {
     return decision;
   }
 
-  /** Reserves what the pod will use. */
+  /** Assumes the pod on its node and runs the Reserve plugins. */
   #take(entry: QueuedPod, { node: name, devices }: Scheduled): Placed | Failed {
     const { pod } = entry;
     const node = must(this.#cache.node(name));
@@ -476,7 +489,10 @@ export class SchedulerCore {
     if (waiting !== undefined) this.#gangs.waits(waiting);
   }
 
-  /** Asks for a pod that was placed, and when it may not go yet again for those who wait already: it may be the one they wait for. */
+  /**
+   * Runs Permit for a newly placed pod, and again for the waiting pods, because they may be waiting for this
+   * one.
+   */
   #permit(placed: Placed, now: number): readonly Action[] {
     const held = [...this.#placed.values()].filter(({ waits }) => waits !== undefined);
     const actions = [...this.#permitOne(placed, held, now)];
@@ -530,7 +546,7 @@ export class SchedulerCore {
     const { uid } = entry.pod;
     const waiting = this.#pending.get(uid);
     if (waiting === undefined) return [];
-    // The API may not show yet what was nominated last time.
+    // The API may not reflect the previous nomination yet.
     const pod = { ...waiting, nominatedNode: entry.pod.nominatedNode ?? waiting.nominatedNode };
     const room =
       decision === undefined ? undefined : this.#cycleOf(pod).makeRoom(pod, this.snapshot(), decision);
@@ -541,7 +557,7 @@ export class SchedulerCore {
     const rejection: Action = {
       type: 'reject',
       pod,
-      // Made of thousands of verdicts, and not everybody reads it.
+      // Computed lazily, because it aggregates thousands of verdicts and not every driver reads it.
       get message() {
         return failed.message;
       },
@@ -551,7 +567,7 @@ export class SchedulerCore {
   }
 
   #makeWay(preemptor: PodView, { node, victims }: Nomination, now: number): readonly Action[] {
-    // Whoever comes after it must look elsewhere.
+    // Lower-priority pods lose their nomination for this node.
     for (const other of this.#cache.node(node)?.nominated ?? []) {
       if (other.shape.priority < preemptor.shape.priority) this.#cache.nominate(other, undefined);
     }
@@ -559,7 +575,7 @@ export class SchedulerCore {
     const toEvict = victims.filter(({ uid, terminating }) => {
       const placed = this.#placed.get(uid);
       if (placed?.waits === undefined) return !terminating;
-      // It was not bound yet: it just waits on.
+      // This victim is only waiting at Permit, so requeue it instead of evicting it.
       this.#giveBack(placed);
       this.#left(placed.entry.pod, node, now);
       const message = 'a pod of higher priority took its node';
@@ -600,7 +616,7 @@ function rejectedBy(entry: QueuedPod, { name }: Plugin, { reasons }: Rejection):
   return { entry, message: reasons.join(', '), rejectors: new Set([name]) };
 }
 
-/** One for each schedulerName; they draw from one row of numbers. */
+/** Creates one cycle per schedulerName. They share one random stream. */
 function cyclesOf(profiles: ReadonlyMap<string, Profile>, seed: number): Map<string, SchedulingCycle> {
   const random = seededIntegers(seed);
   return new Map([...profiles].map(([name, profile]) => [name, new SchedulingCycle(profile, random)]));

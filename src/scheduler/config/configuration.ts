@@ -11,24 +11,27 @@ import { policies } from '../policies/registry.ts';
 import { extensionPoints, pluginsOfProfile, type PluginSet } from './plugin-sets.ts';
 import type { BackoffTiming } from '../queue.ts';
 
-/** What a KubeSchedulerConfiguration asks for, in our terms. */
+/** A parsed and validated KubeSchedulerConfiguration. */
 export interface SchedulerConfiguration {
-  /** By schedulerName. */
+  /** Profiles by schedulerName. */
   readonly profiles: ReadonlyMap<string, Profile>;
   readonly backoff: BackoffTiming;
   readonly extenders: readonly ExtenderConfiguration[];
   readonly leaderElection: LeaderElection;
-  /** Of the API server's; '' if the file names none. */
+  /** Path of the kubeconfig for the API server, or '' if the file sets none. */
   readonly kubeconfig: string;
-  /** What was understood and changes nothing. */
+  /** Warnings about settings that are accepted but have no effect. */
   readonly warnings: readonly string[];
 }
 
 export interface LeaderElection {
-  /** Otherwise it schedules at once, and must be the only one. */
+  /**
+   * Whether leader election is enabled. Without it, the scheduler starts immediately and must be the only
+   * instance.
+   */
   readonly isWanted: boolean;
   readonly timing: LeaderElectionTiming;
-  /** Of the Lease. */
+  /** Namespace and name of the Lease. */
   readonly namespace: string;
   readonly name: string;
 }
@@ -41,7 +44,7 @@ const map: Decoder<JsonMap> = (value, field) => {
 
 const unitMillis = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000 } as const;
 
-/** Go's notation, `1m30s`, in milliseconds. */
+/** Decodes a Go duration, such as `1m30s`, to milliseconds. */
 const duration: Decoder<number> = (value, field) => {
   const parts = typeof value === 'string' ? [...value.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/g)] : [];
   if (value === '0') return 0;
@@ -49,13 +52,13 @@ const duration: Decoder<number> = (value, field) => {
     throw new ConfigurationError(field, 'must be a duration like 15s or 1m30s');
   }
   let millis = 0;
-  // The pattern has no other units.
+  // The pattern matches only these units.
   for (const [, amount, unit] of parts)
     millis += Number(amount) * unitMillis[unit as keyof typeof unitMillis];
   return millis;
 };
 
-/** Its text: in a file it is in base64. */
+/** Decodes base64-encoded PEM to text. */
 const pem: Decoder<string> = (value, field) => {
   const bytes = decodeBase64(text(value, field));
   if (bytes === undefined) throw new ConfigurationError(field, 'must be a PEM text in base64');
@@ -65,7 +68,7 @@ const pem: Decoder<string> = (value, field) => {
 const percent = integer(0, 100);
 const positive = integer(1, Number.MAX_SAFE_INTEGER);
 
-/** Our own: what kube-scheduler leaves to chance, or says with a number only. */
+/** Fields for sampling and tie-breaking. All but `percentageOfNodesToScore` are drydock extensions. */
 const choices = {
   percentageOfNodesToScore: percent,
   sampling: ((value, field) =>
@@ -85,7 +88,7 @@ const profileFields = fields({
   schedulerName: text,
   plugins: fields(Object.fromEntries(extensionPoints.map((point) => [point, pluginSet]))),
   pluginConfig: list(fields({ name: text, args: map })),
-  /** Our own: one of policies/registry.ts instead of plugins. */
+  /** A drydock extension: selects a policy from policies/registry.ts instead of listing plugins. */
   policy: text,
   ...choices,
 });
@@ -116,7 +119,10 @@ const extenderFields = fields({
 
 export type ExtenderConfiguration = Decoded<typeof extenderFields>;
 
-/** Why some fields change nothing. They are taken, for every configuration of kube-scheduler must be. */
+/**
+ * Fields that have no effect, with the reason. They are accepted so that any kube-scheduler configuration
+ * loads.
+ */
 const moot: Readonly<Record<string, string>> = {
   parallelism: 'nodes are looked at one after the other, which is faster here',
   enableContentionProfiling: 'there are no locks',
@@ -154,7 +160,7 @@ const configurationFields = fields({
   ...choices,
 });
 
-/** Reads a KubeSchedulerConfiguration. @throws ConfigurationError naming the first field that cannot be used */
+/** Parses a KubeSchedulerConfiguration. @throws ConfigurationError naming the first invalid field */
 export function schedulerConfiguration(value: unknown): SchedulerConfiguration {
   const given = configurationFields(value, '');
   if (given.apiVersion === undefined) throw new ConfigurationError('apiVersion', 'is missing');
@@ -172,7 +178,7 @@ export function schedulerConfiguration(value: unknown): SchedulerConfiguration {
   const byName = new Map<string, Profile>();
   for (const [i, profile] of profiles.entries()) {
     const field = `profiles[${i}]`;
-    // A single profile may go without a name.
+    // The name is optional if there is only one profile.
     const name = profile.schedulerName ?? (profiles.length === 1 ? 'default-scheduler' : '');
     if (name === '') throw new ConfigurationError(`${field}.schedulerName`, 'is missing');
     if (byName.has(name)) throw new ConfigurationError(`${field}.schedulerName`, `${name} is there already`);
@@ -190,7 +196,7 @@ export function schedulerConfiguration(value: unknown): SchedulerConfiguration {
   };
 }
 
-/** Resources that extenders count need not fit (scheduler.go: buildExtenders). */
+/** Makes NodeResourcesFit ignore the resources that extenders manage (scheduler.go: buildExtenders). */
 function leavingOut(
   profile: Decoded<typeof profileFields>,
   extenders: readonly ExtenderConfiguration[],
@@ -221,7 +227,7 @@ function profileOf(
   warnings: Set<string>,
 ): Profile {
   const chances = {
-    // As kube-scheduler does, unless somebody says otherwise.
+    // Default to the behavior of kube-scheduler.
     tieBreak: profile.tieBreak ?? common.tieBreak ?? 'kube',
     seed: profile.seed ?? common.seed ?? 0,
     sampling: samplingOf(profile, field) ?? samplingOf(common, '') ?? 'adaptive',
@@ -267,7 +273,7 @@ function samplingOf(
   return percentageOfNodesToScore === 0 ? 'adaptive' : percentageOfNodesToScore;
 }
 
-/** undefined for a plugin that there is not here. */
+/** Creates a plugin with the given arguments. Returns undefined, with a warning, if it is not implemented. */
 function configuredPlugin(
   name: string,
   { apiVersion, kind, ...args }: JsonMap,
@@ -292,7 +298,7 @@ function configuredPlugin(
   }
 }
 
-/** There is one queue: pods cannot stand in it in two orders. */
+/** Checks that all profiles use the same QueueSort plugin, because they share one queue. */
 function checkOneOrder(profiles: readonly Profile[]): void {
   const sorters = profiles.map(({ plugins: all }) => all.find(({ plugin }) => plugin.less)?.plugin.name);
   const other = sorters.findIndex((name) => name !== sorters[0]);
@@ -332,7 +338,7 @@ function leaderElectionOf({
   if (leaderElect && leaseDuration <= renewDeadline) {
     throw new ConfigurationError('leaderElection.leaseDuration', 'must be longer than renewDeadline');
   }
-  // A retry may come a fifth later than it should.
+  // Jitter can delay a retry by up to 20%.
   if (leaderElect && renewDeadline <= retryPeriod * 1.2) {
     throw new ConfigurationError('leaderElection.renewDeadline', 'must be longer than 1.2 times retryPeriod');
   }

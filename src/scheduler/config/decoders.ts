@@ -5,8 +5,9 @@ import { findSchemaMismatch } from '../../api/schema/canonical.ts';
 import { ConfigurationError } from '../framework.ts';
 
 /**
- * Reads a value out of a configuration; `field` says where it was, as `a.b[0]`.
- * @throws ConfigurationError for a value that is not what it should be
+ * Decodes a configuration value. `field` is its path, such as `a.b[0]`.
+ *
+ * @throws ConfigurationError if the value is invalid
  */
 export type Decoder<T> = (value: unknown, field: string) => T;
 
@@ -51,7 +52,10 @@ export function list<T>(item: Decoder<T>): Decoder<readonly T[]> {
   };
 }
 
-/** Any of these fields, and no others: a word that is misspelt must not be taken for one that is left out. */
+/**
+ * Decodes an object with optional fields. Unknown fields are rejected, so that a typo is not treated as an
+ * omission.
+ */
 export function fields<T extends Readonly<Record<string, Decoder<unknown>>>>(
   decoders: T,
 ): Decoder<{ readonly [K in keyof T]?: Decoded<T[K]> }> {
@@ -62,12 +66,12 @@ export function fields<T extends Readonly<Record<string, Decoder<unknown>>>>(
       if (!Object.hasOwn(decoders, key)) throw new ConfigurationError(path, 'unknown field');
       return [key, decoders[key]!(inner, path)];
     });
-    // Each key was read by the decoder of its name.
+    // Each value was produced by the decoder for its key.
     return Object.fromEntries(entries) as { readonly [K in keyof T]?: Decoded<T[K]> };
   };
 }
 
-/** A struct of the API, by the name that its schema has; `check` finds the rules that it breaks. */
+/** Decodes an API struct by its schema name. `check` adds its validation errors. */
 export function struct<T>(
   type: string,
   check: (value: JsonMap, field: string, errors: FieldErrors) => void,

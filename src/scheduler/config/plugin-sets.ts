@@ -1,7 +1,9 @@
 import { ConfigurationError, type Plugin, type Profile } from '../framework.ts';
 import { plugins } from '../plugins/registry.ts';
 
-/** At each of kube-scheduler's points a profile may have other plugins, in another order. */
+/**
+ * The extension points of kube-scheduler. A profile can set different plugins, in a different order, at each.
+ */
 export const extensionPoints = [
   'multiPoint',
   'preEnqueue',
@@ -22,7 +24,7 @@ export const extensionPoints = [
 
 type ExtensionPoint = (typeof extensionPoints)[number];
 
-/** Which of a plugin's methods a point decides about. PreFilter and PreScore only prepare what comes after them. */
+/** The plugin methods that each extension point enables. PreFilter and PreScore follow Filter and Score. */
 const methodsAt = {
   preEnqueue: ['preEnqueue'],
   queueSort: ['less'],
@@ -45,7 +47,7 @@ interface NamedPlugin {
 
 export interface PluginSet {
   readonly enabled?: readonly NamedPlugin[];
-  /** `*` is all that are there by default. */
+  /** `*` disables all default plugins. */
   readonly disabled?: readonly NamedPlugin[];
 }
 
@@ -56,7 +58,7 @@ interface Chosen {
   readonly weight: number;
 }
 
-/** kube-scheduler's plugins that there are not here: naming them is no mistake. */
+/** Plugins of kube-scheduler that drydock does not implement. Naming one is not an error. */
 const elsewhere: ReadonlySet<string> = new Set([
   'DynamicResources',
   'NodeDeclaredFeatures',
@@ -66,8 +68,8 @@ const elsewhere: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The plugins of a profile: the defaults, changed as `sets` say, each at the points where it takes part
- * (framework.go: expandMultiPointPlugins). `configured` are those that somebody gave arguments to.
+ * Returns the plugins of a profile: the defaults as modified by `sets`, with one entry per extension point
+ * (framework.go: expandMultiPointPlugins). `configured` holds the plugins that were given arguments.
  *
  * @throws ConfigurationError
  */
@@ -120,7 +122,9 @@ function checkNames({ enabled = [], disabled = [] }: PluginSet, field: string, w
   }
 }
 
-/** One that is enabled again keeps its place, with the weight that it is given now. */
+/**
+ * Applies `set` to the defaults. A default that is enabled again keeps its position and takes the new weight.
+ */
 function merged(defaults: readonly Chosen[], set: PluginSet): readonly Chosen[] {
   const enabled = chosenOf(set);
   const kept = defaults
@@ -129,7 +133,10 @@ function merged(defaults: readonly Chosen[], set: PluginSet): readonly Chosen[] 
   return [...kept, ...enabled.filter((each) => !kept.includes(each))];
 }
 
-/** First those that the point repeats, then the common ones, then those that only the point has. */
+/**
+ * Orders the plugins at one point: overrides of multiPoint plugins, the other multiPoint plugins, then the
+ * rest.
+ */
 function atPoint(common: readonly Chosen[], set: PluginSet): readonly Chosen[] {
   const enabled = chosenOf(set);
   const isCommon = ({ name }: Chosen): boolean => common.some((each) => each.name === name);
@@ -162,7 +169,7 @@ function onlyWith(plugin: Plugin, methods: readonly (keyof Plugin)[]): Plugin {
   const { name, uses, helps } = plugin;
   const own = methods
     .filter((method) => plugin[method] !== undefined)
-    // A method may ask for its own plugin.
+    // Bind the method, because it may use `this`.
     .map((method) => [method, (plugin[method] as (...args: unknown[]) => unknown).bind(plugin)]);
   return {
     name,

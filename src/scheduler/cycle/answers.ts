@@ -9,15 +9,15 @@ export interface LocalScorer {
   readonly weight: number;
 }
 
-/** A rejection, and by whom. */
+/** A rejection and the plugin that issued it. */
 export interface Refusal {
   readonly plugin: string;
   readonly rejection: Rejection;
 }
 
 /**
- * Nodes that do not suit; `refusals[i]` is what the first plugin that objected has against `nodes[i]`. Of thousands, two lists are the
- * least to make, and what is counted in them is counted once.
+ * A set of rejected nodes. `refusals[i]` is the first rejection of `nodes[i]`. Parallel arrays minimize
+ * allocation for thousands of nodes, and the counts are memoized.
  */
 export class Refused {
   readonly nodes: readonly NodeView[];
@@ -31,23 +31,23 @@ export class Refused {
     this.refusals = refusals;
   }
 
-  /** These and `others`. */
+  /** Returns the union with `others`. */
   with(others: Refused): Refused {
     if (others.nodes.length === 0) return this;
     return new Refused([...this.nodes, ...others.nodes], [...this.refusals, ...others.refusals]);
   }
 
-  /** How many nodes each reason was given for; a node may have several. */
+  /** Number of nodes per reason. A node may have several reasons. */
   get reasons(): ReadonlyMap<string, number> {
     return (this.#reasons ??= this.#count(({ rejection }) => rejection.reasons));
   }
 
-  /** How many nodes each plugin rejected. */
+  /** Number of nodes that each plugin rejected. */
   get rejectors(): ReadonlyMap<string, number> {
     return (this.#rejectors ??= this.#count(({ plugin }) => [plugin]));
   }
 
-  /** Those that were not rejected for good. */
+  /** The nodes whose rejection preemption could resolve. */
   get resolvable(): readonly NodeView[] {
     return (this.#resolvable ??= this.nodes.filter((_, i) => !this.refusals[i]!.rejection.unresolvable));
   }
@@ -60,28 +60,32 @@ export class Refused {
   }
 }
 
-/** What the plugins that see one node at a time say of a pod's shape. */
+/** The results of the node-local plugins, which evaluate one node at a time, for one pod shape. */
 export interface Answers {
-  /** What the first plugin that objects has against the node; undefined when all let it pass. */
+  /** Returns the first filter rejection of the node, or undefined if it passes. */
   refusalOf(node: NodeView): Refusal | undefined;
-  /** The raw score by the scorer with this index, of a node that was asked about and let pass. */
+  /** Returns the raw score from the scorer with this index. The node must already have passed the filters. */
   scoreOf(scorer: number, node: NodeView): number;
-  /** The weighted sum of what those say whose scores nobody normalizes, of such a node. @throws AssertionError for a score out of range */
+  /**
+   * Returns the weighted sum of the scorers that need no normalization, for a node that passed the filters.
+   *
+   * @throws AssertionError if a score is out of range
+   */
   sumOf(node: NodeView): number;
-  /** Those with the highest sum among these nodes, in their order; none when all are refused. */
+  /** Returns the feasible nodes with the highest sum, in input order. Empty if all nodes are rejected. */
   best(nodes: readonly NodeView[]): readonly NodeView[];
-  /** What is said of all these nodes now. It stays as it is. */
+  /** Filters all the nodes. The result is immutable. */
   survey(nodes: readonly NodeView[]): Survey;
 }
 
-/** Nodes as the filters part them, in the order in which they were given. */
+/** Nodes partitioned by the filters, in input order. */
 export interface Survey {
   readonly feasible: readonly NodeView[];
-  /** Made when asked for. */
+  /** Computed lazily. */
   readonly refused: Refused;
 }
 
-/** Asks the plugins each time. */
+/** Calls the plugins for every query, without caching. */
 export class FreshAnswers implements Answers {
   readonly #shape: PodShape;
   readonly #filters: readonly LocalFilter[];
@@ -160,10 +164,10 @@ export class TolerantAnswers extends FreshAnswers {
   }
 }
 
-/** Below every sum. */
+/** Marks a rejected node. It is lower than any valid sum. */
 const refused = -1;
 
-/** The nodes with the highest sum, in their order; those whose sum is below 0 are none of them. */
+/** Returns the nodes with the highest sum, in input order. Nodes with a negative sum are excluded. */
 export function withHighest(
   nodes: readonly NodeView[],
   sumOf: (node: NodeView, index: number) => number,
@@ -180,24 +184,24 @@ export function withHighest(
   return best;
 }
 
-/** @throws AssertionError for a score that is no integer from 0 to `nodeScoreMax` */
+/** Returns `score`. @throws AssertionError unless it is an integer from 0 to `nodeScoreMax` */
 export function inRange(score: number, { name }: Plugin): number {
   if (score >= 0 && score <= nodeScoreMax && Math.trunc(score) === score) return score;
   throw new AssertionError(`${name} scores ${score}: not an integer from 0 to ${nodeScoreMax}`);
 }
 
 /**
- * Keeps what was answered until the node changes, in typed columns with a row for each node's slot: after a pod was
- * placed only its node is asked anew.
+ * Caches each node's results until the node changes, in typed arrays indexed by node slot. After a pod is
+ * placed, only its node is evaluated again.
  */
 export class RememberedAnswers implements Answers {
   readonly #fresh: Answers;
-  /** The node's generation when it was asked; 0: never. */
+  /** Each node's generation at its last evaluation, or 0 if it was never evaluated. */
   #generations: Float64Array = new Float64Array(0);
   #refusals: (Refusal | undefined)[] = [];
-  /** By scorer. Rows of nodes that the pods cannot run on mean nothing. */
+  /** One array per scorer. Entries of rejected nodes are meaningless. */
   readonly #scores: Float64Array[];
-  /** `refused` where they cannot. */
+  /** The weighted sums, or a negative value for rejected nodes. */
   #sums: Float64Array = new Float64Array(0);
   #survey: KeptSurvey | undefined;
 
@@ -247,7 +251,7 @@ export class RememberedAnswers implements Answers {
     if (slot >= this.#generations.length) this.#grow(slot + 1);
     const refusal = this.#fresh.refusalOf(node);
     const last = this.#survey?.bySlot[slot];
-    // A node that came to fit and is full again is as it was: the survey stands.
+    // Reuse an equal rejection, so that the cached survey stays valid when a node frees up and fills again.
     this.#refusals[slot] = isSameRefusal(last, refusal) ? last : refusal;
     this.#sums[slot] = refused;
     if (refusal === undefined) {
@@ -267,10 +271,13 @@ export class RememberedAnswers implements Answers {
   }
 }
 
-/** What was said of all nodes at one time; most of it is not asked for. */
+/**
+ * An immutable filter result for all nodes. The rejections are collected lazily, because they are rarely
+ * read.
+ */
 class KeptSurvey implements Survey {
   readonly nodes: readonly NodeView[];
-  /** What was held against the node with this slot. */
+  /** The rejection of each node, by slot. */
   readonly bySlot: readonly (Refusal | undefined)[];
   readonly feasible: readonly NodeView[];
   #refused: Refused | undefined;

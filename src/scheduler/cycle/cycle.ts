@@ -32,41 +32,41 @@ import { feasibleNodesWanted } from './sampling.ts';
 import { NodeTrial, refusalBy, type CycleFilter } from '../state/trial.ts';
 import { breakerOf, type Breaker, type RandomInteger } from './tie-break.ts';
 
-/** What the scheduling cycle decided for one pod. */
+/** The outcome of a scheduling cycle for one pod. */
 export type Decision = Scheduled | Unschedulable;
 
 export interface Scheduled {
   readonly type: 'scheduled';
   readonly node: string;
-  /** Of the node's devices, by index, those that the pod gets. */
+  /** Indexes of the node's devices that are assigned to the pod. */
   readonly devices: readonly number[];
-  /** If it was asked for. */
+  /** Present only if `explains` was set. */
   readonly explanation?: Explanation;
 }
 
-/** All that led to a node. */
+/** The details behind the choice of a node. */
 export interface Explanation {
-  /** Every feasible node that was found, in that order, with its weighted sum. */
+  /** The weighted sum of every feasible node, in the order found. */
   readonly scores: readonly NodeScore[];
   /** The nodes with the best score, in the same order. */
   readonly ties: readonly string[];
-  /** Nodes that were looked at and do not suit. */
+  /** Nodes that were evaluated and rejected. */
   readonly rejected: readonly Rejected[];
-  /** What each plugin adds to the sum, for the nodes of `scores` in that order. */
+  /** Each plugin's contribution, in the order of `scores`. */
   readonly parts: readonly ScorePart[];
 }
 
-/** A node that does not suit. */
+/** A node that failed a filter. */
 export interface Rejected {
   readonly node: NodeView;
-  /** By the first plugin that objected. */
+  /** The rejection by the first failing plugin. */
   readonly refusal: Refusal;
 }
 
 export interface ScorePart {
   readonly plugin: string;
   readonly weight: number;
-  /** From 0 to `nodeScoreMax`, before the weight. */
+  /** Unweighted scores, from 0 to `nodeScoreMax`. */
   readonly scores: Float64Array;
 }
 
@@ -74,11 +74,11 @@ export interface Unschedulable {
   readonly type: 'unschedulable';
   readonly message: string;
   readonly rejected: readonly Rejected[];
-  /** How many nodes each reason was given for; a node may have several. */
+  /** Number of nodes per reason. A node may have several reasons. */
   readonly reasons: ReadonlyMap<string, number>;
-  /** How many nodes each plugin rejected. */
+  /** Number of nodes that each plugin rejected. */
   readonly rejectors: ReadonlyMap<string, number>;
-  /** Nodes that could be made to suit, if pods left them: what preemption looks at. */
+  /** Nodes that removing pods could make feasible. These are the candidates for preemption. */
   readonly resolvable: readonly NodeView[];
 }
 
@@ -88,15 +88,18 @@ export interface NodeScore {
   readonly score: number;
 }
 
-/** Shapes whose answers are remembered, the ones used last. */
+/** Capacity of the LRU cache of per-shape results. */
 const answersMax = 256;
-/** Shapes that were seen once: not worth remembering yet, for many pods are the only one of their shape. */
+/**
+ * Maximum number of shapes tracked as seen once. Results are cached only from the second pod, because many
+ * shapes are unique.
+ */
 const newcomersMax = 10_000;
 
 export interface DecideOptions {
-  /** What counts for this pod alone: the answers of extenders. */
+  /** Additional plugins for this pod only, which carry the extenders' results. */
   readonly also?: Profile['plugins'];
-  /** Whether somebody wants to know why it is this node: that costs several times as much as to find it. */
+  /** Whether to include an Explanation. This makes the cycle several times more expensive. */
   readonly explains?: boolean;
   /** Rejects the nodes for which a `filter` or `score` throws, instead of throwing. Slower. Defaults to false. */
   readonly skipsFailingNodes?: boolean;
@@ -107,8 +110,8 @@ type ClusterFilter = Required<Pick<Plugin, 'name' | 'preFilter'>>;
 type ClusterScorer = Required<Pick<Plugin, 'preScore'>>;
 
 /**
- * The scheduling cycle: Filter the nodes, Score those that pass, take the best (kube: schedulePod). What it
- * remembers from pod to pod makes it fast and changes no decision, but for where sampling begins to look.
+ * The scheduling cycle: filters the nodes, scores the feasible ones and selects the best (kube: schedulePod).
+ * Its caches do not affect decisions. The only state that does is the node at which sampling starts.
  *
  * ```ts
  * const cycle = new SchedulingCycle(defaultPolicy, (bound) => random.integer(bound));
@@ -126,17 +129,23 @@ export class SchedulingCycle implements QueueRules {
   readonly #sorter: Required<Pick<Plugin, 'less'>> | undefined;
   readonly #gates: readonly Required<Pick<Plugin, 'preEnqueue'>>[];
   readonly #roomMakers: readonly Required<Pick<Plugin, 'postFilter'>>[];
-  /** The ones used last at the end. */
+  /** LRU cache of per-shape results, most recently used last. */
   readonly #answers = new Map<PodShape, Answers>();
   readonly #newcomers = new Set<PodShape>();
-  /** Of shapes that no node suited last time: most likely none does now, and what changed since says so sooner than all nodes. */
+  /**
+   * Results of shapes that had no feasible node last time. That is probably still true, and checking only the
+   * changed nodes confirms it faster than a full pass.
+   */
   readonly #hopeless = new WeakSet<Answers>();
-  /** Whether each node's score is its own, and hangs on no other node. */
+  /** Whether each node's score is independent of all other nodes. */
   readonly #scoresAlone: boolean;
-  /** Where sampling goes on, so that all nodes get their turn (kube: nextStartNodeIndex). */
+  /**
+   * The index at which sampling resumes, so that every node is eventually evaluated (kube:
+   * nextStartNodeIndex).
+   */
   #nextNode = 0;
 
-  /** `randomInteger(bound)` is asked only for ties, and only when the profile breaks them at random. */
+  /** `randomInteger` is called only for ties, and only if the profile breaks them at random. */
   constructor(profile: Profile, randomInteger: RandomInteger) {
     const { plugins } = profile;
     const scoring = plugins.filter(({ weight }) => weight > 0);
@@ -154,7 +163,7 @@ export class SchedulingCycle implements QueueRules {
       this.#scorers.every(({ plugin }) => plugin.normalize === undefined);
   }
 
-  /** The same arguments after the same history give the same decision. */
+  /** Selects a node for `pod`. The result is deterministic given the arguments and the earlier calls. */
   decide(
     pod: PodView,
     snapshot: NodeSnapshot,
@@ -189,14 +198,20 @@ export class SchedulingCycle implements QueueRules {
     return { type: 'scheduled', node: node.name, devices: this.#devicesFor(shape, node) };
   }
 
-  /** Whether all nodes are looked at, and each for itself: what was found last time is then right, but for those that have changed. */
+  /**
+   * Reports whether all nodes are evaluated, each independently. Cached results then hold for all unchanged
+   * nodes.
+   */
   #judgesAlone(filters: readonly CycleFilter[], snapshot: NodeSnapshot): boolean {
     const count = snapshot.nodes.length;
     const seesAll = feasibleNodesWanted(this.#profile.sampling, count) === count;
     return seesAll && filters.length === 0 && !snapshot.isRoomMade();
   }
 
-  /** The nodes that the filters let pass, as `decide` would look at them: what extenders are asked about. */
+  /**
+   * Returns the feasible nodes that `decide` would consider, without advancing sampling. Extenders receive
+   * these.
+   */
   feasible(pod: PodView, snapshot: NodeSnapshot): readonly NodeView[] {
     const nextNode = this.#nextNode;
     const filters = this.#cycleFilters(pod, snapshot, []);
@@ -205,7 +220,7 @@ export class SchedulingCycle implements QueueRules {
     return feasible;
   }
 
-  /** How to make room for a pod that no node suits (kube: PostFilter). */
+  /** Runs the PostFilter plugins, which try to make room for an unschedulable pod. */
   makeRoom(pod: PodView, snapshot: NodeSnapshot, { resolvable }: Unschedulable): Nomination | undefined {
     if (this.#roomMakers.length === 0) return undefined;
     const filters = this.#cycleFilters(pod, snapshot, []);
@@ -241,7 +256,7 @@ export class SchedulingCycle implements QueueRules {
   }
 
   helps(event: ClusterEvent, shape: PodShape, rejectors: ReadonlySet<string>): boolean {
-    // Extenders and whoever else has no hints may be helped by anything.
+    // Any event may help a pod that was rejected by an extender or another source without hints.
     const names = new Set(this.#profile.plugins.map(({ plugin }) => plugin.name));
     if ([...rejectors].some((name) => !names.has(name))) return true;
     let isLocal = false;
@@ -294,7 +309,7 @@ export class SchedulingCycle implements QueueRules {
       answers.refusalOf(node) ??
       refusalBy(filters, node) ??
       (node.nominated.length > 0 ? this.#refusalBesideNominated(pod, node, filters) : undefined);
-    // Room was made for it there: nobody else need be looked at.
+    // Try the nominated node first. If it fits, no other node is evaluated.
     const nominated = pod.nominatedNode === undefined ? undefined : snapshot.node(pod.nominatedNode);
     if (nominated !== undefined && refusalOf(nominated) === undefined) {
       return { feasible: [nominated], refused: none };
@@ -334,7 +349,10 @@ export class SchedulingCycle implements QueueRules {
     };
   }
 
-  /** It must also fit when those come for whom room is made there (kube: RunFilterPluginsWithNominatedPods). */
+  /**
+   * Checks that the pod also fits with the node's nominated pods added (kube:
+   * RunFilterPluginsWithNominatedPods).
+   */
   #refusalBesideNominated(
     pod: PodView,
     node: NodeView,
@@ -349,7 +367,7 @@ export class SchedulingCycle implements QueueRules {
     return refusal;
   }
 
-  /** The weighted sum for each of `nodes`. `parts` is told what each plugin says. */
+  /** Returns the weighted sum for each node. If `parts` is given, appends each plugin's scores to it. */
   #score(
     pod: PodView,
     nodes: readonly NodeView[],
@@ -358,7 +376,7 @@ export class SchedulingCycle implements QueueRules {
     also: Profile['plugins'],
     parts: ScorePart[] | undefined,
   ): readonly number[] {
-    // Nobody asks for the parts: those that stand as they are were added up when the node changed.
+    // Without an explanation, start from the cached sum of the scorers that need no normalization.
     const totals = nodes.map((node) => (parts === undefined ? answers.sumOf(node) : 0));
     const scores = new Float64Array(nodes.length);
     const count = (plugin: Plugin, weight: number): void => {
@@ -392,7 +410,7 @@ export class SchedulingCycle implements QueueRules {
 }
 
 interface Filtered extends Survey {
-  /** Nodes that a filter left out at once. Made when asked for. */
+  /** Nodes that a PreFilter excluded by name. Computed lazily. */
   readonly left?: Refused;
 }
 
@@ -403,7 +421,7 @@ function rejectedOf({ refused, left = none }: Filtered): readonly Rejected[] {
   return nodes.map((node, i) => ({ node, refusal: refusals[i]! }));
 }
 
-/** The plugins that take part at an extension point. */
+/** Returns the plugins that implement an extension point. */
 function withPoint<K extends keyof Plugin>(
   plugins: Profile['plugins'],
   point: K,
@@ -413,7 +431,7 @@ function withPoint<K extends keyof Plugin>(
   return plugins.filter(takesPart);
 }
 
-/** Those for whom room is made on the node, and who come before the pod. */
+/** Returns the other pods that are nominated for the node and have at least this pod's priority. */
 function rivalsOf(pod: PodView, node: NodeView): readonly PodView[] {
   return node.nominated.filter(
     ({ uid, shape }) => uid !== pod.uid && shape.priority >= pod.shape.priority && !node.pods.has(uid),
@@ -422,11 +440,11 @@ function rivalsOf(pod: PodView, node: NodeView): readonly PodView[] {
 
 interface Candidates {
   readonly nodes: readonly NodeView[];
-  /** Those that were left out at once. */
+  /** The nodes that a PreFilter excluded. */
   readonly left: Refused;
 }
 
-/** All nodes, or those that every filter that names some names. */
+/** Returns the intersection of the node sets that the PreFilters selected, or all nodes if none did. */
 function candidatesOf(filters: readonly CycleFilter[], snapshot: NodeSnapshot): Candidates {
   const choosy = filters.filter(({ filter }) => filter.nodeNames !== undefined);
   if (choosy.length === 0) return { nodes: snapshot.nodes, left: none };
@@ -435,7 +453,7 @@ function candidatesOf(filters: readonly CycleFilter[], snapshot: NodeSnapshot): 
   const nodes = names.map((name) => snapshot.node(name)).filter((node) => node !== undefined);
   return {
     nodes,
-    // Made when it is asked for: most pods find a node among the few that were named.
+    // Computed lazily, because most pods fit one of the few selected nodes.
     get left() {
       const plugins = choosy.map(({ plugin }) => plugin);
       const refusal = {
@@ -452,7 +470,10 @@ function candidatesOf(filters: readonly CycleFilter[], snapshot: NodeSnapshot): 
   };
 }
 
-/** Why no node suits, counted when somebody asks: where pods are dropped nobody does. */
+/**
+ * An Unschedulable decision that aggregates its reasons lazily, because drivers that drop pods never read
+ * them.
+ */
 class Unsuited implements Unschedulable {
   readonly type = 'unschedulable';
   readonly #nodeCount: number;
@@ -494,7 +515,7 @@ class Unsuited implements Unschedulable {
   }
 }
 
-/** kube-scheduler's sentence: `0/3 nodes are available: 1 Insufficient cpu, 2 node(s) had untolerated taint(s).` */
+/** Formats kube-scheduler's FitError, such as `0/3 nodes are available: 3 Insufficient cpu.` */
 function fitError(nodeCount: number, reasons: ReadonlyMap<string, number>): string {
   if (nodeCount === 0) return 'no nodes available to schedule pods';
   const parts = [...reasons].map(([reason, count]) => `${count} ${reason}`).toSorted(compareStrings);

@@ -2,47 +2,49 @@ import { must } from '../../base/assert.ts';
 import type { Decision, Explanation, Rejected } from './cycle.ts';
 import type { PodView } from '../state/pod-view.ts';
 
-/** How much of a decision is written down, where there are many nodes. */
+/** Limits on the size of a decision record in a large cluster. */
 export interface RecordBounds {
-  /** Nodes whose scores are told. */
+  /** Maximum number of nodes whose scores are recorded. */
   readonly scoredMax: number;
-  /** Nodes that are named for each reason that speaks against some. */
+  /** Maximum number of nodes named per rejection reason. */
   readonly rejectedMax: number;
 }
 
 const usualBounds: RecordBounds = { scoredMax: 8, rejectedMax: 8 };
 
-/** One decision with what led to it, as it is written down: plain JSON, the same on every run. */
+/** The log record of one decision and its reasons. It is plain JSON and identical on every run. */
 export interface DecisionRecord {
-  /** Counts the decisions of one scheduler. */
+  /** Sequence number of the decision within one scheduler. */
   readonly number: number;
-  /** By the scheduler's clock, which begins anywhere. */
+  /** Time by the scheduler's clock, whose origin is arbitrary. */
   readonly atMillis: number;
-  /** Of the snapshot. */
+  /** Generation of the snapshot. */
   readonly generation: number;
-  /** The profile. */
+  /** Name of the profile. */
   readonly scheduler: string;
-  /** `namespace/name`. */
+  /** The pod, as `namespace/name`. */
   readonly pod: string;
   readonly uid: string;
-  /** null: no node suits. */
+  /** The selected node, or null if none is feasible. */
   readonly node: string | null;
-  /** Of the cluster. Of those that are neither feasible nor rejected nobody asked, for enough had been found. */
+  /**
+   * Number of nodes in the cluster. Nodes that are neither feasible nor rejected were skipped by sampling.
+   */
   readonly nodeCount: number;
-  /** Nodes that would have done. */
+  /** Number of feasible nodes. */
   readonly feasibleCount: number;
-  /** Nodes with the best score. */
+  /** Number of nodes with the best score. */
   readonly tieCount: number;
-  /** The node that was taken, then the best others, highest score first. */
+  /** The selected node, followed by the best other nodes in descending order of score. */
   readonly scored: readonly ScoredNode[];
-  /** Why other nodes would not do, the most frequent reason first. */
+  /** The rejected nodes grouped by reason, most frequent first. */
   readonly rejected: readonly RejectedNodes[];
 }
 
 export interface ScoredNode {
   readonly node: string;
   readonly score: number;
-  /** What each plugin added, its weight included. */
+  /** Each plugin's weighted contribution. */
   readonly plugins: Readonly<Record<string, number>>;
 }
 
@@ -51,7 +53,7 @@ export interface RejectedNodes {
   readonly plugin: string;
   readonly reasons: readonly string[];
   readonly nodeCount: number;
-  /** The first of them. */
+  /** Names of the first few of these nodes. */
   readonly nodes: readonly string[];
 }
 
@@ -78,7 +80,7 @@ function bestOf(node: string, { parts, scores }: Explanation, countMax: number):
   const taken = scores.findIndex((each) => each.node === node);
   const isBefore = (a: number, b: number): boolean =>
     a === taken || (b !== taken && scores[a]!.score > scores[b]!.score);
-  // Of thousands few are wanted: each is compared with the last of these.
+  // Only a few of thousands of nodes are needed, so keep a short sorted list instead of sorting all.
   const best: number[] = [];
   for (let i = 0; i < scores.length; i++) {
     if (best.length === countMax && !isBefore(i, best.at(-1)!)) continue;

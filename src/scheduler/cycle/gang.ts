@@ -2,22 +2,22 @@ import { compareStrings } from '../../base/order.ts';
 import type { ClusterEvent } from '../framework.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 
-/** Who rejects a pod whose group is not complete. */
+/** The plugin name reported when a pod is rejected because its gang is incomplete. */
 export const gangScheduling = 'GangScheduling';
 
 const nameLabel = 'pod-group.scheduling.sigs.k8s.io/name';
 const sizeLabel = 'pod-group.scheduling.sigs.k8s.io/min-available';
 
-/** Pods that are of use only together: so many of them get nodes at once, or none. */
+/** A group of pods that is scheduled all-or-nothing: at least `podCountMin` are placed together, or none. */
 export interface Gang {
-  /** namespace/name. */
+  /** The group, as `namespace/name`. */
   readonly key: string;
   readonly podCountMin: number;
 }
 
 /**
- * The group that a pod's labels name, by the convention of the coscheduling plugin; undefined: it runs for itself.
- * A size that is no number counts as 1.
+ * Returns the pod's gang from the labels of the coscheduling plugin, or undefined if it has none. An invalid
+ * size counts as 1.
  */
 export function gangOf({ namespace, labels }: PodShape): Gang | undefined {
   const name = Object.hasOwn(labels, nameLabel) ? labels[nameLabel]! : '';
@@ -26,34 +26,34 @@ export function gangOf({ namespace, labels }: PodShape): Gang | undefined {
   return { key: `${namespace}/${name}`, podCountMin: Number.isInteger(size) && size > 0 ? size : 1 };
 }
 
-/** What a pod's labels say of its group. */
+/** Returns the labels that make a pod a member of a gang. */
 export function gangLabels(name: string, podCountMin: number): Readonly<Record<string, string>> {
   return { [nameLabel]: name, [sizeLabel]: `${podCountMin}` };
 }
 
-/** Whether it may complete the group of pods of this shape. */
+/** Reports whether the event may complete the gang of pods with this shape. */
 export function helpsGang(event: ClusterEvent, shape: PodShape): boolean {
   return event.type === 'pod-waiting' && gangOf(event.pod.shape)?.key === gangOf(shape)?.key;
 }
 
 interface Members {
-  /** By uid. */
+  /** Pending pods by uid. */
   readonly waiting: Map<string, PodView>;
   readonly placed: Set<string>;
 }
 
-/** Which pods of each group wait and which have a node. */
+/** Tracks the pending and placed pods of each gang. */
 export class Gangs {
   readonly #members = new Map<string, Members>();
 
-  /** The pod waits for a node. */
+  /** Records that the pod is pending. */
   waits(pod: PodView): void {
     const members = this.#of(pod);
     members?.placed.delete(pod.uid);
     members?.waiting.set(pod.uid, pod);
   }
 
-  /** The pod has a node, or is assumed to have one. */
+  /** Records that the pod is bound or assumed. */
   placed(pod: PodView): void {
     const members = this.#of(pod);
     members?.waiting.delete(pod.uid);
@@ -69,7 +69,7 @@ export class Gangs {
     if (members.waiting.size + members.placed.size === 0) this.#members.delete(key);
   }
 
-  /** Those who wait, oldest first, and how many of them must get a node for any of them to have one. */
+  /** Returns the gang's pending pods, oldest first, and how many of them must be placed together. */
   state({ key, podCountMin }: Gang): { readonly waiting: readonly PodView[]; readonly needed: number } {
     const { waiting = new Map<string, PodView>(), placed = new Set() } = this.#members.get(key) ?? {};
     return {

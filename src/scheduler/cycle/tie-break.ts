@@ -1,10 +1,10 @@
 import type { TieBreak } from '../framework.ts';
 import type { NodeView } from '../state/node-view.ts';
 
-/** Whole numbers from 0 to below `bound`, as the host supplies them. */
+/** Returns a random integer in [0, bound). */
 export type RandomInteger = (bound: number) => number;
 
-/** The same numbers for the same seed, a whole number below 2³² (splitmix32). */
+/** Returns a deterministic generator (splitmix32). `seed` is an integer below 2³². */
 export function seededIntegers(seed: number): RandomInteger {
   let state = seed | 0;
   return (bound) => {
@@ -13,10 +13,10 @@ export function seededIntegers(seed: number): RandomInteger {
   };
 }
 
-/** Picks one of several nodes that are equally good, at least one, in the order in which they were found. */
+/** Selects one of the equally scored nodes. `ties` is non-empty and in the order found. */
 export type Breaker = (ties: readonly NodeView[]) => NodeView;
 
-/** `seed` makes the order of `seeded`; nothing else uses it. */
+/** Returns the function for a tie-breaking mode. `seed` is used only by `seeded`. */
 export function breakerOf(tieBreak: TieBreak, randomInteger: RandomInteger, seed: number): Breaker {
   switch (tieBreak) {
     case 'first':
@@ -28,7 +28,7 @@ export function breakerOf(tieBreak: TieBreak, randomInteger: RandomInteger, seed
     case 'random':
       return (ties) => ties[randomInteger(ties.length)]!;
     case 'kube':
-      // schedule_one.go, selectHost: the n-th that is as good as the best takes its place with chance 1/n.
+      // Reservoir sampling, as in schedule_one.go (selectHost): the n-th tie wins with probability 1/n.
       return (ties) => ties.reduce((best, node, i) => (i > 0 && randomInteger(i + 1) === 0 ? node : best));
   }
 }
@@ -48,14 +48,14 @@ function lowest<K extends string | number>(
   return best;
 }
 
-/** Shuffles names by a seed (FNV-1a). */
+/** Hashes a name with a seed (FNV-1a), which gives a pseudo-random order of the nodes. */
 function rankOf(name: string, seed: number): number {
   let hash = 0x811c9dc5 ^ seed;
   for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
   return mixed(hash);
 }
 
-/** Murmur3's last steps, which mix high bits into low ones: a whole number below 2³². */
+/** The Murmur3 finalizer, which mixes high bits into low ones. Returns an unsigned 32-bit integer. */
 function mixed(hash: number): number {
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);

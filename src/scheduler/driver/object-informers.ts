@@ -9,7 +9,10 @@ import type { ObjectInput } from '../core.ts';
 
 type Tell = (input: ObjectInput) => void;
 
-/** Informers of the objects that plugins look up, and of no others; `tell` hears what of them the plugins see. */
+/**
+ * Creates informers for the kinds that plugins look up. `emit` receives the part of each object that plugins
+ * use.
+ */
 export function objectInformers(
   client: ApiClient,
   platform: Platform,
@@ -26,7 +29,7 @@ export function objectInformers(
     if (!kinds.has(kind)) return;
     const informer = createInformer(client, platform, resource);
     const changed = (object: T, value: ObjectKinds[K] | undefined): void =>
-      // What K is, its value is.
+      // The value has the type for kind K, which the compiler cannot infer.
       tell({
         type: 'object',
         kind,
@@ -38,7 +41,7 @@ export function objectInformers(
       updated: (_, object) => changed(object, valueOf(object)),
       deleted: (object) => changed(object, undefined),
     });
-    // Nobody but the handler, which has its type, sees its objects.
+    // The cast is safe, because only the typed handler above reads the objects.
     informers.push(informer as unknown as Informer<ApiObject>);
   };
   const ownerName = (kind: OwnerKind) => (owner: ApiObject) => `${kind}/${keyOf(owner)}`;
@@ -70,7 +73,7 @@ export function objectInformers(
   return informers;
 }
 
-/** What changes with every write is no news. */
+/** Strips the fields that change on every write, so that such updates compare as equal. */
 function withoutVersion<T extends ApiObject>(object: T): T {
   const { managedFields: _, ...metadata } = object.metadata;
   return { ...object, metadata: { ...metadata, resourceVersion: '' } };
