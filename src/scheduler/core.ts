@@ -145,7 +145,7 @@ export class SchedulerCore {
     this.#options = options;
     this.#cycles = cyclesOf(profiles, seed);
     const [first] = this.#cycles.values();
-    assert(first !== undefined, 'a scheduler has a profile');
+    assert(first !== undefined, 'a scheduler needs at least one profile');
     this.#queue = new SchedulingQueue(
       {
         // All profiles use the same queue order.
@@ -386,7 +386,7 @@ export class SchedulerCore {
   }
 
   #extended(answer: ExtenderAnswers, now: number): readonly Action[] {
-    const attempt = must(this.#attempt, 'extenders answer when they are asked');
+    const attempt = must(this.#attempt, 'received an extender response without a pending request');
     const { pod } = must(attempt.entries.find(({ pod: { uid } }) => !attempt.answers.has(uid)));
     attempt.answers.set(pod.uid, answer);
     if (answer.error === undefined) return this.#ask(attempt, now);
@@ -420,7 +420,7 @@ export class SchedulerCore {
     }
     if (placed.length < needed && entries.length > 1) {
       for (const each of placed.toReversed()) this.#giveBack(each);
-      const why = failed[0]?.message ?? 'pods left meanwhile';
+      const why = failed[0]?.message ?? 'pods were deleted in the meantime';
       const message = `only ${placed.length} of ${needed} pods of the group fit: ${why}`;
       const rejectors = new Set([gangScheduling, ...failed.flatMap((each) => [...each.rejectors])]);
       const all = [...placed.map(({ entry }) => entry), ...failed.map(({ entry }) => entry)];
@@ -535,7 +535,7 @@ export class SchedulerCore {
       const { entry, node, waits } = placed;
       this.#giveBack(placed);
       this.#left(entry.pod, node, now);
-      const message = `${waits.plugin} did not let the pod go in time`;
+      const message = `timed out waiting for permit plugin ${waits.plugin}`;
       actions.push(...this.#reject({ entry, message, rejectors: new Set([waits.plugin]) }, now));
     }
     return actions;
@@ -578,7 +578,7 @@ export class SchedulerCore {
       // This victim is only waiting at Permit, so requeue it instead of evicting it.
       this.#giveBack(placed);
       this.#left(placed.entry.pod, node, now);
-      const message = 'a pod of higher priority took its node';
+      const message = 'preempted by a pod of higher priority';
       actions.push(
         ...this.#reject({ entry: placed.entry, message, rejectors: new Set([placed.waits.plugin]) }, now),
       );

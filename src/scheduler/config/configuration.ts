@@ -61,7 +61,7 @@ const duration: Decoder<number> = (value, field) => {
 /** Decodes base64-encoded PEM to text. */
 const pem: Decoder<string> = (value, field) => {
   const bytes = decodeBase64(text(value, field));
-  if (bytes === undefined) throw new ConfigurationError(field, 'must be a PEM text in base64');
+  if (bytes === undefined) throw new ConfigurationError(field, 'must be base64-encoded PEM');
   return decodeUtf8(bytes);
 };
 
@@ -124,9 +124,9 @@ export type ExtenderConfiguration = Decoded<typeof extenderFields>;
  * loads.
  */
 const moot: Readonly<Record<string, string>> = {
-  parallelism: 'nodes are looked at one after the other, which is faster here',
+  parallelism: 'nodes are evaluated sequentially, which is faster in drydock',
   enableContentionProfiling: 'there are no locks',
-  delayCacheUntilActive: 'caches are always filled by the leader alone',
+  delayCacheUntilActive: 'only the leader ever fills its caches',
 };
 
 const configurationFields = fields({
@@ -181,7 +181,7 @@ export function schedulerConfiguration(value: unknown): SchedulerConfiguration {
     // The name is optional if there is only one profile.
     const name = profile.schedulerName ?? (profiles.length === 1 ? 'default-scheduler' : '');
     if (name === '') throw new ConfigurationError(`${field}.schedulerName`, 'is missing');
-    if (byName.has(name)) throw new ConfigurationError(`${field}.schedulerName`, `${name} is there already`);
+    if (byName.has(name)) throw new ConfigurationError(`${field}.schedulerName`, `duplicate profile ${name}`);
     byName.set(name, profileOf(name, leavingOut(profile, extenders), given, field, warnings));
   }
   checkOneOrder([...byName.values()]);
@@ -236,7 +236,8 @@ function profileOf(
   const configured = new Map<string, Plugin>();
   for (const [i, { name: plugin = '', args = {} }] of (profile.pluginConfig ?? []).entries()) {
     const path = `${field}.pluginConfig[${i}]`;
-    if (configured.has(plugin)) throw new ConfigurationError(`${path}.name`, `${plugin} is there already`);
+    if (configured.has(plugin))
+      throw new ConfigurationError(`${path}.name`, `duplicate configuration for plugin ${plugin}`);
     const made = configuredPlugin(plugin, args, path, warnings);
     if (made !== undefined) configured.set(plugin, made);
   }
@@ -249,12 +250,12 @@ function policyNamed(
   field: string,
 ): Profile {
   if (sets !== undefined || pluginConfig !== undefined) {
-    throw new ConfigurationError(`${field}.policy`, 'brings its own plugins: give it alone');
+    throw new ConfigurationError(`${field}.policy`, 'cannot be combined with plugins or pluginConfig');
   }
   const policy = policies.find((each) => each.name === name);
   if (policy !== undefined) return policy;
   const names = policies.map((each) => each.name).join(', ');
-  throw new ConfigurationError(`${field}.policy`, `no policy is called ${name}: there are ${names}`);
+  throw new ConfigurationError(`${field}.policy`, `unknown policy ${name}: expected one of ${names}`);
 }
 
 function samplingOf(
@@ -266,7 +267,7 @@ function samplingOf(
 ): Sampling | undefined {
   if (sampling !== undefined && percentageOfNodesToScore !== undefined) {
     const path = field === '' ? 'sampling' : `${field}.sampling`;
-    throw new ConfigurationError(path, 'says the same as percentageOfNodesToScore: give one of them');
+    throw new ConfigurationError(path, 'cannot be combined with percentageOfNodesToScore');
   }
   if (percentageOfNodesToScore === undefined) return sampling;
   if (percentageOfNodesToScore === 100) return 'all';
@@ -281,7 +282,7 @@ function configuredPlugin(
   warnings: Set<string>,
 ): Plugin | undefined {
   if (!Object.hasOwn(plugins, name)) {
-    warnings.add(`${name} has no effect: there is no such plugin here`);
+    warnings.add(`${name} has no effect: the plugin is not implemented`);
     return undefined;
   }
   if (apiVersion !== undefined && apiVersion !== 'kubescheduler.config.k8s.io/v1') {
@@ -321,7 +322,10 @@ function checkExtenders(extenders: readonly ExtenderConfiguration[]): void {
     }
     if (bindVerb === '') continue;
     if (binder >= 0) {
-      throw new ConfigurationError(`${field}.bindVerb`, `extenders[${binder}] binds already; only one can`);
+      throw new ConfigurationError(
+        `${field}.bindVerb`,
+        `only one extender can bind, and extenders[${binder}] already does`,
+      );
     }
     binder = i;
   }

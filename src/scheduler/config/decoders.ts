@@ -80,7 +80,7 @@ export function struct<T>(
     const mistake = isMap(value) ? findSchemaMismatch(value, type) : { path: [], isUnknownField: false };
     if (mistake !== undefined) {
       const path = [field, ...mistake.path].join('.');
-      throw new ConfigurationError(path, mistake.isUnknownField ? 'unknown field' : 'of a wrong type');
+      throw new ConfigurationError(path, mistake.isUnknownField ? 'unknown field' : 'has the wrong type');
     }
     const errors = new FieldErrors();
     check(value as JsonMap, field, errors);

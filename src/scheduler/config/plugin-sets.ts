@@ -106,19 +106,19 @@ function checkNames({ enabled = [], disabled = [] }: PluginSet, field: string, w
   const seen = new Set<string>();
   for (const [i, { name = '' }] of enabled.entries()) {
     const path = `${field}.enabled[${i}].name`;
-    if (seen.has(name)) throw new ConfigurationError(path, `${name} is there already`);
+    if (seen.has(name)) throw new ConfigurationError(path, `duplicate plugin ${name}`);
     seen.add(name);
-    if (elsewhere.has(name)) warnings.add(`${name} has no effect: there is no such plugin here`);
+    if (elsewhere.has(name)) warnings.add(`${name} has no effect: the plugin is not implemented`);
     else if (!Object.hasOwn(plugins, name)) {
       throw new ConfigurationError(
         path,
-        `no plugin is called ${name}: there are ${Object.keys(plugins).join(', ')}`,
+        `unknown plugin ${name}: expected one of ${Object.keys(plugins).join(', ')}`,
       );
     }
   }
   for (const [i, { name = '' }] of disabled.entries()) {
     if (name === '*' || elsewhere.has(name) || Object.hasOwn(plugins, name)) continue;
-    throw new ConfigurationError(`${field}.disabled[${i}].name`, `no plugin is called ${name}`);
+    throw new ConfigurationError(`${field}.disabled[${i}].name`, `unknown plugin ${name}`);
   }
 }
 

@@ -244,7 +244,7 @@ export class SchedulingCycle implements QueueRules {
   }
 
   less(a: QueuedPod, b: QueuedPod): boolean {
-    return must(this.#sorter, 'a plugin sorts the queue').less(a, b);
+    return must(this.#sorter, 'a QueueSort plugin is required').less(a, b);
   }
 
   preEnqueue(pod: PodView): Verdict {

@@ -69,7 +69,7 @@ export function recordOf(
     return { ...common, node: null, feasibleCount: 0, tieCount: 0, scored: [], rejected };
   }
   const { node } = decision;
-  const explanation = must(decision.explanation, 'a decision that is written down was explained');
+  const explanation = must(decision.explanation, 'a recorded decision must have an explanation');
   const { scores, ties } = explanation;
   const rejected = groupsOf(explanation.rejected, rejectedMax);
   const scored = bestOf(node, explanation, scoredMax);
