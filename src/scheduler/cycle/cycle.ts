@@ -12,7 +12,7 @@ import {
   withHighest,
   type Refusal,
   type Survey,
-} from './answers.ts';
+} from './node-evaluator.ts';
 import { tightestDevices } from '../state/gpus.ts';
 import {
   unresolvable,

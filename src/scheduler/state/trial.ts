@@ -1,4 +1,4 @@
-import { FreshAnswers, type LocalFilter, type Refusal } from '../cycle/answers.ts';
+import { FreshAnswers, type LocalFilter, type Refusal } from '../cycle/node-evaluator.ts';
 import type { NodeFilter, TrialNode } from '../framework.ts';
 import { NodeInfo, type NodeView } from './node-view.ts';
 import type { PodShape, PodView } from './pod-view.ts';
