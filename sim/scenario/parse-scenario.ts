@@ -196,8 +196,9 @@ function clusterProblem({ store, servers, agents }: RawCluster): string | undefi
 }
 
 function buildCluster(raw: RawCluster): ScenarioCluster {
+  const raftTiming = raftTimingOf(raw);
   const settings = {
-    ...raftTimingOf(raw),
+    ...raftTiming,
     requestTimeoutMillis: millisOf(raw['request-timeout']),
     snapshotEntries: raw['snapshot-entries'],
     catchUpEntries: raw['catch-up-entries'],
@@ -211,6 +212,7 @@ function buildCluster(raw: RawCluster): ScenarioCluster {
     spares: raw.spares ?? 0,
     agents: raw.agents,
     timing: raw.timing ?? differences.failover.value,
+    hasDefaultRaftTiming: raftTiming === timingOf.default.store,
     release: raw.release ?? 'newer',
     settings: Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined)),
   };

@@ -40,6 +40,8 @@ export interface ScenarioCluster {
   /** What all hosts run at first. */
   readonly release: Release;
   readonly settings: StoreSettings;
+  /** Whether the Raft timing is that of the `default` profile because the scenario sets no other. */
+  readonly hasDefaultRaftTiming: boolean;
 }
 
 /** One moment of the timeline. Steps come in order: each waits for the one before. */

@@ -26,6 +26,7 @@ import { bootWorkloads } from '../workloads/boot-workloads.ts';
 import { needsGrpc } from '../workloads/registry.ts';
 import type { StoreConnection } from '../workloads/workload.ts';
 import { World } from '../core/world.ts';
+import { firstElectionGate } from './first-election.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -258,6 +259,7 @@ class Simulation {
       cluster: this.#cluster,
       perform: ({ action, value }, stage) => action.perform(value, { ...stage, world, api, objects }),
       conditions: this.#conditions,
+      ...(scenario.cluster.hasDefaultRaftTiming && { look: firstElectionGate(platform.clock, world, store) }),
       done: (action, hosts) => {
         world.trace('step', undefined, `${action} ${hosts.map(({ name }) => name).join(' ')}`);
         this.#steps.set(action, (this.#steps.get(action) ?? 0) + 1);

@@ -635,10 +635,12 @@ describe('what only the moment shows', () => {
     expect(await broken(leaderless)).toEqual([
       'scenario: s.yaml:7: kill: there is no leader at this moment; let the step wait for one with `when: {leader: present}`, name a host, or leave the step out then with `else: skip`',
     ]);
-    const patient = story.replace(second, '{when: {pods-running: {count: 9}}, within: 100ms, heal: all}');
+    const patient = story
+      .replace('{at: 1s, crash: leader', '{at: 1s, crash: agents')
+      .replace(second, '{when: {pods-running: {count: 9}}, within: 4s, heal: all}');
     expect(await broken(patient)).toEqual([
       expect.stringMatching(
-        /^scenario: s.yaml:7: what the step waits for did not come true within 100 ms \(0 pods run of 9 wanted: default\/hello-\w+ is Pending.*\); give it longer with `within`, or wait for something else$/,
+        /^scenario: s.yaml:7: what the step waits for did not come true within 4000 ms \(0 pods run of 9 wanted: default\/hello-\w+ is Pending.*\); give it longer with `within`, or wait for something else$/,
       ),
     ]);
   });
