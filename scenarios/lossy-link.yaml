@@ -2,7 +2,8 @@
 name: lossy-link
 about: A bad cable slows a cluster down and breaks no promise.
 modes: [sim, real]
-cluster: {servers: 3, agents: 2}
+# The election timeout of the fast profile is short enough for the packet loss to depose a leader.
+cluster: {servers: 3, agents: 2, timing: fast}
 objects:
   - file: manifests/hello.yaml
 workload:

@@ -13,7 +13,8 @@ timeline:
   - {when: {pods-running: {count: 3, labels: {app: hello}}}, upgrade: agent-1}
   - {at: +1s, uncordon: agent-1}
   - {at: +1s, disk: {host: 'follower[0]', full: true}, as: full}
-  - {at: +4s, disk: {host: full, full: false}}
+  # Longer than the backend's commit interval of five seconds, so that a write fails.
+  - {at: +6s, disk: {host: full, full: false}}
   - {at: +100ms, restart: full}
 expect:
   always: [election-safety, state-machine-safety, no-lost-ack, linearizable, watch-guarantees, no-double-bind, no-overcommit, no-hot-loop]

@@ -30,7 +30,7 @@ timeline:
   - {at: +8s, crash-point: {host: servers, point: client.before-write, nth: 1..20, restart-after: 500ms..2s}}
   - {at: +100ms, scale: {rc: db, replicas: 1}}
   - {at: +6s, cut: "follower[0]"}
-  - {at: +0s, pause: {host: leader, for: 8s}, else: skip}
+  - {when: {leader: present}, pause: {host: leader, for: 8s}}
   - {at: +100ms, scale: {rc: db, replicas: 4}}
   - {at: +9s, heal: all}
 expect:

@@ -12,6 +12,14 @@ import { engine } from './engine.ts';
  */
 const folder = 'test/sim/found';
 
+/** The faults and probes that each run must still reach. */
+const reaches: Readonly<Record<string, readonly string[]>> = {
+  'harmed-before-lost-write.yaml': ['write-misdirected', 'crash-at-point', 'restarted-from-log'],
+  'restarted-node.yaml': ['crash'],
+  'slow-leader.yaml': ['packet-held', 'leader-stepped-down'],
+  'snapshot-while-one-waits.yaml': ['sync-slow', 'snapshot-installed'],
+};
+
 describe('what was found stays mended', () => {
   for (const file of readdirSync(folder)) {
     const text = readFileSync(`${folder}/${file}`, 'utf8');
@@ -21,6 +29,9 @@ describe('what was found stays mended', () => {
       if (!parsed.ok) throw new Error(parsed.error.join('\n'));
       const report = await simulate(parsed.value, { seed, engine });
       expect(report).toMatchObject({ verdict: 'passed', violations: [] });
+      expect(Object.keys({ ...report.faults, ...report.probes })).toEqual(
+        expect.arrayContaining(reaches[file]),
+      );
     }, 60_000);
   }
 });

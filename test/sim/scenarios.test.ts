@@ -16,40 +16,46 @@ import { engine, slowEngine } from './engine.ts';
 import { changed, losePuts, repeatReads, skipEvents } from './lying-clients.ts';
 
 /**
- * Every scenario that is shipped, with seeds that once found something. What they found is in the history of
- * src/wal/durable-directory.ts and sim/checkers/leader-completeness.ts, for example.
+ * The seeds with which each shipped scenario runs, and the faults and probes that each of these runs must reach. If a change
+ * of the trace makes a run miss its situation, choose another seed or retune the scenario.
  */
-const seedsOf: Readonly<Record<string, readonly number[]>> = {
-  'agent-loss.yaml': [1],
-  'api-races.yaml': [1],
-  'asymmetric-flap.yaml': [1],
-  'bad-disk.yaml': [1],
-  'brief-outages.yaml': [1],
-  'byzantine-switch.yaml': [1],
-  'compaction-crash.yaml': [1],
-  'controller-crash.yaml': [1],
-  'deaf-follower.yaml': [1],
-  'defrag-crash.yaml': [1],
-  'disk-full-at-leader.yaml': [1],
-  'host-reboot.yaml': [1],
-  'inconsistent-revision.yaml': [1],
-  'leader-crash.yaml': [7],
-  'leader-partition.yaml': [1],
-  'lossy-link.yaml': [1],
-  'lost-disk.yaml': [1],
-  'maintenance.yaml': [1],
-  'membership-across-terms.yaml': [1],
-  'power-loss.yaml': [6],
-  'relist-herd.yaml': [1],
-  'rolling-restart.yaml': [1, 5],
-  'rolling-upgrade.yaml': [1],
-  'single-node-lost-write.yaml': [1],
-  'slow-fsync-leader.yaml': [1],
-  'split-brain-node.yaml': [1],
-  'stale-statefulset.yaml': [1],
-  'volumes-crash.yaml': [1, 34],
-  'watch-time-travel.yaml': [1],
-  'zombie-leader.yaml': [7],
+const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readonly string[] }>> = {
+  'agent-loss.yaml': { seeds: [1], reaches: ['packet-cut', 'connection-timed-out', 'crash', 'kill'] },
+  'api-races.yaml': { seeds: [1], reaches: ['crash', 'kill', 'pause', 'leader-stepped-down'] },
+  'asymmetric-flap.yaml': { seeds: [1], reaches: ['packet-cut'] },
+  'bad-disk.yaml': { seeds: [1], reaches: ['sync-slow', 'disk-full'] },
+  'brief-outages.yaml': { seeds: [1], reaches: ['kill', 'pause', 'snapshot-installed', 'log-tail-replaced'] },
+  'byzantine-switch.yaml': { seeds: [1], reaches: ['packet-cut'] },
+  'compaction-crash.yaml': { seeds: [1], reaches: ['crash-at-point', 'watch-resumed-behind-compaction'] },
+  'controller-crash.yaml': { seeds: [1], reaches: ['crash-at-point', 'pause', 'leader-stepped-down'] },
+  'deaf-follower.yaml': { seeds: [1], reaches: ['packet-cut'] },
+  'defrag-crash.yaml': { seeds: [1], reaches: ['crash-at-event', 'crash-at-point', 'write-lost'] },
+  'disk-full-at-leader.yaml': { seeds: [1], reaches: ['disk-full'] },
+  'host-reboot.yaml': { seeds: [1], reaches: ['crash-silent', 'connection-forgotten', 'restarted-from-log'] },
+  'inconsistent-revision.yaml': { seeds: [1], reaches: ['crash-at-point', 'snapshot-installed'] },
+  'leader-crash.yaml': { seeds: [7], reaches: ['crash', 'packet-cut', 'leader-stepped-down'] },
+  'leader-partition.yaml': { seeds: [1], reaches: ['leader-stepped-down', 'log-tail-replaced'] },
+  'lossy-link.yaml': { seeds: [1], reaches: ['packet-lost', 'leader-stepped-down'] },
+  'lost-disk.yaml': { seeds: [1], reaches: ['disk-wiped'] },
+  'maintenance.yaml': { seeds: [1], reaches: ['disk-full'] },
+  'membership-across-terms.yaml': {
+    seeds: [1],
+    reaches: ['crash-at-point', 'snapshot-installed', 'leader-stepped-down'],
+  },
+  'power-loss.yaml': { seeds: [6], reaches: ['name-lost', 'write-lost', 'snapshot-installed'] },
+  'relist-herd.yaml': { seeds: [1], reaches: ['kill', 'restarted-from-log'] },
+  'rolling-restart.yaml': { seeds: [1, 5], reaches: ['kill', 'crash', 'snapshot-installed'] },
+  'rolling-upgrade.yaml': { seeds: [1], reaches: ['release-changed', 'version-raised'] },
+  'single-node-lost-write.yaml': { seeds: [1], reaches: ['crash-at-point', 'crash-at-event', 'sync-error'] },
+  'slow-fsync-leader.yaml': { seeds: [1], reaches: ['disk-stalled', 'sync-slow'] },
+  'split-brain-node.yaml': { seeds: [1], reaches: ['packet-cut', 'connection-timed-out'] },
+  'stale-statefulset.yaml': { seeds: [1], reaches: ['packet-cut', 'crash', 'leader-stepped-down'] },
+  'volumes-crash.yaml': { seeds: [1], reaches: ['crash-at-point', 'pause', 'packet-cut'] },
+  'watch-time-travel.yaml': { seeds: [1], reaches: ['snapshot-installed', 'watch-resumed'] },
+  'zombie-leader.yaml': {
+    seeds: [7],
+    reaches: ['pause', 'clock-jump', 'leader-stepped-down', 'log-tail-replaced'],
+  },
 };
 
 const folder = 'scenarios';
@@ -80,7 +86,7 @@ function run(scenario: Scenario, options: Partial<SimulationOptions> = {}): Prom
 describe('every scenario', () => {
   const files = readdirSync(folder).filter((name) => name.endsWith('.yaml'));
 
-  it('has seeds here', () => expect(files.toSorted()).toEqual(Object.keys(seedsOf)));
+  it('has seeds here', () => expect(files.toSorted()).toEqual(Object.keys(cases)));
 
   const stories = files.map((file) => ({ file, scenario: parse(readFile(file), file) }));
   const met = new Set<string>();
@@ -92,13 +98,16 @@ describe('every scenario', () => {
   const playedTwice = new Set(shareOf(firsts, 5).map(({ file }) => file));
   for (const { file, scenario } of stories) {
     const twice = playedTwice.has(file);
-    for (const seed of seedsOf[file] ?? []) {
+    for (const seed of cases[file]?.seeds ?? []) {
       it(
         `${file} holds with seed ${seed}${twice ? ', twice the same' : ''}`,
         { timeout: 60_000 },
         async () => {
           const report = await (twice ? simulateTwice : simulate)(scenario, { seed, engine });
           expect(report).toMatchObject({ verdict: 'passed', violations: [] });
+          expect(Object.keys({ ...report.faults, ...report.probes })).toEqual(
+            expect.arrayContaining(cases[file].reaches),
+          );
         },
       );
     }
