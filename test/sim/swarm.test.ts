@@ -5,6 +5,7 @@ import type { Scenario } from '../../sim/scenario/scenario.ts';
 import { simulate, simulateTwice } from '../../sim/scenario/simulation.ts';
 import { drawScenario, scenarioText } from '../../sim/swarm/draw-scenario.ts';
 import { engine } from './engine.ts';
+import { timingOf } from '../../src/cluster/timing.ts';
 
 function scenarioOf(seed: number): Scenario {
   const parsed = parseScenario(scenarioText(drawScenario(seed)), `swarm-${seed}.yaml`, () => {
@@ -28,6 +29,11 @@ describe('the swarm', () => {
     const counts = drawn.map(({ timeline }) => timeline!.length);
     expect(Math.min(...counts)).toBeLessThan(10);
     expect(Math.max(...counts)).toBeGreaterThan(60);
+  });
+
+  it('includes the Raft timing that ships', () => {
+    const timings = Array.from({ length: 20 }, (_, i) => scenarioOf(i + 1).cluster.settings);
+    expect(timings).toContainEqual(expect.objectContaining(timingOf.default.store));
   });
 
   for (const seed of [1, 2, 3, 4, 5]) {

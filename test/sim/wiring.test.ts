@@ -1,0 +1,113 @@
+import { describe, expect, it } from 'vitest';
+
+import { Cluster } from '../../sim/cluster/cluster.ts';
+import { World } from '../../sim/core/world.ts';
+import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
+import * as resources from '../../src/client/resources.ts';
+import { findApiServers } from '../../src/cluster/api-servers.ts';
+import { readAddresses, writeQuery } from '../../src/dns/dns-message.ts';
+import { framed, FrameReader } from '../../src/dns/frames.ts';
+import { engine } from './engine.ts';
+import { simulate } from '../../sim/scenario/simulation.ts';
+
+const pod = {
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name: 'p' },
+  spec: { containers: [{ name: 'p', image: 'host', command: ['pause'] }] },
+};
+
+/** Boots three servers and an agent, waits until they are up, and runs `test` as an administrator. */
+async function withCluster(test) {
+  const world = new World({ seed: 1, engine });
+  const cluster = new Cluster(world, {
+    servers: 3,
+    agents: 1,
+    release: 'newer',
+    settings: {},
+    observer: undefined,
+  });
+  const operator = world.addHost('operator', { identity: { user: 'operator', groups: ['system:masters'] } });
+  let isDone = false;
+  cluster.boot();
+  operator.boot(async (platform) => {
+    await platform.clock.sleep(4000);
+    await test({ cluster, clock: platform.clock, client: cluster.apiClient(platform, 'operator') });
+    isDone = true;
+  });
+  const result = await world.run({ until: () => isDone, forMillis: 60_000 });
+  if (result.failure !== undefined) throw result.failure.error;
+  expect(isDone).toBe(true);
+}
+
+/** Sends an A query over TCP to the cluster DNS of `host`. */
+function resolve(host, name) {
+  return new Promise((done) => {
+    const frames = new FrameReader();
+    const data = (bytes) => frames.push(bytes).forEach((message) => done(readAddresses(message)));
+    void host.platform.network.streams
+      .connect({ host: '127.96.0.10', port: 53 }, { data, drained() {}, ended() {}, closed() {} })
+      .then((stream) => stream.write(framed(writeQuery(1, name, 1))));
+  });
+}
+
+describe('a simulated cluster', { timeout: 60_000 }, () => {
+  it('has the bootstrap objects, leases, endpoints, admission and DNS of a real one', () =>
+    withCluster(async ({ cluster, clock, client }) => {
+      const info = await client.resource(resources.configMaps).get('cluster-info', 'kube-public');
+      expect(JSON.parse(info.data.drydock)).toEqual({ serviceCidr: '10.96.0.0/16', failover: 'fast' });
+
+      const { items: leases } = await client.resource(resources.leases).list({ namespace: 'kube-system' });
+      expect(leases.filter(({ metadata }) => metadata.name.startsWith('apiserver-'))).toHaveLength(3);
+      const scheduler = leases.find(({ metadata }) => metadata.name === 'kube-scheduler');
+      expect(scheduler.spec.leaseDurationSeconds).toBe(5);
+
+      await client.resource(resources.pods).create(pod, 'default');
+      // The API servers reconcile the endpoints every 10 s.
+      await clock.sleep(9000);
+      const { spec, status } = await client.resource(resources.pods).get('p', 'default');
+      expect(spec.volumes).toMatchObject([{ name: expect.stringMatching(/^kube-api-access-/) }]);
+      expect(status).toMatchObject({ phase: 'Running', podIP: expect.stringMatching(/^10\.244\.0\./) });
+
+      const servers = await findApiServers(client);
+      expect(servers.map(({ host }) => host).toSorted()).toEqual(['172.17.0.1', '172.17.0.2', '172.17.0.3']);
+      const records = await resolve(cluster.agents[0], 'kubernetes.default.svc.cluster.local');
+      expect(records).toMatchObject([{ data: '127.96.0.1' }]);
+    }));
+
+  it("releases a server's leases on a graceful shutdown, so that a successor need not wait for them", () =>
+    withCluster(async ({ cluster, clock, client }) => {
+      const holder = async () =>
+        (await client.resource(resources.leases).get('kube-scheduler', 'kube-system')).spec.holderIdentity;
+      const [name] = (await holder()).split('_');
+      const leader = cluster.servers.find((host) => host.name === name);
+      leader.stop();
+      await clock.sleep(3000);
+      expect(leader.isUp).toBe(false);
+      expect(await holder()).toMatch(new RegExp(`^(?!${name})server-`));
+    }));
+});
+
+describe('the Raft timing of a scenario', () => {
+  it.each([
+    ['store: 3', 200, 6],
+    ['servers: 3, agents: 1', 200, 6],
+    ['servers: 3, agents: 1, timing: default', 200, 6],
+    ['servers: 3, agents: 1, timing: fast', 50, 10],
+    ['store: 3, tick: 100ms', 100, 10],
+    ['store: 3, election-ticks: 5', 50, 5],
+  ])('with {%s} is %i ms and %i ticks', (cluster, tickMillis, electionTicks) => {
+    const text = `name: t\ncluster: {${cluster}}\nexpect: {always: [election-safety]}\nduration: 1s`;
+    expect(parseScenario(text, 't.yaml', () => '').value.cluster.settings).toEqual({
+      tickMillis,
+      electionTicks,
+    });
+  });
+
+  it('delays an early step until the first leader is elected', async () => {
+    const text =
+      'name: t\ncluster: {store: 3}\ntimeline: [{at: 1s, crash: leader}]\nexpect: {always: []}\nduration: 2s';
+    const report = await simulate(parseScenario(text, 't.yaml', () => '').value, { seed: 1, engine });
+    expect(report).toMatchObject({ verdict: 'passed', steps: { crash: 1 } });
+  });
+});
