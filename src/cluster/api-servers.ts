@@ -2,7 +2,10 @@ import type { ApiClient } from '../client/api-client.ts';
 import { endpointSlices } from '../client/resources.ts';
 import type { Address } from '../platform/network.ts';
 
-/** Where the cluster's API servers are, as they say themselves; undefined: none has said it yet. Rejects with ApiError or NetworkError. */
+/**
+ * Returns the addresses that the API servers advertise, or undefined if none has done so yet. Rejects with
+ * ApiError or NetworkError.
+ */
 export async function findApiServers(client: ApiClient): Promise<readonly Address[] | undefined> {
   const { items } = await client
     .resource(endpointSlices)

@@ -2,10 +2,13 @@ import { GrpcServer } from '../grpc/server.ts';
 import type { Http } from '../platform/http.ts';
 import type { Platform } from '../platform/platform.ts';
 
-/** Requests at a time on one connection, as the real API server allows. */
+/** The limit of concurrent streams per connection, as in kube-apiserver. */
 export const http2StreamsMax = 250;
 
-/** Whatever is served by HTTP/1.1 is served by HTTP/2, too, to clients that prefer it: a browser has six connections to a server, and no more watches. */
+/**
+ * Returns a Platform whose HTTP servers also accept HTTP/2. Browsers need it, because with HTTP/1.1 they open
+ * at most six connections, and so six watches, per server.
+ */
 export function withHttp2(platform: Platform, streamsMax = http2StreamsMax): Platform {
   const { network } = platform;
   const http: Http = {

@@ -7,8 +7,8 @@ import {
 import { defaultKubeletTiming, fastKubeletTiming, type KubeletTiming } from '../kubelet/kubelet-options.ts';
 
 /**
- * How quickly the cluster gives up on what is silent. `default` are Kubernetes' own values (a dead node's
- * pods are replaced after about six minutes); `fast` suits hosts on one machine or one LAN.
+ * How quickly the cluster reacts to an unresponsive component. `default` has the values of Kubernetes, which
+ * replace a dead node's pods after about six minutes. `fast` suits hosts on one machine or one LAN.
  */
 export type FailoverProfile = 'default' | 'fast';
 
@@ -16,7 +16,7 @@ export interface Timing {
   readonly leaderElection: LeaderElectionTiming;
   readonly controllers: ControllerTiming;
   readonly kubelet: KubeletTiming;
-  /** The store's leader sends a heartbeat each tick. */
+  /** The Raft timing. The leader sends a heartbeat on every tick. */
   readonly store: { readonly tickMillis: number; readonly electionTicks: number };
 }
 
@@ -25,7 +25,8 @@ export const timingOf: Readonly<Record<FailoverProfile, Timing>> = {
     leaderElection: defaultLeaderElectionTiming,
     controllers: defaultControllerTiming,
     kubelet: defaultKubeletTiming,
-    // Heartbeats are most of what an idle server does. Half as many as etcd's, and a leader may be 0.8 s late with one, as there.
+    // Heartbeats are most of an idle server's work. This sends half as many as etcd, and still lets one be
+    // 0.8 s late, as etcd does.
     store: { tickMillis: 200, electionTicks: 6 },
   },
   fast: {

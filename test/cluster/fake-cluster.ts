@@ -2,7 +2,7 @@ import { createApiClient } from '../../src/client/http-api-client.ts';
 import { FakeApiServer } from '../client/fake-api-server.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
 
-/** A fake API server and a client of it. */
+/** Returns a fake API server and a client for it. */
 export function fakeCluster() {
   const platform = createFakePlatform();
   const server = new FakeApiServer();

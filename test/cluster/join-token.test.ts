@@ -40,6 +40,6 @@ it('keeps to the servers that it knows while others come and go', () => {
   expect(servers.learn([at('b'), at('a')])).toBe(false);
   expect(servers.learn([at('c'), at('b')])).toBe(true);
   expect(servers.all).toEqual([b, at('c')]);
-  // A client knows the one that it uses by identity.
+  // A client identifies its current server by object identity.
   expect(servers.all[0]).toBe(b);
 });

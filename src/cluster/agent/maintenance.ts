@@ -16,8 +16,8 @@ import type { AgentSettings } from '../settings.ts';
 const pollMillis = 30_000;
 
 /**
- * The API servers that an agent knows: those that were there when it started, and those that have come since. What is gone is forgotten,
- * but never all: an agent that is cut off finds its way back.
+ * The API servers that an agent knows. The list follows the endpoints of the `kubernetes` Service, but never
+ * becomes empty, so that a disconnected agent can reconnect.
  */
 export class KnownServers {
   #servers: readonly Address[];
@@ -30,7 +30,10 @@ export class KnownServers {
     return this.#servers;
   }
 
-  /** Whether anything is new. Who stays is the same object as before, and keeps its place. */
+  /**
+   * Replaces the list and reports whether it changed. A server that remains keeps its object identity and its
+   * order.
+   */
   learn(found: readonly Address[]): boolean {
     const isSame = (a: Address, b: Address): boolean => a.host === b.host && a.port === b.port;
     const staying = this.#servers.filter((one) => found.some((other) => isSame(one, other)));

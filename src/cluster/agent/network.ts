@@ -28,7 +28,7 @@ export type ProxyMode = (typeof proxyModes)[number];
 
 const clusterDomain = 'cluster.local';
 const dnsPort = 53;
-/** By custom the cluster's name service is the tenth address of the services' block. */
+/** By convention, cluster DNS has the tenth address of the service CIDR. */
 const dnsHost = 10;
 
 export interface NetworkAdapters {
@@ -41,29 +41,30 @@ export interface NetworkAdapters {
 
 export interface AgentNetworkOptions {
   readonly nodeName: string;
-  /** Of the node itself. */
+  /** The node's InternalIP. */
   readonly nodeAddress: string;
   readonly podCidr: string;
   readonly serviceCidr: string;
   readonly podNetwork: PodNetworkMode;
-  /** Where this node reaches a ClusterIP without nftables. */
+  /** Returns the address at which this node reaches a ClusterIP without nftables. */
   readonly serviceAddress: (clusterIP: string) => string;
-  /** May read Services, Nodes, Pods, Namespaces and NetworkPolicies. */
+  /** A client that may read Services, Nodes, Pods, Namespaces and NetworkPolicies. */
   readonly client: ApiClient;
 }
 
-/** What an agent does for the network of its node besides running pods. */
+/** The network services of a node: proxy backend, pod network, cluster DNS and their background tasks. */
 export interface AgentNetwork {
   readonly backend: ProxyBackend;
-  /** Absent: pods live on the loopback. */
+  /** Absent if pods use loopback addresses. */
   readonly pods?: PodNetwork;
   readonly dns?: ClusterDns;
   readonly tasks: readonly ((signal: AbortSignal) => Promise<void>)[];
 }
 
 /**
- * With addresses of their own pods get a bridge, and Services and NetworkPolicies are nftables'. On one machine's loopback, or without
- * root, the proxy relays by itself, and there are no policies.
+ * Sets up the node's network. With nftables, pods are attached to a bridge, and nftables routes Services and
+ * enforces NetworkPolicies. With a loopback pod network, or without root, the userspace proxy relays
+ * connections and NetworkPolicies are not enforced.
  */
 export async function openAgentNetwork(
   platform: Platform,
@@ -107,8 +108,9 @@ export async function openAgentNetwork(
 }
 
 /**
- * What an agent of before has made, for whoever ends its pods, and how to take it away: bridge, routes, and rules for Services and
- * policies. undefined: its pods live on the loopback.
+ * Opens the pod network that a stopped agent left behind, so that the caller can stop its pods. `remove`
+ * deletes the bridge, the routes, and the rules for Services and NetworkPolicies. Returns undefined if the
+ * pods use loopback addresses.
  */
 export async function openLeftNetwork(
   platform: Platform,
@@ -147,7 +149,7 @@ async function usesNftables(
   return false;
 }
 
-/** Why this process may not use nftables, if so. */
+/** Returns the error that prevents this process from using nftables, or undefined if it can. */
 export async function nftablesProblem(commands: NetworkCommands): Promise<Error | undefined> {
   try {
     await commands.run(['nft', cmd`list`, cmd`tables`]);
@@ -158,7 +160,9 @@ export async function nftablesProblem(commands: NetworkCommands): Promise<Error 
   }
 }
 
-/** The node's own name service. Where its port may not be had pods ask whom the node asks. */
+/**
+ * Starts the node's cluster DNS server. If its port is unavailable, pods use the node's resolvers instead.
+ */
 async function openDns(
   platform: Platform,
   { datagrams, upstreamDnsServers }: NetworkAdapters,

@@ -10,22 +10,23 @@ import { Relay } from '../../proxy/relay.ts';
 import { Yamux } from '../../streaming/yamux.ts';
 import { formatAddress } from '../address.ts';
 
-/** So often it is looked whether there are other API servers. */
+/** How often the list of API servers is checked for changes. */
 const lookAgainMillis = 5_000;
 const backoff = { baseMillis: 1_000, maxMillis: 30_000 };
-/** For the kubelet, which is in this process. */
+/** The timeout for connecting to the kubelet, which runs in this process. */
 const connectMillis = 5_000;
 
 export interface TunnelOptions {
-  /** The API servers that are known at the moment. */
+  /** Returns the currently known API servers. */
   readonly servers: () => readonly Address[];
-  /** Where the tunnels lead: this node's kubelet, and nothing else. */
+  /** The address of this node's kubelet, which is the only destination of the tunnels. */
   readonly kubelet: Address;
 }
 
 /**
- * Holds a tunnel open to each API server, by which it reaches the kubelet where a firewall or an address translation closes the direct way.
- * What comes through is TLS between the two: the kubelet judges it like any other connection.
+ * Maintains a tunnel to each API server, through which the server can reach the kubelet if a firewall or NAT
+ * blocks direct connections. The tunnel carries TLS end to end, so the kubelet authenticates and authorizes
+ * it like any other connection.
  */
 export async function keepTunnels(
   platform: Platform,
@@ -56,7 +57,7 @@ export async function keepTunnels(
   for (const tunnel of kept.values()) tunnel.abort();
 }
 
-/** One server's, again and again. */
+/** Maintains the tunnel to one server, and reconnects with backoff. */
 async function keepTunnel(
   platform: Platform,
   server: Address,
@@ -74,14 +75,14 @@ async function keepTunnel(
       logger.info('an API server can reach this kubelet by a tunnel', { server: name });
     });
     if (signal.aborted) return;
-    // Said once: a server may be gone for days.
+    // Logs each problem only once, because a server may be down for days.
     if (problem !== lastProblem) logger.warn('no tunnel to an API server', { server: name, problem });
     lastProblem = problem;
     await clock.sleep(waiting.nextMillis(), signal);
   }
 }
 
-/** Resolves with why there is no tunnel any more, or never was one. */
+/** Opens a tunnel and serves it. Resolves with the reason why it closed or failed to open. */
 async function serveTunnel(
   platform: Platform,
   server: Address,

@@ -14,16 +14,16 @@ import { httpsUrl } from '../address.ts';
 import { bearerOf, type JoinToken } from './join-token.ts';
 
 const path = '/api/v1/namespaces/kube-public/configmaps/cluster-info';
-/** A server that has just been started knows nothing to tell yet. */
+/** How long to retry. A server that has just started has not published cluster-info yet. */
 const patienceMillis = 20_000;
 const retryMillis = 250;
 
-/** A cluster as a machine knows it that has only a token: one of its servers, and who vouches for it. */
+/** What a joining host has learned about a cluster by using its token. */
 export interface Introduction {
   readonly server: Address;
-  /** The cluster's authority, as PEM. */
+  /** The certificate of the cluster CA, as PEM. */
   readonly ca: string;
-  /** Trusts that authority, and has no certificate yet. */
+  /** A Platform that trusts the cluster CA and has no client certificate. */
   readonly platform: Platform;
   readonly serviceCidr: string;
   readonly failover: FailoverProfile;
@@ -36,7 +36,7 @@ export interface DiscoveryAdapters {
   readonly platformTrusting: (ca: string | undefined) => Platform;
 }
 
-/** `https://HOST:PORT`, where the port may be left out. @throws UserError naming the flag */
+/** Parses `https://HOST:PORT`. The port defaults to 6443. @throws UserError naming the flag */
 export function parseServerUrl(flag: string, url: string): Address {
   const [, bracketed, plain, port = '6443'] =
     /^(?:https:\/\/)?(?:\[([0-9a-fA-F:.]+)\]|([^/:[\]]+))(?::(\d{1,5}))?\/?$/.exec(url) ?? [];
@@ -50,9 +50,9 @@ export function parseServerUrl(flag: string, url: string): Address {
 }
 
 /**
- * Asks a server who vouches for its cluster, and believes it only when that is whom the token names.
+ * Fetches the cluster CA from a server, and trusts it only if it matches the token's pin.
  *
- * @throws UserError when nobody answers, or somebody else
+ * @throws UserError if the server does not respond or belongs to another cluster
  */
 export async function meetCluster(
   server: Address,
@@ -60,7 +60,7 @@ export async function meetCluster(
   { pinOf, platformTrusting }: DiscoveryAdapters,
 ): Promise<Introduction> {
   const stranger = platformTrusting(undefined);
-  // Who answers is not known yet: what he says is held to the token.
+  // The server is not authenticated yet, so its response is validated against the token.
   const ca = authorityIn(
     await askForInfo(stranger, server, { ca: '', serverName: '', isUnchecked: true }),
     server,
@@ -71,7 +71,7 @@ export async function meetCluster(
     );
   }
   const platform = platformTrusting(ca);
-  // Again, now that it is known who answers.
+  // Fetches it again, now over an authenticated connection.
   const { serviceCidr, failover } = mapOf(
     JSON.parse(textOf((await askForInfo(platform, server, 'unnamed'))['drydock']) || '{}'),
   );
@@ -84,7 +84,7 @@ export async function meetCluster(
   };
 }
 
-/** What `cluster-info` says. */
+/** Returns the data of the `cluster-info` ConfigMap. */
 async function askForInfo(
   platform: Platform,
   server: Address,
@@ -128,7 +128,7 @@ function notOurs(server: Address, why: string): UserError {
   );
 }
 
-/** What the token's API user gets for a refusal. */
+/** Returns the error for a token that the API server rejected. */
 export function tokenRefused(server: Address, { id }: JoinToken): UserError {
   return new UserError(
     `${httpsUrl(server)} does not know the token ${id} (any more): tokens end after a day; make a new one with \`drydock token create\` on a server`,

@@ -8,11 +8,14 @@ import { bearerHeader, tokenRefused, type Introduction } from './discovery.ts';
 import { joinPath, type JoinAnswer, type JoinRequest } from './join-service.ts';
 import type { JoinToken } from './join-token.ts';
 
-/** Servers join one after the other, and only while all that vote are up. */
+/** How long to retry. Servers join one at a time, and only while all voters are up. */
 const patienceMillis = 60_000;
 const retryMillis = 100;
 
-/** Announces this machine as a server of the cluster, and is told all that one must know. @throws UserError */
+/**
+ * Asks the cluster to add this host as a server, and returns the cluster's settings and keys. @throws
+ * UserError
+ */
 export async function askToJoin(
   { platform, server }: Introduction,
   token: JoinToken,

@@ -11,38 +11,38 @@ import { serverNameOf, type StoreMembership } from '../server/store.ts';
 import { serverUser, type ServerMember, type ServerSettings } from '../settings.ts';
 
 /**
- * hosts/: a cluster of several machines: the first server founds it, others join by a token, and each can leave again.
+ * join/ is the protocol with which hosts join a cluster. The first server bootstraps the cluster, other hosts
+ * join with a token, and any server can be removed again. This file is the server side.
  *
- * Boundary: what happens before a server or an agent runs (who it is, whom it trusts, its certificates) and what people do to a cluster from
- * one of its hosts. What servers and agents do is elsewhere: here are only files, requests and the sentences that say what went wrong.
- *
- * Invariants
- *   H1  Nobody is trusted who has not proved himself: the cluster by the token's pin before anything secret is sent, the machine by its token.
- *   H2  A token is needed once. Who has a configuration is who it says, whatever flags it is started with.
- *   H3  A server has a vote only once it has the data: it comes as a learner and is promoted.
- *   H4  Every step can be cut off and done again.
+ * Invariants:
+ * - H1: Both sides authenticate. The host verifies the cluster against the token's pin before it sends a
+ *   secret, and the cluster verifies the host's token.
+ * - H2: A token is needed only once. After that, the stored configuration defines the host's identity,
+ *   regardless of flags.
+ * - H3: A server votes only once it has the data. It joins as a learner and is then promoted.
+ * - H4: Every step can be interrupted and repeated.
  */
 
-/** Paths of the API server that are drydock's own. Who may do what is for RBAC. */
+/** The paths that drydock adds to the API server. RBAC authorizes requests for them. */
 export const joinPath = '/drydock/join';
 export const membersPath = '/drydock/members';
 export const snapshotPath = '/drydock/snapshot';
 
-/** What a machine says that wants to be a server. */
+/** The request of a host that wants to join as a server. */
 export interface JoinRequest {
   readonly name: string;
   readonly peerAddress: Address;
 }
 
-/** All that it needs for that, the cluster's keys too. */
+/** Everything that a joining server needs, including the cluster's private keys. */
 export interface JoinAnswer {
   readonly cluster: Pick<
     ServerSettings,
     'clusterToken' | 'members' | 'serviceCidr' | 'clusterCidr' | 'failover'
   >;
-  /** The authority's, as PEM: every server can sign. */
+  /** The private key of the cluster CA, as PEM. Every server can sign certificates. */
   readonly authorityKey: string;
-  /** By which service accounts' tokens are signed. */
+  /** The private key that signs service account tokens. */
   readonly tokenKey: string;
 }
 
@@ -59,7 +59,7 @@ export interface JoinServiceOptions {
   readonly adapters: JoinServiceAdapters;
 }
 
-/** A member of the store, for people. */
+/** A store member, as the CLI displays it. */
 export interface ListedMember {
   readonly name: string;
   readonly id: string;
@@ -67,7 +67,7 @@ export interface ListedMember {
   readonly votes: boolean;
 }
 
-/** Answers drydock's own paths; undefined: it is none of them. */
+/** Returns the handler for drydock's own paths. The handler resolves with undefined for any other request. */
 export function joinService(
   options: JoinServiceOptions,
 ): (request: HttpServerRequest) => Promise<HttpResponse | undefined> {
@@ -110,7 +110,7 @@ export function joinService(
       return await answer(request);
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      // Another one is joining, or a server is down: in a while it may go.
+      // Another server is joining, or one is down. A retry may succeed.
       return refusal(503, error.message);
     }
   };
@@ -128,7 +128,7 @@ async function admit(
   const known = (await administration.members()).find(
     (one) => serverNameOf(one) === name || one.peerUrls.includes(peerUrl),
   );
-  // One that was announced and never came asks again, perhaps from another address.
+  // A member that was added but never started has no name. It may request again, even from another address.
   if (known !== undefined && known.name !== '') {
     return refusal(
       409,

@@ -1,8 +1,9 @@
 import { UserError } from '../../base/user-error.ts';
 
 /**
- * What a machine joins with: `ID.SECRET.PIN`. The first two parts are a bootstrap token of Kubernetes; the third is the SHA-256 of the
- * public key of the cluster's authority (kubeadm's --discovery-token-ca-cert-hash), so that nobody in between can pass himself off as the cluster.
+ * The token with which a host joins: `ID.SECRET.PIN`. The first two parts are a Kubernetes bootstrap token.
+ * The third is the SHA-256 of the cluster CA's public key (kubeadm's --discovery-token-ca-cert-hash), which
+ * prevents a man in the middle from impersonating the cluster.
  */
 export interface JoinToken {
   readonly id: string;
@@ -14,7 +15,7 @@ export interface JoinToken {
 /** The group of tokens that let servers join. Agent tokens need no group, because every bootstrap token admits nodes. */
 export const serverJoinersGroup = 'system:bootstrappers:drydock:servers';
 
-/** @throws UserError that says which part is missing */
+/** Parses `ID.SECRET.PIN`. @throws UserError that names the missing part */
 export function parseJoinToken(text: string): JoinToken {
   const [, id, secret, pin] = /^([a-z0-9]{6})\.([a-z0-9]{16})(?:\.([0-9a-f]{64}))?$/.exec(text.trim()) ?? [];
   const remedy = '`drydock token create` on a server prints a whole one';
@@ -36,7 +37,7 @@ export function formatJoinToken({ id, secret, pin }: JoinToken): string {
   return `${id}.${secret}.${pin}`;
 }
 
-/** The part that the API server knows. */
+/** Returns the bootstrap token, which is the part that the API server knows. */
 export function bearerOf({ id, secret }: JoinToken): string {
   return `${id}.${secret}`;
 }

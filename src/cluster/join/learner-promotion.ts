@@ -4,7 +4,10 @@ import { serverNameOf, type StoreMembership } from '../server/store.ts';
 
 const retryMillis = 50;
 
-/** Waits until the store member of the server `name` has the data, and its vote (H3). Does nothing for one that votes already. */
+/**
+ * Promotes the store member of the server `name` once it has caught up (H3 in join-service.ts). Does nothing
+ * if it is already a voter.
+ */
 export async function becomeVoter(
   { clock, logger }: Platform,
   administration: StoreMembership,

@@ -14,7 +14,10 @@ const rbac = { group: 'rbac.authorization.k8s.io', version: 'v1', resource: 'clu
 
 type ClusterFacts = Pick<ServerSettings, 'apiListen' | 'serviceCidr' | 'failover' | 'volumesDirectory'>;
 
-/** `drydock:NAME`: the group has the role. Who removes one on purpose finds it again at the next start: bind the group to nothing instead. */
+/**
+ * Returns the ClusterRoleBinding `drydock:NAME` of `role` to `group`. A deleted binding is recreated at the
+ * next start. To disable it, remove its subjects instead.
+ */
 function binding(name: string, group: string, role: string): BootstrapObject {
   const apiGroup = rbac.group;
   return {
@@ -27,7 +30,7 @@ function binding(name: string, group: string, role: string): BootstrapObject {
   };
 }
 
-/** How a machine becomes a server: with a token for that it may ask for the cluster's keys. */
+/** Allows holders of a server token to request the cluster's keys. */
 const serving: readonly BootstrapObject[] = [
   {
     place: { ...rbac, resource: 'clusterroles' },
@@ -37,7 +40,10 @@ const serving: readonly BootstrapObject[] = [
   binding('server-joiner', serverJoinersGroup, 'drydock:server-joiner'),
 ];
 
-/** kube-controller-manager approves none of these, so Kubernetes has no role for it. */
+/**
+ * Allows a controller to approve kubelet serving certificates. Kubernetes has no such role, because
+ * kube-controller-manager does not approve them.
+ */
 const servingApproval: readonly BootstrapObject[] = [
   {
     place: { ...rbac, resource: 'clusterroles' },
@@ -75,8 +81,8 @@ const servingApproval: readonly BootstrapObject[] = [
 ];
 
 /**
- * How a node gets a certificate of kube-proxy. The controller that approves it signs certificates of the same signer anyway: it can do
- * nothing that it could not before.
+ * Allows a node to obtain a kube-proxy certificate. The approving controller gains no privilege, because it
+ * already signs certificates for the same signer.
  */
 const proxying: readonly BootstrapObject[] = [
   {
@@ -110,14 +116,20 @@ const proxying: readonly BootstrapObject[] = [
 const requests = 'system:certificates.k8s.io:certificatesigningrequests';
 const joiners = 'system:bootstrappers';
 
-/** How a machine becomes a node, as kubeadm sets it up: with a token it may ask for a node's certificate and gets it, and with that for its next one. */
+/**
+ * The bindings that kubeadm creates. A token holder may request a node certificate, which is approved
+ * automatically, and a node may renew its own.
+ */
 const joining: readonly BootstrapObject[] = [
   binding('node-bootstrapper', joiners, 'system:node-bootstrapper'),
   binding('node-approval', joiners, `${requests}:nodeclient`),
   binding('node-renewal', 'system:nodes', `${requests}:selfnodeclient`),
 ];
 
-/** What machines that have only a token may know before they trust anybody: where the API is, and who vouches for it. Signed by the controllers. */
+/**
+ * Returns the public cluster-info ConfigMap and its RBAC objects. It gives joining hosts the API address and
+ * the CA before they trust the cluster. The controllers sign it.
+ */
 function clusterInfo(
   { apiListen, serviceCidr, failover }: ClusterFacts,
   ca: string,
@@ -133,7 +145,7 @@ function clusterInfo(
     {
       place: { group: '', version: 'v1', resource: 'configmaps' },
       metadata,
-      // The second is for drydock's own agents.
+      // drydock's agents read the `drydock` key.
       fields: { data: { kubeconfig, drydock: JSON.stringify({ serviceCidr, failover }) } },
     },
     {
@@ -199,7 +211,7 @@ const nodeNameCheck: readonly BootstrapObject[] = [
   },
 ];
 
-/** Claims that name no class get a folder on the node of their pod. */
+/** Returns the default StorageClass, which provisions a directory on the node of the claim's pod. */
 function localPathClass(path: string | undefined): BootstrapObject {
   return {
     place: { group: 'storage.k8s.io', version: 'v1', resource: 'storageclasses' },
@@ -216,7 +228,10 @@ function localPathClass(path: string | undefined): BootstrapObject {
   };
 }
 
-/** What a cluster of `drydock server`s has from its first start on, beside what every API server makes. `ca`: its authority, in PEM. */
+/**
+ * Returns the objects that a `drydock server` creates at startup, in addition to those of every API server.
+ * `ca` is the cluster CA, as PEM.
+ */
 export function clusterFirstObjects(server: ClusterFacts, ca: string): readonly BootstrapObject[] {
   return [
     ...joining,

@@ -11,16 +11,18 @@ import { findApiServers } from '../api-servers.ts';
 import { tryHttpGet } from '../../client/http-get.ts';
 import type { ServerSettings } from '../settings.ts';
 
-/** Whoever needs longer is shown as silent. */
+/** A server that takes longer is reported as unreachable. */
 const timeoutMillis = 2000;
 
-/** How the store member behind an API server stands; undefined when it does not say. */
+/**
+ * Returns the status of the store member behind an API server, or undefined if the server does not report it.
+ */
 export async function askStore(platform: Platform, server: Address): Promise<MemberStatus | undefined> {
   const answer = await tryHttpGet(platform, server, '/debug/store', { tls: 'mutual', timeoutMillis });
   return answer?.status === 200 ? (JSON.parse(answer.text) as MemberStatus) : undefined;
 }
 
-/** The same of all servers: those that this one was told of, and those that came later. */
+/** Returns the status of all servers' members: the configured ones and those that joined later. */
 export async function askMembers(
   platform: Platform,
   { name, members, apiServers }: ServerSettings,
@@ -32,7 +34,7 @@ export async function askMembers(
   const answers = await Promise.all(
     [...servers].map(async ([address, server], i) => {
       const status = await askStore(platform, server);
-      // Who founded the cluster together knows the others by name, though they are silent.
+      // Servers that bootstrapped the cluster together know each other's names, even if one does not respond.
       const told =
         apiServers.length === members.length ? members[(own + i) % members.length]?.name : undefined;
       return { name: status?.name ?? told ?? address, address, status };
@@ -45,7 +47,7 @@ async function laterServers(client: ApiClient): Promise<readonly Address[]> {
   try {
     return (await findApiServers(client)) ?? [];
   } catch (error) {
-    // Without a majority nobody can tell; how the members are is then most wanted.
+    // Without a quorum the endpoints cannot be read, but that is when the members' status is most needed.
     if (error instanceof ApiError || error instanceof NetworkError) return [];
     throw error;
   }
