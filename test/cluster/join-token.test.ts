@@ -10,7 +10,7 @@ import { KnownServers } from '../../src/cluster/agent/maintenance.ts';
 import type { Address } from '../../src/platform/network.ts';
 import { createAuthority } from '../../src/platform/os/pki.ts';
 
-it('names the authority in a token, and takes no token that does not', async () => {
+it('pins the CA in a token, and rejects a token without a pin', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-token-'));
   const { certificatePem } = await createAuthority(directory);
   rmSync(directory, { recursive: true });
@@ -25,15 +25,15 @@ it.each([
   ['https://10.0.0.1:6443', { host: '10.0.0.1', port: 6443 }],
   ['h1', { host: 'h1', port: 6443 }],
   ['https://[fd00::1]:7000/', { host: 'fd00::1', port: 7000 }],
-])('finds the server at %s', (url, address) => {
+])('parses the server URL %s', (url, address) => {
   expect(parseServerUrl('--server', url)).toEqual(address);
 });
 
-it.each(['http://h1:6443', 'h1:99999', 'https://h1/path', ''])('finds no server at "%s"', (url) => {
+it.each(['http://h1:6443', 'h1:99999', 'https://h1/path', ''])('rejects the server URL "%s"', (url) => {
   expect(() => parseServerUrl('--server', url)).toThrow(/looks like https/);
 });
 
-it('keeps to the servers that it knows while others come and go', () => {
+it('keeps the known servers in order while others are added and removed', () => {
   const at = (host: string): Address => ({ host, port: 6443 });
   const [a, b] = [at('a'), at('b')];
   const servers = new KnownServers([a, b]);

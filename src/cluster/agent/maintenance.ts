@@ -85,7 +85,7 @@ export async function keepAgent(
       if (!isDue && !(store.isLegacy(kind) && (await isKubeletCaPublished(clients.node)))) continue;
       await obtainCertificate(requester, kind, signal);
       if (signal.aborted) return;
-      logger.info('has a new certificate', { kind });
+      logger.info('renewed a node certificate', { kind });
     }
   };
   while (!signal.aborted) {

@@ -136,16 +136,19 @@ async function usesNftables(
   if (proxy === 'userspace' || (proxy === 'auto' && isLoopback)) return false;
   if (isLoopback) {
     throw new UserError(
-      `--proxy nftables needs pods with addresses of their own, and this node's are on the loopback (${podCidr}): use --proxy userspace`,
+      `--proxy nftables requires a pod network, but this node's pods use loopback addresses (${podCidr}): use --proxy userspace`,
     );
   }
   const problem = await nftablesProblem(commands);
   if (problem === undefined) return true;
   if (proxy === 'nftables') throw new UserError(`--proxy nftables: ${problem.message}`, { cause: problem });
-  platform.logger.warn('no nftables: Services are relayed by the agent, and NetworkPolicies are not kept', {
-    problem: problem.message,
-    remedy: 'run the agent as root, with nftables installed',
-  });
+  platform.logger.warn(
+    'nftables is unavailable, using the userspace proxy and not enforcing NetworkPolicies',
+    {
+      problem: problem.message,
+      remedy: 'run the agent as root, with nftables installed',
+    },
+  );
   return false;
 }
 
@@ -196,9 +199,12 @@ async function openDns(
     return { dns: { servers: [host], domain: clusterDomain }, tasks: [run] };
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;
-    platform.logger.info('no name service on this node: pods find Services by their environment', {
-      problem: error.message,
-    });
+    platform.logger.info(
+      'failed to start cluster DNS, pods must find Services through environment variables',
+      {
+        problem: error.message,
+      },
+    );
     return { tasks: [] };
   }
 }

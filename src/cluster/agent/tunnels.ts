@@ -72,11 +72,12 @@ async function keepTunnel(
     const problem = await serveTunnel(platform, server, kubelet, signal, () => {
       waiting.reset();
       lastProblem = '';
-      logger.info('an API server can reach this kubelet by a tunnel', { server: name });
+      logger.info('opened a tunnel to an API server', { server: name });
     });
     if (signal.aborted) return;
     // Logs each problem only once, because a server may be down for days.
-    if (problem !== lastProblem) logger.warn('no tunnel to an API server', { server: name, problem });
+    if (problem !== lastProblem)
+      logger.warn('tunnel to an API server is down, retrying', { server: name, problem });
     lastProblem = problem;
     await clock.sleep(waiting.nextMillis(), signal);
   }
@@ -109,7 +110,7 @@ async function serveTunnel(
       signal.addEventListener('abort', close);
       return tunnel;
     });
-    if (status !== 101) return `it answers ${status}: is it older than this agent?`;
+    if (status !== 101) return `unexpected status ${status}: the server may be older than this agent`;
     opened();
     return await closed.promise;
   } catch (error) {

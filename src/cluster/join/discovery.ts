@@ -42,7 +42,7 @@ export function parseServerUrl(flag: string, url: string): Address {
     /^(?:https:\/\/)?(?:\[([0-9a-fA-F:.]+)\]|([^/:[\]]+))(?::(\d{1,5}))?\/?$/.exec(url) ?? [];
   const host = bracketed ?? plain;
   if (host === undefined || Number(port) > 65_535) {
-    throw new UserError(`${flag} ${url} is no address of a server: it looks like https://10.0.0.1:6443`, {
+    throw new UserError(`invalid ${flag} "${url}": expected a URL such as https://10.0.0.1:6443`, {
       exitCode: 2,
     });
   }
@@ -67,7 +67,7 @@ export async function meetCluster(
   );
   if (pinOf(ca) !== token.pin) {
     throw new UserError(
-      `${httpsUrl(server)} is not of the cluster that the token is for (its authority is ${pinOf(ca).slice(0, 12)}…, the token names ${token.pin.slice(0, 12)}…): correct the address, or make a token there with \`drydock token create\``,
+      `${httpsUrl(server)} belongs to a different cluster than the token (its CA has the pin ${pinOf(ca).slice(0, 12)}…, the token has ${token.pin.slice(0, 12)}…): correct the address, or create a token there with \`drydock token create\``,
     );
   }
   const platform = platformTrusting(ca);
@@ -98,7 +98,7 @@ async function askForInfo(
       const response = await platform.network.http.request(server, request, { tls, timeoutMillis: 3000 });
       const text = decodeUtf8(await readAll(response));
       if (response.status === 200) return mapOf(mapOf(JSON.parse(text))['data']);
-      problem = `it answers with status ${response.status}`;
+      problem = `status ${response.status}`;
       if (response.status === 401 || response.status === 403) throw notOurs(server, problem);
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
@@ -106,7 +106,7 @@ async function askForInfo(
     }
     if (platform.clock.monotonicMillis() > until) {
       throw new UserError(
-        `no server at ${httpsUrl(server)} tells of its cluster (${problem}): is \`drydock server\` running there, and does a firewall let port ${server.port} through?`,
+        `failed to fetch cluster-info from ${httpsUrl(server)} (${problem}): check that \`drydock server\` is running there and that no firewall blocks port ${server.port}`,
       );
     }
     await platform.clock.sleep(retryMillis);
@@ -118,20 +118,20 @@ function authorityIn(info: JsonMap, server: Address): string {
   const [cluster] = listOf(mapOf(config)['clusters']);
   const encoded = textOf(mapOf(mapOf(cluster)['cluster'])['certificate-authority-data']);
   const ca = decodeUtf8(decodeBase64(encoded) ?? emptyBytes);
-  if (!ca.includes('BEGIN CERTIFICATE')) throw notOurs(server, 'it names no authority');
+  if (!ca.includes('BEGIN CERTIFICATE')) throw notOurs(server, 'cluster-info has no CA certificate');
   return ca;
 }
 
 function notOurs(server: Address, why: string): UserError {
   return new UserError(
-    `${httpsUrl(server)} does not let machines join (${why}): is it a \`drydock server\`?`,
+    `${httpsUrl(server)} does not allow hosts to join (${why}): check that it is a \`drydock server\``,
   );
 }
 
 /** Returns the error for a token that the API server rejected. */
 export function tokenRefused(server: Address, { id }: JoinToken): UserError {
   return new UserError(
-    `${httpsUrl(server)} does not know the token ${id} (any more): tokens end after a day; make a new one with \`drydock token create\` on a server`,
+    `${httpsUrl(server)} rejected the token ${id}, which is unknown or has expired (after a day, by default): create a new one with \`drydock token create\` on a server`,
   );
 }
 

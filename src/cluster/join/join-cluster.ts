@@ -40,19 +40,19 @@ export async function askToJoin(
       if (response.status === 401) throw tokenRefused(server, token);
       if (response.status === 403) {
         throw new UserError(
-          `the token ${token.id} lets agents join, not servers: make one with \`drydock token create --server\` on a server`,
+          `the token ${token.id} is valid for agents only: create a server token with \`drydock token create --server\` on a server`,
         );
       }
       problem = text.startsWith('{') ? textOf(mapOf(JSON.parse(text))['message']) : text;
       if (response.status !== 503)
-        throw new UserError(`${httpsUrl(server)} does not let this server join: ${problem}`);
+        throw new UserError(`${httpsUrl(server)} rejected the join request: ${problem}`);
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
       problem = error.message;
     }
     if (platform.clock.monotonicMillis() > until) {
       throw new UserError(
-        `this server could not join within ${patienceMillis / 1000} s (${problem}): see with \`drydock status\` on a server whether all of them are up, and remove one that is gone for good with \`drydock server remove\``,
+        `failed to join within ${patienceMillis / 1000} s (${problem}): run \`drydock status\` on a server to check that all servers are up, and remove any that is permanently lost with \`drydock server remove\``,
       );
     }
     await platform.clock.sleep(retryMillis);

@@ -92,12 +92,15 @@ export function joinService(
       const members = await administration.members();
       const member = members.find((one) => serverNameOf(one) === name);
       if (member === undefined) {
-        return refusal(404, `there is no server ${name}: there are ${members.map(serverNameOf).join(', ')}`);
+        return refusal(
+          404,
+          `server ${name} not found: the servers are ${members.map(serverNameOf).join(', ')}`,
+        );
       }
       if (members.length === 1) {
         return refusal(
           409,
-          `${name} is the only server, and everything is on it: \`drydock uninstall\` removes it`,
+          `cannot remove ${name}, because it is the only server and has all the data: use \`drydock uninstall\``,
         );
       }
       await administration.remove(member.id);
@@ -121,8 +124,7 @@ async function admit(
   readClusterKeys: NonNullable<JoinServiceAdapters['readClusterKeys']>,
   request: JoinRequest | undefined,
 ): Promise<HttpResponse> {
-  if (request === undefined)
-    return refusal(400, 'a server that joins says its name and where its store listens');
+  if (request === undefined) return refusal(400, 'invalid join request: expected a name and a peerAddress');
   const { name, peerAddress } = request;
   const peerUrl = httpsUrl(peerAddress);
   const known = (await administration.members()).find(
@@ -132,7 +134,7 @@ async function admit(
   if (known !== undefined && known.name !== '') {
     return refusal(
       409,
-      `the cluster has a server ${serverNameOf(known)} at ${known.peerUrls.join(', ')}: choose another --name, or, if it is gone for good, \`drydock server remove ${serverNameOf(known)}\` first`,
+      `the cluster already has a server ${serverNameOf(known)} at ${known.peerUrls.join(', ')}: choose another --name, or, if that server is permanently lost, run \`drydock server remove ${serverNameOf(known)}\` first`,
     );
   }
   if (known === undefined || serverNameOf(known) !== name || !known.peerUrls.includes(peerUrl)) {

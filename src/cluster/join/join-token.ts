@@ -18,15 +18,15 @@ export const serverJoinersGroup = 'system:bootstrappers:drydock:servers';
 /** Parses `ID.SECRET.PIN`. @throws UserError that names the missing part */
 export function parseJoinToken(text: string): JoinToken {
   const [, id, secret, pin] = /^([a-z0-9]{6})\.([a-z0-9]{16})(?:\.([0-9a-f]{64}))?$/.exec(text.trim()) ?? [];
-  const remedy = '`drydock token create` on a server prints a whole one';
+  const remedy = 'run `drydock token create` on a server to get a complete token';
   if (id === undefined || secret === undefined) {
-    throw new UserError(`the token is none (it looks like abcdef.0123456789abcdef.5f3a…): ${remedy}`, {
+    throw new UserError(`invalid token: expected the form abcdef.0123456789abcdef.5f3a…: ${remedy}`, {
       exitCode: 2,
     });
   }
   if (pin === undefined) {
     throw new UserError(
-      `the token lacks its third part, by which the cluster is recognised; without it anybody could answer: ${remedy}`,
+      `invalid token: its third part, the CA pin that authenticates the cluster, is missing: ${remedy}`,
       { exitCode: 2 },
     );
   }

@@ -22,12 +22,13 @@ export async function becomeVoter(
       // The member is not listed until it has published its name, nor after it was removed, which fails the store.
       if (self !== undefined) {
         await administration.promote(self.id);
-        logger.info('the store member has caught up and votes', { name });
+        logger.info('promoted the store member to a voter', { name });
         return;
       }
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      if (error.message !== told) logger.info('waits for its data', { reason: error.message });
+      if (error.message !== told)
+        logger.info('waiting for the store member to catch up', { reason: error.message });
       told = error.message;
     }
     await clock.sleep(retryMillis, signal);
