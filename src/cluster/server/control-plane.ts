@@ -20,7 +20,7 @@ import { becomeVoter } from '../join/learner-promotion.ts';
 import type { ServerComponent, ServerSettings } from '../settings.ts';
 import { timingOf } from '../timing.ts';
 import { clusterFirstObjects } from './bootstrap-objects.ts';
-import { askMembers } from './store-members.ts';
+import { askMembers } from './member-status.ts';
 import { serverNameOf, type ServerStore } from './store.ts';
 
 const tokenIssuer = 'https://kubernetes.default.svc.cluster.local';

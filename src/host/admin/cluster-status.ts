@@ -36,7 +36,7 @@ import { connectAsAdministrator, requestJson } from './administrator.ts';
 import { membersPath, type ListedMember } from '../../cluster/join/join-service.ts';
 import { defaultDataDirectory } from '../machine-address.ts';
 import { readServerConfig } from '../server/open-server.ts';
-import { askStore } from '../../cluster/server/store-members.ts';
+import { askStore } from '../../cluster/server/member-status.ts';
 
 /** Timeout for the tunnel status request. A server may first have to probe its nodes. */
 const tunnelsMillisMax = 3_000;

@@ -12,7 +12,7 @@ import type { FailoverProfile } from '../../cluster/timing.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { integerOption } from '../options.ts';
 import { meetCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
-import { askToJoin } from '../../cluster/join/join-cluster.ts';
+import { askToJoin } from '../../cluster/join/join-request.ts';
 import { parseJoinToken } from '../../cluster/join/join-token.ts';
 import { machineAddress, machineName } from '../machine-address.ts';
 import { bootstrapCluster, saveJoinedServer, serverConfigFile } from './server-files.ts';
