@@ -32,7 +32,7 @@ export type Input = { readonly atMillis: number } & (
 );
 
 /** An Input without its timestamp. */
-export type News = Input extends infer I ? (I extends Input ? Omit<I, 'atMillis'> : never) : never;
+export type UntimedInput = Input extends infer I ? (I extends Input ? Omit<I, 'atMillis'> : never) : never;
 
 /** A change to an object that plugins look up. `value` is absent if the object was deleted. */
 export type ObjectInput = {
@@ -205,27 +205,27 @@ export class SchedulerCore {
     switch (input.type) {
       case 'node':
         this.#cache.setNode(input.node);
-        this.#happened({ type: 'node-changed', node: must(this.#cache.node(input.node.metadata.name)) }, now);
+        this.#emit({ type: 'node-changed', node: must(this.#cache.node(input.node.metadata.name)) }, now);
         return [];
       case 'node-gone':
         this.#cache.removeNode(input.name);
-        this.#happened({ type: 'node-gone', name: input.name }, now);
+        this.#emit({ type: 'node-gone', name: input.name }, now);
         return [];
       case 'object':
         if (this.#cache.setObject(input.kind, input.name, input.value)) {
-          this.#happened({ type: 'object-changed', kind: input.kind }, now);
+          this.#emit({ type: 'object-changed', kind: input.kind }, now);
         }
         return [];
       case 'pod':
-        this.#podSeen(input.pod, now);
+        this.#onPodUpdate(input.pod, now);
         return [];
       case 'pod-gone':
-        this.#podGone(this.#views.of(input.pod), now);
+        this.#onPodDelete(this.#views.of(input.pod), now);
         return [];
       case 'decide':
         return this.#cycle(() => this.#decide(now), now);
       case 'extended':
-        return this.#cycle(() => this.#extended(input.answer, now), now);
+        return this.#cycle(() => this.#onExtenderResponse(input.answer, now), now);
       case 'bound':
         this.#placed.delete(input.uid);
         return [];
@@ -272,7 +272,7 @@ export class SchedulerCore {
       const placed = this.#placed.get(uid);
       if (placed === undefined) continue;
       entries.set(uid, placed.entry);
-      this.#giveBack(placed);
+      this.#unreserve(placed);
     }
     const actions: Action[] = [];
     for (const [uid, entry] of entries) {
@@ -285,27 +285,27 @@ export class SchedulerCore {
     return actions;
   }
 
-  #podSeen(pod: Pod, now: number): void {
+  #onPodUpdate(pod: Pod, now: number): void {
     const view = this.#views.of(pod);
     const { uid, nodeName } = view;
-    if (isPodTerminal(pod)) return this.#podGone(view, now);
+    if (isPodTerminal(pod)) return this.#onPodDelete(view, now);
     if (nodeName !== undefined) {
       const assumedOn = this.#cache.nodeOf(uid);
       this.#queue.remove(uid);
       this.#pending.delete(uid);
       this.#gangs.placed(view);
-      const isNews = this.#cache.confirm(view) || this.#placed.has(uid);
+      const isChange = this.#cache.confirm(view) || this.#placed.has(uid);
       // Another scheduler bound the pod to a different node, so the assumed resources are free again.
-      if (assumedOn !== undefined && assumedOn !== nodeName) this.#left(view, assumedOn, now);
-      if (isNews) this.#happened({ type: 'pod-placed', pod: view }, now);
+      if (assumedOn !== undefined && assumedOn !== nodeName) this.#onPodLeft(view, assumedOn, now);
+      if (isChange) this.#emit({ type: 'pod-placed', pod: view }, now);
     } else if (view.terminating) {
       this.#stopWaiting(view);
     } else if (this.isOurs(view.shape.schedulerName)) {
-      this.#waits(view, now);
+      this.#enqueue(view, now);
     }
   }
 
-  #waits(pod: PodView, now: number): void {
+  #enqueue(pod: PodView, now: number): void {
     const before = this.#pending.get(pod.uid);
     if (before !== undefined && before.shape !== pod.shape) this.#gangs.gone(before);
     this.#pending.set(pod.uid, pod);
@@ -314,7 +314,7 @@ export class SchedulerCore {
     // An update that leaves the shape unchanged, such as this scheduler's own condition, does not requeue the
     // pod.
     if (this.#queue.holds(pod) || this.#isBeingDecided(pod.uid)) return;
-    if (gangOf(pod.shape) !== undefined) this.#happened({ type: 'pod-waiting', pod }, now);
+    if (gangOf(pod.shape) !== undefined) this.#emit({ type: 'pod-waiting', pod }, now);
     this.#queue.add(pod, now);
   }
 
@@ -325,27 +325,27 @@ export class SchedulerCore {
     this.#cache.nominate(pod, undefined);
   }
 
-  #podGone(pod: PodView, now: number): void {
+  #onPodDelete(pod: PodView, now: number): void {
     this.#stopWaiting(pod);
     const nodeName = this.#cache.nodeOf(pod.uid);
     if (nodeName === undefined) return;
     this.#cache.remove(pod.uid);
     this.#gangs.gone(pod);
-    this.#left(pod, nodeName, now);
+    this.#onPodLeft(pod, nodeName, now);
   }
 
-  #left(pod: PodView, nodeName: string, now: number): void {
-    this.#happened({ type: 'pod-left', pod, node: this.#cache.node(nodeName) }, now);
+  #onPodLeft(pod: PodView, nodeName: string, now: number): void {
+    this.#emit({ type: 'pod-left', pod, node: this.#cache.node(nodeName) }, now);
   }
 
   #bindingFailed(uid: string, now: number): void {
     const placed = this.#placed.get(uid);
     if (placed === undefined) return;
-    this.#giveBack(placed);
+    this.#unreserve(placed);
     const pod = this.#pending.get(uid);
     if (pod !== undefined) this.#queue.returnFailed({ ...placed.entry, pod }, now);
     // The assumed resources are free again, which may help other pods.
-    this.#left(placed.entry.pod, placed.node, now);
+    this.#onPodLeft(placed.entry.pod, placed.node, now);
   }
 
   #decide(now: number): readonly Action[] {
@@ -356,12 +356,13 @@ export class SchedulerCore {
     if (entry === undefined) return [];
     this.#taken = [entry];
     const gang = gangOf(entry.pod.shape);
-    if (gang === undefined) return this.#ask({ entries: [entry], needed: 1, answers: new Map() }, now);
+    if (gang === undefined)
+      return this.#callExtenders({ entries: [entry], needed: 1, answers: new Map() }, now);
     const { waiting, needed } = this.#gangs.state(gang);
     const others = waiting.filter(({ uid }) => uid !== entry.pod.uid).map(({ uid }) => this.#queue.take(uid));
     const entries = [entry, ...others.filter((each) => each !== undefined)];
     this.#taken = entries;
-    if (entries.length >= needed) return this.#ask({ entries, needed, answers: new Map() }, now);
+    if (entries.length >= needed) return this.#callExtenders({ entries, needed, answers: new Map() }, now);
     const message = `group ${gang.key} waits for ${needed - entries.length} more of at least ${gang.podCountMin} pods`;
     return entries.flatMap((each) =>
       this.#reject({ entry: each, message, rejectors: new Set([gangScheduling]) }, now),
@@ -369,7 +370,7 @@ export class SchedulerCore {
   }
 
   /** Calls the extenders for one pod at a time. Once all have responded, places the pods. */
-  #ask(attempt: Attempt, now: number): readonly Action[] {
+  #callExtenders(attempt: Attempt, now: number): readonly Action[] {
     const { asksExtenders } = this.#options;
     for (const entry of asksExtenders === undefined ? [] : attempt.entries) {
       const { pod } = entry;
@@ -385,11 +386,11 @@ export class SchedulerCore {
     return this.#place(attempt, now);
   }
 
-  #extended(answer: ExtenderAnswers, now: number): readonly Action[] {
+  #onExtenderResponse(answer: ExtenderAnswers, now: number): readonly Action[] {
     const attempt = must(this.#attempt, 'received an extender response without a pending request');
     const { pod } = must(attempt.entries.find(({ pod: { uid } }) => !attempt.answers.has(uid)));
     attempt.answers.set(pod.uid, answer);
-    if (answer.error === undefined) return this.#ask(attempt, now);
+    if (answer.error === undefined) return this.#callExtenders(attempt, now);
     this.#attempt = undefined;
     for (const entry of attempt.entries) {
       const waiting = this.#pending.get(entry.pod.uid);
@@ -414,14 +415,15 @@ export class SchedulerCore {
       if (!this.#pending.has(entry.pod.uid)) continue;
       const answer = answers.get(entry.pod.uid);
       const decision = this.#decideOn(entry, answer, now);
-      const outcome = decision.type === 'scheduled' ? this.#take(entry, decision) : refused(entry, decision);
+      const outcome =
+        decision.type === 'scheduled' ? this.#reserve(entry, decision) : toFailed(entry, decision);
       if ('node' in outcome) placed.push(outcome);
       else failed.push(outcome);
     }
     if (placed.length < needed && entries.length > 1) {
-      for (const each of placed.toReversed()) this.#giveBack(each);
-      const why = failed[0]?.message ?? 'pods were deleted in the meantime';
-      const message = `only ${placed.length} of ${needed} pods of the group fit: ${why}`;
+      for (const each of placed.toReversed()) this.#unreserve(each);
+      const reason = failed[0]?.message ?? 'pods were deleted in the meantime';
+      const message = `only ${placed.length} of ${needed} pods of the group fit: ${reason}`;
       const rejectors = new Set([gangScheduling, ...failed.flatMap((each) => [...each.rejectors])]);
       const all = [...placed.map(({ entry }) => entry), ...failed.map(({ entry }) => entry)];
       return all.flatMap((entry) => this.#reject({ entry, message, rejectors }, now));
@@ -464,7 +466,7 @@ export class SchedulerCore {
   }
 
   /** Assumes the pod on its node and runs the Reserve plugins. */
-  #take(entry: QueuedPod, { node: name, devices }: Scheduled): Placed | Failed {
+  #reserve(entry: QueuedPod, { node: name, devices }: Scheduled): Placed | Failed {
     const { pod } = entry;
     const node = must(this.#cache.node(name));
     this.#cache.assume(pod, name, devices);
@@ -475,13 +477,13 @@ export class SchedulerCore {
     for (const plugin of this.#pluginsOf(pod)) {
       const rejection = plugin.reserve?.(pod, node);
       if (rejection === undefined) continue;
-      this.#giveBack(placed);
+      this.#unreserve(placed);
       return rejectedBy(entry, plugin, rejection);
     }
     return placed;
   }
 
-  #giveBack({ entry: { pod }, node }: Placed): void {
+  #unreserve({ entry: { pod }, node }: Placed): void {
     this.#placed.delete(pod.uid);
     this.#cache.forget(pod.uid);
     for (const plugin of this.#pluginsOf(pod).toReversed()) plugin.unreserve?.(pod, node);
@@ -512,8 +514,8 @@ export class SchedulerCore {
       const permission = plugin.permit?.(entry.pod, node, waiting);
       if (permission === undefined) continue;
       if ('reasons' in permission) {
-        this.#giveBack(placed);
-        this.#left(entry.pod, node, now);
+        this.#unreserve(placed);
+        this.#onPodLeft(entry.pod, node, now);
         return this.#reject(rejectedBy(entry, plugin, permission), now);
       }
       const untilMillis = waits?.untilMillis ?? now + permission.waitMillis;
@@ -533,8 +535,8 @@ export class SchedulerCore {
     for (const placed of this.#placed.values()) {
       if (placed.waits === undefined || placed.waits.untilMillis > now) continue;
       const { entry, node, waits } = placed;
-      this.#giveBack(placed);
-      this.#left(entry.pod, node, now);
+      this.#unreserve(placed);
+      this.#onPodLeft(entry.pod, node, now);
       const message = `timed out waiting for permit plugin ${waits.plugin}`;
       actions.push(...this.#reject({ entry, message, rejectors: new Set([waits.plugin]) }, now));
     }
@@ -553,7 +555,7 @@ export class SchedulerCore {
     const nominatedNode = room?.node;
     this.#cache.nominate(pod, nominatedNode);
     this.#queue.returnUnschedulable({ ...entry, pod: { ...pod, nominatedNode } }, now, rejectors);
-    const evictions = room === undefined ? [] : this.#makeWay(pod, room, now);
+    const evictions = room === undefined ? [] : this.#preempt(pod, room, now);
     const rejection: Action = {
       type: 'reject',
       pod,
@@ -566,7 +568,7 @@ export class SchedulerCore {
     return [...evictions, rejection];
   }
 
-  #makeWay(preemptor: PodView, { node, victims }: Nomination, now: number): readonly Action[] {
+  #preempt(preemptor: PodView, { node, victims }: Nomination, now: number): readonly Action[] {
     // Lower-priority pods lose their nomination for this node.
     for (const other of this.#cache.node(node)?.nominated ?? []) {
       if (other.shape.priority < preemptor.shape.priority) this.#cache.nominate(other, undefined);
@@ -576,8 +578,8 @@ export class SchedulerCore {
       const placed = this.#placed.get(uid);
       if (placed?.waits === undefined) return !terminating;
       // This victim is only waiting at Permit, so requeue it instead of evicting it.
-      this.#giveBack(placed);
-      this.#left(placed.entry.pod, node, now);
+      this.#unreserve(placed);
+      this.#onPodLeft(placed.entry.pod, node, now);
       const message = 'preempted by a pod of higher priority';
       actions.push(
         ...this.#reject({ entry: placed.entry, message, rejectors: new Set([placed.waits.plugin]) }, now),
@@ -588,7 +590,7 @@ export class SchedulerCore {
     return actions;
   }
 
-  #happened(event: ClusterEvent, now: number): void {
+  #emit(event: ClusterEvent, now: number): void {
     this.#queue.happened(event, now);
   }
 
@@ -601,7 +603,7 @@ export class SchedulerCore {
   }
 }
 
-function refused(entry: QueuedPod, decision: Extract<Decision, { type: 'unschedulable' }>): Failed {
+function toFailed(entry: QueuedPod, decision: Extract<Decision, { type: 'unschedulable' }>): Failed {
   return {
     entry,
     get message() {

@@ -38,7 +38,13 @@ import { createInformer } from '../client/shared-informer.ts';
 import { runContained } from '../platform/containment.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
-import { internalErrorMessage, SchedulerCore, type Action, type CoreOptions, type News } from './core.ts';
+import {
+  internalErrorMessage,
+  SchedulerCore,
+  type Action,
+  type CoreOptions,
+  type UntimedInput,
+} from './core.ts';
 import type { ExtenderConfiguration } from './config/configuration.ts';
 import type { ExtenderAnswers } from './extenders/extender-answers.ts';
 import { Extenders, haveASay } from './extenders/extenders.ts';
@@ -248,13 +254,13 @@ class SchedulingTerm {
     });
   }
 
-  #step(news: News): readonly Action[] {
+  #step(news: UntimedInput): readonly Action[] {
     const input = { ...news, atMillis: this.#platform.clock.monotonicMillis() };
     this.#options.record?.(input);
     return this.#core.step(input);
   }
 
-  #hear(news: News): void {
+  #hear(news: UntimedInput): void {
     try {
       for (const action of this.#step(news)) this.#carryOut(action);
     } finally {

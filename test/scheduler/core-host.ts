@@ -1,5 +1,5 @@
 import type { Pod } from '../../src/api/types/pod.ts';
-import { SchedulerCore, type Action, type CoreOptions, type News } from '../../src/scheduler/core.ts';
+import { SchedulerCore, type Action, type CoreOptions, type UntimedInput } from '../../src/scheduler/core.ts';
 import type { Plugin } from '../../src/scheduler/framework.ts';
 import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';
 import { node, pod, type NodeWords, type PodWords } from './objects.ts';
@@ -20,7 +20,7 @@ export class CoreHost {
     this.#core = new SchedulerCore({ profiles, seed: 1, ...options });
   }
 
-  hear(input: News): void {
+  hear(input: UntimedInput): void {
     for (const action of this.#core.step({ ...input, atMillis: this.now })) this.#note(action);
   }
 

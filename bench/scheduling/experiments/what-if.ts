@@ -1,5 +1,5 @@
 import { UserError } from '../../../src/base/user-error.ts';
-import type { News } from '../../../src/scheduler/core.ts';
+import type { UntimedInput } from '../../../src/scheduler/core.ts';
 import { loadPolicy } from '../load-policy.ts';
 import type { ReplayReport } from '../replay/replay.ts';
 import { runPlan, type RunHooks, type RunPlan } from '../replay/run.ts';
@@ -40,7 +40,7 @@ export async function runWhatIf(
   return { before, after: await run({ change }) };
 }
 
-function nodeEvents({ remove, add }: WhatIf, nodes: readonly string[]): readonly News[] {
+function nodeEvents({ remove, add }: WhatIf, nodes: readonly string[]): readonly UntimedInput[] {
   const removed = (remove?.split(',') ?? []).flatMap((pattern) => {
     const found = nodes.filter((name) =>
       pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern,
@@ -54,8 +54,8 @@ function nodeEvents({ remove, add }: WhatIf, nodes: readonly string[]): readonly
   });
   const added = add === undefined ? [] : parseCluster(add);
   return [
-    ...removed.map((name): News => ({ type: 'node-gone', name })),
-    ...added.map(({ metadata, ...node }): News => {
+    ...removed.map((name): UntimedInput => ({ type: 'node-gone', name })),
+    ...added.map(({ metadata, ...node }): UntimedInput => {
       const name = `added-${metadata.name}`;
       return { type: 'node', node: { ...node, metadata: { ...metadata, name, uid: name } } };
     }),

@@ -2,7 +2,7 @@ import { must } from '../../../src/base/assert.ts';
 import { Heap } from '../../../src/base/heap.ts';
 import { formatTime } from '../../../src/api/formats/time.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { SchedulerCore, type Action, type News } from '../../../src/scheduler/core.ts';
+import { SchedulerCore, type Action, type UntimedInput } from '../../../src/scheduler/core.ts';
 import type { DecisionRecord } from '../../../src/scheduler/cycle/decision-record.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';
 import { gangLabels } from '../../../src/scheduler/cycle/gang.ts';
@@ -23,7 +23,7 @@ export interface ReplayOptions {
   /** A change to the cluster or the policy, applied before the decision with index `atDecision`. */
   readonly change?: {
     readonly atDecision: number;
-    readonly events?: readonly News[];
+    readonly events?: readonly UntimedInput[];
     readonly profile?: Profile;
   };
   /** A job that waits longer than this is late. Defaults to five minutes. */
@@ -325,13 +325,13 @@ class Replay {
     this.#sendDelayed({ type: 'node-gone', name });
   }
 
-  #sendDelayed(event: News): void {
+  #sendDelayed(event: UntimedInput): void {
     const lagMillis = this.#options.faults?.watchLagMillis ?? 0;
     if (lagMillis === 0) this.#send(event);
     else this.#at(this.#nowMillis + lagMillis, () => this.#send(event));
   }
 
-  #send(event: News): readonly Action[] {
+  #send(event: UntimedInput): readonly Action[] {
     const startedMillis = performance.now();
     const actions = this.#core.step({ ...event, atMillis: this.#nowMillis });
     this.#coreMillis += performance.now() - startedMillis;

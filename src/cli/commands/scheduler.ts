@@ -47,7 +47,7 @@ async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSign
   const configuration = readSchedulerConfiguration(flags, explicit);
   for (const warning of [...warnings, ...configuration.warnings]) logger.warn(warning);
   const { profiles, backoff, extenders, kubeconfig, leaderElection } = configuration;
-  const { isWanted, timing, namespace, name } = leaderElection;
+  const { isEnabled: isWanted, timing, namespace, name } = leaderElection;
   const { platform, client } = connect({
     flag: 'kubeconfig',
     kubeconfig,

@@ -96,7 +96,7 @@ function withFlags(
     ...configuration,
     kubeconfig: text('kubeconfig', configuration.kubeconfig),
     leaderElection: {
-      isWanted: given.has('leader-elect') ? flags['leader-elect'] === true : election.isWanted,
+      isEnabled: given.has('leader-elect') ? flags['leader-elect'] === true : election.isEnabled,
       timing,
       namespace: text('leader-elect-resource-namespace', election.namespace),
       name: text('leader-elect-resource-name', election.name),

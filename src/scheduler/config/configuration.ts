@@ -3,7 +3,7 @@ import { decodeUtf8 } from '../../base/bytes.ts';
 import { isMap, listOf, type JsonMap } from '../../api/formats/json.ts';
 import { parseUrl } from '../../api/formats/url.ts';
 import type { LeaderElectionTiming } from '../../client/leader-elector.ts';
-import { fields, integer, list, oneOf, text, truth, type Decoded, type Decoder } from './decoders.ts';
+import { fields, integer, list, oneOf, text, bool, type Decoded, type Decoder } from './decoders.ts';
 import { ConfigurationError, type Plugin, type Profile, type Sampling, tieBreaks } from '../framework.ts';
 import { gpuShare } from '../plugins/gpu-share.ts';
 import { plugins } from '../plugins/registry.ts';
@@ -29,7 +29,7 @@ export interface LeaderElection {
    * Whether leader election is enabled. Without it, the scheduler starts immediately and must be the only
    * instance.
    */
-  readonly isWanted: boolean;
+  readonly isEnabled: boolean;
   readonly timing: LeaderElectionTiming;
   /** Namespace and name of the Lease. */
   readonly namespace: string;
@@ -100,9 +100,9 @@ const extenderFields = fields({
   preemptVerb: text,
   bindVerb: text,
   weight: integer(0, 2 ** 31 - 1),
-  enableHTTPS: truth,
+  enableHTTPS: bool,
   tlsConfig: fields({
-    insecure: truth,
+    insecure: bool,
     serverName: text,
     certFile: text,
     keyFile: text,
@@ -112,9 +112,9 @@ const extenderFields = fields({
     caData: pem,
   }),
   httpTimeout: duration,
-  nodeCacheCapable: truth,
-  managedResources: list(fields({ name: text, ignoredByScheduler: truth })),
-  ignorable: truth,
+  nodeCacheCapable: bool,
+  managedResources: list(fields({ name: text, ignoredByScheduler: bool })),
+  ignorable: bool,
 });
 
 export type ExtenderConfiguration = Decoded<typeof extenderFields>;
@@ -123,7 +123,7 @@ export type ExtenderConfiguration = Decoded<typeof extenderFields>;
  * Fields that have no effect, with the reason. They are accepted so that any kube-scheduler configuration
  * loads.
  */
-const moot: Readonly<Record<string, string>> = {
+const ignoredFields: Readonly<Record<string, string>> = {
   parallelism: 'nodes are evaluated sequentially, which is faster in drydock',
   enableContentionProfiling: 'there are no locks',
   delayCacheUntilActive: 'only the leader ever fills its caches',
@@ -135,7 +135,7 @@ const configurationFields = fields({
   metadata: anything,
   parallelism: positive,
   leaderElection: fields({
-    leaderElect: truth,
+    leaderElect: bool,
     leaseDuration: duration,
     renewDeadline: duration,
     retryPeriod: duration,
@@ -150,9 +150,9 @@ const configurationFields = fields({
     qps: anything,
     burst: anything,
   }),
-  enableProfiling: truth,
-  enableContentionProfiling: truth,
-  delayCacheUntilActive: truth,
+  enableProfiling: bool,
+  enableContentionProfiling: bool,
+  delayCacheUntilActive: bool,
   podInitialBackoffSeconds: positive,
   podMaxBackoffSeconds: positive,
   profiles: list(profileFields),
@@ -162,18 +162,18 @@ const configurationFields = fields({
 
 /** Parses a KubeSchedulerConfiguration. @throws ConfigurationError naming the first invalid field */
 export function schedulerConfiguration(value: unknown): SchedulerConfiguration {
-  const given = configurationFields(value, '');
-  if (given.apiVersion === undefined) throw new ConfigurationError('apiVersion', 'is missing');
-  if (given.kind === undefined) throw new ConfigurationError('kind', 'is missing');
+  const decoded = configurationFields(value, '');
+  if (decoded.apiVersion === undefined) throw new ConfigurationError('apiVersion', 'is missing');
+  if (decoded.kind === undefined) throw new ConfigurationError('kind', 'is missing');
   const warnings = new Set<string>();
-  for (const [field, why] of Object.entries(moot)) {
-    if (Object.hasOwn(given, field)) warnings.add(`${field} has no effect: ${why}`);
+  for (const [field, reason] of Object.entries(ignoredFields)) {
+    if (Object.hasOwn(decoded, field)) warnings.add(`${field} has no effect: ${reason}`);
   }
-  const { podInitialBackoffSeconds = 1, podMaxBackoffSeconds = 10, extenders = [] } = given;
+  const { podInitialBackoffSeconds = 1, podMaxBackoffSeconds = 10, extenders = [] } = decoded;
   if (podMaxBackoffSeconds < podInitialBackoffSeconds) {
     throw new ConfigurationError('podMaxBackoffSeconds', 'must not be less than podInitialBackoffSeconds');
   }
-  const { profiles = [{}] } = given;
+  const { profiles = [{}] } = decoded;
   if (profiles.length === 0) throw new ConfigurationError('profiles', 'at least one is required');
   const byName = new Map<string, Profile>();
   for (const [i, profile] of profiles.entries()) {
@@ -182,22 +182,25 @@ export function schedulerConfiguration(value: unknown): SchedulerConfiguration {
     const name = profile.schedulerName ?? (profiles.length === 1 ? 'default-scheduler' : '');
     if (name === '') throw new ConfigurationError(`${field}.schedulerName`, 'is missing');
     if (byName.has(name)) throw new ConfigurationError(`${field}.schedulerName`, `duplicate profile ${name}`);
-    byName.set(name, profileOf(name, leavingOut(profile, extenders), given, field, warnings));
+    byName.set(
+      name,
+      profileOf(name, withExtenderResourcesIgnored(profile, extenders), decoded, field, warnings),
+    );
   }
-  checkOneOrder([...byName.values()]);
+  checkSameQueueSort([...byName.values()]);
   checkExtenders(extenders);
   return {
     profiles: byName,
     backoff: { initialMillis: podInitialBackoffSeconds * 1000, maxMillis: podMaxBackoffSeconds * 1000 },
     extenders,
-    leaderElection: leaderElectionOf(given.leaderElection ?? {}),
-    kubeconfig: given.clientConnection?.kubeconfig ?? '',
+    leaderElection: leaderElectionOf(decoded.leaderElection ?? {}),
+    kubeconfig: decoded.clientConnection?.kubeconfig ?? '',
     warnings: [...warnings],
   };
 }
 
 /** Makes NodeResourcesFit ignore the resources that extenders manage (scheduler.go: buildExtenders). */
-function leavingOut(
+function withExtenderResourcesIgnored(
   profile: Decoded<typeof profileFields>,
   extenders: readonly ExtenderConfiguration[],
 ): Decoded<typeof profileFields> {
@@ -207,10 +210,10 @@ function leavingOut(
   if (ignored.length === 0 || profile.policy !== undefined) return profile;
   const { pluginConfig = [] } = profile;
   const isFit = ({ name }: { readonly name?: string }): boolean => name === 'NodeResourcesFit';
-  const own = pluginConfig.some(isFit) ? pluginConfig : [...pluginConfig, { name: 'NodeResourcesFit' }];
+  const configs = pluginConfig.some(isFit) ? pluginConfig : [...pluginConfig, { name: 'NodeResourcesFit' }];
   return {
     ...profile,
-    pluginConfig: own.map(({ name = '', args = {} }) => ({
+    pluginConfig: configs.map(({ name = '', args = {} }) => ({
       name,
       args: isFit({ name })
         ? { ...args, ignoredResources: [...listOf(args['ignoredResources']), ...ignored] }
@@ -226,23 +229,23 @@ function profileOf(
   field: string,
   warnings: Set<string>,
 ): Profile {
-  const chances = {
+  const selection = {
     // Default to the behavior of kube-scheduler.
     tieBreak: profile.tieBreak ?? common.tieBreak ?? 'kube',
     seed: profile.seed ?? common.seed ?? 0,
     sampling: samplingOf(profile, field) ?? samplingOf(common, '') ?? 'adaptive',
   } as const;
-  if (profile.policy !== undefined) return { ...policyNamed(profile, field), name, ...chances };
+  if (profile.policy !== undefined) return { ...policyNamed(profile, field), name, ...selection };
   const configured = new Map<string, Plugin>();
   for (const [i, { name: plugin = '', args = {} }] of (profile.pluginConfig ?? []).entries()) {
     const path = `${field}.pluginConfig[${i}]`;
     if (configured.has(plugin))
       throw new ConfigurationError(`${path}.name`, `duplicate configuration for plugin ${plugin}`);
-    const made = configuredPlugin(plugin, args, path, warnings);
-    if (made !== undefined) configured.set(plugin, made);
+    const created = configuredPlugin(plugin, args, path, warnings);
+    if (created !== undefined) configured.set(plugin, created);
   }
   const entries = pluginsOfProfile(profile.plugins ?? {}, configured, `${field}.plugins`, warnings);
-  return { name, plugins: [...entries, { plugin: gpuShare, weight: 0 }], ...chances };
+  return { name, plugins: [...entries, { plugin: gpuShare, weight: 0 }], ...selection };
 }
 
 function policyNamed(
@@ -300,7 +303,7 @@ function configuredPlugin(
 }
 
 /** Checks that all profiles use the same QueueSort plugin, because they share one queue. */
-function checkOneOrder(profiles: readonly Profile[]): void {
+function checkSameQueueSort(profiles: readonly Profile[]): void {
   const sorters = profiles.map(({ plugins: all }) => all.find(({ plugin }) => plugin.less)?.plugin.name);
   const other = sorters.findIndex((name) => name !== sorters[0]);
   if (other < 0) return;
@@ -347,7 +350,7 @@ function leaderElectionOf({
     throw new ConfigurationError('leaderElection.renewDeadline', 'must be longer than 1.2 times retryPeriod');
   }
   return {
-    isWanted: leaderElect,
+    isEnabled: leaderElect,
     timing: {
       leaseDurationMillis: leaseDuration,
       renewDeadlineMillis: renewDeadline,

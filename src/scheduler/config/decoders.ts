@@ -18,7 +18,7 @@ export const text: Decoder<string> = (value, field) => {
   return value;
 };
 
-export const truth: Decoder<boolean> = (value, field) => {
+export const bool: Decoder<boolean> = (value, field) => {
   if (typeof value !== 'boolean') throw new ConfigurationError(field, 'must be true or false');
   return value;
 };
@@ -77,10 +77,10 @@ export function struct<T>(
   check: (value: JsonMap, field: string, errors: FieldErrors) => void,
 ): Decoder<T> {
   return (value, field) => {
-    const mistake = isMap(value) ? findSchemaMismatch(value, type) : { path: [], isUnknownField: false };
-    if (mistake !== undefined) {
-      const path = [field, ...mistake.path].join('.');
-      throw new ConfigurationError(path, mistake.isUnknownField ? 'unknown field' : 'has the wrong type');
+    const mismatch = isMap(value) ? findSchemaMismatch(value, type) : { path: [], isUnknownField: false };
+    if (mismatch !== undefined) {
+      const path = [field, ...mismatch.path].join('.');
+      throw new ConfigurationError(path, mismatch.isUnknownField ? 'unknown field' : 'has the wrong type');
     }
     const errors = new FieldErrors();
     check(value as JsonMap, field, errors);

@@ -53,13 +53,13 @@ export interface PluginSet {
 
 export type PluginSets = Readonly<Partial<Record<string, PluginSet>>>;
 
-interface Chosen {
+interface WeightedName {
   readonly name: string;
   readonly weight: number;
 }
 
 /** Plugins of kube-scheduler that drydock does not implement. Naming one is not an error. */
-const elsewhere: ReadonlySet<string> = new Set([
+const unimplementedPlugins: ReadonlySet<string> = new Set([
   'DynamicResources',
   'NodeDeclaredFeatures',
   'GangScheduling',
@@ -80,23 +80,23 @@ export function pluginsOfProfile(
   warnings: Set<string>,
 ): Profile['plugins'] {
   for (const [point, set] of Object.entries(sets)) checkNames(set ?? {}, `${field}.${point}`, warnings);
-  const defaults = Object.entries(plugins).map(([name, { weight }]): Chosen => ({ name, weight }));
+  const defaults = Object.entries(plugins).map(([name, { weight }]): WeightedName => ({ name, weight }));
   const common = merged(defaults, sets['multiPoint'] ?? {});
-  const made = new Map<string, Plugin>();
+  const created = new Map<string, Plugin>();
   const pluginNamed = (name: string): Plugin => {
-    const plugin = configured.get(name) ?? made.get(name) ?? plugins[name as keyof typeof plugins].make();
-    made.set(name, plugin);
+    const plugin = configured.get(name) ?? created.get(name) ?? plugins[name as keyof typeof plugins].make();
+    created.set(name, plugin);
     return plugin;
   };
   const entries: { plugin: Plugin; weight: number }[] = [];
   for (const [point, methods] of Object.entries(methodsAt)) {
     const chosen = atPoint(common, sets[point] ?? {});
-    const here = chosen.filter(({ name }) =>
+    const active = chosen.filter(({ name }) =>
       methods.some((method) => pluginNamed(name)[method] !== undefined),
     );
-    checkPoint(point as DecidingPoint, here, `${field}.${point}`);
-    for (const { name, weight } of here) {
-      entries.push({ plugin: onlyWith(pluginNamed(name), methods), weight });
+    checkPoint(point as DecidingPoint, active, `${field}.${point}`);
+    for (const { name, weight } of active) {
+      entries.push({ plugin: restrictTo(pluginNamed(name), methods), weight });
     }
   }
   return entries;
@@ -108,7 +108,7 @@ function checkNames({ enabled = [], disabled = [] }: PluginSet, field: string, w
     const path = `${field}.enabled[${i}].name`;
     if (seen.has(name)) throw new ConfigurationError(path, `duplicate plugin ${name}`);
     seen.add(name);
-    if (elsewhere.has(name)) warnings.add(`${name} has no effect: the plugin is not implemented`);
+    if (unimplementedPlugins.has(name)) warnings.add(`${name} has no effect: the plugin is not implemented`);
     else if (!Object.hasOwn(plugins, name)) {
       throw new ConfigurationError(
         path,
@@ -117,7 +117,7 @@ function checkNames({ enabled = [], disabled = [] }: PluginSet, field: string, w
     }
   }
   for (const [i, { name = '' }] of disabled.entries()) {
-    if (name === '*' || elsewhere.has(name) || Object.hasOwn(plugins, name)) continue;
+    if (name === '*' || unimplementedPlugins.has(name) || Object.hasOwn(plugins, name)) continue;
     throw new ConfigurationError(`${field}.disabled[${i}].name`, `unknown plugin ${name}`);
   }
 }
@@ -125,7 +125,7 @@ function checkNames({ enabled = [], disabled = [] }: PluginSet, field: string, w
 /**
  * Applies `set` to the defaults. A default that is enabled again keeps its position and takes the new weight.
  */
-function merged(defaults: readonly Chosen[], set: PluginSet): readonly Chosen[] {
+function merged(defaults: readonly WeightedName[], set: PluginSet): readonly WeightedName[] {
   const enabled = chosenOf(set);
   const kept = defaults
     .filter(({ name }) => !isDisabled(set, name))
@@ -137,9 +137,9 @@ function merged(defaults: readonly Chosen[], set: PluginSet): readonly Chosen[] 
  * Orders the plugins at one point: overrides of multiPoint plugins, the other multiPoint plugins, then the
  * rest.
  */
-function atPoint(common: readonly Chosen[], set: PluginSet): readonly Chosen[] {
+function atPoint(common: readonly WeightedName[], set: PluginSet): readonly WeightedName[] {
   const enabled = chosenOf(set);
-  const isCommon = ({ name }: Chosen): boolean => common.some((each) => each.name === name);
+  const isCommon = ({ name }: WeightedName): boolean => common.some((each) => each.name === name);
   return [
     ...enabled.filter(isCommon),
     ...common.filter(({ name }) => !isDisabled(set, name) && !enabled.some((each) => each.name === name)),
@@ -147,9 +147,9 @@ function atPoint(common: readonly Chosen[], set: PluginSet): readonly Chosen[] {
   ];
 }
 
-function chosenOf({ enabled = [] }: PluginSet): readonly Chosen[] {
+function chosenOf({ enabled = [] }: PluginSet): readonly WeightedName[] {
   return enabled
-    .filter(({ name = '' }) => !elsewhere.has(name))
+    .filter(({ name = '' }) => !unimplementedPlugins.has(name))
     .map(({ name = '', weight = 0 }) => ({ name, weight: weight === 0 ? 1 : weight }));
 }
 
@@ -157,17 +157,17 @@ function isDisabled({ disabled = [] }: PluginSet, plugin: string): boolean {
   return disabled.some(({ name }) => name === '*' || name === plugin);
 }
 
-function checkPoint(point: DecidingPoint, here: readonly Chosen[], field: string): void {
-  if (point === 'queueSort' && here.length !== 1) {
-    throw new ConfigurationError(field, `exactly one plugin must sort the queue, not ${here.length}`);
+function checkPoint(point: DecidingPoint, active: readonly WeightedName[], field: string): void {
+  if (point === 'queueSort' && active.length !== 1) {
+    throw new ConfigurationError(field, `exactly one plugin must sort the queue, not ${active.length}`);
   }
-  if (point === 'bind' && here.length === 0)
+  if (point === 'bind' && active.length === 0)
     throw new ConfigurationError(field, 'at least one plugin must bind');
 }
 
-function onlyWith(plugin: Plugin, methods: readonly (keyof Plugin)[]): Plugin {
+function restrictTo(plugin: Plugin, methods: readonly (keyof Plugin)[]): Plugin {
   const { name, uses, helps } = plugin;
-  const own = methods
+  const boundMethods = methods
     .filter((method) => plugin[method] !== undefined)
     // Bind the method, because it may use `this`.
     .map((method) => [method, (plugin[method] as (...args: unknown[]) => unknown).bind(plugin)]);
@@ -175,6 +175,6 @@ function onlyWith(plugin: Plugin, methods: readonly (keyof Plugin)[]): Plugin {
     name,
     ...(uses === undefined ? {} : { uses }),
     ...(helps === undefined ? {} : { helps: helps.bind(plugin) }),
-    ...Object.fromEntries(own),
+    ...Object.fromEntries(boundMethods),
   } as Plugin;
 }

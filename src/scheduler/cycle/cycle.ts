@@ -1,16 +1,16 @@
 import { must } from '../../base/assert.ts';
 import { compareStrings } from '../../base/order.ts';
 import {
-  FreshAnswers,
+  DirectEvaluator,
   inRange,
-  RememberedAnswers,
-  TolerantAnswers,
-  type Answers,
+  CachingEvaluator,
+  TolerantEvaluator,
+  type NodeEvaluator,
   type LocalFilter,
   type LocalScorer,
-  Refused,
+  RejectedNodeSet,
   withHighest,
-  type Refusal,
+  type PluginRejection,
   type Survey,
 } from './node-evaluator.ts';
 import { tightestDevices } from '../state/gpus.ts';
@@ -30,7 +30,7 @@ import type { PodShape, PodView } from '../state/pod-view.ts';
 import type { QueueRules } from '../queue.ts';
 import { feasibleNodesWanted } from './sampling.ts';
 import { NodeTrial, refusalBy, type CycleFilter } from '../state/trial.ts';
-import { breakerOf, type Breaker, type RandomInteger } from './tie-break.ts';
+import { createTieBreaker, type TieBreaker, type RandomInteger } from './tie-break.ts';
 
 /** The outcome of a scheduling cycle for one pod. */
 export type Decision = Scheduled | Unschedulable;
@@ -60,7 +60,7 @@ export interface Explanation {
 export interface Rejected {
   readonly node: NodeView;
   /** The rejection by the first failing plugin. */
-  readonly refusal: Refusal;
+  readonly refusal: PluginRejection;
 }
 
 export interface ScorePart {
@@ -89,12 +89,12 @@ export interface NodeScore {
 }
 
 /** Capacity of the LRU cache of per-shape results. */
-const answersMax = 256;
+const cachedShapesMax = 256;
 /**
  * Maximum number of shapes tracked as seen once. Results are cached only from the second pod, because many
  * shapes are unique.
  */
-const newcomersMax = 10_000;
+const seenOnceMax = 10_000;
 
 export interface DecideOptions {
   /** Additional plugins for this pod only, which carry the extenders' results. */
@@ -121,24 +121,24 @@ type ClusterScorer = Required<Pick<Plugin, 'preScore'>>;
  */
 export class SchedulingCycle implements QueueRules {
   readonly #profile: Profile;
-  readonly #breakTie: Breaker;
+  readonly #breakTie: TieBreaker;
   readonly #filters: readonly LocalFilter[];
   readonly #scorers: readonly LocalScorer[];
   readonly #clusterFilters: readonly ClusterFilter[];
   readonly #clusterScorers: readonly Weighted<Plugin & ClusterScorer>[];
   readonly #sorter: Required<Pick<Plugin, 'less'>> | undefined;
   readonly #gates: readonly Required<Pick<Plugin, 'preEnqueue'>>[];
-  readonly #roomMakers: readonly Required<Pick<Plugin, 'postFilter'>>[];
+  readonly #postFilters: readonly Required<Pick<Plugin, 'postFilter'>>[];
   /** LRU cache of per-shape results, most recently used last. */
-  readonly #answers = new Map<PodShape, Answers>();
-  readonly #newcomers = new Set<PodShape>();
+  readonly #evaluators = new Map<PodShape, NodeEvaluator>();
+  readonly #seenOnce = new Set<PodShape>();
   /**
    * Results of shapes that had no feasible node last time. That is probably still true, and checking only the
    * changed nodes confirms it faster than a full pass.
    */
-  readonly #hopeless = new WeakSet<Answers>();
+  readonly #lastInfeasible = new WeakSet<NodeEvaluator>();
   /** Whether each node's score is independent of all other nodes. */
-  readonly #scoresAlone: boolean;
+  readonly #hasLocalScores: boolean;
   /**
    * The index at which sampling resumes, so that every node is eventually evaluated (kube:
    * nextStartNodeIndex).
@@ -150,15 +150,15 @@ export class SchedulingCycle implements QueueRules {
     const { plugins } = profile;
     const scoring = plugins.filter(({ weight }) => weight > 0);
     this.#profile = profile;
-    this.#breakTie = breakerOf(profile.tieBreak, randomInteger, profile.seed);
+    this.#breakTie = createTieBreaker(profile.tieBreak, randomInteger, profile.seed);
     this.#filters = withPoint(plugins, 'filter').map(({ plugin }) => plugin);
     this.#clusterFilters = withPoint(plugins, 'preFilter').map(({ plugin }) => plugin);
     this.#sorter = withPoint(plugins, 'less')[0]?.plugin;
     this.#gates = withPoint(plugins, 'preEnqueue').map(({ plugin }) => plugin);
-    this.#roomMakers = withPoint(plugins, 'postFilter').map(({ plugin }) => plugin);
+    this.#postFilters = withPoint(plugins, 'postFilter').map(({ plugin }) => plugin);
     this.#scorers = withPoint(scoring, 'score');
     this.#clusterScorers = withPoint(scoring, 'preScore');
-    this.#scoresAlone =
+    this.#hasLocalScores =
       this.#clusterScorers.length === 0 &&
       this.#scorers.every(({ plugin }) => plugin.normalize === undefined);
   }
@@ -169,22 +169,22 @@ export class SchedulingCycle implements QueueRules {
     snapshot: NodeSnapshot,
     { also = [], explains = false, skipsFailingNodes = false }: DecideOptions = {},
   ): Decision {
-    const answers = skipsFailingNodes
-      ? new TolerantAnswers(pod.shape, this.#filters, this.#scorers)
-      : this.#answersFor(pod.shape);
+    const evaluator = skipsFailingNodes
+      ? new TolerantEvaluator(pod.shape, this.#filters, this.#scorers)
+      : this.#evaluatorFor(pod.shape);
     const filters = this.#cycleFilters(pod, snapshot, also);
-    if (this.#scoresAlone && !explains && also.length === 0 && this.#judgesAlone(filters, snapshot)) {
-      const best = answers.best(snapshot.nodes);
+    if (this.#hasLocalScores && !explains && also.length === 0 && this.#isNodeLocal(filters, snapshot)) {
+      const best = evaluator.best(snapshot.nodes);
       if (best.length > 0) return this.#scheduled(pod, best);
     }
-    const found = this.#filter(pod, snapshot, answers, filters);
+    const found = this.#filter(pod, snapshot, evaluator, filters);
     const { feasible } = found;
     if (feasible.length === 0) {
       const everywhere = filters.find(({ filter }) => filter.everywhere !== undefined)?.filter.everywhere;
-      return new Unsuited(snapshot.nodes.length, found, everywhere);
+      return new LazyUnschedulable(snapshot.nodes.length, found, everywhere);
     }
     const parts: ScorePart[] | undefined = explains ? [] : undefined;
-    const totals = this.#score(pod, feasible, snapshot, answers, also, parts);
+    const totals = this.#score(pod, feasible, snapshot, evaluator, also, parts);
     const best = withHighest(feasible, (_, i) => totals[i]!);
     const decision = this.#scheduled(pod, best);
     if (parts === undefined) return decision;
@@ -202,7 +202,7 @@ export class SchedulingCycle implements QueueRules {
    * Reports whether all nodes are evaluated, each independently. Cached results then hold for all unchanged
    * nodes.
    */
-  #judgesAlone(filters: readonly CycleFilter[], snapshot: NodeSnapshot): boolean {
+  #isNodeLocal(filters: readonly CycleFilter[], snapshot: NodeSnapshot): boolean {
     const count = snapshot.nodes.length;
     const seesAll = feasibleNodesWanted(this.#profile.sampling, count) === count;
     return seesAll && filters.length === 0 && !snapshot.isRoomMade();
@@ -215,28 +215,28 @@ export class SchedulingCycle implements QueueRules {
   feasible(pod: PodView, snapshot: NodeSnapshot): readonly NodeView[] {
     const nextNode = this.#nextNode;
     const filters = this.#cycleFilters(pod, snapshot, []);
-    const { feasible } = this.#filter(pod, snapshot, this.#answersFor(pod.shape), filters);
+    const { feasible } = this.#filter(pod, snapshot, this.#evaluatorFor(pod.shape), filters);
     this.#nextNode = nextNode;
     return feasible;
   }
 
   /** Runs the PostFilter plugins, which try to make room for an unschedulable pod. */
   makeRoom(pod: PodView, snapshot: NodeSnapshot, { resolvable }: Unschedulable): Nomination | undefined {
-    if (this.#roomMakers.length === 0) return undefined;
+    if (this.#postFilters.length === 0) return undefined;
     const filters = this.#cycleFilters(pod, snapshot, []);
     const trial: Trial = {
       snapshot,
       resolvable,
       on: (node, attempt) => {
         const copy = new NodeTrial(node, pod.shape, this.#filters, filters);
-        for (const other of rivalsOf(pod, node)) copy.putBack(other);
+        for (const other of competingNominees(pod, node)) copy.putBack(other);
         const result = attempt(copy);
         copy.undo();
         return result;
       },
-      isLocal: (node) => filters.length === 0 && rivalsOf(pod, node).length === 0,
+      isLocal: (node) => filters.length === 0 && competingNominees(pod, node).length === 0,
     };
-    for (const plugin of this.#roomMakers) {
+    for (const plugin of this.#postFilters) {
       const nomination = plugin.postFilter(pod, trial);
       if (nomination !== undefined) return nomination;
     }
@@ -267,46 +267,52 @@ export class SchedulingCycle implements QueueRules {
       else if (plugin.helps?.(event, shape) !== false) return true;
     }
     const node = event.type === 'node-changed' || event.type === 'pod-left' ? event.node : undefined;
-    return isLocal && node !== undefined && this.#answersFor(shape).refusalOf(node) === undefined;
+    return isLocal && node !== undefined && this.#evaluatorFor(shape).refusalOf(node) === undefined;
   }
 
-  #answersFor(shape: PodShape): Answers {
-    const known = this.#answers.get(shape);
-    if (known !== undefined) {
-      this.#answers.delete(shape);
-      this.#answers.set(shape, known);
-      return known;
+  #evaluatorFor(shape: PodShape): NodeEvaluator {
+    const cached = this.#evaluators.get(shape);
+    if (cached !== undefined) {
+      this.#evaluators.delete(shape);
+      this.#evaluators.set(shape, cached);
+      return cached;
     }
-    const fresh = new FreshAnswers(shape, this.#filters, this.#scorers);
-    if (!this.#newcomers.delete(shape)) {
-      if (this.#newcomers.size >= newcomersMax) this.#newcomers.clear();
-      this.#newcomers.add(shape);
+    const fresh = new DirectEvaluator(shape, this.#filters, this.#scorers);
+    if (!this.#seenOnce.delete(shape)) {
+      if (this.#seenOnce.size >= seenOnceMax) this.#seenOnce.clear();
+      this.#seenOnce.add(shape);
       return fresh;
     }
-    const remembered = new RememberedAnswers(fresh, this.#scorers.length);
-    if (this.#answers.size >= answersMax) this.#answers.delete(must(this.#answers.keys().next().value));
-    this.#answers.set(shape, remembered);
-    return remembered;
+    const caching = new CachingEvaluator(fresh, this.#scorers.length);
+    if (this.#evaluators.size >= cachedShapesMax)
+      this.#evaluators.delete(must(this.#evaluators.keys().next().value));
+    this.#evaluators.set(shape, caching);
+    return caching;
   }
 
   #cycleFilters(pod: PodView, snapshot: NodeSnapshot, also: Profile['plugins']): readonly CycleFilter[] {
     const filters: CycleFilter[] = [];
-    const ask = (plugin: ClusterFilter): void => {
+    const runPreFilter = (plugin: ClusterFilter): void => {
       const filter = plugin.preFilter(pod, snapshot);
       if (filter !== undefined) filters.push({ plugin: plugin.name, filter });
     };
-    for (const plugin of this.#clusterFilters) ask(plugin);
-    for (const { plugin } of withPoint(also, 'preFilter')) ask(plugin);
+    for (const plugin of this.#clusterFilters) runPreFilter(plugin);
+    for (const { plugin } of withPoint(also, 'preFilter')) runPreFilter(plugin);
     return filters;
   }
 
-  #filter(pod: PodView, snapshot: NodeSnapshot, answers: Answers, filters: readonly CycleFilter[]): Filtered {
-    if (this.#judgesAlone(filters, snapshot)) {
+  #filter(
+    pod: PodView,
+    snapshot: NodeSnapshot,
+    evaluator: NodeEvaluator,
+    filters: readonly CycleFilter[],
+  ): Filtered {
+    if (this.#isNodeLocal(filters, snapshot)) {
       this.#nextNode = snapshot.nodes.length;
-      return answers.survey(snapshot.nodes);
+      return evaluator.survey(snapshot.nodes);
     }
-    const refusalOf = (node: NodeView): Refusal | undefined =>
-      answers.refusalOf(node) ??
+    const refusalOf = (node: NodeView): PluginRejection | undefined =>
+      evaluator.refusalOf(node) ??
       refusalBy(filters, node) ??
       (node.nominated.length > 0 ? this.#refusalBesideNominated(pod, node, filters) : undefined);
     // Try the nominated node first. If it fits, no other node is evaluated.
@@ -314,35 +320,35 @@ export class SchedulingCycle implements QueueRules {
     if (nominated !== undefined && refusalOf(nominated) === undefined) {
       return { feasible: [nominated], refused: none };
     }
-    if (filters.length === 0 && this.#hopeless.has(answers)) {
-      const survey = answers.survey(snapshot.nodes);
+    if (filters.length === 0 && this.#lastInfeasible.has(evaluator)) {
+      const survey = evaluator.survey(snapshot.nodes);
       if (survey.feasible.length === 0) return survey;
-      this.#hopeless.delete(answers);
+      this.#lastInfeasible.delete(evaluator);
     }
     const candidates = candidatesOf(filters, snapshot);
     const { nodes } = candidates;
     const wanted = feasibleNodesWanted(this.#profile.sampling, nodes.length);
     const start = wanted < nodes.length ? this.#nextNode % nodes.length : 0;
     const feasible: NodeView[] = [];
-    const unsuited: NodeView[] = [];
-    const refusals: Refusal[] = [];
-    let looked = 0;
-    for (; looked < nodes.length && feasible.length < wanted; looked++) {
-      const at = start + looked;
+    const infeasible: NodeView[] = [];
+    const refusals: PluginRejection[] = [];
+    let evaluated = 0;
+    for (; evaluated < nodes.length && feasible.length < wanted; evaluated++) {
+      const at = start + evaluated;
       const node = nodes[at < nodes.length ? at : at - nodes.length]!;
       const refusal = refusalOf(node);
       if (refusal === undefined) {
         feasible.push(node);
       } else {
-        unsuited.push(node);
+        infeasible.push(node);
         refusals.push(refusal);
       }
     }
-    this.#nextNode = start + looked;
-    if (feasible.length === 0) this.#hopeless.add(answers);
+    this.#nextNode = start + evaluated;
+    if (feasible.length === 0) this.#lastInfeasible.add(evaluator);
     return {
       feasible,
-      refused: new Refused(unsuited, refusals),
+      refused: new RejectedNodeSet(infeasible, refusals),
       get left() {
         return candidates.left;
       },
@@ -357,8 +363,8 @@ export class SchedulingCycle implements QueueRules {
     pod: PodView,
     node: NodeView,
     filters: readonly CycleFilter[],
-  ): Refusal | undefined {
-    const rivals = rivalsOf(pod, node);
+  ): PluginRejection | undefined {
+    const rivals = competingNominees(pod, node);
     if (rivals.length === 0) return undefined;
     const trial = new NodeTrial(node, pod.shape, this.#filters, filters);
     for (const rival of rivals) trial.putBack(rival);
@@ -372,12 +378,12 @@ export class SchedulingCycle implements QueueRules {
     pod: PodView,
     nodes: readonly NodeView[],
     snapshot: NodeSnapshot,
-    answers: Answers,
+    evaluator: NodeEvaluator,
     also: Profile['plugins'],
     parts: ScorePart[] | undefined,
   ): readonly number[] {
     // Without an explanation, start from the cached sum of the scorers that need no normalization.
-    const totals = nodes.map((node) => (parts === undefined ? answers.sumOf(node) : 0));
+    const totals = nodes.map((node) => (parts === undefined ? evaluator.sumOf(node) : 0));
     const scores = new Float64Array(nodes.length);
     const count = (plugin: Plugin, weight: number): void => {
       for (let i = 0; i < scores.length; i++) totals[i]! += weight * inRange(scores[i]!, plugin);
@@ -385,7 +391,7 @@ export class SchedulingCycle implements QueueRules {
     };
     for (const [scorer, { plugin, weight }] of this.#scorers.entries()) {
       if (parts === undefined && plugin.normalize === undefined) continue;
-      for (let i = 0; i < nodes.length; i++) scores[i] = answers.scoreOf(scorer, nodes[i]!);
+      for (let i = 0; i < nodes.length; i++) scores[i] = evaluator.scoreOf(scorer, nodes[i]!);
       plugin.normalize?.(scores);
       count(plugin, weight);
     }
@@ -411,10 +417,10 @@ export class SchedulingCycle implements QueueRules {
 
 interface Filtered extends Survey {
   /** Nodes that a PreFilter excluded by name. Computed lazily. */
-  readonly left?: Refused;
+  readonly left?: RejectedNodeSet;
 }
 
-const none = new Refused([], []);
+const none = new RejectedNodeSet([], []);
 
 function rejectedOf({ refused, left = none }: Filtered): readonly Rejected[] {
   const { nodes, refusals } = refused.with(left);
@@ -432,7 +438,7 @@ function withPoint<K extends keyof Plugin>(
 }
 
 /** Returns the other pods that are nominated for the node and have at least this pod's priority. */
-function rivalsOf(pod: PodView, node: NodeView): readonly PodView[] {
+function competingNominees(pod: PodView, node: NodeView): readonly PodView[] {
   return node.nominated.filter(
     ({ uid, shape }) => uid !== pod.uid && shape.priority >= pod.shape.priority && !node.pods.has(uid),
   );
@@ -441,28 +447,28 @@ function rivalsOf(pod: PodView, node: NodeView): readonly PodView[] {
 interface Candidates {
   readonly nodes: readonly NodeView[];
   /** The nodes that a PreFilter excluded. */
-  readonly left: Refused;
+  readonly left: RejectedNodeSet;
 }
 
 /** Returns the intersection of the node sets that the PreFilters selected, or all nodes if none did. */
 function candidatesOf(filters: readonly CycleFilter[], snapshot: NodeSnapshot): Candidates {
-  const choosy = filters.filter(({ filter }) => filter.nodeNames !== undefined);
-  if (choosy.length === 0) return { nodes: snapshot.nodes, left: none };
-  const [first, ...others] = choosy.map(({ filter }) => must(filter.nodeNames));
+  const restricting = filters.filter(({ filter }) => filter.nodeNames !== undefined);
+  if (restricting.length === 0) return { nodes: snapshot.nodes, left: none };
+  const [first, ...others] = restricting.map(({ filter }) => must(filter.nodeNames));
   const names = [...must(first)].filter((name) => others.every((each) => each.has(name)));
   const nodes = names.map((name) => snapshot.node(name)).filter((node) => node !== undefined);
   return {
     nodes,
     // Computed lazily, because most pods fit one of the few selected nodes.
     get left() {
-      const plugins = choosy.map(({ plugin }) => plugin);
+      const plugins = restricting.map(({ plugin }) => plugin);
       const refusal = {
         plugin: must(plugins[0]),
         rejection: unresolvable(`node(s) didn't satisfy plugin(s) [${plugins.join(' ')}]`),
       };
       const named = new Set(nodes);
       const left = snapshot.nodes.filter((node) => !named.has(node));
-      return new Refused(
+      return new RejectedNodeSet(
         left,
         left.map(() => refusal),
       );
@@ -474,12 +480,12 @@ function candidatesOf(filters: readonly CycleFilter[], snapshot: NodeSnapshot): 
  * An Unschedulable decision that aggregates its reasons lazily, because drivers that drop pods never read
  * them.
  */
-class Unsuited implements Unschedulable {
+class LazyUnschedulable implements Unschedulable {
   readonly type = 'unschedulable';
   readonly #nodeCount: number;
   readonly #found: Filtered;
   readonly #everywhere: Rejection | undefined;
-  #all: Refused | undefined;
+  #all: RejectedNodeSet | undefined;
 
   constructor(nodeCount: number, found: Filtered, everywhere: Rejection | undefined) {
     this.#nodeCount = nodeCount;
@@ -487,7 +493,7 @@ class Unsuited implements Unschedulable {
     this.#everywhere = everywhere;
   }
 
-  get #refused(): Refused {
+  get #refused(): RejectedNodeSet {
     const { refused, left = none } = this.#found;
     return (this.#all ??= refused.with(left));
   }

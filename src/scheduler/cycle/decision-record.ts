@@ -10,7 +10,7 @@ export interface RecordBounds {
   readonly rejectedMax: number;
 }
 
-const usualBounds: RecordBounds = { scoredMax: 8, rejectedMax: 8 };
+const defaultBounds: RecordBounds = { scoredMax: 8, rejectedMax: 8 };
 
 /** The log record of one decision and its reasons. It is plain JSON and identical on every run. */
 export interface DecisionRecord {
@@ -61,7 +61,7 @@ export function recordOf(
   { key, uid, shape }: PodView,
   decision: Decision,
   when: Pick<DecisionRecord, 'number' | 'atMillis' | 'generation' | 'nodeCount'>,
-  { scoredMax, rejectedMax }: RecordBounds = usualBounds,
+  { scoredMax, rejectedMax }: RecordBounds = defaultBounds,
 ): DecisionRecord {
   const common = { ...when, scheduler: shape.schedulerName, pod: key, uid };
   if (decision.type === 'unschedulable') {

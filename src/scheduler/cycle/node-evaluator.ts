@@ -10,7 +10,7 @@ export interface LocalScorer {
 }
 
 /** A rejection and the plugin that issued it. */
-export interface Refusal {
+export interface PluginRejection {
   readonly plugin: string;
   readonly rejection: Rejection;
 }
@@ -19,22 +19,22 @@ export interface Refusal {
  * A set of rejected nodes. `refusals[i]` is the first rejection of `nodes[i]`. Parallel arrays minimize
  * allocation for thousands of nodes, and the counts are memoized.
  */
-export class Refused {
+export class RejectedNodeSet {
   readonly nodes: readonly NodeView[];
-  readonly refusals: readonly Refusal[];
+  readonly refusals: readonly PluginRejection[];
   #reasons: ReadonlyMap<string, number> | undefined;
   #rejectors: ReadonlyMap<string, number> | undefined;
   #resolvable: readonly NodeView[] | undefined;
 
-  constructor(nodes: readonly NodeView[], refusals: readonly Refusal[]) {
+  constructor(nodes: readonly NodeView[], refusals: readonly PluginRejection[]) {
     this.nodes = nodes;
     this.refusals = refusals;
   }
 
   /** Returns the union with `others`. */
-  with(others: Refused): Refused {
+  with(others: RejectedNodeSet): RejectedNodeSet {
     if (others.nodes.length === 0) return this;
-    return new Refused([...this.nodes, ...others.nodes], [...this.refusals, ...others.refusals]);
+    return new RejectedNodeSet([...this.nodes, ...others.nodes], [...this.refusals, ...others.refusals]);
   }
 
   /** Number of nodes per reason. A node may have several reasons. */
@@ -52,7 +52,7 @@ export class Refused {
     return (this.#resolvable ??= this.nodes.filter((_, i) => !this.refusals[i]!.rejection.unresolvable));
   }
 
-  #count(namesOf: (refusal: Refusal) => readonly string[]): ReadonlyMap<string, number> {
+  #count(namesOf: (refusal: PluginRejection) => readonly string[]): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
     for (const refusal of this.refusals)
       for (const name of namesOf(refusal)) counts.set(name, (counts.get(name) ?? 0) + 1);
@@ -61,9 +61,9 @@ export class Refused {
 }
 
 /** The results of the node-local plugins, which evaluate one node at a time, for one pod shape. */
-export interface Answers {
+export interface NodeEvaluator {
   /** Returns the first filter rejection of the node, or undefined if it passes. */
-  refusalOf(node: NodeView): Refusal | undefined;
+  refusalOf(node: NodeView): PluginRejection | undefined;
   /** Returns the raw score from the scorer with this index. The node must already have passed the filters. */
   scoreOf(scorer: number, node: NodeView): number;
   /**
@@ -82,11 +82,11 @@ export interface Answers {
 export interface Survey {
   readonly feasible: readonly NodeView[];
   /** Computed lazily. */
-  readonly refused: Refused;
+  readonly refused: RejectedNodeSet;
 }
 
 /** Calls the plugins for every query, without caching. */
-export class FreshAnswers implements Answers {
+export class DirectEvaluator implements NodeEvaluator {
   readonly #shape: PodShape;
   readonly #filters: readonly LocalFilter[];
   readonly #scorers: readonly LocalScorer[];
@@ -97,7 +97,7 @@ export class FreshAnswers implements Answers {
     this.#scorers = scorers;
   }
 
-  refusalOf(node: NodeView): Refusal | undefined {
+  refusalOf(node: NodeView): PluginRejection | undefined {
     for (const plugin of this.#filters) {
       const rejection = plugin.filter(this.#shape, node);
       if (rejection !== undefined) return { plugin: plugin.name, rejection };
@@ -117,33 +117,35 @@ export class FreshAnswers implements Answers {
   }
 
   best(nodes: readonly NodeView[]): readonly NodeView[] {
-    return withHighest(nodes, (node) => (this.refusalOf(node) === undefined ? this.sumOf(node) : refused));
+    return withHighest(nodes, (node) =>
+      this.refusalOf(node) === undefined ? this.sumOf(node) : rejectedSum,
+    );
   }
 
   survey(nodes: readonly NodeView[]): Survey {
     const feasible: NodeView[] = [];
-    const unsuited: NodeView[] = [];
-    const refusals: Refusal[] = [];
+    const infeasible: NodeView[] = [];
+    const refusals: PluginRejection[] = [];
     for (const node of nodes) {
       const refusal = this.refusalOf(node);
       if (refusal === undefined) {
         feasible.push(node);
       } else {
-        unsuited.push(node);
+        infeasible.push(node);
         refusals.push(refusal);
       }
     }
-    return { feasible, refused: new Refused(unsuited, refusals) };
+    return { feasible, refused: new RejectedNodeSet(infeasible, refusals) };
   }
 }
 
-const pluginFailure: Refusal = {
+const pluginFailure: PluginRejection = {
   plugin: 'InternalError',
   rejection: { reasons: ['node(s) caused an internal error'], unresolvable: true },
 };
 
 /** Rejects each node for which a filter or a scorer throws. Evaluates each scorer an extra time to find out. */
-export class TolerantAnswers extends FreshAnswers {
+export class TolerantEvaluator extends DirectEvaluator {
   readonly #scorerCount: number;
 
   constructor(shape: PodShape, filters: readonly LocalFilter[], scorers: readonly LocalScorer[]) {
@@ -151,7 +153,7 @@ export class TolerantAnswers extends FreshAnswers {
     this.#scorerCount = scorers.length;
   }
 
-  override refusalOf(node: NodeView): Refusal | undefined {
+  override refusalOf(node: NodeView): PluginRejection | undefined {
     try {
       const refusal = super.refusalOf(node);
       if (refusal !== undefined) return refusal;
@@ -165,18 +167,18 @@ export class TolerantAnswers extends FreshAnswers {
 }
 
 /** Marks a rejected node. It is lower than any valid sum. */
-const refused = -1;
+const rejectedSum = -1;
 
 /** Returns the nodes with the highest sum, in input order. Nodes with a negative sum are excluded. */
 export function withHighest(
   nodes: readonly NodeView[],
   sumOf: (node: NodeView, index: number) => number,
 ): readonly NodeView[] {
-  let highest = refused;
+  let highest = rejectedSum;
   let best: NodeView[] = [];
   for (let i = 0; i < nodes.length; i++) {
     const sum = sumOf(nodes[i]!, i);
-    if (sum < highest || sum === refused) continue;
+    if (sum < highest || sum === rejectedSum) continue;
     if (sum > highest) best = [];
     highest = sum;
     best.push(nodes[i]!);
@@ -194,25 +196,25 @@ export function inRange(score: number, { name }: Plugin): number {
  * Caches each node's results until the node changes, in typed arrays indexed by node slot. After a pod is
  * placed, only its node is evaluated again.
  */
-export class RememberedAnswers implements Answers {
-  readonly #fresh: Answers;
+export class CachingEvaluator implements NodeEvaluator {
+  readonly #fresh: NodeEvaluator;
   /** Each node's generation at its last evaluation, or 0 if it was never evaluated. */
   #generations: Float64Array = new Float64Array(0);
-  #refusals: (Refusal | undefined)[] = [];
+  #refusals: (PluginRejection | undefined)[] = [];
   /** One array per scorer. Entries of rejected nodes are meaningless. */
   readonly #scores: Float64Array[];
   /** The weighted sums, or a negative value for rejected nodes. */
   #sums: Float64Array = new Float64Array(0);
-  #survey: KeptSurvey | undefined;
+  #survey: CachedSurvey | undefined;
 
-  constructor(fresh: Answers, scorerCount: number) {
+  constructor(fresh: NodeEvaluator, scorerCount: number) {
     this.#fresh = fresh;
     this.#scores = Array.from({ length: scorerCount }, () => new Float64Array(0));
   }
 
-  refusalOf(node: NodeView): Refusal | undefined {
+  refusalOf(node: NodeView): PluginRejection | undefined {
     const { slot, generation } = node;
-    if (this.#generations[slot] !== generation) this.#ask(node);
+    if (this.#generations[slot] !== generation) this.#evaluate(node);
     return this.#refusals[slot];
   }
 
@@ -227,7 +229,7 @@ export class RememberedAnswers implements Answers {
   best(nodes: readonly NodeView[]): readonly NodeView[] {
     return withHighest(nodes, (node) => {
       const { slot, generation } = node;
-      if (this.#generations[slot] !== generation) this.#ask(node);
+      if (this.#generations[slot] !== generation) this.#evaluate(node);
       return this.#sums[slot]!;
     });
   }
@@ -238,22 +240,22 @@ export class RememberedAnswers implements Answers {
     for (let i = 0; i < nodes.length; i++) {
       const node = nodes[i]!;
       const { slot } = node;
-      if (this.#generations[slot] !== node.generation) this.#ask(node);
+      if (this.#generations[slot] !== node.generation) this.#evaluate(node);
       if (isSame && this.#refusals[slot] !== last!.bySlot[slot]) isSame = false;
     }
     if (isSame) return last!;
-    this.#survey = new KeptSurvey(nodes, [...this.#refusals]);
+    this.#survey = new CachedSurvey(nodes, [...this.#refusals]);
     return this.#survey;
   }
 
-  #ask(node: NodeView): void {
+  #evaluate(node: NodeView): void {
     const { slot, generation } = node;
     if (slot >= this.#generations.length) this.#grow(slot + 1);
     const refusal = this.#fresh.refusalOf(node);
     const last = this.#survey?.bySlot[slot];
     // Reuse an equal rejection, so that the cached survey stays valid when a node frees up and fills again.
-    this.#refusals[slot] = isSameRefusal(last, refusal) ? last : refusal;
-    this.#sums[slot] = refused;
+    this.#refusals[slot] = isSameRejection(last, refusal) ? last : refusal;
+    this.#sums[slot] = rejectedSum;
     if (refusal === undefined) {
       for (const [scorer, scores] of this.#scores.entries()) scores[slot] = this.#fresh.scoreOf(scorer, node);
       this.#sums[slot] = this.#fresh.sumOf(node);
@@ -275,32 +277,32 @@ export class RememberedAnswers implements Answers {
  * An immutable filter result for all nodes. The rejections are collected lazily, because they are rarely
  * read.
  */
-class KeptSurvey implements Survey {
+class CachedSurvey implements Survey {
   readonly nodes: readonly NodeView[];
   /** The rejection of each node, by slot. */
-  readonly bySlot: readonly (Refusal | undefined)[];
+  readonly bySlot: readonly (PluginRejection | undefined)[];
   readonly feasible: readonly NodeView[];
-  #refused: Refused | undefined;
+  #refused: RejectedNodeSet | undefined;
 
-  constructor(nodes: readonly NodeView[], bySlot: readonly (Refusal | undefined)[]) {
+  constructor(nodes: readonly NodeView[], bySlot: readonly (PluginRejection | undefined)[]) {
     this.nodes = nodes;
     this.bySlot = bySlot;
     this.feasible = nodes.filter(({ slot }) => bySlot[slot] === undefined);
   }
 
-  get refused(): Refused {
+  get refused(): RejectedNodeSet {
     if (this.#refused === undefined) {
-      const unsuited = this.nodes.filter(({ slot }) => this.bySlot[slot] !== undefined);
-      this.#refused = new Refused(
-        unsuited,
-        unsuited.map(({ slot }) => this.bySlot[slot]!),
+      const infeasible = this.nodes.filter(({ slot }) => this.bySlot[slot] !== undefined);
+      this.#refused = new RejectedNodeSet(
+        infeasible,
+        infeasible.map(({ slot }) => this.bySlot[slot]!),
       );
     }
     return this.#refused;
   }
 }
 
-function isSameRefusal(a: Refusal | undefined, b: Refusal | undefined): boolean {
+function isSameRejection(a: PluginRejection | undefined, b: PluginRejection | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
   const [one, other] = [a.rejection, b.rejection];
   return (

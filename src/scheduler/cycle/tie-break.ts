@@ -14,10 +14,10 @@ export function seededIntegers(seed: number): RandomInteger {
 }
 
 /** Selects one of the equally scored nodes. `ties` is non-empty and in the order found. */
-export type Breaker = (ties: readonly NodeView[]) => NodeView;
+export type TieBreaker = (ties: readonly NodeView[]) => NodeView;
 
 /** Returns the function for a tie-breaking mode. `seed` is used only by `seeded`. */
-export function breakerOf(tieBreak: TieBreak, randomInteger: RandomInteger, seed: number): Breaker {
+export function createTieBreaker(tieBreak: TieBreak, randomInteger: RandomInteger, seed: number): TieBreaker {
   switch (tieBreak) {
     case 'first':
       return (ties) => ties[0]!;

@@ -7,7 +7,7 @@ import type { Platform } from '../../platform/platform.ts';
 import type { ObjectKinds, OwnerKind } from '../state/cluster-objects.ts';
 import type { ObjectInput } from '../core.ts';
 
-type Tell = (input: ObjectInput) => void;
+type InputHandler = (input: ObjectInput) => void;
 
 /**
  * Creates informers for the kinds that plugins look up. `emit` receives the part of each object that plugins
@@ -17,7 +17,7 @@ export function objectInformers(
   client: ApiClient,
   platform: Platform,
   kinds: ReadonlySet<keyof ObjectKinds>,
-  tell: Tell,
+  emit: InputHandler,
 ): readonly Informer<ApiObject>[] {
   const informers: Informer<ApiObject>[] = [];
   const follow = <K extends keyof ObjectKinds, T extends ApiObject>(
@@ -30,7 +30,7 @@ export function objectInformers(
     const informer = createInformer(client, platform, resource);
     const changed = (object: T, value: ObjectKinds[K] | undefined): void =>
       // The value has the type for kind K, which the compiler cannot infer.
-      tell({
+      emit({
         type: 'object',
         kind,
         name: nameOf(object),

@@ -1,4 +1,4 @@
-import { fields, integer, truth, type Decoder } from '../config/decoders.ts';
+import { fields, integer, bool, type Decoder } from '../config/decoders.ts';
 import { nodeScoreMax, unresolvable, unschedulable, type NodeFilter, type Plugin } from '../framework.ts';
 import type { NodeSnapshot, NodeView } from '../state/node-view.ts';
 import type { PodIndex, PodIndexMaker } from '../state/pod-indexes.ts';
@@ -15,7 +15,7 @@ export interface InterPodAffinityArgs {
 
 export const interPodAffinityArgs: Decoder<InterPodAffinityArgs> = fields({
   hardPodAffinityWeight: integer(0, 100),
-  ignorePreferredTermsOfExistingPods: truth,
+  ignorePreferredTermsOfExistingPods: bool,
 });
 
 const farFromWanted = unresolvable("node(s) didn't match pod affinity rules");

@@ -1,4 +1,4 @@
-import { FreshAnswers, type LocalFilter, type Refusal } from '../cycle/node-evaluator.ts';
+import { DirectEvaluator, type LocalFilter, type PluginRejection } from '../cycle/node-evaluator.ts';
 import type { NodeFilter, TrialNode } from '../framework.ts';
 import { NodeInfo, type NodeView } from './node-view.ts';
 import type { PodShape, PodView } from './pod-view.ts';
@@ -10,7 +10,7 @@ export interface CycleFilter {
 }
 
 /** What the filters of one cycle have against the node; the first that objects is heard. */
-export function refusalBy(filters: readonly CycleFilter[], node: NodeView): Refusal | undefined {
+export function refusalBy(filters: readonly CycleFilter[], node: NodeView): PluginRejection | undefined {
   for (const { plugin, filter } of filters) {
     const rejection = filter.everywhere ?? filter.filter?.(node);
     if (rejection !== undefined) return { plugin, rejection };
@@ -21,7 +21,7 @@ export function refusalBy(filters: readonly CycleFilter[], node: NodeView): Refu
 /** A copy of a node on which pods come and go, and the filters that are told of it. `undo` before they are used again. */
 export class NodeTrial implements TrialNode {
   readonly #node: NodeInfo;
-  readonly #local: FreshAnswers;
+  readonly #local: DirectEvaluator;
   readonly #filters: readonly CycleFilter[];
   readonly #moves: { readonly pod: PodView; readonly by: 1 | -1 }[] = [];
 
@@ -32,7 +32,7 @@ export class NodeTrial implements TrialNode {
     filters: readonly CycleFilter[],
   ) {
     this.#node = NodeInfo.copyOf(node);
-    this.#local = new FreshAnswers(shape, local, []);
+    this.#local = new DirectEvaluator(shape, local, []);
     this.#filters = filters;
   }
 
@@ -50,7 +50,7 @@ export class NodeTrial implements TrialNode {
     return this.refusal() === undefined;
   }
 
-  refusal(): Refusal | undefined {
+  refusal(): PluginRejection | undefined {
     return this.#local.refusalOf(this.#node) ?? refusalBy(this.#filters, this.#node);
   }
 

@@ -1,6 +1,6 @@
 import { must } from '../../../../src/base/assert.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
-import { SchedulerCore, type News } from '../../../../src/scheduler/core.ts';
+import { SchedulerCore, type UntimedInput } from '../../../../src/scheduler/core.ts';
 import type { Sampling } from '../../../../src/scheduler/framework.ts';
 import { kubeDefault } from '../../../../src/scheduler/policies/kube-default.ts';
 import { throughputOf, type Throughput } from './throughput.ts';
@@ -18,7 +18,7 @@ export function measureCore(workload: PerfWorkload, sampling: Sampling, scale: n
   const core = new SchedulerCore({ profiles: new Map([['default-scheduler', profile]]), seed: 1 });
   const count = (full: number): number => Math.ceil(full * scale);
   let nowMillis = 0;
-  const send = (event: News) => core.step({ ...event, atMillis: nowMillis });
+  const send = (event: UntimedInput) => core.step({ ...event, atMillis: nowMillis });
   const pods = new Map<string, Pod>();
   /** Schedules until no more pods can be placed, and returns the number that were bound. */
   const settle = (): number => {
