@@ -16,7 +16,7 @@ import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts'
 import type { Platform } from '../../src/platform/platform.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 
-/** The kubelet says that it is here, and nobody listens here. */
+/** The address that the Node reports. Nothing listens on it. */
 const closedHost = '127.0.0.9';
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const bytesOf = (words: string): Uint8Array => new TextEncoder().encode(words);
@@ -45,7 +45,9 @@ describe('a kubelet whose port is closed to the API server', () => {
   const get = (path: string) => ({ method: 'GET', path, headers: {}, body: nothing });
   const closedNode = (): Node => nodeAt('n1', { host: closedHost, port: kubelet.address.port });
 
-  /** Ticks until its reader leaves; `/echo` says what it hears, with its own exclamation mark at the end. */
+  /**
+   * Serves `/ticks` until the client disconnects. `/echo` echoes its input and appends an exclamation mark.
+   */
   const answer = async (request: HttpServerRequest): Promise<HttpResponse> => {
     asked.push(request);
     if (request.path !== '/echo') {
@@ -118,7 +120,7 @@ describe('a kubelet whose port is closed to the API server', () => {
     const { body } = await client.request(closedNode(), get('/ticks'));
     const reader = (body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
     expect(text((await reader.next()).value as Uint8Array)).toMatch(/^0\n0\n/);
-    // Others are not held up meanwhile.
+    // Other requests are not blocked meanwhile.
     await client.requestExpecting(closedNode(), get('/pods'), 200);
     const left = new Promise((resolve) => asked.at(-2)!.left!().addEventListener('abort', resolve));
     await reader.return?.();
