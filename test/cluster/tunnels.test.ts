@@ -106,7 +106,7 @@ describe('a kubelet whose port is closed to the API server', () => {
     await rm(directory, { recursive: true });
   });
 
-  it('answers through the tunnel of its agent, and sees who asks', async () => {
+  it("responds through its agent's tunnel, and sees the client's identity", async () => {
     const { status, body } = await client.requestExpecting(closedNode(), get('/pods'), 200);
     let whole = '';
     for await (const part of body as AsyncIterable<Uint8Array>) whole += text(part);
@@ -116,7 +116,7 @@ describe('a kubelet whose port is closed to the API server', () => {
     expect(await client.tunnelStatus(nodes)).toEqual([{ node: 'n1', isNeeded: true }]);
   });
 
-  it('sends no more of an endless answer than is read, and stops when its reader leaves', async () => {
+  it('applies backpressure to an endless response, and stops when the client disconnects', async () => {
     const { body } = await client.request(closedNode(), get('/ticks'));
     const reader = (body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
     expect(text((await reader.next()).value as Uint8Array)).toMatch(/^0\n0\n/);
@@ -127,7 +127,7 @@ describe('a kubelet whose port is closed to the API server', () => {
     await left;
   });
 
-  it('speaks other protocols through it, each side until it has said all', async () => {
+  it('carries upgraded connections, including half-close', async () => {
     const heard: string[] = [];
     await new Promise<void>((resolve, reject) => {
       const request = { ...get('/echo'), headers: { connection: 'Upgrade', upgrade: 'echo' } };
@@ -146,7 +146,7 @@ describe('a kubelet whose port is closed to the API server', () => {
     expect(heard.join('')).toBe('who is there!');
   });
 
-  it('is asked directly where that is possible, and is not reached by another name than its own', async () => {
+  it("is reached directly where possible, and never through another node's tunnel", async () => {
     const before = asked.length;
     await client.requestExpecting(nodeAt('n1', kubelet.address), get('/pods'), 200);
     expect(asked).toHaveLength(before + 1);
@@ -159,7 +159,7 @@ describe('a kubelet whose port is closed to the API server', () => {
     );
   });
 
-  it('comes back when its server does', async () => {
+  it('reconnects when the server returns', async () => {
     const { address } = server;
     await server.close();
     await eventually('no tunnel', 10_000, async () => client.tunnels.nodes.length === 0);
