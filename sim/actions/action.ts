@@ -5,64 +5,78 @@ import type { Known } from '../scenario/known.ts';
 import type { World } from '../core/world.ts';
 import type { Ground, GroundHost } from './ground.ts';
 
-/** A piece of JSON Schema (draft 7). Its `description` is what a sentence about a mistake tells to write. */
+/** A JSON Schema (draft 7) fragment. Validation errors quote its `description` as the expected value. */
 export type Schema = Readonly<Record<string, unknown>>;
 
-/** Where a scenario plays, in either world: hosts by role. */
+/**
+ * Gives an action access to the hosts of a run by role. Available both in simulation and on real processes.
+ */
 export interface GroundStage<H extends GroundHost = GroundHost> {
   readonly world: Ground<H>;
   /**
-   * The hosts of a role, now: `leader`, `follower[0]`, `followers`, `servers`, `agents`, `server-2`, `agent-1`, or a
-   * name given by an earlier step's `as`. @throws ScenarioError when there are none
+   * Returns the hosts that currently have a role: `leader`, `follower[0]`, `followers`, `servers`, `agents`,
+   * `server-2`, `agent-1`, or a name bound by an earlier step's `as`.
+   *
+   * @throws ScenarioError if no host has the role
    */
   hosts(role: string): readonly H[];
-  /** Waits in the run's time. */
+  /** Sleeps on the run's clock, which is virtual in simulation. */
   sleep(millis: number): Promise<void>;
 }
 
-/** The same, and an operator with a client of the API. */
+/** Adds an API client for actions that act as the cluster operator. */
 export interface OperatedStage<H extends GroundHost = GroundHost> extends GroundStage<H> {
-  /** The operator's own. Calls may fail like anyone's; actions retry. */
+  /** The operator's client. Its calls can fail like those of any other client, so actions retry them. */
   readonly api: ApiClient;
 }
 
 export interface Stage extends OperatedStage<Host> {
   readonly world: World;
-  /** The scenario's objects, as they were made. */
+  /** The scenario's objects, as originally created. */
   readonly objects: readonly NewObject<ApiObject>[];
 }
 
-/** One word of the timeline's vocabulary: a file here and a line in registry.ts. */
+/** An action that a timeline step can perform. To add one, create a file here and list it in registry.ts. */
 export type Action = SimulatedAction | GroundAction | PartlyGroundAction;
 
 interface Word {
   readonly name: string;
-  /** Says what its value may be. */
+  /** Schema of the action's value. */
   readonly schema: Schema;
-  /** The roles in a value that has passed the schema; none when it is done to no hosts. */
+  /** Returns the roles named in a schema-valid value. Empty if the action does not target hosts. */
   roles(value: unknown): readonly string[];
-  /** Words that stand for something else than hosts where a role could be. */
+  /** Keywords, such as `all`, that are accepted in place of a role. */
   readonly words?: readonly string[];
-  /** What else can be known to be wrong before anything runs, as the end of a sentence that began with the place. */
+  /**
+   * Validates the value beyond its schema, before the run starts. Returns an error message that continues a
+   * sentence whose subject is the location in the scenario file.
+   */
   check?(value: unknown, known: Known): string | undefined;
 }
 
-/** What only a simulated world can do to its hosts. */
+/** An action that is only available in simulation. */
 export interface SimulatedAction extends Word {
   readonly real?: undefined;
-  /** Does it. Returns the hosts it was done to, for the step's `as`. Resolves when it is done. */
+  /**
+   * Performs the action and resolves when it is complete. Returns the affected hosts, for the step's `as`.
+   */
   perform(value: unknown, stage: Stage): readonly Host[] | Promise<readonly Host[]>;
 }
 
-/** Where real processes are: members of the store side by side, behind relays; or servers and agents on test hosts. */
+/**
+ * How real processes are deployed: store members on one machine behind relays, or servers and agents on test
+ * hosts.
+ */
 export type RealPlace = 'relays' | 'hosts';
 
 interface Realized {
-  /** What of a value is not possible there, as the end of a sentence; undefined when all is. */
+  /**
+   * Returns why the deployment does not support the value, in the format of `check`, or undefined if it does.
+   */
   problem(value: unknown, place: RealPlace): string | undefined;
 }
 
-/** What can be done to real processes and the connections between them, too. */
+/** An action that works both in simulation and on real processes. */
 export interface GroundAction extends Word {
   readonly real: Realized;
   perform<H extends GroundHost>(
@@ -71,7 +85,7 @@ export interface GroundAction extends Word {
   ): readonly H[] | Promise<readonly H[]>;
 }
 
-/** What only a simulated world can do in full. */
+/** An action of which real processes support only a subset, with a separate implementation. */
 export interface PartlyGroundAction extends Word {
   readonly real: Realized & {
     perform<H extends GroundHost>(value: unknown, stage: OperatedStage<H>): readonly H[];
@@ -83,10 +97,10 @@ export function isPartly(action: GroundAction | PartlyGroundAction): action is P
   return 'perform' in action.real;
 }
 
-/** `real` of an action whose every value can be done to real processes. */
+/** The `real` field of an action that every real deployment supports in full. */
 export const everywhere: Realized = { problem: () => undefined };
 
-/** `real` of what servers and agents have, and members of the store behind relays lack. */
+/** The `real` field of an action that needs servers and agents, and so is unavailable behind relays. */
 export const onHosts: Realized = {
   problem: (_value, place) =>
     place === 'hosts'
@@ -94,7 +108,7 @@ export const onHosts: Realized = {
       : 'is for servers and agents; write `servers: 3` and `agents: 2` in cluster',
 };
 
-/** The scenario cannot go on as written: not a bug of the cluster. */
+/** The scenario cannot continue as written. This does not indicate a bug in the cluster. */
 export class ScenarioError extends Error {
   override readonly name = 'ScenarioError';
 }
@@ -111,7 +125,10 @@ export const rolesSchema: Schema = either(
   roleSchema,
 );
 
-/** `yes` for what passes `test`, `no` for the rest: unlike `anyOf`, it says of a mistake only what is to the point. */
+/**
+ * Returns a schema that applies `yes` to values that match `test` and `no` to all others. Unlike `anyOf`, it
+ * reports errors from the relevant branch only.
+ */
 export function either(test: Schema, yes: Schema, no: Schema): Schema {
   const branches = [
     { if: test, else: no },
@@ -120,7 +137,7 @@ export function either(test: Schema, yes: Schema, no: Schema): Schema {
   return { allOf: branches, description: no['description'] };
 }
 
-/** `10s`, `250ms`, `1.5m`. */
+/** A duration such as `10s`, `250ms` or `1.5m`. */
 export const durationSchema: Schema = {
   type: 'string',
   pattern: '^[0-9]+(\\.[0-9]+)?(ms|s|m)$',
@@ -136,12 +153,12 @@ export function durationMillis(text: string): number {
   return Number(amount) * perUnit;
 }
 
-/** One role or several. */
+/** Normalizes a role or a list of roles to a list. */
 export function rolesOf(value: unknown): readonly string[] {
   return (Array.isArray(value) ? value : [value]) as readonly string[];
 }
 
-/** Hosts of one role or several. */
+/** Returns the hosts of a role or a list of roles. */
 export function hostsOf<H extends GroundHost>(
   value: unknown,
   stage: Pick<GroundStage<H>, 'hosts'>,

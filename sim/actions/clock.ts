@@ -14,9 +14,12 @@ const rateMax = 2;
 const rateText = `a number from ${rateMin} to ${rateMax}, or a range such as 0.9..1.1`;
 
 /**
- * `clock: {host: leader, jump: -10s}`: its wall clock jumps, as when someone sets it; `offset: 10s`: to so much ahead of the world's
- * time. `rate: 1.1`: its oscillator runs a tenth too fast from now on, timers too. `strobe: {by: 200ms, every: 10ms,
- * for: 5s}`: its wall clock jumps to and fro.
+ * Injects clock faults, as in `clock: {host: leader, jump: -10s}`.
+ *
+ * - `jump: -10s` steps the wall clock by that amount.
+ * - `offset: 10s` sets the wall clock that far ahead of simulation time.
+ * - `rate: 1.1` makes the oscillator, and so all timers, run 10% fast from now on.
+ * - `strobe: {by: 200ms, every: 10ms, for: 5s}` makes the wall clock jump back and forth.
  */
 export const clock: Action = {
   name: 'clock',

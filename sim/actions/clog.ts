@@ -6,7 +6,9 @@ interface Clog extends Way {
   readonly for?: string;
 }
 
-/** `clog: {host: leader, for: 2s}`: every packet is held and nothing is lost, for so long or until it is healed. */
+/**
+ * `clog: {host: leader, for: 2s}` holds all packets without dropping any, for the given time or until healed.
+ */
 export const clog: GroundAction = {
   name: 'clog',
   schema: {

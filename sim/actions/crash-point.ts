@@ -10,8 +10,8 @@ interface CrashAt {
 }
 
 /**
- * `crash-point: {host: server-2, point: wal.append.before-sync, nth: 3}`: its power is lost when its code comes by that point for
- * the third time from now on. `restart-after: 2s` boots it again; without, it stays down.
+ * `crash-point: {host: server-2, point: wal.append.before-sync, nth: 3}` cuts the host's power the third time
+ * it reaches that crash point. With `restart-after: 2s` the host reboots; otherwise it stays down.
  */
 export const crashPoint: Action = {
   name: 'crash-point',

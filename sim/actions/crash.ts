@@ -8,8 +8,9 @@ interface Crash {
 }
 
 /**
- * `crash: leader`: power loss; what was not synced may be gone. `crash: {host: leader, silently: true}`: and no switch tells its
- * peers. `crash: {host: leader, after-events: 1..200}`: in the middle of what it does, so many events from now.
+ * `crash: leader` cuts the host's power, so unsynced writes may be lost. With `silently: true`, its peers'
+ * connections are not reset. With `after-events: 1..200`, the crash happens after that many more events on
+ * the host, in the middle of its work.
  */
 export const crash: GroundAction = {
   name: 'crash',

@@ -6,8 +6,11 @@ interface OneWay {
 }
 
 /**
- * `cut: follower[0]`: from every other host. `cut: [leader, follower[0]]`: between these two, both ways.
- * `cut: {from: leader, to: follower[0]}`: one way only.
+ * Cuts network paths.
+ *
+ * - `cut: follower[0]` isolates the host from all others.
+ * - `cut: [leader, follower[0]]` cuts both directions between the two.
+ * - `cut: {from: leader, to: follower[0]}` cuts one direction.
  */
 export const cut: GroundAction = {
   name: 'cut',

@@ -44,13 +44,16 @@ const errorSchema: Schema = either(
 );
 
 /**
- * What is wrong with a disk from now on:
+ * Injects disk faults, which last until they are cleared.
  *
- * `slow-read`, `slow-write`, `slow-sync: 2s`: each takes so much longer; 0s heals it. `stall: 5s`: it answers nothing for so long.
- * `full: true`: no byte more fits; `room: 64KiB`: so many do; `full: false` makes room again.
- * `read-error`, `write-error`, `sync-error: 10%`: chances of EIO; `once`: the next one fails and those after it succeed.
- * `read-rot: 1%`: chance that a read shows a wrong bit. `misdirect: 1%`: chance that a sync writes a sector in the wrong place.
- * `rot: any`: one bit turns, now, in any file or in one whose path contains the text.
+ * - `slow-read`, `slow-write`, `slow-sync: 2s` add latency to each operation; `0s` removes it.
+ * - `stall: 5s` blocks all operations for that time.
+ * - `full: true` leaves no free space, `room: 64KiB` leaves that much, and `full: false` removes the limit.
+ * - `read-error`, `write-error`, `sync-error: 10%` set the probability of EIO; `once` fails only the next
+ *   one.
+ * - `read-rot: 1%` sets the probability that a read returns a flipped bit.
+ * - `misdirect: 1%` sets the probability that a sync writes a sector to the wrong place.
+ * - `rot: any` flips one bit now, in any file or in one whose path contains the given text.
  */
 export const disk: PartlyGroundAction = {
   name: 'disk',
@@ -134,7 +137,7 @@ function failAt(fault: DiskFault, faults: DiskFaults, random: RandomStream): voi
   else if (sync !== undefined) faults.syncErrorProbability = drawShare(sync, random);
 }
 
-/** What destroys data asks the atlas first. */
+/** Applies the faults that destroy data, if the fault atlas allows them. */
 function destroy(fault: DiskFault, host: Host, { world: { atlas } }: Stage, random: RandomStream): void {
   const { 'read-rot': readRot, misdirect, rot } = fault;
   const { faults } = host.disk;

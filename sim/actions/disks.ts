@@ -1,7 +1,7 @@
 import type { Host } from '../core/host.ts';
 import { hostsOf, roleSchema, rolesOf, rolesSchema, ScenarioError, type Action } from './action.ts';
 
-/** `wipe: server-2`: the host loses power, and restarts with an empty disk and the same flags. */
+/** `wipe: server-2` cuts the host's power and empties its disk. It restarts with the same flags. */
 export const wipe: Action = {
   name: 'wipe',
   schema: rolesSchema,
@@ -18,7 +18,9 @@ export const wipe: Action = {
   },
 };
 
-/** `swap-disks: [server-1, server-2]`: both lose power, and come back with each other's disk when they are restarted. */
+/**
+ * `swap-disks: [server-1, server-2]` cuts the power of both hosts. Each has the other's disk when restarted.
+ */
 export const swapDisks: Action = {
   name: 'swap-disks',
   schema: {
@@ -45,7 +47,7 @@ export const swapDisks: Action = {
   },
 };
 
-/** `copy-disk: server-2`: a snapshot of the volume as it is durable now, for `old-disk` later. */
+/** `copy-disk: server-2` snapshots the durable contents of the disk, for a later `old-disk`. */
 export const copyDisk: Action = {
   name: 'copy-disk',
   schema: rolesSchema,
@@ -57,7 +59,7 @@ export const copyDisk: Action = {
   },
 };
 
-/** `old-disk: server-2`: it loses power, and comes back with the last copy of its disk when it is restarted. */
+/** `old-disk: server-2` cuts the host's power and rolls its disk back to the last `copy-disk` snapshot. */
 export const oldDisk: Action = {
   name: 'old-disk',
   schema: rolesSchema,

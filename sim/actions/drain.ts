@@ -3,7 +3,10 @@ import { nodes, pods } from '../../src/client/resources.ts';
 import { hostsOf, onHosts, rolesOf, rolesSchema, type GroundAction, type OperatedStage } from './action.ts';
 import { retry } from './retry.ts';
 
-/** `drain: agent-1`: no new pods for the node, and its own are evicted, as `kubectl drain` does it. Their ends are not waited for. */
+/**
+ * `drain: agent-1` cordons the node and evicts its pods, like `kubectl drain`. It does not wait for the pods
+ * to terminate.
+ */
 export const drain: GroundAction = {
   name: 'drain',
   schema: rolesSchema,
@@ -22,7 +25,7 @@ export const drain: GroundAction = {
   },
 };
 
-/** `uncordon: agent-1`: the node takes pods again. */
+/** `uncordon: agent-1` marks the node schedulable again. */
 export const uncordon: GroundAction = {
   name: 'uncordon',
   schema: rolesSchema,
@@ -43,7 +46,7 @@ async function setUnschedulable(node: string, unschedulable: boolean, stage: Ope
   );
 }
 
-/** A disruption budget may say no for a while. */
+/** Evicts a pod, retrying while a disruption budget rejects the eviction. */
 async function evict(
   { name, namespace = 'default' }: { readonly name: string; readonly namespace?: string },
   stage: Operator,

@@ -8,7 +8,10 @@ interface Flap extends Way {
   readonly for: string;
 }
 
-/** `flap: {between: [leader, follower[0]], every: 500ms, for: 10s}`: cut, healed, cut again; whole at the end. */
+/**
+ * `flap: {between: [leader, follower[0]], every: 500ms, for: 10s}` alternately cuts and heals paths, and
+ * leaves them healed.
+ */
 export const flap: GroundAction = {
   name: 'flap',
   schema: {

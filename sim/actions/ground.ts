@@ -4,23 +4,23 @@ import type { Release } from '../cluster/releases.ts';
 import type { RandomStreams } from '../core/random-streams.ts';
 
 /**
- * What faults are done to, as far as it is the same in both worlds: a World of simulated hosts, or real processes, behind
- * relays or on hosts of their own (src/cli/sim/real). An action that asks for no more plays in either.
+ * The target of fault injection: either a simulated World, or real processes behind relays or on test hosts
+ * (sim/live). An action that uses only this interface works on both.
  */
 export interface Ground<H extends GroundHost = GroundHost> {
-  /** Milliseconds since the run began. */
+  /** Milliseconds since the start of the run. */
   readonly now: number;
   readonly random: RandomStreams;
-  /** Members and everyone else. */
+  /** All hosts, including those of clients. */
   readonly hosts: readonly H[];
-  /** @throws AssertionError when there is none */
+  /** Returns the host with this name. @throws AssertionError if there is none */
   host(name: string): H;
   path(from: H, to: H): GroundPath;
-  /** Nothing passes between the two any more, either way. */
+  /** Cuts both directions between two hosts. */
   cut(a: H, b: H): void;
-  /** Takes away everything that was done to the ways between the two. */
+  /** Clears all network faults between two hosts. */
   heal(a: H, b: H): void;
-  /** Cuts every way between a host of `group` and one outside it. */
+  /** Cuts every path between a host in `group` and a host outside it. */
   partition(group: readonly H[]): void;
   healAll(): void;
   schedule(delayMillis: number, kind: string, fire: () => void): Timer;
@@ -29,21 +29,21 @@ export interface Ground<H extends GroundHost = GroundHost> {
 export interface GroundHost {
   readonly name: string;
   readonly isUp: boolean;
-  /** Power loss where there is power to lose; elsewhere as `kill`. */
+  /** Cuts the host's power. Equivalent to `kill` where power loss cannot be injected. */
   crash(how?: { readonly silently?: boolean }): void;
   crashAfterEvents(events: number): void;
   kill(): void;
   restart(): void;
   pause(forMillis: number): void;
-  /** Its processes end, and those of that release start on what they left. */
+  /** Stops the host's processes and starts those of `release` on the same data. */
   install(release: Release): void;
-  /** Not a byte more fits on its disk; or again as much as at first. */
+  /** Leaves the disk without free space, or restores its original capacity. */
   setDiskFull(full: boolean): void;
-  /** It gets new certificates while it runs, where it has any. */
+  /** Renews the host's certificates, if it has any, without a restart. */
   renewCertificates(): void;
 }
 
-/** The way from one host to another: one direction. */
+/** One direction of the network between two hosts. */
 export interface GroundPath {
   readonly faults: PathFaults;
   readonly isCut: boolean;

@@ -2,8 +2,8 @@ import type { Action } from './action.ts';
 import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './ways.ts';
 
 /**
- * `half-open: {from: leader, to: follower[0]}`: the leader's kernel forgets its connections to the follower, which hears nothing
- * of it: its ends stay open until it sends something, or wonders at the silence.
+ * `half-open: {from: leader, to: follower[0]}` makes the leader's kernel drop its connections to the follower
+ * without a reset. The follower's ends stay open until it sends data or times out.
  */
 export const halfOpen: Action = {
   name: 'half-open',

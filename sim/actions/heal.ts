@@ -1,6 +1,6 @@
 import { everywhere, hostsOf, rolesOf, rolesSchema, type GroundAction } from './action.ts';
 
-/** `heal: all`, or every path of the hosts named. */
+/** `heal: all` clears all network faults. With roles, it clears the faults on every path of those hosts. */
 export const heal: GroundAction = {
   name: 'heal',
   schema: rolesSchema,

@@ -1,6 +1,6 @@
 import { everywhere, hostsOf, rolesOf, rolesSchema, type GroundAction } from './action.ts';
 
-/** SIGKILL of the host's main process: the machine, its page cache and its child processes stay. */
+/** `kill: leader` sends SIGKILL to the host's main process. The page cache and child processes survive. */
 export const kill: GroundAction = {
   name: 'kill',
   schema: rolesSchema,

@@ -1,8 +1,8 @@
 import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
 
 /**
- * `mend: all`, or the hosts named: their disks fail and stall no more, their clocks run as at first, no crash point is armed and
- * no rare branch taken. What is lost or rotten stays so, and `heal` is for the network.
+ * `mend: all` (or a list of roles) clears disk faults, restores clock rates, disarms crash points and
+ * disables rare branches. Lost or corrupted data is not restored. Use `heal` for network faults.
  */
 export const mend: Action = {
   name: 'mend',

@@ -20,9 +20,10 @@ interface NetworkFault extends Way {
 }
 
 /**
- * `network: {from: leader, to: follower[0], loss: 10%, latency: 5ms..2s, bandwidth: 1Mbit, slow: 10}`: packets get lost and
- * come later, each takes a time out of the range, they queue where it is narrow, everything takes ten times as long.
- * Nothing is duplicated or reordered, for all of drydock's bytes travel in streams.
+ * `network: {from: leader, to: follower[0], loss: 10%, latency: 5ms..2s, bandwidth: 1Mbit, slow: 10}`
+ * degrades paths. Lost packets are retransmitted, each packet's latency is sampled from the range, packets
+ * queue behind the bandwidth limit, and `slow` multiplies all delays. Packets are never duplicated or
+ * reordered, because all of drydock's traffic uses streams.
  */
 export const network: GroundAction = {
   name: 'network',

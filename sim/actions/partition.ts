@@ -13,10 +13,15 @@ interface Partition {
 }
 
 /**
- * `partition: {kind: halves}`: of the servers, or of others by `host`; who is where is drawn from the seed, and only the ways
- * among these hosts are cut. `halves`; `uniform`: in two parts of any size; `isolate`: one from all others; `bridge`: two
- * halves that one host sees both of; `ring`: each sees its neighbours only; `random`: each pair at even odds, so that most
- * often somebody sees two who do not see each other. `one-way: true` cuts one direction of each pair.
+ * `partition: {kind: halves}` partitions the servers, or the hosts given by `host`. Hosts are assigned to
+ * sides at random, and only paths among these hosts are cut. `one-way: true` cuts one direction of each pair.
+ *
+ * - `halves`: two halves.
+ * - `uniform`: two sides of random size.
+ * - `isolate`: one host is cut off from the others.
+ * - `bridge`: two halves, and one host that reaches both.
+ * - `ring`: each host reaches only its neighbours.
+ * - `random`: each pair is cut with probability 0.5, which usually gives a non-transitive partition.
  */
 export const partition: GroundAction = {
   name: 'partition',
@@ -45,7 +50,9 @@ export const partition: GroundAction = {
 
 type Pair<H> = readonly [H, H];
 
-/** Who is cut from whom; `first` is the part that a step's `as` names: one half, the one apart, the bridge. */
+/**
+ * Returns the pairs to cut. `first` is what the step's `as` names: one side, the isolated host or the bridge.
+ */
 function divide<H>(
   kind: Kind,
   hosts: readonly H[],
@@ -72,7 +79,7 @@ function divide<H>(
       return { first: [bridge], pairs };
     }
     case 'ring': {
-      // Three in a ring are all neighbours: then it is a line.
+      // In a ring of three all hosts are neighbours, so use a line instead.
       const apart = all.filter(([a, b]) => {
         const distance = Math.abs(hosts.indexOf(a) - hosts.indexOf(b));
         return distance !== 1 && distance !== (count === 3 ? Infinity : count - 1);

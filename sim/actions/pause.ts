@@ -1,7 +1,9 @@
 import { everywhere, hostsOf, rolesOf, rolesSchema, type GroundAction } from './action.ts';
 import { drawMillis, drawsOf, durationRangeSchema, millisBounds, rangeProblem } from './ranges.ts';
 
-/** Nothing on the host runs for so long, while time goes on: a stalled machine that wakes up believing the past. */
+/**
+ * `pause: {host: leader, for: 3s}` freezes the host while time advances, so that it resumes with stale state.
+ */
 export const pause: GroundAction = {
   name: 'pause',
   schema: {

@@ -3,9 +3,9 @@ import { durationMillis, either, ScenarioError, type Schema } from './action.ts'
 import type { Ground, GroundHost } from './ground.ts';
 
 /**
- * Values that may be ranges: `2s` is always two seconds, `100ms..2s` something in between that the seed draws. The numbers of
- * a step come from a stream of its own, named after what it does, so that a step which is taken out of a timeline leaves
- * the others as they were.
+ * Returns the random stream from which a step samples its ranges (`100ms..2s`; a single value such as `2s` is
+ * not sampled). The stream is named after the action and its value, so that removing one step from a timeline
+ * does not change the others.
  */
 export function drawsOf<H extends GroundHost>(
   action: string,
@@ -26,7 +26,7 @@ export const durationRangeSchema = rangeSchema(
   'a duration such as 250ms, 10s or 1.5m, or a range such as 100ms..2s',
 );
 
-/** With the direction in which a clock goes wrong. */
+/** A duration with an optional sign, for clock faults. */
 export const signedDurationRangeSchema = rangeSchema(
   `[+-]?${number}(ms|s|m)`,
   'a duration with its direction such as -10s or +10m, or a range such as -5s..5s',
@@ -58,12 +58,12 @@ export function drawMillis(text: string, random: RandomStream): number {
   return draw(text, random, signedMillis);
 }
 
-/** The two ends of a range of durations; equal for one duration. */
+/** Returns the bounds of a duration range. They are equal for a single duration. */
 export function millisBounds(text: string): readonly [number, number] {
   return bounds(text, signedMillis);
 }
 
-/** In [0, 1]. */
+/** Samples a percentage range and returns a fraction in [0, 1]. */
 export function drawShare(text: string, random: RandomStream): number {
   return draw(text, random, (share) => Math.min(1, Number.parseFloat(share) / 100));
 }
@@ -78,7 +78,7 @@ export function drawBytes(text: string, random: RandomStream): number {
   );
 }
 
-/** Both ends are possible. */
+/** Samples an integer range, including both bounds. */
 export function drawCount(value: number | string, random: RandomStream): number {
   const [low, high] = bounds(String(value), Number);
   return low === high ? low : low + random.integer(high - low + 1);
@@ -88,7 +88,7 @@ export function drawNumber(value: number | string, random: RandomStream): number
   return draw(String(value), random, Number);
 }
 
-/** Why a range is none, as the end of a sentence; undefined when it is one, or a single value. */
+/** Returns a validation error if the range is reversed, and undefined for a valid range or a single value. */
 export function rangeProblem(
   value: unknown,
   read: (text: string) => readonly [number, number],

@@ -7,12 +7,13 @@ interface Rare {
   readonly fires?: string;
 }
 
-/** FoundationDB's: a quarter of all rare branches is active in a run. */
+/** As in FoundationDB, a quarter of the rare branches are active in a run. */
 const activeDefault = '25%';
 
 /**
- * `rare: {host: servers}`: the code goes ways more often that it seldom goes: each rare branch of src/platform/fault-points.ts is
- * active on a host with the chance `active` (25%), and then taken as often as its registry says, or by `fires`.
+ * `rare: {host: servers}` makes rarely taken code paths more likely. Each rare branch in
+ * src/platform/fault-points.ts is activated on a host with probability `active` (default 25%). An active
+ * branch is taken with probability `fires`, which defaults to the branch's registered probability.
  */
 export const rare: Action = {
   name: 'rare',

@@ -9,8 +9,9 @@ import { retry } from './retry.ts';
 const lookMillis = 200;
 
 /**
- * `recreate: {pod: db-0}`: what a StatefulSet does to a pod that is to be another one under the same name: deletes it, waits
- * until it is really gone, and makes it anew from `objects`. Goes on by itself: the next step does not wait for it.
+ * `recreate: {pod: db-0}` replaces a pod under the same name, as a StatefulSet does: it deletes the pod,
+ * waits until it is gone, and creates it again from `objects`. It runs in the background, so the next step
+ * does not wait for it.
  */
 export const recreate: Action = {
   name: 'recreate',

@@ -25,7 +25,7 @@ import { scale } from './scale.ts';
 import { swizzle } from './swizzle.ts';
 import { rollBack, upgrade } from './upgrade.ts';
 
-/** The timeline's vocabulary. */
+/** All actions that a timeline can use. */
 export const actions: readonly Action[] = [
   crash,
   crashPoint,

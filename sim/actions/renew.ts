@@ -1,6 +1,9 @@
 import { hostsOf, onHosts, rolesOf, rolesSchema, type GroundAction } from './action.ts';
 
-/** `renew: server-1`: new certificates for a host that runs, as `drydock certs rotate` makes them. In the simulator nothing is encrypted. */
+/**
+ * `renew: server-1` renews the certificates of a running host, like `drydock certs rotate`. It has no effect
+ * in simulation, which does not use TLS.
+ */
 export const renew: GroundAction = {
   name: 'renew',
   schema: rolesSchema,

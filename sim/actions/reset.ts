@@ -1,7 +1,10 @@
 import type { GroundAction } from './action.ts';
 import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './ways.ts';
 
-/** `reset: {host: leader}`: every connection that goes this way breaks at once, at both ends. New ones can be made. */
+/**
+ * `reset: {host: leader}` resets both ends of every connection on the selected paths. New connections still
+ * succeed.
+ */
 export const reset: GroundAction = {
   name: 'reset',
   schema: {

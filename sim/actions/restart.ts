@@ -1,6 +1,6 @@
 import { everywhere, hostsOf, rolesOf, rolesSchema, type GroundAction } from './action.ts';
 
-/** Boots what is down; crashes and boots what is up. */
+/** `restart: server-1` boots the host, crashing it first if it is up. */
 export const restart: GroundAction = {
   name: 'restart',
   schema: rolesSchema,

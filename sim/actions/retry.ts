@@ -9,7 +9,9 @@ export interface Sleeper {
   sleep(millis: number): Promise<unknown>;
 }
 
-/** What an operator does when the API does not answer: tries again. A refusal for good is the scenario's fault. */
+/**
+ * Retries an API call until it succeeds. Throws ScenarioError if the request is invalid or attempts run out.
+ */
 export async function retry<T>(what: string, stage: Sleeper, attempt: () => Promise<T>): Promise<T> {
   for (let count = 1; ; count++) {
     try {

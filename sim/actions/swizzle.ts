@@ -8,8 +8,9 @@ interface Swizzle {
 }
 
 /**
- * `swizzle: {host: servers, for: 10s}`: some of these hosts are clogged one after another, and unclogged in another order
- * (FoundationDB's swizzle-clogging, which its authors praise for the bugs it finds).
+ * `swizzle: {host: servers, for: 10s}` clogs a random subset of the hosts one by one, then unclogs them in a
+ * different order. This is FoundationDB's swizzle-clogging, which its authors found effective at exposing
+ * bugs.
  */
 export const swizzle: GroundAction = {
   name: 'swizzle',

@@ -1,10 +1,13 @@
 import type { Release } from '../cluster/releases.ts';
 import { hostsOf, onHosts, rolesOf, rolesSchema, type GroundAction } from './action.ts';
 
-/** `upgrade: server-1`: its processes end, and those of the newer release start on what the older ones left; pods go on. */
+/** `upgrade: server-1` restarts the host with the newer release on the same data. Pods keep running. */
 export const upgrade: GroundAction = installing('upgrade', 'newer');
 
-/** `roll-back: server-1`: the same with the older release, as long as the cluster has not gone on without it. */
+/**
+ * `roll-back: server-1` restarts the host with the older release, which works only while the cluster still
+ * supports that release.
+ */
 export const rollBack: GroundAction = installing('roll-back', 'older');
 
 function installing(name: string, release: Release): GroundAction {

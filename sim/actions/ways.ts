@@ -2,8 +2,11 @@ import { hostsOf, roleSchema, rolesOf, rolesSchema, type GroundStage, type Schem
 import type { Ground, GroundHost } from './ground.ts';
 
 /**
- * Which ways of the network are meant: `host: leader`: all that lead to it and from it; `between: [leader, follower[0]]`: both
- * ways; `from` and `to`: one way, and one of them alone: from it to all others, or from all others to it.
+ * Selects network paths.
+ *
+ * - `host: leader`: all paths to and from the host.
+ * - `between: [leader, follower[0]]`: both directions between the two.
+ * - `from` and `to`: one direction. If either is omitted, it stands for all other hosts.
  */
 export interface Way {
   readonly host?: unknown;
@@ -33,7 +36,7 @@ export function wayRoles({ host, between, from, to }: Way): readonly string[] {
   ];
 }
 
-/** What is wrong with it, as the end of a sentence. */
+/** Returns a validation error for the selector, or undefined if it is valid. */
 export function wayProblem({ host, between, from, to }: Way): string | undefined {
   const given = [host !== undefined, between !== undefined, from !== undefined || to !== undefined];
   const ways = given.filter(Boolean).length;
@@ -44,10 +47,10 @@ export function wayProblem({ host, between, from, to }: Way): string | undefined
   return a !== undefined && a === b ? `is the way of ${a} to itself; name two` : undefined;
 }
 
-/** Of a world's own kind of path. */
+/** The path type of a fault target. */
 type PathOf<W extends { path: (...hosts: never[]) => unknown }> = ReturnType<W['path']>;
 
-/** The hosts that were named, and every path that is meant. */
+/** Returns the hosts that the selector names and the paths that it selects. */
 export function waysOf<H extends GroundHost, W extends Ground<H>>(
   way: Way,
   stage: Pick<GroundStage<H>, 'hosts'> & { readonly world: W & Ground<H> },

@@ -4,25 +4,25 @@ import type { EventHost, EventLoop } from './event-loop.ts';
 import type { FaultHits } from './fault-hits.ts';
 import type { Life } from './life.ts';
 
-/** How a host's clocks differ from the world's when it is switched on first. */
+/** The initial error of a host's clock relative to simulation time. */
 export interface ClockSettings {
-  /** Wall clock minus the world's time. */
+  /** Wall clock time minus simulation time. */
   readonly offsetMillis: number;
-  /** How fast the host's oscillator runs: 1 is right, 1.0001 gains 100 ppm. */
+  /** Speed of the host's oscillator: 1 is exact, and 1.0001 gains 100 ppm. */
   readonly rate: number;
 }
 
-/** What the world's wall clock says when a world begins: 2026-01-01T00:00:00Z. */
+/** Wall clock time at the start of every simulation: 2026-01-01T00:00:00Z. */
 export const worldStartMillis = 1_767_225_600_000;
 
-/** A timer is never early, not even by a rounding error of the clock that checks it. */
+/** Added to each timer so that rounding errors cannot make it appear to fire early. */
 const timerSlackMillis = 0.001;
-/** The events that follow an oscillator. */
+/** The kind of the events whose delays follow the host's oscillator. */
 const timerKind = 'timer';
 
 /**
- * The clock of a host: a wall clock that can be set, and an oscillator that both it and all timers follow. May be put wrong
- * while the host runs; it outlives the host's lives.
+ * A host's clock: a settable wall clock, and an oscillator that drives both the wall clock and all timers.
+ * Faults can be injected while the host runs. The clock persists across restarts.
  */
 export class HostClock {
   readonly #host: EventHost;
@@ -31,11 +31,11 @@ export class HostClock {
   readonly #rateAtFirst: number;
   #offsetMillis: number;
   #rate: number;
-  /** The oscillator's reading when the rate was set last, and when that was. */
+  /** The oscillator's reading and the simulation time at the last rate change. */
   #baseMillis: number;
   #setAtMillis: number;
   #strobe: Timer | undefined;
-  /** By how much the strobe has put the wall clock wrong at this moment. */
+  /** The strobe's current contribution to the wall clock offset. */
   #strobeMillis = 0;
 
   constructor(host: EventHost, loop: EventLoop, hits: FaultHits, { offsetMillis, rate }: ClockSettings) {
@@ -49,7 +49,7 @@ export class HostClock {
     this.#baseMillis = loop.nowMillis;
   }
 
-  /** Wall clock minus the oscillator. Setting it is a jump. */
+  /** Wall clock minus the oscillator's reading. Setting it steps the wall clock. */
   get offsetMillis(): number {
     return this.#offsetMillis + this.#strobeMillis;
   }
@@ -73,7 +73,7 @@ export class HostClock {
     this.#rate = rate;
   }
 
-  /** The oscillator's reading: the world's time as this host counts it. Never goes back. */
+  /** Returns the elapsed simulation time as measured by this host. It is monotonic. */
   oscillatorMillis(): number {
     return this.#baseMillis + (this.#loop.nowMillis - this.#setAtMillis) * this.#rate;
   }
@@ -82,7 +82,10 @@ export class HostClock {
     return Math.floor(worldStartMillis + this.oscillatorMillis() + this.offsetMillis);
   }
 
-  /** The wall clock jumps to and fro (Jepsen's strobe): every `everyMillis` by `byMillis`, for so long, and then it is right again. */
+  /**
+   * Toggles a wall clock offset of `byMillis` every `everyMillis` for `forMillis`, then removes it (Jepsen's
+   * strobe).
+   */
   strobe(byMillis: number, everyMillis: number, forMillis: number): void {
     this.#endStrobe();
     const endMillis = this.#loop.nowMillis + forMillis;
@@ -98,7 +101,10 @@ export class HostClock {
     flip();
   }
 
-  /** Ends a strobe, and runs as it did at first. A jump is not taken back: nothing knows that it was one. */
+  /**
+   * Stops any strobe and restores the initial rate. Jumps are not undone, because they are not recorded as
+   * faults.
+   */
   mend(): void {
     this.#endStrobe();
     this.rate = this.#rateAtFirst;
@@ -111,7 +117,7 @@ export class HostClock {
   }
 }
 
-/** The clocks of one life. Timers follow the host's own oscillator, as they do on a real host. */
+/** The Clock of one incarnation. Timers follow the host's oscillator, as they do on a real host. */
 export class SimulatedClock implements Clock {
   readonly #life: Life;
   readonly #host: HostClock;
@@ -127,7 +133,7 @@ export class SimulatedClock implements Clock {
     return this.#host.wallMillis();
   }
 
-  /** Since this life began. */
+  /** Returns the time since this incarnation started. */
   monotonicMillis(): number {
     return this.#host.oscillatorMillis() - this.#bornMillis;
   }

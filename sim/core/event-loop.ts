@@ -5,58 +5,62 @@ import { finish, hashString } from './hash.ts';
 import type { Trace } from './trace.ts';
 import { setTraps } from './traps.ts';
 
-/** What the loop needs of the JavaScript engine it runs in. */
+/** What the event loop requires from the JavaScript engine. */
 export interface Engine {
   /** Runs `callback` in a macrotask of its own, after all microtasks (Node: setImmediate). */
   macrotask(callback: () => void): void;
   /**
-   * Runs every pending microtask, now. Only called from a macrotask, where V8 allows it. Without it each event
-   * takes a macrotask of its own, which is several times slower and gives the same run.
+   * Runs all pending microtasks synchronously. It is called only from a macrotask, where V8 allows it.
+   * Without it each event needs its own macrotask, which gives the same run but is several times slower.
    */
   readonly drainMicrotasks?: () => void;
   /**
-   * Tells `listener` of every rejection that nobody handled, until the returned function is called. Where
-   * `drainMicrotasks` already tells it (Node's process._tickCallback), the failure names its host.
+   * Calls `listener` for every unhandled rejection until the returned function is called. If
+   * `drainMicrotasks` reports rejections synchronously (Node's process._tickCallback), the failure is
+   * attributed to the right host.
    */
   onUnhandledRejection?(listener: (reason: unknown) => void): () => void;
 }
 
-/** On whose behalf an event runs. */
+/** The process that an event belongs to. */
 export interface EventOwner {
-  /** For humans: `server-1`, `agent-2 pid 7`. */
+  /** Display name, such as `server-1` or `agent-2 pid 7`. */
   readonly name: string;
   readonly host: EventHost;
-  /** Events of the dead are skipped. */
+  /** When false, the owner's events are skipped. */
   readonly alive: boolean;
 }
 
 export interface EventHost {
   readonly index: number;
-  /** Events due before this wait until then. */
+  /** Events that are due earlier are postponed until this time. */
   readonly pausedUntilMillis: number;
-  /** After so many more events of this host `blow` is called in the place of the next; 0: never. */
+  /**
+   * Countdown of this host's events. The event that takes it to 0 is replaced by a call to
+   * `onCrashCountdown`. 0 means disabled.
+   */
   fuseEvents: number;
   blow(): void;
 }
 
 export interface RunOptions {
   readonly forMillis?: number;
-  /** Asked after each event; true ends the run. */
+  /** Evaluated after each event. The run stops when it returns true. */
   readonly until?: () => boolean;
   readonly eventsMax?: number;
 }
 
 export interface RunResult {
-  /** `idle`: nothing is scheduled any more (and no `forMillis` was asked for). */
+  /** Why the run stopped. `idle` means that no events remain and `forMillis` was not set. */
   readonly reason: 'until' | 'time' | 'idle' | 'events' | 'failed';
   readonly nowMillis: number;
-  /** Events since the world began. */
+  /** Number of events since the start of the simulation. */
   readonly events: number;
   readonly traceHash: string;
   readonly failure?: RunFailure;
 }
 
-/** A bug in simulated code: a thrown error, a failed assertion, a rejection that nobody handled. */
+/** A bug in simulated code: an uncaught error, a failed assertion or an unhandled rejection. */
 export interface RunFailure {
   readonly host: string;
   readonly atMillis: number;
@@ -64,18 +68,28 @@ export interface RunFailure {
 }
 
 export interface EventLoopOptions {
-  /** Events one event may schedule; more is a live-lock. Default 100 000. */
+  /**
+   * Maximum number of events that one event may schedule before a livelock is reported. Defaults to 100,000.
+   */
   readonly scheduledPerEventMax?: number;
-  /** Events in one virtual millisecond; more is a live-lock. Default 1 000 000. */
+  /**
+   * Maximum number of events per virtual millisecond before a livelock is reported. Defaults to 1,000,000.
+   */
   readonly eventsPerMilliMax?: number;
-  /** Throw where simulated code touches the real clock, timers or randomness. Default true. */
+  /** Throws if simulated code uses the real clock, timers or randomness. Defaults to true. */
   readonly traps?: boolean;
 }
 
-/** Its fields are only declared: defined ones would be written twice, for each of a million events a second. */
+/**
+ * A scheduled event. Fields use `declare` because defined fields would be written twice, a million times per
+ * second.
+ */
 class LoopEvent implements Timer {
   declare atMillis: number;
-  /** Orders hosts at one instant by a seeded hash; equal for one host, whose events keep their sequence. */
+  /**
+   * Seeded hash that orders hosts at the same instant. It is equal within a host, whose events stay in
+   * sequence.
+   */
   declare tie: number;
   declare sequence: number;
   declare readonly owner: EventOwner | undefined;
@@ -103,10 +117,12 @@ class LoopEvent implements Timer {
   }
 }
 
-/** Events in one macrotask: the engine's other work waits no longer than they take. */
+/** Number of events per macrotask, which bounds how long the engine's other work is delayed. */
 const eventsPerMacrotask = 4096;
 
-/** The virtual event loop: one queue, one event at a time, microtasks drained after each. */
+/**
+ * The virtual event loop. It runs events from a single queue one at a time, and drains microtasks after each.
+ */
 export class EventLoop {
   readonly #engine: Engine;
   readonly #trace: Trace;
@@ -124,7 +140,7 @@ export class EventLoop {
   #eventsInMilli = 0;
   #milliStart = 0;
   #failure: RunFailure | undefined;
-  /** Whether an error that nobody handled is what must be expected of its owner. */
+  /** Reports whether an unhandled error is expected from its owner, and so does not fail the run. */
   forgives: (owner: EventOwner, error: unknown) => boolean = () => false;
 
   constructor(seed: number | string, engine: Engine, trace: Trace, options: EventLoopOptions = {}) {
@@ -136,12 +152,12 @@ export class EventLoop {
     this.#traps = options.traps ?? true;
   }
 
-  /** Virtual milliseconds since the world began. */
+  /** Virtual milliseconds since the start of the simulation. */
   get nowMillis(): number {
     return this.#nowMillis;
   }
 
-  /** Whose event is running. */
+  /** The owner of the running event. */
   get current(): EventOwner | undefined {
     return this.#current;
   }
@@ -150,7 +166,7 @@ export class EventLoop {
     return this.#failure;
   }
 
-  /** Runs `fire` after `delayMillis` (>= 0) for `owner`, or for the world itself. */
+  /** Schedules `fire` after `delayMillis` (>= 0). An undefined `owner` means the simulator itself. */
   schedule(owner: EventOwner | undefined, delayMillis: number, kind: string, fire: () => void): Timer {
     const outside = this.#running && !this.#executing;
     this.#scheduledByEvent++;
@@ -162,7 +178,9 @@ export class EventLoop {
     return event;
   }
 
-  /** Out of the way of what is scheduled in order: messages that are never built cost nothing. */
+  /**
+   * Throws the error for an invalid `schedule` call. It is separate so that the hot path builds no messages.
+   */
   #refuse(owner: EventOwner | undefined, delayMillis: number, kind: string): never {
     assert(delayMillis >= 0, `${kind}: not a delay: ${delayMillis}`);
     const name = (one: EventOwner | undefined): string => one?.name ?? 'the world';
@@ -175,7 +193,10 @@ export class EventLoop {
     );
   }
 
-  /** What a host waits for in events of `kind` takes `factor` times as long from now on. Costs as much as is waited for. */
+  /**
+   * Multiplies the remaining delay of a host's pending events of `kind` by `factor`. It rebuilds the whole
+   * queue.
+   */
   stretch(host: EventHost, kind: string, factor: number): void {
     const events: LoopEvent[] = [];
     while (this.#queue.size > 0) events.push(this.#queue.pop());
@@ -190,8 +211,8 @@ export class EventLoop {
   }
 
   /**
-   * Reports a bug of simulated code; the run ends after this event, unless `forgives` says that it is none. The first report
-   * stands.
+   * Reports a bug in simulated code. The run stops after the current event unless `isExpectedError` accepts
+   * the error. Only the first failure is kept.
    */
   fail(owner: EventOwner | undefined, error: unknown): void {
     if (owner !== undefined && this.forgives(owner, error)) return;
@@ -220,7 +241,7 @@ export class EventLoop {
           this.#engine.macrotask(slice);
           return;
         }
-        // The engine may tell of unhandled rejections only once the macrotask is over.
+        // The engine may not report unhandled rejections until the macrotask ends.
         const ended = reason;
         this.#engine.macrotask(() => {
           this.#running = false;
@@ -238,7 +259,7 @@ export class EventLoop {
     });
   }
 
-  /** Some events in one macrotask; undefined when there is more to do. */
+  /** Runs a batch of events in one macrotask. Returns undefined if the run should continue. */
   #slice(
     endMillis: number,
     eventsEnd: number,
@@ -250,7 +271,7 @@ export class EventLoop {
       this.#executing = true;
       if (drain !== undefined) this.#mustDrain(drain);
       for (let count = 0; ; count++) {
-        // Without a drain of our own, the microtasks of the event before ran between two macrotasks.
+        // Without `drainMicrotasks`, the previous event's microtasks ran between the two macrotasks.
         this.#current = undefined;
         if (this.#failure !== undefined) return 'failed';
         if (this.#holds(until)) return 'until';
@@ -267,13 +288,14 @@ export class EventLoop {
         if (drain !== undefined) drain();
       }
     } finally {
-      // Between two macrotasks only the microtasks of our own events may schedule, and a drain leaves none.
+      // Between macrotasks, only the microtasks of simulated events may schedule, and none remain after a
+      // drain.
       if (drain !== undefined) this.#executing = false;
       restore?.();
     }
   }
 
-  /** What `until` throws is a failure of the run, like a checker's verdict. */
+  /** Evaluates `until`. An error that it throws fails the run, like a checker's violation. */
   #holds(until: (() => boolean) | undefined): boolean {
     try {
       return until?.() === true;
@@ -306,7 +328,10 @@ export class EventLoop {
     }
   }
 
-  /** The next event to run at or before `endMillis`; drops the cancelled and the dead, puts off the paused. */
+  /**
+   * Returns the next event due at or before `endMillis`. Drops cancelled events and those of dead owners, and
+   * postpones those of paused hosts.
+   */
   #next(endMillis: number): LoopEvent | undefined {
     for (;;) {
       const event = this.#queue.peek();
@@ -317,7 +342,7 @@ export class EventLoop {
       if (owner === undefined) return event;
       if (!owner.alive) continue;
       if (owner.host.pausedUntilMillis <= event.atMillis) return event;
-      // A new sequence number: events leave the pause in the order in which they were due.
+      // Assign a new sequence number so that postponed events run in their original order.
       event.atMillis = owner.host.pausedUntilMillis;
       event.tie = this.#tie(owner, event.atMillis);
       event.sequence = this.#sequence++;
@@ -325,14 +350,14 @@ export class EventLoop {
     }
   }
 
-  /** The world's own events come first at their instant. */
+  /** Returns an event's tie-breaker. The simulator's own events run first at any instant. */
   #tie(owner: EventOwner | undefined, atMillis: number): number {
     if (owner === undefined) return -1;
-    // Small enough for V8 to keep it in the event itself.
+    // 30 bits, so that V8 stores the value inline as a small integer.
     return finish(this.#tieSeed ^ Math.imul(owner.host.index + 1, 0x9e3779b1) ^ (atMillis * 1024)) >>> 2;
   }
 
-  /** A nested microtask checkpoint is silently ignored by V8: prove that this one works before relying on it. */
+  /** Verifies that `drain` works, because V8 silently ignores a nested microtask checkpoint. */
   #mustDrain(drain: () => void): void {
     let drained = false;
     queueMicrotask(() => void (drained = true));
@@ -341,7 +366,10 @@ export class EventLoop {
   }
 }
 
-/** Whether the host of an event ends in its place. */
+/**
+ * Advances the crash countdown of the event's host, and reports whether the owner crashed instead of running
+ * it.
+ */
 function burnsOut(owner: EventOwner | undefined): boolean {
   if (owner === undefined || owner.host.fuseEvents === 0) return false;
   if (--owner.host.fuseEvents > 0) return false;

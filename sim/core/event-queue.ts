@@ -1,17 +1,19 @@
 import { must } from '../../src/base/assert.ts';
 
-/** What waits in an EventQueue. All three numbers may change only while it is not in one. */
+/** An item in an EventQueue. Its three sort keys must not change while it is queued. */
 export interface Queued {
   readonly atMillis: number;
-  /** Decides among those of one moment. */
+  /** Orders items with the same time. */
   readonly tie: number;
-  /** Decides among those of one moment and one tie; no two are equal. */
+  /** Orders items with the same time and tie. It is unique. */
   readonly sequence: number;
 }
 
 /**
- * A binary min-heap by (time, tie, sequence). base/heap.ts with its order written into it: the loop asks for it more than ten
- * times for each event, and a call each would cost as much as all the rest of the loop.
+ * A binary min-heap ordered by (time, tie, sequence).
+ *
+ * This deliberately duplicates src/base/heap.ts with the comparison inlined. The loop compares more than ten
+ * times per event, and calling a comparator each time would cost as much as the rest of the loop.
  */
 export class EventQueue<T extends Queued> {
   readonly #items: T[] = [];
@@ -37,7 +39,7 @@ export class EventQueue<T extends Queued> {
     items[child] = item;
   }
 
-  /** Removes and returns the first. @throws AssertionError when empty */
+  /** Removes and returns the earliest item. @throws AssertionError if the queue is empty */
   pop(): T {
     const items = this.#items;
     const last = must(items.pop(), 'pop from an empty queue');

@@ -3,7 +3,7 @@ import type { Host } from './host.ts';
 
 interface ReplicaGroup {
   readonly replicas: readonly Host[];
-  /** Whether every other replica knows that the one on `host` has started. */
+  /** Reports whether every other replica knows that the one on `host` has started. */
   readonly isKnown: (host: Host) => boolean;
 }
 
@@ -28,12 +28,12 @@ export class FaultAtlas {
     this.#hits = hits;
   }
 
-  /** These hosts hold copies of the same. */
+  /** Registers a group of hosts that replicate the same data. */
   protect(replicas: readonly Host[], isKnown: ReplicaGroup['isKnown'] = () => false): void {
     this.#groups.push({ replicas, isKnown });
   }
 
-  /** Whether a scenario went beyond the promise: what was destroyed may be gone. */
+  /** Whether the limits were lifted, in which case acknowledged data may be lost. */
   get isUnlimited(): boolean {
     return this.#unlimited;
   }
@@ -42,22 +42,22 @@ export class FaultAtlas {
     this.#unlimited = true;
   }
 
-  /** Hosts whose disks were harmed so far. */
+  /** Hosts whose disks have been damaged so far. */
   get harmed(): ReadonlySet<Host> {
     return this.#harmed;
   }
 
-  /** Asks whether single sectors of a host's disk may be destroyed, and remembers it as harmed then. */
+  /** Reports whether sectors of a host's disk may be corrupted. If so, records the host as damaged. */
   mayDamage(host: Host): boolean {
     return this.#may(host, minorityOf);
   }
 
-  /** Whether a host's disk may be emptied. If so, records the host as harmed. */
+  /** Reports whether a host's disk may be wiped. If so, records the host as damaged. */
   mayWipe(host: Host): boolean {
     return this.#may(host, (group) => (group.isKnown(host) ? minorityOf(group) : 0));
   }
 
-  /** Whether a host's disk may be replaced by another one or by an old copy. */
+  /** Reports whether a host's disk may be replaced by another disk or by an old copy. */
   mayForget(host: Host): boolean {
     return this.#may(host, () => 0);
   }

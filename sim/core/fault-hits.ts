@@ -1,8 +1,8 @@
 import type { CrashPoint, RareBranch } from '../../src/platform/fault-points.ts';
 
-/** Everything that can go wrong in this world. A run counts what really did. */
+/** Every kind of fault that the simulator can inject. A run counts those that took effect. */
 export const faultKinds = [
-  // The network.
+  // Network.
   'packet-lost',
   'packet-slow',
   'packet-held',
@@ -13,7 +13,7 @@ export const faultKinds = [
   'connection-timed-out',
   'connection-forgotten',
   'stream-split',
-  // The disk.
+  // Disk.
   'write-lost',
   'write-torn',
   'write-misdirected',
@@ -41,16 +41,19 @@ export const faultKinds = [
   'crash-at-point',
   'kill',
   'pause',
-  // Another release runs on a host than before.
+  // A host switched to a different release.
   'release-changed',
-  // What was asked for and left out, lest no good copy stays; and who could not live with what was done to it.
+  // `spared`: the fault atlas skipped a fault to keep a good replica. `died-of-harm`: a process exited
+  // because its disk was damaged.
   'spared',
   'died-of-harm',
 ] as const;
 
 export type FaultKind = (typeof faultKinds)[number];
 
-/** How often each fault of a run changed something: a packet was lost, a sector torn, a read failed. */
+/**
+ * Counts how often each fault took effect in a run, such as a lost packet, a torn sector or a failed read.
+ */
 export class FaultHits {
   readonly #counts = new Map<FaultKind, number>();
   readonly #points = new Map<CrashPoint, { count: number }>();
@@ -64,29 +67,29 @@ export class FaultHits {
     return this.#counts.get(kind) ?? 0;
   }
 
-  /** The kinds that changed something, with their counts. */
+  /** Counts of the kinds that took effect at least once. */
   get counts(): ReadonlyMap<FaultKind, number> {
     return this.#counts;
   }
 
-  /** Code came by a crash point. */
+  /** Records that a crash point was reached. */
   reached(point: CrashPoint): void {
     const known = this.#points.get(point);
     if (known === undefined) this.#points.set(point, { count: 1 });
     else known.count++;
   }
 
-  /** A rare branch was taken. */
+  /** Records that a rare branch was taken. */
   taken(branch: RareBranch): void {
     this.#branches.set(branch, (this.#branches.get(branch) ?? 0) + 1);
   }
 
-  /** The crash points that code came by, and how often. */
+  /** How often each crash point was reached. */
   get points(): ReadonlyMap<CrashPoint, number> {
     return new Map([...this.#points].map(([point, { count }]) => [point, count]));
   }
 
-  /** The rare branches that were taken, and how often. */
+  /** How often each rare branch was taken. */
   get branches(): ReadonlyMap<RareBranch, number> {
     return this.#branches;
   }

@@ -8,19 +8,19 @@ import type { FaultHits } from './fault-hits.ts';
 import type { Life } from './life.ts';
 import type { RandomStream, RandomStreams } from './random-streams.ts';
 
-/** Rare branches of a host: each is active with this chance; an active one is taken as often as its registry says. */
+/** Configures a host's rare branches. Each branch is activated with probability `activeProbability`. */
 export interface RareOptions {
   readonly activeProbability: number;
-  /** In place of the registry's chances. */
+  /** Probability of taking an active branch. Defaults to the branch's registered probability. */
   readonly firesProbability?: number;
 }
 
-/** The fault points of one host, through all of its lives. */
+/** The fault points of one host. They persist across restarts. */
 export class HostFaultPoints {
   readonly #host: string;
   readonly #random: RandomStreams;
   readonly #hits: FaultHits;
-  /** How often each armed point must still be reached, the last time of which is the end. */
+  /** Armed crash points. The host crashes when `remaining` reaches 0. */
   readonly #armed = new Map<CrashPoint, { remaining: number; readonly crashed: () => void }>();
   readonly #branches = new Map<RareBranch, { readonly random: RandomStream; readonly chance: number }>();
   #rare: RareOptions | undefined;
@@ -31,24 +31,24 @@ export class HostFaultPoints {
     this.#hits = hits;
   }
 
-  /** The host loses power when its code comes by `point` for the `nth` (>= 1) time from now on; then `crashed` is called. */
+  /** Cuts the host's power the `nth` (>= 1) time it reaches `point` from now on, then calls `crashed`. */
   arm(point: CrashPoint, nth: number, crashed: () => void = () => {}): void {
     this.#armed.set(point, { remaining: nth, crashed });
   }
 
-  /** From now on rare branches are taken. Which of them is drawn when code first comes by each. */
+  /** Enables rare branches. Whether a branch is active is decided at random when it is first reached. */
   beRare(options: RareOptions): void {
     this.#rare = options;
     this.#branches.clear();
   }
 
-  /** Nothing is armed and no branch is rare any more. */
+  /** Disarms all crash points and disables rare branches. */
   mend(): void {
     this.#armed.clear();
     this.#rare = undefined;
   }
 
-  /** Code came by. Calls `crash` when this is where the host ends. */
+  /** Records that `point` was reached, and calls `crash` if its countdown expires. */
   reach(point: CrashPoint, crash: () => void): void {
     this.#hits.reached(point);
     if (this.#armed.size === 0) return;
@@ -75,7 +75,7 @@ export class HostFaultPoints {
   }
 }
 
-/** Those of a host as one life sees them: the dead come by nothing. */
+/** One incarnation's view of its host's fault points. It does nothing after the incarnation ends. */
 export class LifeFaultPoints implements FaultPoints {
   readonly #life: Life;
   readonly #host: HostFaultPoints;

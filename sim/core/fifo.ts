@@ -1,6 +1,6 @@
-/** A first-in, first-out queue in a ring that grows. */
+/** A first-in, first-out queue in a growable ring buffer. */
 export class Fifo<T> {
-  /** Its length is a power of two. */
+  /** The length is always a power of two. */
   #ring: (T | undefined)[] = [undefined, undefined];
   #head = 0;
   #size = 0;
@@ -30,7 +30,7 @@ export class Fifo<T> {
     return this.#ring[this.#head];
   }
 
-  /** The item with so many before it. */
+  /** Returns the item at the given index, counted from the head. */
   at(place: number): T | undefined {
     return place < this.#size ? this.#ring[this.#slot(place)] : undefined;
   }

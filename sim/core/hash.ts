@@ -19,7 +19,7 @@ export class RollingHash {
     this.mix(words[1]!);
   }
 
-  /** 32 bits of it. */
+  /** Returns a 32-bit digest. */
   word(): number {
     return this.#low ^ this.#high;
   }
@@ -30,17 +30,17 @@ export class RollingHash {
 }
 
 const float = new Float64Array(1);
-// Every engine that runs this is little-endian; a big-endian one would only swap the two words.
+// Assumes a little-endian engine. A big-endian one would only swap the two words.
 const words = new Int32Array(float.buffer);
 
-/** A 32-bit hash of a string's code units (FNV-1a). */
+/** Returns a 32-bit hash of a string's code units (FNV-1a). */
 export function hashString(text: string): number {
   let hash = 0x811c9dc5 | 0;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
   return finish(hash) | 0;
 }
 
-/** A 32-bit hash of bytes: FNV-1a over words, with the high bits folded down. */
+/** Returns a 32-bit hash of bytes: FNV-1a over words, with the high bits folded down. */
 export function hashBytes(bytes: Uint8Array): number {
   let hash = 0x811c9dc5 | 0;
   let i = 0;
@@ -53,7 +53,7 @@ export function hashBytes(bytes: Uint8Array): number {
   return finish(hash) | 0;
 }
 
-/** murmur3's finalizer: every input bit reaches every output bit. */
+/** Applies murmur3's finalizer, in which every input bit affects every output bit. */
 export function finish(value: number): number {
   let hash = value;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b | 0);
