@@ -105,7 +105,7 @@ export const onHosts: Realized = {
   problem: (_value, place) =>
     place === 'hosts'
       ? undefined
-      : 'is for servers and agents; write `servers: 3` and `agents: 2` in cluster',
+      : 'requires servers and agents; set `servers: 3` and `agents: 2` in cluster',
 };
 
 /** The scenario cannot continue as written. This does not indicate a bug in the cluster. */
@@ -121,7 +121,7 @@ export const roleSchema: Schema = {
 
 export const rolesSchema: Schema = either(
   { type: 'array' },
-  { type: 'array', items: roleSchema, minItems: 1, description: 'one role or more' },
+  { type: 'array', items: roleSchema, minItems: 1, description: 'one or more roles' },
   roleSchema,
 );
 
@@ -149,7 +149,8 @@ const millisPerUnit: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_
 export function durationMillis(text: string): number {
   const [, amount, unit] = /^([0-9.]+)(ms|s|m)$/.exec(text) ?? [];
   const perUnit = millisPerUnit[unit ?? ''];
-  if (perUnit === undefined) throw new ScenarioError(`not a duration: ${text}; write 250ms, 10s or 1.5m`);
+  if (perUnit === undefined)
+    throw new ScenarioError(`invalid duration "${text}": expected a value such as 250ms, 10s or 1.5m`);
   return Number(amount) * perUnit;
 }
 

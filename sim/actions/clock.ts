@@ -50,12 +50,12 @@ export const clock: Action = {
   roles: (value) => rolesOf((value as { host: unknown }).host),
   check(value) {
     const { rate, jump, offset } = value as ClockFault;
-    if (jump !== undefined && offset !== undefined) return 'says both jump and offset; leave one out';
+    if (jump !== undefined && offset !== undefined) return 'sets both jump and offset; remove one';
     if (typeof rate !== 'string') return undefined;
     const [low, high] = rate.split('..').map(Number) as [number, number];
     return low >= rateMin && low <= high && high <= rateMax
       ? undefined
-      : `has a rate of ${rate}; write a range within ${rateMin} and ${rateMax}, the smaller end first`;
+      : `has an invalid rate ${rate}; expected a range between ${rateMin} and ${rateMax}, with the lower bound first`;
   },
   perform(value, stage) {
     const { host, jump, offset, rate, strobe } = value as ClockFault;

@@ -29,15 +29,16 @@ export const crash: GroundAction = {
   check(value) {
     const { silently, 'after-events': events } = crashOf(value);
     return silently === true && events !== undefined
-      ? 'is silent and waits for events; leave one out'
+      ? 'sets both silently and after-events; remove one'
       : undefined;
   },
   real: {
     problem(value, place) {
       const { silently, 'after-events': events } = crashOf(value);
-      if (events !== undefined) return 'waits for events, which real processes do not have; write `kill`';
+      if (events !== undefined)
+        return 'sets after-events, which is not supported on real processes; use `kill`';
       return silently === true && place === 'relays'
-        ? 'is silent, and the kernel of a killed process tells its peers; leave silently out'
+        ? 'sets silently, but the kernel resets the connections of a killed process; remove silently'
         : undefined;
     },
   },

@@ -29,7 +29,7 @@ export const cut: GroundAction = {
         items: roleSchema,
         minItems: 2,
         maxItems: 2,
-        description: 'the two between which to cut, such as [leader, follower[0]]',
+        description: 'the two hosts to disconnect, such as [leader, follower[0]]',
       },
       roleSchema,
     ),
@@ -37,7 +37,7 @@ export const cut: GroundAction = {
   roles,
   check(value) {
     const [a, b] = roles(value);
-    return a === b ? `cuts ${a} from itself; name two` : undefined;
+    return a === b ? `cuts ${a} from itself; specify two different hosts` : undefined;
   },
   real: everywhere,
   perform(value, stage) {

@@ -40,7 +40,7 @@ interface DiskFault {
 const errorSchema: Schema = either(
   { const: 'once' },
   { const: 'once' },
-  { ...shareRangeSchema, description: 'a share such as 10%, or once' },
+  { ...shareRangeSchema, description: 'a percentage such as 10%, or once' },
 );
 
 /**
@@ -73,7 +73,7 @@ export const disk: PartlyGroundAction = {
       'sync-error': errorSchema,
       'read-rot': shareRangeSchema,
       misdirect: shareRangeSchema,
-      rot: { type: 'string', minLength: 1, description: 'any, or a part of a path such as wal' },
+      rot: { type: 'string', minLength: 1, description: 'any, or a path substring such as wal' },
     },
     required: ['host'],
     minProperties: 2,
@@ -82,7 +82,7 @@ export const disk: PartlyGroundAction = {
   roles: (value) => rolesOf((value as DiskFault).host),
   check(value) {
     const { full, room } = value as DiskFault;
-    return full !== undefined && room !== undefined ? 'says both full and room; leave one out' : undefined;
+    return full !== undefined && room !== undefined ? 'sets both full and room; remove one' : undefined;
   },
   real: {
     problem(value, place) {
@@ -90,7 +90,7 @@ export const disk: PartlyGroundAction = {
       const [other] = Object.keys(others);
       return other === undefined
         ? onHosts.problem(value, place)
-        : `has ${other}, and the disks of real hosts can be full and no more; leave it out`;
+        : `sets ${other}, but real hosts support only full; remove it`;
     },
     perform(value, stage) {
       const { host, full = false } = value as DiskFault;

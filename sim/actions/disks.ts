@@ -33,12 +33,13 @@ export const swapDisks: Action = {
   roles: rolesOf,
   check(value) {
     const [a, b] = rolesOf(value);
-    return a === b ? `swaps the disk of ${a} with itself; name two` : undefined;
+    return a === b ? `swaps the disk of ${a} with itself; specify two different hosts` : undefined;
   },
   perform(value, stage) {
     const { atlas } = stage.world;
     const [a, b] = hostsOf(value, stage) as [Host, Host];
-    if (a === b) throw new ScenarioError(`${a.name} has one disk; name two hosts`);
+    if (a === b)
+      throw new ScenarioError(`cannot swap the disk of ${a.name} with itself; specify two different hosts`);
     if (!atlas.mayForget(a) || !atlas.mayForget(b)) return [a, b];
     a.crash();
     b.crash();
@@ -70,7 +71,7 @@ export const oldDisk: Action = {
     for (const host of hosts) {
       if (!host.disk.hasCopy) {
         throw new ScenarioError(
-          `nothing was copied of the disk of ${host.name}; put \`copy-disk: ${host.name}\` before`,
+          `the disk of ${host.name} has no copy; add \`copy-disk: ${host.name}\` in an earlier step`,
         );
       }
       if (!atlas.mayForget(host)) continue;

@@ -28,7 +28,7 @@ export const flap: GroundAction = {
       wayProblem(value as Way) ?? rangeProblem(every, millisBounds) ?? rangeProblem(duration, millisBounds);
     if (problem !== undefined) return problem;
     return millisBounds(every)[0] === 0
-      ? `flaps every ${every}, which is no time at all; write 500ms, for example`
+      ? `has a zero interval (every: ${every}); use a positive duration such as 500ms`
       : undefined;
   },
   real: everywhere,

@@ -46,7 +46,7 @@ export const network: GroundAction = {
     if (problem !== undefined) return problem;
     const { loss, latency, bandwidth, slow } = fault;
     return [loss, latency, bandwidth, slow].every((one) => one === undefined)
-      ? 'does nothing; give it loss, latency, bandwidth or slow'
+      ? 'has no effect; set loss, latency, bandwidth or slow'
       : undefined;
   },
   real: {
@@ -54,7 +54,7 @@ export const network: GroundAction = {
       const { latency, bandwidth, slow } = value as NetworkFault;
       if (place === 'relays' || [latency, bandwidth, slow].every((one) => one === undefined))
         return undefined;
-      return 'slows packets down, and the switch between hosts can only lose them; write loss alone';
+      return 'delays packets, but the switch between test hosts can only drop them; set only loss';
     },
   },
   perform(value, stage) {

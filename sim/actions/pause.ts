@@ -17,7 +17,7 @@ export const pause: GroundAction = {
   check(value) {
     const { for: duration } = value as { for: string };
     return millisBounds(duration)[1] === 0
-      ? `lasts ${duration}, which is no time at all; write a duration such as 250ms, 10s or 1.5m`
+      ? `has a zero duration (for: ${duration}); use a positive duration such as 250ms, 10s or 1.5m`
       : rangeProblem(duration, millisBounds);
   },
   real: everywhere,

@@ -29,10 +29,13 @@ export const durationRangeSchema = rangeSchema(
 /** A duration with an optional sign, for clock faults. */
 export const signedDurationRangeSchema = rangeSchema(
   `[+-]?${number}(ms|s|m)`,
-  'a duration with its direction such as -10s or +10m, or a range such as -5s..5s',
+  'a signed duration such as -10s or +10m, or a range such as -5s..5s',
 );
 
-export const shareRangeSchema = rangeSchema(`${number}%`, 'a share such as 10%, or a range such as 1%..20%');
+export const shareRangeSchema = rangeSchema(
+  `${number}%`,
+  'a percentage such as 10%, or a range such as 1%..20%',
+);
 
 export const bandwidthRangeSchema = rangeSchema(
   `${number}(k|M|G)?bit`,
@@ -49,9 +52,9 @@ export const countRangeSchema: Schema = either(
   {
     type: 'string',
     pattern: '^[0-9]+\\.\\.[0-9]+$',
-    description: 'a whole number such as 3, or a range such as 1..100',
+    description: 'an integer such as 3, or a range such as 1..100',
   },
-  { type: 'integer', minimum: 0, description: 'a whole number such as 3, or a range such as 1..100' },
+  { type: 'integer', minimum: 0, description: 'an integer such as 3, or a range such as 1..100' },
 );
 
 export function drawMillis(text: string, random: RandomStream): number {
@@ -95,7 +98,7 @@ export function rangeProblem(
 ): string | undefined {
   if (typeof value !== 'string' || !value.includes('..')) return undefined;
   const [low, high] = read(value);
-  return low <= high ? undefined : `is ${value}, which runs backwards; write the smaller end first`;
+  return low <= high ? undefined : `is the reversed range ${value}; put the lower bound first`;
 }
 
 function draw(text: string, random: RandomStream, read: (text: string) => number): number {
@@ -116,6 +119,9 @@ function signedMillis(text: string): number {
 function amount(text: string, units: Readonly<Record<string, number>>): number {
   const [, count, unit] = /^([0-9.]+)([A-Za-z]+)$/.exec(text) ?? [];
   const per = units[unit ?? ''];
-  if (per === undefined) throw new ScenarioError(`no unit in ${text}; use ${Object.keys(units).join(', ')}`);
+  if (per === undefined)
+    throw new ScenarioError(
+      `missing or unknown unit in "${text}": expected one of ${Object.keys(units).join(', ')}`,
+    );
   return Number(count) * per;
 }

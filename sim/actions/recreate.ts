@@ -48,7 +48,7 @@ async function recreatePod(object: NewObject<Pod>, name: string, stage: Stage): 
     }
   });
   for (;;) {
-    const gone = await retry(`waiting for the end of ${name}`, stage, async () => {
+    const gone = await retry(`waiting for the deletion of ${name}`, stage, async () => {
       try {
         const found = await client.get(name, namespace);
         return found.metadata.uid !== old.metadata.uid;

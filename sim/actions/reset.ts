@@ -19,7 +19,7 @@ export const reset: GroundAction = {
     problem: (_value, place) =>
       place === 'relays'
         ? undefined
-        : 'breaks connections, which the switch between hosts cannot; write `cut`',
+        : 'resets connections, which the switch between test hosts does not support; use `cut`',
   },
   perform(value, stage) {
     const { hosts, paths } = waysOf(value as Way, stage);

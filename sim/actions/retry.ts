@@ -19,7 +19,7 @@ export async function retry<T>(what: string, stage: Sleeper, attempt: () => Prom
     } catch (error) {
       if (!(error instanceof NetworkError || error instanceof ApiError)) throw error;
       if (error instanceof ApiError && isFinal(error)) {
-        throw new ScenarioError(`${what} was refused: ${error.message}`, { cause: error });
+        throw new ScenarioError(`${what} was rejected: ${error.message}`, { cause: error });
       }
       if (count === attemptsMax) {
         throw new ScenarioError(`${what} failed ${count} times: ${error.message}`, {

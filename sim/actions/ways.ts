@@ -40,11 +40,12 @@ export function wayRoles({ host, between, from, to }: Way): readonly string[] {
 export function wayProblem({ host, between, from, to }: Way): string | undefined {
   const given = [host !== undefined, between !== undefined, from !== undefined || to !== undefined];
   const ways = given.filter(Boolean).length;
-  const remedy =
-    'say which way with one of `host: leader`, `between: [leader, follower[0]]` or `from` and `to`';
-  if (ways !== 1) return `names ${ways === 0 ? 'no' : 'more than one'} way; ${remedy}`;
+  const remedy = 'use exactly one of `host: leader`, `between: [leader, follower[0]]` or `from` and `to`';
+  if (ways !== 1) return `has ${ways === 0 ? 'no' : 'more than one'} path selector; ${remedy}`;
   const [a, b] = between ?? [from, to];
-  return a !== undefined && a === b ? `is the way of ${a} to itself; name two` : undefined;
+  return a !== undefined && a === b
+    ? `selects the path from ${a} to itself; specify two different hosts`
+    : undefined;
 }
 
 /** The path type of a fault target. */

@@ -64,7 +64,7 @@ export class HostClock {
   }
 
   set rate(rate: number) {
-    assert(rate > 0, () => `not a rate: ${rate}`);
+    assert(rate > 0, () => `invalid clock rate: ${rate}`);
     if (rate === this.#rate) return;
     this.#hits.hit('clock-rate');
     this.#baseMillis = this.oscillatorMillis();
@@ -139,7 +139,7 @@ export class SimulatedClock implements Clock {
   }
 
   setTimer(delayMillis: number, fire: () => void): Timer {
-    assert(delayMillis >= 0, () => `not a delay: ${delayMillis}`);
+    assert(delayMillis >= 0, () => `invalid timer delay: ${delayMillis}`);
     return this.#life.after(delayMillis / this.#host.rate + timerSlackMillis, timerKind, fire);
   }
 

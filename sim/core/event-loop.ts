@@ -182,14 +182,14 @@ export class EventLoop {
    * Throws the error for an invalid `schedule` call. It is separate so that the hot path builds no messages.
    */
   #refuse(owner: EventOwner | undefined, delayMillis: number, kind: string): never {
-    assert(delayMillis >= 0, `${kind}: not a delay: ${delayMillis}`);
+    assert(delayMillis >= 0, `${kind}: invalid delay: ${delayMillis}`);
     const name = (one: EventOwner | undefined): string => one?.name ?? 'the world';
     assert(
       this.#executing,
-      `${kind} for ${name(owner)} comes from outside the event loop: simulated code awaited something real`,
+      `${kind} for ${name(owner)} was scheduled from outside the event loop: simulated code awaited real I/O or a real timer`,
     );
     throw new AssertionError(
-      `${name(this.#current)} scheduled ${this.#scheduledByEvent} events in one step: a live-lock`,
+      `livelock: ${name(this.#current)} scheduled ${this.#scheduledByEvent} events in one step`,
     );
   }
 
@@ -221,7 +221,7 @@ export class EventLoop {
 
   /** Runs events in virtual time. Not reentrant. */
   run(options: RunOptions): Promise<RunResult> {
-    assert(!this.#running, 'the world is running already');
+    assert(!this.#running, 'the event loop is already running');
     this.#running = true;
     const endMillis = options.forMillis === undefined ? Infinity : this.#nowMillis + options.forMillis;
     const eventsEnd = this.#trace.events + (options.eventsMax ?? Infinity);
@@ -320,7 +320,7 @@ export class EventLoop {
       if (isLiveLock)
         assert(
           false,
-          `${this.#eventsInMilli} events in one millisecond, the last ${event.kind}: a live-lock`,
+          `livelock: ${this.#eventsInMilli} events in one millisecond, the last of kind ${event.kind}`,
         );
       event.fire!();
     } catch (error) {
