@@ -3,7 +3,7 @@ import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Host } from '../core/host.ts';
 import type { Known } from '../scenario/known.ts';
 import type { World } from '../core/world.ts';
-import type { Ground, GroundHost } from './ground.ts';
+import type { Ground, GroundHost } from './fault-target.ts';
 
 /** A JSON Schema (draft 7) fragment. Validation errors quote its `description` as the expected value. */
 export type Schema = Readonly<Record<string, unknown>>;

@@ -1,6 +1,6 @@
 import { everywhere, type GroundAction } from './action.ts';
 import { drawMillis, drawsOf, durationRangeSchema, millisBounds, rangeProblem } from './ranges.ts';
-import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './ways.ts';
+import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './path-selector.ts';
 
 interface Clog extends Way {
   readonly for?: string;

@@ -1,5 +1,5 @@
 import type { Action } from './action.ts';
-import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './ways.ts';
+import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './path-selector.ts';
 
 /**
  * `half-open: {from: leader, to: follower[0]}` makes the leader's kernel drop its connections to the follower

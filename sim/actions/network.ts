@@ -10,7 +10,7 @@ import {
   rangeProblem,
   shareRangeSchema,
 } from './ranges.ts';
-import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './ways.ts';
+import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './path-selector.ts';
 
 interface NetworkFault extends Way {
   readonly loss?: string;

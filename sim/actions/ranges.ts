@@ -1,6 +1,6 @@
 import type { RandomStream } from '../core/random-streams.ts';
 import { durationMillis, either, ScenarioError, type Schema } from './action.ts';
-import type { Ground, GroundHost } from './ground.ts';
+import type { Ground, GroundHost } from './fault-target.ts';
 
 /**
  * Returns the random stream from which a step samples its ranges (`100ms..2s`; a single value such as `2s` is

@@ -1,5 +1,5 @@
 import type { GroundAction } from './action.ts';
-import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './ways.ts';
+import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './path-selector.ts';
 
 /**
  * `reset: {host: leader}` resets both ends of every connection on the selected paths. New connections still

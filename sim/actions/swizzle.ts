@@ -1,6 +1,6 @@
 import { everywhere, hostsOf, rolesOf, rolesSchema, type GroundAction } from './action.ts';
 import { drawMillis, drawsOf, durationRangeSchema, millisBounds, rangeProblem } from './ranges.ts';
-import { waysOf } from './ways.ts';
+import { waysOf } from './path-selector.ts';
 
 interface Swizzle {
   readonly host: unknown;

@@ -1,6 +1,6 @@
 import type { Platform } from '../../src/platform/platform.ts';
 import { ScenarioError, type GroundStage } from '../actions/action.ts';
-import type { Ground, GroundHost } from '../actions/ground.ts';
+import type { Ground, GroundHost } from '../actions/fault-target.ts';
 import type { PodsRunning } from '../checkers/pods-running.ts';
 import type { Condition, Scenario, Step } from '../scenario/scenario.ts';
 

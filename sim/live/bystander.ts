@@ -1,4 +1,4 @@
-import type { GroundHost } from '../actions/ground.ts';
+import type { GroundHost } from '../actions/fault-target.ts';
 import { assert } from '../../src/base/assert.ts';
 
 /** Whoever takes part and has no role: nothing is done to those but to their ways. */

@@ -1,4 +1,4 @@
-import type { GroundHost } from '../actions/ground.ts';
+import type { GroundHost } from '../actions/fault-target.ts';
 import type { FaultHits } from '../core/fault-hits.ts';
 import { assert } from '../../src/base/assert.ts';
 import type { HostProcess } from './test-hosts/host-process.ts';

@@ -1,4 +1,4 @@
-import type { GroundPath } from '../actions/ground.ts';
+import type { GroundPath } from '../actions/fault-target.ts';
 import type { PathFaults, Spell } from '../network/path.ts';
 
 /**

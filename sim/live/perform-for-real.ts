@@ -1,5 +1,5 @@
 import { ScenarioError, isPartly, type GroundStage } from '../actions/action.ts';
-import type { GroundHost } from '../actions/ground.ts';
+import type { GroundHost } from '../actions/fault-target.ts';
 import type { Step } from '../scenario/scenario.ts';
 import { must } from '../../src/base/assert.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';

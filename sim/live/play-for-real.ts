@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { ScenarioError } from '../actions/action.ts';
-import type { GroundHost } from '../actions/ground.ts';
+import type { GroundHost } from '../actions/fault-target.ts';
 import { judgesOf } from '../checkers/bounds.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import { Hindsight } from '../checkers/offline/hindsight.ts';

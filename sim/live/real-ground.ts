@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-import type { GroundHost } from '../actions/ground.ts';
+import type { GroundHost } from '../actions/fault-target.ts';
 import { must } from '../../src/base/assert.ts';
 import { memberIdOf } from '../../src/etcd/membership/cluster.ts';
 import type { Address } from '../../src/platform/network.ts';

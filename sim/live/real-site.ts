@@ -1,4 +1,4 @@
-import type { Ground, GroundHost } from '../actions/ground.ts';
+import type { Ground, GroundHost } from '../actions/fault-target.ts';
 import type { FaultHits } from '../core/fault-hits.ts';
 import type { Roles } from '../core/timeline.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';

@@ -1,4 +1,4 @@
-import type { GroundPath } from '../actions/ground.ts';
+import type { GroundPath } from '../actions/fault-target.ts';
 import type { FaultHits } from '../core/fault-hits.ts';
 import type { PathFaults, Spell } from '../network/path.ts';
 import type { RandomStream } from '../core/random-streams.ts';

@@ -1,4 +1,4 @@
-import type { Ground, GroundHost, GroundPath } from '../actions/ground.ts';
+import type { Ground, GroundHost, GroundPath } from '../actions/fault-target.ts';
 import { FaultHits } from '../core/fault-hits.ts';
 import { RandomStreams } from '../core/random-streams.ts';
 import { must } from '../../src/base/assert.ts';

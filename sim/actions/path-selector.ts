@@ -1,5 +1,5 @@
 import { hostsOf, roleSchema, rolesOf, rolesSchema, type GroundStage, type Schema } from './action.ts';
-import type { Ground, GroundHost } from './ground.ts';
+import type { Ground, GroundHost } from './fault-target.ts';
 
 /**
  * Selects network paths.
