@@ -4,13 +4,16 @@ import type { RaftLog } from './log.ts';
 import { entryBytes } from './storage.ts';
 import type { Entry } from './types.ts';
 
-/** Committed entries on their way to the state machine, bounded by committedBytesMax. */
+/** Tracks the committed entries that are being applied, and limits their size to `committedBytesMax`. */
 export class Applying {
   readonly #log: RaftLog;
   readonly #bytesMax: number;
-  /** The synchronous driver writes before it applies; a thread of its own for each waits for the write's answer. */
+  /**
+   * Whether unstable entries may be applied. A synchronous driver writes before it applies. With asynchronous
+   * storage writes, an entry must first be acknowledged as stable.
+   */
   readonly #allowUnstable: boolean;
-  /** Handed out and not applied. */
+  /** Size of the entries that were handed out but are not applied yet. */
   #bytes = 0;
 
   constructor(log: RaftLog, config: Config) {
@@ -24,7 +27,7 @@ export class Applying {
     return room && this.#log.hasNextCommitted(this.#allowUnstable);
   }
 
-  /** What is to be applied next, which counts as handed out. */
+  /** Returns the next entries to apply and marks them as applying. */
   take(): readonly Entry[] {
     if (!this.hasNext) return none;
     const room = Math.max(0, this.#bytesMax - this.#bytes);
@@ -36,7 +39,7 @@ export class Applying {
     return entries;
   }
 
-  /** These were applied. */
+  /** Releases the quota of entries that have been applied. */
   release(entries: readonly Entry[]): void {
     for (const entry of entries) this.#bytes -= entryBytes(entry);
   }

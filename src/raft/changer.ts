@@ -4,11 +4,11 @@ import { compareMembers } from './types.ts';
 import type { ConfChangeStep, ConfState, MemberId } from './types.ts';
 
 /**
- * The arithmetic of membership changes (Raft §6, thesis §4): pure functions from one ConfState to the next. The
- * error texts are etcd's.
+ * Configuration changes (Raft §6, thesis §4) as pure functions from one ConfState to the next. The error
+ * messages are etcd's.
  */
 
-/** Several steps that change at most one voter: old and new majorities overlap (thesis §4.1). */
+/** Applies changes that alter at most one voter, so that the old and new majorities overlap (thesis §4.1). */
 export function simple(confState: ConfState, changes: readonly ConfChangeStep[]): Result<ConfState, string> {
   if (isJoint(confState)) return err("can't apply simple config change in joint config");
   const draft = new Draft(confState);
@@ -23,7 +23,10 @@ export function simple(confState: ConfState, changes: readonly ConfChangeStep[])
   return finished;
 }
 
-/** Any change, through a time in which decisions need the majority before it and the one after it (Raft §6). */
+/**
+ * Applies arbitrary changes by entering a joint configuration, in which decisions need both the old and the
+ * new majority (Raft §6).
+ */
 export function enterJoint(
   confState: ConfState,
   autoLeave: boolean,
@@ -38,7 +41,7 @@ export function enterJoint(
   return draft.finish();
 }
 
-/** Forgets the voters before the change. */
+/** Leaves the joint configuration by dropping the outgoing voters. */
 export function leaveJoint(confState: ConfState): Result<ConfState, string> {
   if (!isJoint(confState)) return err("can't leave a non-joint config");
   const draft = new Draft(confState);
@@ -74,7 +77,8 @@ class Draft {
       this.learners.delete(member);
       this.learnersNext.delete(member);
       if (type === 'add-voter') this.voters.add(member);
-      // A voter of the old majority votes until that is left; a learner that votes there is none yet.
+      // An outgoing voter keeps voting until the joint configuration is left, and only then becomes a
+      // learner.
       else if (type === 'add-learner' && this.votersOutgoing.has(member)) this.learnersNext.add(member);
       else if (type === 'add-learner') this.learners.add(member);
     }

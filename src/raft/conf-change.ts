@@ -6,24 +6,32 @@ import type { ConfChange, ConfChangeStep, ConfChangeV2, ConfState } from './type
 
 const newline = encodeUtf8('\n');
 
-/** The data of a conf-change entry: `add-voter 1f`, and a line below it the context. Text, so that a log dump can be read. */
+/**
+ * Encodes the data of a conf-change entry: a line such as `add-voter 1f`, followed by the context. The format
+ * is text so that a log dump is readable.
+ */
 export function encodeConfChange(change: ConfChange): Uint8Array {
   return withContext(`${change.type} ${change.member}`, change.context);
 }
 
-/** The reverse. Entries are ours alone, so a malformed one is a bug. @throws AssertionError */
+/**
+ * Decodes the output of `encodeConfChange`. Only Raft writes these entries, so a malformed one is a bug.
+ * @throws AssertionError
+ */
 export function decodeConfChange(data: Uint8Array): ConfChange {
   const { line, context } = splitContext(data);
   return { ...decodeStep(line), ...(context !== undefined && { context }) };
 }
 
-/** The same for many steps: `joint-explicit add-voter 1f, remove 2`, and the context likewise. */
+/**
+ * Encodes a ConfChangeV2 as a line such as `joint-explicit add-voter 1f, remove 2`, followed by the context.
+ */
 export function encodeConfChangeV2(change: ConfChangeV2): Uint8Array {
   const steps = change.changes.map(({ type, member }) => `${type} ${member}`).join(', ');
   return withContext(`${change.transition} ${steps}`.trimEnd(), change.context);
 }
 
-/** The reverse of both. @throws AssertionError */
+/** Decodes the output of either encoder. @throws AssertionError */
 export function decodeConfChangeV2(data: Uint8Array): ConfChangeV2 {
   const { line, context } = splitContext(data);
   const optional = context === undefined ? {} : { context };
@@ -44,7 +52,7 @@ export function decodeConfChangeV2(data: Uint8Array): ConfChangeV2 {
   return { transition, changes, ...optional };
 }
 
-/** What leaves a joint membership. */
+/** The empty change, which leaves a joint configuration. */
 export const leaveJointChange: ConfChangeV2 = { transition: 'auto', changes: [] };
 
 export function isV2(change: ConfChange | ConfChangeV2): change is ConfChangeV2 {
@@ -70,8 +78,9 @@ function decodeStep(text: string): ConfChangeStep {
 }
 
 /**
- * The membership after `change`. Total and deterministic, for it runs on every member: a change that is not
- * possible (it would leave no voter, or the membership is joint already) changes nothing.
+ * Returns the configuration after `change`. This runs on every member, so it is deterministic and never
+ * fails. An invalid change (one that removes all voters, or enters a joint configuration twice) has no
+ * effect.
  */
 export function applyToConfState(confState: ConfState, change: ConfChange | ConfChangeV2): ConfState {
   const changed = !isV2(change)

@@ -7,50 +7,71 @@ import type { Index, MemberId } from './types.ts';
 
 export interface Config {
   readonly id: MemberId;
-  /** A follower that hears nothing for [electionTicks, 2 × electionTicks) ticks campaigns (Raft §5.2). */
+  /**
+   * A follower campaigns after [electionTicks, 2 × electionTicks) ticks without a message from the leader
+   * (Raft §5.2).
+   */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
-  /** Thesis §9.6: ask before raising the term, so that a member coming back disturbs nobody. */
+  /** Enables Pre-Vote (thesis §9.6), which prevents a member that rejoins the cluster from disrupting it. */
   readonly preVote: boolean;
-  /** A leader that hears from no majority for electionTicks steps down; followers stick to a live leader. */
+  /**
+   * Makes the leader step down if a quorum is inactive for `electionTicks`. Followers also ignore vote
+   * requests while their leader is active.
+   */
   readonly checkQuorum: boolean;
-  /** A leader steps down when a majority keeps taking longer to answer its heartbeats (pace.ts). Default: never, as in etcd. */
+  /**
+   * Makes the leader step down if heartbeat rounds repeatedly take more than this many ticks
+   * (round-timer.ts). Unlimited by default, as in etcd.
+   */
   readonly roundTicksMax?: number;
-  /** Entries per MsgApp, and per Ready's committedEntries; one entry always fits. */
+  /**
+   * Limits the size of the entries in one MsgApp and in one Ready's `committedEntries`. One entry is always
+   * allowed.
+   */
   readonly maxSizePerMessageBytes: number;
-  /** MsgApps on their way to one follower. */
+  /** Limits the number of in-flight MsgApps per follower. */
   readonly inflightMessagesMax: number;
-  /** Bytes of entries on their way to one follower; the message that crosses the line still leaves. */
+  /** Limits the bytes of in-flight entries per follower. The message that crosses the limit is still sent. */
   readonly inflightBytesMax?: number;
-  /** Bytes of committed entries handed out and not applied; one entry always fits. As maxSizePerMessageBytes. */
+  /**
+   * Limits the bytes of committed entries that are being applied. One entry is always allowed. Defaults to
+   * `maxSizePerMessageBytes`.
+   */
   readonly committedBytesMax?: number;
-  /** Proposed data that is not applied yet; above it a leader drops proposals. */
+  /**
+   * Limits the bytes of proposed data that is not applied yet. Above the limit, the leader drops proposals.
+   */
   readonly uncommittedBytesMax: number;
-  /** Writes and applies are acknowledged by messages, with several Readys under way; see `Ready`. */
+  /**
+   * Acknowledges appends and applies with messages instead of `advance`, so that several Readys can be in
+   * progress. See `Ready`.
+   */
   readonly asyncStorageWrites?: boolean;
   /** A follower drops proposals instead of forwarding them to its leader. */
   readonly disableProposalForwarding?: boolean;
-  /** Conf changes are proposed unchecked: for a driver with checks of its own. */
+  /** Disables the validation of proposed conf changes, for a driver that validates them itself. */
   readonly disableConfChangeValidation?: boolean;
-  /** A leader that a change removed or demoted leads no more (thesis §4.2.2). Default true. */
+  /** Makes the leader step down when it is removed or demoted (thesis §4.2.2). Defaults to true. */
   readonly stepDownOnRemoval?: boolean;
   /**
-   * `safe` asks a majority (thesis §6.4). `lease-based` (§6.4.1) trusts clocks: it answers at once while CheckQuorum
-   * keeps the leader in office. That is wrong when a clock pauses, and, as in etcd, for up to an election timeout after
-   * the majority was lost, for CheckQuorum looks back that far. Default safe.
+   * How read-only requests are served. `safe`, the default, confirms leadership with a quorum (thesis §6.4).
+   * `lease-based` (§6.4.1) relies on clocks and responds immediately as long as CheckQuorum has not deposed
+   * the leader. It can return stale data if a clock pauses. As in etcd, it can also do so for up to an
+   * election timeout after quorum is lost, because CheckQuorum looks back that far.
    */
   readonly readOnly?: 'safe' | 'lease-based';
   readonly storage: Storage;
-  /** The last index the driver's state machine holds; committed entries after it are handed out again. */
+  /** The last index applied to the driver's state machine. Committed entries after it are delivered again. */
   readonly applied: Index;
-  /** A uniform integer in [0, bound). */
+  /** Returns a uniformly distributed integer in [0, bound). */
   readonly randomInteger: (bound: number) => number;
   readonly trace?: (event: TraceEvent) => void;
-  /** Every step that the TLA+ specification knows; `traceLine` writes it down. */
+  /** Receives every event that the TLA+ specification models. `traceLine` formats them. */
   readonly traceSpec?: (state: TraceState, event: TracedEvent) => void;
 }
 
-/** @throws AssertionError */
+/** Validates the configuration. @throws AssertionError */
 export function checkConfig(config: Config): void {
   assert(config.id !== noMember, 'a member needs an id');
   assert(config.heartbeatTicks >= 1, 'heartbeatTicks must be at least 1');

@@ -4,19 +4,24 @@ import type { RaftState } from './raft-state.ts';
 import { noMember } from './types.ts';
 import type { Index, MemberId, Term } from './types.ts';
 
-/** Asking for votes and giving them (§5.2, §5.4.1; thesis §9.6). Raft counts them and changes the role. */
+/**
+ * Requesting and granting votes (§5.2, §5.4.1; thesis §9.6). The Raft class tallies the votes and changes the
+ * role.
+ */
 
 export type Campaign = 'pre-election' | 'election' | 'transfer';
 
-/** A voter with its snapshot applied may campaign. */
+/** Reports whether this member may campaign: it must be a voter and have no pending snapshot. */
 export function isPromotable(state: RaftState): boolean {
   return state.log.pendingSnapshot === undefined && state.isVoter;
 }
 
-/** The membership that a committed entry changed is not known yet: its majority might be another. */
+/**
+ * Reports whether a committed conf change is not applied yet, in which case the quorum may be out of date.
+ */
 export function hasUnappliedConfChange({ log, config }: RaftState): boolean {
   const end = (log.committed + 1) as Index;
-  // What Storage compacted, the driver has applied, even if `advance` has not said so yet.
+  // Compacted entries have been applied, even if `advance` has not reported that yet.
   let at = Math.max(log.applied + 1, log.firstIndex) as Index;
   while (at < end) {
     const page = log.slice(at, end, config.maxSizePerMessageBytes);
@@ -41,7 +46,7 @@ export function requestVotes(state: RaftState, kind: Campaign): void {
   }
 }
 
-/** To the specification, as in etcd, a candidate's own vote is a message to itself. */
+/** Traces a candidate's own vote, which the specification models as a message to itself, as etcd does. */
 export function traceOwnVote(state: RaftState, name: 'send' | 'receive'): void {
   if (state.config.traceSpec === undefined) return;
   state.spec({ name, message: voteResp(state, 'MsgVoteResp', state.id, state.term, false) });
@@ -56,7 +61,7 @@ export function answerVoteRequest(state: RaftState, message: MsgVote | MsgPreVot
   const granted = free && state.log.isUpToDate(index, logTerm);
   state.trace?.({ type: 'vote', id, term, candidate: from, pre, granted });
   if (pre) {
-    // A grant repeats the term that was asked for; a refusal tells ours.
+    // A grant echoes the requested term. A rejection carries our own term.
     state.send(voteResp(state, 'MsgPreVoteResp', from, granted ? term : state.term, !granted));
     return;
   }
@@ -67,21 +72,26 @@ export function answerVoteRequest(state: RaftState, message: MsgVote | MsgPreVot
   state.send(voteResp(state, 'MsgVoteResp', from, state.term, !granted));
 }
 
-/** To one that would campaign in a term that is over. */
+/** Rejects a MsgPreVote for a stale term. */
 export function refusePreVote(state: RaftState, { from }: MsgPreVote): void {
   state.send(voteResp(state, 'MsgPreVoteResp', from, state.term, true));
 }
 
-/** A grant for another term answers an older question. */
+/**
+ * Reports whether a response belongs to the current campaign. A pre-vote granted for another term is stale.
+ */
 export function answersCampaign({ role, term }: RaftState, message: MsgVoteResp | MsgPreVoteResp): boolean {
   if (message.type === 'MsgVoteResp') return role === 'candidate';
   return role === 'pre-candidate' && (message.reject || message.term === term + 1);
 }
 
 /**
- * A member that its own last entry removed can refuse the vote that the others, who do not know that entry to
- * be committed, still need: nobody could ever win. So a refusal tells what is committed (as in TiKV's raft).
- * True when that ends the campaign, for the membership is about to change.
+ * Advances the commit index from a vote rejection. Returns true if the campaign must stop because a conf
+ * change is now committed but not applied.
+ *
+ * A member that was removed by its own last entry can reject a vote that the others still need, because they
+ * do not know that the entry is committed. No candidate could then win. Rejections therefore carry the commit
+ * index, as in TiKV's raft.
  */
 export function commitByRefusal(
   state: RaftState,

@@ -2,7 +2,7 @@ import type { MsgApp, MsgAppResp, MsgHeartbeat, MsgSnap } from './messages.ts';
 import type { RaftState } from './raft-state.ts';
 import type { Index, MemberId, Snapshot, Term } from './types.ts';
 
-/** What a follower does with its leader's messages (§5.3, §7). */
+/** A follower's handlers for messages from the leader (§5.3, §7). */
 
 const noTerm = 0 as Term;
 const noIndex = 0 as Index;
@@ -10,7 +10,7 @@ const noIndex = 0 as Index;
 export function handleAppend(state: RaftState, message: MsgApp): void {
   const { id, log } = state;
   const { from, index, logTerm } = message;
-  // An old one: what is committed matches for sure.
+  // The message is stale. Committed entries are known to match.
   if (index < log.committed) return acknowledge(state, from, log.committed);
   const lastNew = log.maybeAppend(index, logTerm, message.commit, message.entries);
   if (lastNew !== undefined) return acknowledge(state, from, lastNew);
@@ -31,7 +31,10 @@ export function handleSnapshot(state: RaftState, message: MsgSnap): void {
   acknowledge(state, message.from, state.log.committed);
 }
 
-/** Replaces the log by the snapshot unless it is behind our commit or only tells us what we have. */
+/**
+ * Replaces the log with the snapshot, unless the snapshot is already committed or the log already contains
+ * its last entry.
+ */
 function restore({ id, log, trace }: RaftState, snapshot: Snapshot): void {
   const { index, term } = snapshot.metadata;
   if (index <= log.committed) return;
@@ -43,7 +46,10 @@ function restore({ id, log, trace }: RaftState, snapshot: Snapshot): void {
   trace?.({ type: 'snapshot-restored', id, index, term });
 }
 
-/** To a leader behind us: our term makes it step down, so that all meet in one term again. */
+/**
+ * Responds to a leader with a stale term. Our higher term makes it step down, so that the cluster converges
+ * on one term.
+ */
 export function answerStaleLeader(state: RaftState, to: MemberId): void {
   acknowledge(state, to, noIndex);
 }

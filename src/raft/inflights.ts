@@ -1,7 +1,10 @@
 import { assert } from '../base/assert.ts';
 import type { Index } from './types.ts';
 
-/** A bounded ring of the last indexes and sizes of MsgApps on their way: the sliding window to one follower. */
+/**
+ * The sliding window of in-flight MsgApps to one follower: a bounded ring buffer of each message's last index
+ * and size.
+ */
 export class Inflights {
   readonly #sizeMax: number;
   readonly #bytesMax: number;
@@ -24,7 +27,7 @@ export class Inflights {
     return this.#count === this.#sizeMax || this.#bytes >= this.#bytesMax;
   }
 
-  /** `lastIndex` never decreases from one call to the next. */
+  /** Records a sent message. `lastIndex` must not decrease between calls. */
   add(lastIndex: Index, bytes = 0): void {
     assert(!this.full, 'inflight window is full');
     if (this.#count === this.#ring.length) this.#grow();
@@ -35,7 +38,7 @@ export class Inflights {
     this.#count++;
   }
 
-  /** An ack for `index` covers every message that ended there or before. */
+  /** Frees the messages whose last index is at most `index`. */
   freeUpTo(index: Index): void {
     while (this.#count > 0 && this.#ring[this.#start]! <= index) {
       this.#bytes -= this.#ringBytes[this.#start]!;
@@ -50,7 +53,7 @@ export class Inflights {
     this.#bytes = 0;
   }
 
-  /** Most followers never need the whole window, so the ring doubles on demand. */
+  /** Doubles the ring buffer. It grows on demand because most followers never need the whole window. */
   #grow(): void {
     const size = Math.min(this.#sizeMax, Math.max(8, this.#ring.length * 2));
     const ring: Index[] = [];

@@ -3,7 +3,9 @@ import type { RaftState } from './raft-state.ts';
 import { ReadOnly, readsPendingMax } from './read-only.ts';
 import type { Index, MemberId } from './types.ts';
 
-/** The reads that a leader serves without the log (thesis §6.4): its own, and those followers pass on. */
+/**
+ * Serves ReadIndex requests on the leader (thesis §6.4), both local ones and those forwarded by followers.
+ */
 export class LeaderReads {
   readonly #state: RaftState;
   readonly #tracker: ProgressTracker;
@@ -20,7 +22,7 @@ export class LeaderReads {
     if (this.#early.length + this.#readOnly.pending >= readsPendingMax) return 'dropped';
     const { log, term, config } = this.#state;
     if (!log.matches(log.committed, term)) {
-      // Its commit index may lag behind what an earlier leader has acknowledged.
+      // The commit index may still lag behind what a previous leader acknowledged.
       this.#early.push({ context, from });
       return 'accepted';
     }
@@ -29,7 +31,7 @@ export class LeaderReads {
     return 'accepted';
   }
 
-  /** Something was committed in the leader's own term. */
+  /** Releases the postponed reads. Called once the leader has committed an entry in its own term. */
   releaseEarly(): void {
     if (this.#early.length === 0) return;
     const reads = this.#early;
@@ -37,25 +39,25 @@ export class LeaderReads {
     for (const { context, from } of reads) this.add(context, from);
   }
 
-  /** No round is under way. */
+  /** Whether no round is in progress. */
   get idle(): boolean {
     return this.#readOnly.idle;
   }
 
-  /** What heartbeats carry. */
+  /** The context to attach to heartbeats. */
   get context(): string {
     return this.#readOnly.context;
   }
 
-  /** Begins a round if a read waits for one; then heartbeats are to be sent. */
+  /** Starts a round if a read is waiting for one. If it returns true, the caller must send heartbeats. */
   beginRound(): boolean {
     if (!this.#readOnly.beginRound()) return false;
-    // The only voter needs nobody else, and no answer will ever come to confirm the round.
+    // A sole voter confirms the round itself, because no response will ever arrive.
     this.confirm();
     return true;
   }
 
-  /** Begins a round with the next heartbeats, whether or not a read waits. Returns its number. */
+  /** Starts a round with the next heartbeats, even if no read is waiting. Returns the round's number. */
   forceRound(): number {
     this.#readOnly.forceRound();
     this.confirm();
@@ -66,7 +68,7 @@ export class LeaderReads {
     return round <= this.#readOnly.confirmed;
   }
 
-  /** Answers what a majority has confirmed by now. */
+  /** Responds to the reads that a quorum has confirmed. */
   confirm(): void {
     if (this.idle) return;
     const confirmed = Math.min(this.#tracker.majorityReadRound(), this.#readOnly.round);

@@ -11,7 +11,10 @@ import type { MemberStatus } from './status.ts';
 import { noMember } from './types.ts';
 import type { Entry, MemberId } from './types.ts';
 
-/** What a member is and does while it leads (§5.3, §5.4.2). It begins with an election and ends with the role. */
+/**
+ * The state and behaviour of the leader role (§5.3, §5.4.2). An instance lives from winning an election until
+ * stepping down.
+ */
 export class Leader {
   readonly #state: RaftState;
   readonly #tracker: ProgressTracker;
@@ -21,7 +24,7 @@ export class Leader {
   readonly #proposals: Proposals;
   #heartbeatElapsed = 0;
   #transferee: MemberId = noMember;
-  /** What `flush` is to send: many reasons between two Readys, one broadcast. */
+  /** Broadcasts that `flush` must send. All triggers between two Readys share one broadcast. */
   #broadcastPending = true;
   #heartbeatPending = false;
 
@@ -39,21 +42,24 @@ export class Leader {
 
   // ── Time ────────────────────────────────────────────────────────────────────────────────────────
 
-  /** False when it lost its majority, or is too far from it, and leads no more. */
+  /**
+   * Advances the clock. Returns false if the leader must step down because its quorum is inactive or too
+   * slow.
+   */
   tick(): boolean {
     const { config } = this.#state;
     this.#heartbeatElapsed++;
     if (++this.#state.electionElapsed >= config.electionTicks) {
       this.#state.electionElapsed = 0;
       if (config.checkQuorum && !this.#tracker.takeQuorumActive()) return false;
-      // Thesis §3.10: a transfer that takes longer than an election timeout is given up.
+      // Abort a leadership transfer that takes longer than an election timeout (thesis §3.10).
       this.#transferee = noMember;
     }
     if (!this.#pace.tick()) return false;
     this.#tracker.tickSnapshots();
     if (this.#heartbeatElapsed >= config.heartbeatTicks) {
       this.#heartbeatElapsed = 0;
-      // A newer round confirms the older ones too, so what waits need not wait for a lost answer.
+      // A newer round also confirms older ones, so a lost response does not block pending reads.
       this.#reads.beginRound();
       this.#heartbeatPending = true;
     }
@@ -61,8 +67,8 @@ export class Leader {
   }
 
   /**
-   * Broadcasts wait for this, so that all that was proposed between two Readys shares one MsgApp per member, all
-   * reads one round, and nothing piles up while a disk is slow.
+   * Sends the pending broadcasts. Deferring them lets all proposals between two Readys share one MsgApp per
+   * member and all reads share one round, and keeps messages from piling up while the disk is slow.
    */
   flush(): void {
     if (this.#reads.idle && this.#reads.beginRound()) this.#heartbeatPending = true;
@@ -76,7 +82,7 @@ export class Leader {
     }
   }
 
-  // ── Answers ─────────────────────────────────────────────────────────────────────────────────────
+  // ── Responses ───────────────────────────────────────────────────────────────────────────────────
 
   handleAppResp(message: MsgAppResp): void {
     const progress = this.#hear(message.from);
@@ -94,7 +100,7 @@ export class Leader {
     this.#reads.confirm();
   }
 
-  /** Answers of a removed member mean nothing any more. */
+  /** Marks the sender as recently active and returns its progress. Returns undefined for a removed member. */
   #hear(from: MemberId): Progress | undefined {
     const progress = this.#tracker.get(from);
     if (progress !== undefined) progress.recentActive = true;
@@ -113,7 +119,7 @@ export class Leader {
     if (from === this.#transferee && progress.match === log.lastIndex) this.#sendTimeoutNow(from);
   }
 
-  /** The leader's own ack, which counts only for what is durable (thesis §10.2.1). */
+  /** Acknowledges the leader's own entries, which count only once they are durable (thesis §10.2.1). */
   ackStable(): void {
     const { id, term, log, config } = this.#state;
     const own = this.#tracker.get(id);
@@ -124,7 +130,10 @@ export class Leader {
     if (this.#maybeCommit()) this.#broadcastPending = true;
   }
 
-  /** Commits what a majority holds, if it is of the current term (§5.4.2: never by counting older ones). */
+  /**
+   * Commits the index that a quorum has replicated, provided that its entry is from the current term
+   * (§5.4.2).
+   */
   #maybeCommit(): boolean {
     const { log, term } = this.#state;
     const index = this.#tracker.majorityMatch();
@@ -138,7 +147,7 @@ export class Leader {
   // ── Requests ────────────────────────────────────────────────────────────────────────────────────
 
   propose(entries: MsgProp['entries']): 'accepted' | 'dropped' {
-    // A leader that was removed and goes on leading (`stepDownOnRemoval`) takes nothing new.
+    // A removed leader that has not stepped down (see `stepDownOnRemoval`) accepts no proposals.
     if (this.#transferee !== noMember || this.#tracker.get(this.#state.id) === undefined) return 'dropped';
     const result = this.#proposals.propose(entries);
     if (result === 'accepted') this.#broadcastPending = true;
@@ -149,13 +158,13 @@ export class Leader {
     if (this.#proposals.applied(entries)) this.#broadcastPending = true;
   }
 
-  /** The membership is another. */
+  /** Updates the leader's state after a configuration change. */
   followMembership(): void {
     const { membership } = this.#state;
     this.#tracker.followMembership();
     if (!this.#state.isVoter) return;
     if (!membership.hasVoter(this.#transferee)) this.#transferee = noMember;
-    // A smaller majority may hold more; a new member is to be probed.
+    // A smaller quorum may allow more entries to commit, and a new member must be probed.
     this.#maybeCommit();
     this.#broadcastPending = true;
   }
@@ -180,11 +189,11 @@ export class Leader {
     this.#state.send({ type: 'MsgTimeoutNow', from, to, term });
   }
 
-  // ── The driver's reports ────────────────────────────────────────────────────────────────────────
+  // ── Reports from the driver ─────────────────────────────────────────────────────────────────────
 
   reportUnreachable(member: MemberId): void {
     const progress = this.#tracker.get(member);
-    // What was sent optimistically is probably lost.
+    // The optimistically sent MsgApps were probably lost.
     if (member !== this.#state.id && progress?.state === 'StateReplicate') progress.becomeProbe();
   }
 
@@ -197,7 +206,8 @@ export class Leader {
     if (progress?.state !== 'StateSnapshot') return;
     if (ok) progress.becomeProbe();
     else progress.snapshotFailed();
-    // Delivered: its answer comes. Failed: the next heartbeat's answer is early enough to try again.
+    // After a success, wait for the MsgAppResp. After a failure, wait for the next heartbeat response before
+    // retrying.
     progress.paused = true;
   }
 

@@ -7,7 +7,7 @@ import type { Entry, Index, Snapshot, Term } from './types.ts';
 import { Unstable } from './unstable.ts';
 
 /**
- * The replicated log: what Storage holds, then what is not durable yet.
+ * The replicated log: the stable entries in Storage, followed by the unstable ones.
  *
  *   firstIndex ……… applied ≤ applying ≤ committed ≤ lastIndex
  *   [ Storage …………………………… | Unstable …… ]
@@ -39,7 +39,9 @@ export class RaftLog {
     return this.#applied;
   }
 
-  /** The last index the driver reported durable (entries only: a pending snapshot counts as there). */
+  /**
+   * The last index that the driver reported as durable. A pending snapshot is counted as if it were durable.
+   */
   get stableIndex(): Index {
     return (this.#unstable.offset - 1) as Index;
   }
@@ -54,7 +56,7 @@ export class RaftLog {
   }
 
   get lastIndex(): Index {
-    // From `offset` on only the unstable part counts: Storage may still hold a tail that was truncated.
+    // From `offset` on, only the unstable log counts, because Storage may still hold a truncated tail.
     return (this.#unstable.offset + this.#unstable.length - 1) as Index;
   }
 
@@ -64,7 +66,7 @@ export class RaftLog {
     return term;
   }
 
-  /** The term at `index`, or undefined when the log does not reach there (compacted, or not yet). */
+  /** Returns the term at `index`, or undefined if the index is compacted or beyond the end of the log. */
   termAt(index: Index): Term | undefined {
     if (index > this.lastIndex || index < this.firstIndex - 1) return undefined;
     const unstable = this.#unstable.term(index);
@@ -77,13 +79,16 @@ export class RaftLog {
     return this.termAt(index) === term;
   }
 
-  /** Raft §5.4.1: whether a log that ends at (index, term) is at least as up-to-date as this one. */
+  /** Reports whether a log that ends at (index, term) is at least as up-to-date as this one (Raft §5.4.1). */
   isUpToDate(index: Index, term: Term): boolean {
     const lastTerm = this.lastTerm;
     return term > lastTerm || (term === lastTerm && index >= this.lastIndex);
   }
 
-  /** Entries lo ≤ index < hi, cut after `maxBytes` but never below one. A copy of the references. */
+  /**
+   * Returns a shallow copy of the entries in [lo, hi), limited to `maxBytes`. Returns at least one entry if
+   * the range is not empty.
+   */
   slice(lo: Index, hi: Index, maxBytes: number): Result<readonly Entry[], StorageError> {
     assert(lo <= hi && hi <= this.lastIndex + 1, () => `slice [${lo}, ${hi}) of a log to ${this.lastIndex}`);
     if (lo === hi) return ok([]);
@@ -103,7 +108,7 @@ export class RaftLog {
     return entries.slice(from, from + countWithin(entries, from, hi - offset, maxBytes));
   }
 
-  /** A leader's own entries. */
+  /** Appends entries, replacing any uncommitted entries at the same indexes. */
   append(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
@@ -112,13 +117,14 @@ export class RaftLog {
   }
 
   /**
-   * AppendEntries, steps 2–5 (Raft figure 2). Returns the last index now known to match the leader's log, or
-   * undefined when the entry before `entries` does not match.
+   * Implements steps 2–5 of AppendEntries (Raft figure 2). Returns the last index now known to match the
+   * leader's log, or undefined if the entry before `entries` does not match.
    */
   maybeAppend(index: Index, logTerm: Term, commit: Index, entries: readonly Entry[]): Index | undefined {
     if (!this.matches(index, logTerm)) return undefined;
     const lastNew = (index + entries.length) as Index;
-    // Only a real conflict truncates: an old MsgApp must not cut off what a newer one brought (§5.3).
+    // Truncate only on a conflict, so that a stale MsgApp cannot remove entries that a newer one appended
+    // (§5.3).
     const from = entries.findIndex((entry) => !this.matches(entry.index, entry.term));
     if (from >= 0) this.append(from === 0 ? entries : entries.slice(from));
     this.commitTo(Math.min(commit, lastNew) as Index);
@@ -126,8 +132,8 @@ export class RaftLog {
   }
 
   /**
-   * The largest index ≤ `index` whose term is ≤ `term`, and that term (0 when compacted). Everything above it
-   * on one side conflicts with the other side, so back-up can skip whole terms (§5.3).
+   * Returns the largest index ≤ `index` whose term is ≤ `term`, along with that term (0 if compacted). All
+   * later entries conflict with the other log, so probing can skip whole terms (§5.3).
    */
   findConflictByTerm(index: Index, term: Term): { readonly index: Index; readonly term: Term } {
     let at = index;
@@ -154,12 +160,12 @@ export class RaftLog {
     this.#committed = snapshot.metadata.index;
   }
 
-  /** Entries that are not durable yet, whether or not they are being written. */
+  /** Whether any entries are not durable yet, including those that are being written. */
   get hasUnstableEntries(): boolean {
     return this.#unstable.length > 0;
   }
 
-  /** Something waits to be handed out for writing. */
+  /** Whether any entries or a snapshot are waiting to be handed out for writing. */
   get hasNextUnstable(): boolean {
     return this.#unstable.hasNext;
   }
@@ -172,14 +178,15 @@ export class RaftLog {
     return this.#unstable.nextSnapshot();
   }
 
-  /** What `nextUnstable…` gave was handed out. */
+  /** Marks the entries and snapshot returned by the `nextUnstable…` methods as in progress. */
   acceptUnstable(): void {
     this.#unstable.acceptInProgress();
   }
 
   /**
-   * Nothing above a pending snapshot is applied before it is. `allowUnstable`: the driver writes before it applies,
-   * so entries may be handed out for both at once.
+   * Reports whether committed entries are ready to be applied. A pending snapshot must be applied first. Set
+   * `allowUnstable` if the driver writes before it applies, so that an entry can be handed out for both at
+   * once.
    */
   hasNextCommitted(allowUnstable: boolean): boolean {
     return this.#applicable(allowUnstable) > this.#applying && this.#unstable.snapshot === undefined;
@@ -203,7 +210,7 @@ export class RaftLog {
     this.#applying = Math.max(this.#applying, index) as Index;
   }
 
-  /** Entries up to `index` were handed out. */
+  /** Marks the entries up to `index` as applying. */
   acceptApplying(index: Index): void {
     this.#applying = Math.max(this.#applying, index) as Index;
   }
@@ -216,7 +223,7 @@ export class RaftLog {
     this.#unstable.stableSnapshotTo(index);
   }
 
-  /** The snapshot to send to a member whose next entry is compacted, if there is one now. */
+  /** Returns the snapshot for a member whose next entry is compacted, or undefined if none is available. */
   snapshotToSend(): Snapshot | undefined {
     if (this.#unstable.snapshot !== undefined) return this.#unstable.snapshot;
     const stored = this.#storage.snapshot();

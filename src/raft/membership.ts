@@ -3,13 +3,16 @@ import type { VoteResult } from './quorum.ts';
 import { compareMembers } from './types.ts';
 import type { ConfState, MemberId } from './types.ts';
 
-/** A ConfState in the orders and sets that decisions need. While it is joint, both majorities decide (Raft §6). */
+/**
+ * A ConfState with the sorted member lists that Raft needs. In a joint configuration, decisions need both
+ * majorities (Raft §6).
+ */
 export class Membership {
   readonly confState: ConfState;
   readonly votersOutgoing: readonly MemberId[];
-  /** Who votes, in either majority, in id order. */
+  /** The incoming and outgoing voters, sorted by id. */
   readonly voters: readonly MemberId[];
-  /** Everybody in id order, the order of every broadcast. */
+  /** All voters and learners, sorted by id. Broadcasts use this order. */
   readonly members: readonly MemberId[];
 
   constructor(confState: ConfState) {

@@ -1,11 +1,11 @@
 import type { Entry, HardState, Index, MemberId, Snapshot, Term } from './types.ts';
 
 /**
- * Raft's messages under etcd's names. What a member tells itself (MsgHup, MsgBeat, MsgCheckQuorum, …) are
- * method calls here, not messages; everything below travels between members.
+ * The messages that members exchange, under etcd's names. etcd's local messages (MsgHup, MsgBeat,
+ * MsgCheckQuorum, …) are method calls here.
  *
- * `term` is the sender's term, except: MsgPreVote carries the term it would campaign in; forwarded
- * MsgProp and MsgReadIndex carry 0, "not a Raft message of any term".
+ * `term` is the sender's term, with two exceptions. MsgPreVote carries the term that the sender would
+ * campaign in. Forwarded MsgProp and MsgReadIndex messages carry 0, because they do not belong to a term.
  */
 export type Message =
   | MsgProp
@@ -29,13 +29,13 @@ interface Envelope {
   readonly term: Term;
 }
 
-/** A follower forwards proposals to its leader. */
+/** Proposals that a follower forwards to the leader. */
 export interface MsgProp extends Envelope {
   readonly type: 'MsgProp';
   readonly entries: readonly Pick<Entry, 'type' | 'data'>[];
 }
 
-/** AppendEntries (Raft §5.3). `index`, `logTerm`: the entry just before `entries`. */
+/** AppendEntries (Raft §5.3). `index` and `logTerm` identify the entry immediately before `entries`. */
 export interface MsgApp extends Envelope {
   readonly type: 'MsgApp';
   readonly index: Index;
@@ -45,8 +45,8 @@ export interface MsgApp extends Envelope {
 }
 
 /**
- * Accepted: `index` is the last index known to match. Rejected: `index` is the rejected one, and
- * `rejectHint`, `logTerm` say where the follower's log may still match (fast back-up, §5.3).
+ * The response to MsgApp. On success, `index` is the last index known to match. On rejection, `index` is the
+ * rejected index, and `rejectHint` and `logTerm` identify where the follower's log may still match (§5.3).
  */
 export interface MsgAppResp extends Envelope {
   readonly type: 'MsgAppResp';
@@ -56,18 +56,20 @@ export interface MsgAppResp extends Envelope {
   readonly logTerm: Term;
 }
 
-/** RequestVote (§5.2). `index`, `logTerm`: the candidate's last entry. */
+/** RequestVote (§5.2). `index` and `logTerm` identify the candidate's last entry. */
 export interface MsgVote extends Envelope {
   readonly type: 'MsgVote';
   readonly index: Index;
   readonly logTerm: Term;
-  /** The campaign is a leadership transfer: leader stickiness does not apply (thesis §3.10). */
+  /**
+   * Whether the campaign is a leadership transfer, to which leader stickiness does not apply (thesis §3.10).
+   */
   readonly transfer: boolean;
 }
 
 /**
- * `commit`, `commitTerm`: the voter's last committed entry. A candidate that has it too commits it, and so may
- * learn of a membership change whose leader is gone.
+ * The response to MsgVote. `commit` and `commitTerm` identify the voter's last committed entry. A candidate
+ * that has this entry commits it, and so can learn of a conf change whose leader is gone.
  */
 export interface MsgVoteResp extends Envelope {
   readonly type: 'MsgVoteResp';
@@ -76,7 +78,7 @@ export interface MsgVoteResp extends Envelope {
   readonly commitTerm: Term;
 }
 
-/** Thesis §9.6: asks whether a vote would be granted, without raising anyone's term. */
+/** Checks whether a vote would be granted, without increasing any member's term (thesis §9.6). */
 export interface MsgPreVote extends Envelope {
   readonly type: 'MsgPreVote';
   readonly index: Index;
@@ -90,13 +92,13 @@ export interface MsgPreVoteResp extends Envelope {
   readonly commitTerm: Term;
 }
 
-/** InstallSnapshot (§7), whole. */
+/** InstallSnapshot (§7). The snapshot is sent in one piece. */
 export interface MsgSnap extends Envelope {
   readonly type: 'MsgSnap';
   readonly snapshot: Snapshot;
 }
 
-/** `context` names the round of reads that an answer confirms (§6.4 of the thesis); '' for none. */
+/** A heartbeat. `context` identifies the read round that the response confirms (thesis §6.4), or is empty. */
 export interface MsgHeartbeat extends Envelope {
   readonly type: 'MsgHeartbeat';
   readonly commit: Index;
@@ -119,7 +121,7 @@ export interface MsgReadIndexResp extends Envelope {
   readonly index: Index;
 }
 
-/** Asks the leader to hand over to `transferee`. */
+/** Requests that the leader transfer leadership to `transferee`. */
 export interface MsgTransferLeader extends Envelope {
   readonly type: 'MsgTransferLeader';
   readonly transferee: MemberId;
@@ -130,9 +132,10 @@ export interface MsgTimeoutNow extends Envelope {
 }
 
 /**
- * With `asyncStorageWrites`: to the thread that writes the log. It takes them in order, makes `snapshot`, `entries`
- * and `hardState` durable in one write (fsync when `mustSync`), shows them in Storage, installs the snapshot in the
- * state machine, and only then delivers `responses`: those to this member by `step`, the others to their members.
+ * A request to the append thread, used with `asyncStorageWrites`. The thread processes requests in order. It
+ * persists `snapshot`, `entries` and `hardState` in one write (with fsync if `mustSync`), makes them visible
+ * in Storage, and installs the snapshot in the state machine. Only then does it deliver `responses`: local
+ * ones through `step`, and the others over the network.
  */
 export interface MsgStorageAppend {
   readonly type: 'MsgStorageAppend';
@@ -147,9 +150,10 @@ export interface MsgStorageAppend {
 }
 
 /**
- * All that was handed out before is durable. `index`, `logTerm`: the last entry of the log at that time, 0 when all
- * of it had been acknowledged. `term`: this member's at that time; an answer from an earlier one says nothing about
- * the entries of today, which may have been replaced twice meanwhile (A, B, A) with B still to be written.
+ * Reports that all earlier appends are durable. `index` and `logTerm` identify the last log entry when the
+ * append was issued, and are 0 if the whole log was already stable. `term` is the member's term at that time.
+ * A response from an earlier term proves nothing about the current entries, which may have been replaced
+ * twice (A, B, A) with B still to be written.
  */
 export interface MsgStorageAppendResp {
   readonly type: 'MsgStorageAppendResp';
@@ -161,7 +165,10 @@ export interface MsgStorageAppendResp {
   readonly snapshot?: Snapshot;
 }
 
-/** To the thread that applies: `entries` are committed and durable here. It takes them in order. */
+/**
+ * A request to the apply thread, which processes requests in order. `entries` are committed and locally
+ * durable.
+ */
 export interface MsgStorageApply {
   readonly type: 'MsgStorageApply';
   readonly to: 'apply';
@@ -177,5 +184,5 @@ export interface MsgStorageApplyResp {
   readonly entries: readonly Entry[];
 }
 
-/** What this member's own threads answer. */
+/** A response from this member's append or apply thread. */
 export type LocalResponse = MsgStorageAppendResp | MsgStorageApplyResp;

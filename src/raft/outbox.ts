@@ -8,7 +8,10 @@ export interface Output {
   readonly readStates: readonly ReadState[];
 }
 
-/** What the next Ready hands out, split as it is there. Most of a Ready's lists are empty, and are not made. */
+/**
+ * Collects the messages and read states for the next Ready. The lists are allocated lazily because most stay
+ * empty.
+ */
 export class Outbox {
   #messages: Message[] | undefined;
   #messagesBeforeSync: Message[] | undefined;

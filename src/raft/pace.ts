@@ -1,12 +1,16 @@
 import type { LeaderReads } from './leader-reads.ts';
 
-/** One late round may be a stall that is over, and an election costs everybody an election timeout. */
+/**
+ * Consecutive late rounds before the leader steps down. A single late round may be a transient stall, and an
+ * election costs the cluster an election timeout.
+ */
 const lateRoundsMax = 3;
 
 /**
- * Whether a majority answers the leader in time. CheckQuorum asks only that answers come: a leader behind links that take
- * seconds hears them steadily, and keeps a healthy majority from electing one of its own. So a round of heartbeats is timed, as
- * in thesis §6.2, by the numbers that confirm reads.
+ * Checks that a quorum responds to the leader in time. CheckQuorum only requires that responses keep
+ * arriving. A leader behind links with seconds of latency passes that check, and prevents a healthy majority
+ * from electing a new leader. This class therefore times heartbeat rounds (thesis §6.2), using the round
+ * numbers that confirm reads.
  */
 export class Pace {
   readonly #reads: LeaderReads;
@@ -20,7 +24,7 @@ export class Pace {
     this.#roundTicksMax = roundTicksMax;
   }
 
-  /** False when the last `lateRoundsMax` rounds were all late. */
+  /** Advances the clock. Returns false if the last `lateRoundsMax` rounds were all late. */
   tick(): boolean {
     if (++this.#elapsed < this.#roundTicksMax) return true;
     this.#elapsed = 0;

@@ -5,14 +5,14 @@ import type { RaftState } from './raft-state.ts';
 import type { MemberStatus } from './status.ts';
 import type { Index, MemberId } from './types.ts';
 
-/** A leader's view of every member, and what a majority of them has. */
+/** Tracks the progress of every member on the leader, and computes quorum values from it. */
 export class ProgressTracker {
   readonly #state: RaftState;
   #progress = new Map<MemberId, Progress>();
-  /** Of the voters in each majority. */
+  /** The progress of the incoming and the outgoing voters. */
   #incoming: readonly Progress[] = [];
   #outgoing: readonly Progress[] = [];
-  /** One value for each of them; reused, so that an ack does not allocate. */
+  /** Scratch arrays with one value per voter, reused so that handling an ack does not allocate. */
   #incomingValues: number[] = [];
   #outgoingValues: number[] = [];
 
@@ -25,12 +25,12 @@ export class ProgressTracker {
     return this.#progress.get(member);
   }
 
-  /** Of a voter or learner. */
+  /** Returns the progress of `member`, which must be a voter or learner. */
   of(member: MemberId): Progress {
     return this.#progress.get(member)!;
   }
 
-  /** Keeps what is known of those who stay. */
+  /** Switches to the current configuration, preserving the progress of the members that remain. */
   followMembership(): void {
     const { id, membership } = this.#state;
     const progress = new Map<MemberId, Progress>();
@@ -50,12 +50,12 @@ export class ProgressTracker {
     const { config, log } = this.#state;
     const next = (log.lastIndex + 1) as Index;
     const progress = new Progress(next, config.inflightMessagesMax, config.inflightBytesMax);
-    // Innocent until the next CheckQuorum.
+    // Treat a new member as active until the next CheckQuorum.
     progress.recentActive = true;
     return progress;
   }
 
-  /** The index that a majority holds (§5.3). */
+  /** Returns the highest index that a quorum has replicated (§5.3). */
   majorityMatch(): Index {
     const incoming = this.#incomingValues;
     const outgoing = this.#outgoingValues;
@@ -64,13 +64,16 @@ export class ProgressTracker {
     return jointMajorityValue(incoming, outgoing) as Index;
   }
 
-  /** The newest read round that a majority confirmed; the leader itself confirms any (thesis §6.4). */
+  /**
+   * Returns the latest read round that a quorum has confirmed. The leader implicitly confirms every round
+   * (thesis §6.4).
+   */
   majorityReadRound(): number {
     const round = ({ readRound }: Progress): number => readRound;
     return jointMajorityValue(this.#incoming.map(round), this.#outgoing.map(round));
   }
 
-  /** Whether a majority was heard from since the last call. */
+  /** Reports whether a quorum was active since the last call, and resets the activity flags. */
   takeQuorumActive(): boolean {
     const { id, membership } = this.#state;
     const active = new Map<MemberId, boolean>();
@@ -79,7 +82,7 @@ export class ProgressTracker {
     return membership.voteResult(active) === 'won';
   }
 
-  /** Gives up snapshots that nobody reported for too long. */
+  /** Fails the snapshots whose outcome was not reported in time. */
   tickSnapshots(): void {
     for (const progress of this.#progress.values()) {
       if (progress.state === 'StateSnapshot' && --progress.snapshotTicksLeft <= 0) progress.snapshotFailed();

@@ -2,31 +2,33 @@ import { Inflights } from './inflights.ts';
 import type { Index } from './types.ts';
 
 /**
- * How a leader sends to one member.
- *   StateProbe      one MsgApp per answer or heartbeat: the leader is finding out where the logs match;
- *   StateReplicate  optimistic: `next` runs ahead, bounded by the inflight window;
- *   StateSnapshot   the log it needs is compacted: nothing is sent until the snapshot's outcome is known.
+ * How the leader replicates to one member.
+ * - StateProbe: the leader is searching for the last matching index, and sends one MsgApp per response or
+ *   heartbeat.
+ * - StateReplicate: the leader advances `next` optimistically, limited by the inflight window.
+ * - StateSnapshot: the entries that the member needs are compacted. Replication pauses until the snapshot's
+ *   outcome is known.
  */
 export type ProgressState = 'StateProbe' | 'StateReplicate' | 'StateSnapshot';
 
-/** A leader's view of one member. Invariant: 0 ≤ match < next. */
+/** A follower's progress in the view of the leader. Invariant: 0 ≤ match < next. */
 export class Progress {
-  /** Highest index known to be durable there. */
+  /** The highest index known to be durable on the follower. */
   match: Index = 0 as Index;
-  /** First index not sent yet (StateReplicate) or to be tried (StateProbe). */
+  /** The first index not sent yet (StateReplicate), or the next index to try (StateProbe). */
   next: Index;
   state: ProgressState = 'StateProbe';
-  /** StateSnapshot: the index of the snapshot on its way. */
+  /** In StateSnapshot, the index of the in-flight snapshot. */
   pendingSnapshot: Index = 0 as Index;
-  /** StateSnapshot: ticks left before the snapshot counts as lost. */
+  /** In StateSnapshot, the ticks left until the snapshot is considered lost. */
   snapshotTicksLeft = 0;
-  /** Heard from since the last CheckQuorum. */
+  /** Whether the follower has responded since the last CheckQuorum. */
   recentActive = false;
-  /** No MsgApp until it answers or a heartbeat comes back. */
+  /** Whether MsgApps are paused until the follower responds to an append or a heartbeat. */
   paused = false;
-  /** The highest commit index sent: nothing new to say unless the log's is above. */
+  /** The highest commit index sent to the follower. */
   sentCommit: Index = 0 as Index;
-  /** The newest read round it confirmed (thesis §6.4). */
+  /** The latest read round that the follower confirmed (thesis §6.4). */
   readRound = 0;
   readonly inflights: Inflights;
 
@@ -38,7 +40,8 @@ export class Progress {
   becomeProbe(): void {
     const sentSnapshot = this.state === 'StateSnapshot' ? this.pendingSnapshot : 0;
     this.#resetState('StateProbe');
-    // The snapshot may well have arrived: start behind it. If not, the follower's rejection says so.
+    // Assume that the snapshot arrived and probe from the index after it. Otherwise the follower rejects the
+    // probe.
     this.next = (Math.max(this.match, sentSnapshot) + 1) as Index;
     this.sentCommit = Math.min(this.sentCommit, this.next - 1) as Index;
   }
@@ -56,13 +59,13 @@ export class Progress {
     this.sentCommit = index;
   }
 
-  /** The snapshot did not arrive: probe again from what is known. */
+  /** Handles a failed snapshot by probing again from `match`. */
   snapshotFailed(): void {
     this.pendingSnapshot = 0 as Index;
     this.becomeProbe();
   }
 
-  /** An ack. False when it is an old one. */
+  /** Advances `match` to an acknowledged index. Returns false if the ack is stale. */
   maybeUpdate(index: Index): boolean {
     if (index <= this.match) return false;
     this.match = index;
@@ -71,16 +74,19 @@ export class Progress {
     return true;
   }
 
-  /** An ack, and what it says of the state. False when it tells nothing new. `firstIndex`: of the leader's log. */
+  /**
+   * Handles an ack, including any state transition. Returns false if the ack is stale. `firstIndex` is the
+   * first index of the leader's log.
+   */
   accept(index: Index, firstIndex: Index): boolean {
-    // A probe answered with what we knew already still says: here the logs match.
+    // In StateProbe, an ack of the current `match` still confirms where the logs match.
     if (!this.maybeUpdate(index) && !(this.match === index && this.state === 'StateProbe')) return false;
     switch (this.state) {
       case 'StateProbe':
         this.becomeReplicate();
         break;
       case 'StateSnapshot':
-        // It caught up far enough for the log to go on, whether by this snapshot or another way.
+        // The follower has caught up enough to continue from the log, through this snapshot or otherwise.
         if (this.match + 1 >= firstIndex) this.becomeReplicate();
         break;
       case 'StateReplicate':
@@ -91,8 +97,8 @@ export class Progress {
   }
 
   /**
-   * A rejection of the MsgApp that followed `rejected`; `hint` is where the logs may match. False when it is
-   * an old one (reordered or duplicated), which says nothing about now.
+   * Lowers `next` after the follower rejected the MsgApp that followed index `rejected`. `hint` is where the
+   * logs may match. Returns false if the rejection is stale (reordered or duplicated).
    */
   maybeDecrease(rejected: Index, hint: Index): boolean {
     switch (this.state) {
@@ -132,7 +138,9 @@ export class Progress {
     return this.state === 'StateSnapshot' || this.paused;
   }
 
-  /** Accounts for a MsgApp with `count` entries of `bytes` in all from `next` on, carrying `commit`. */
+  /**
+   * Records a sent MsgApp that has `count` entries starting at `next`, totals `bytes` and carries `commit`.
+   */
   sent(count: number, bytes: number, commit: Index): void {
     if (this.state === 'StateProbe') {
       this.paused = true;
@@ -146,7 +154,10 @@ export class Progress {
     this.sentCommit = Math.max(this.sentCommit, commit) as Index;
   }
 
-  /** Whether telling it `commit` would move its commit index: it can only commit what it was sent. */
+  /**
+   * Reports whether sending `commit` could advance the follower's commit index. A follower can commit only
+   * entries that it was sent.
+   */
   canBumpCommit(commit: Index): boolean {
     return commit > this.sentCommit && this.sentCommit < this.next - 1;
   }

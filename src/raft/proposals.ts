@@ -5,20 +5,21 @@ import type { MsgProp } from './messages.ts';
 import type { RaftState } from './raft-state.ts';
 import type { Entry, Index, Term } from './types.ts';
 
-/** What a leader adds to its log (§5.3, thesis §4.1), within its limits. */
+/** Appends proposals to the leader's log (§5.3, thesis §4.1) and enforces the limits on them. */
 export class Proposals {
   readonly #state: RaftState;
   /**
-   * No conf change is proposed before this index is applied: one in flight, and none before the leader's
-   * first own commit (which closes the hole in single-server changes found after the thesis).
+   * Conf changes are dropped until this index is applied. This allows one pending change at a time, and none
+   * before the leader's first commit in its term, which fixes the bug in single-server changes that was found
+   * after the thesis.
    */
   #pendingConfIndex: Index;
-  /** Of entries that are not applied; entries of earlier leaders are not counted. */
+  /** Size of this leader's unapplied proposals. Entries from previous leaders are not counted. */
   #uncommittedBytes = 0;
 
   constructor(state: RaftState) {
     this.#state = state;
-    // An entry of its own term is what lets it commit the ones before (§5.4.2, §8).
+    // The leader needs an entry from its own term to commit earlier entries (§5.4.2, §8).
     this.#append([{ type: 'normal', data: emptyBytes }]);
     this.#pendingConfIndex = state.log.lastIndex;
   }
@@ -31,7 +32,7 @@ export class Proposals {
       if (entry.type === 'conf-change') changes = true;
     }
     if (changes && (entries.length > 1 || !this.#mayChange(entries[0]!.data))) return 'dropped';
-    // One proposal always fits into an empty pipeline, however large it is.
+    // A proposal of any size is accepted if nothing else is uncommitted.
     const { uncommittedBytesMax } = this.#state.config;
     if (this.#uncommittedBytes > 0 && this.#uncommittedBytes + bytes > uncommittedBytesMax) return 'dropped';
     this.#uncommittedBytes += bytes;
@@ -40,7 +41,10 @@ export class Proposals {
     return 'accepted';
   }
 
-  /** One change at a time; while the membership is joint, only the one that leaves it; and no leaving otherwise. */
+  /**
+   * Reports whether a conf change may be proposed. Only one may be pending. A joint configuration accepts
+   * only the change that leaves it, and that change is invalid otherwise.
+   */
   #mayChange(data: Uint8Array): boolean {
     const { config, log, confState } = this.#state;
     if (config.disableConfChangeValidation === true) return true;
@@ -48,14 +52,17 @@ export class Proposals {
     return (decodeConfChangeV2(data).changes.length === 0) === isJoint(confState);
   }
 
-  /** These were applied. True when that made the leader propose to leave a joint membership. */
+  /**
+   * Accounts for applied entries. Returns true if the leader proposed to leave a joint configuration as a
+   * result.
+   */
   applied(entries: readonly Entry[]): boolean {
     let bytes = 0;
     for (const entry of entries) bytes += entry.data.length;
     this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes - bytes);
     const { confState, log } = this.#state;
     if (confState.autoLeave !== true || log.applied < this.#pendingConfIndex) return false;
-    // Past all limits: a cluster must not stay joint because its leader is busy.
+    // Bypass the limits, so that a busy leader cannot keep the cluster in a joint configuration.
     this.#append([{ type: 'conf-change', data: encodeConfChangeV2(leaveJointChange) }]);
     this.#pendingConfIndex = log.lastIndex;
     return true;
@@ -82,7 +89,7 @@ export class Proposals {
   }
 }
 
-/** To the specification, as in etcd, a leader's own ack is a message to itself. */
+/** Traces the leader's own ack, which the specification models as a message to itself, as etcd does. */
 export function traceOwnAck(state: RaftState, name: 'send' | 'receive', index: Index): void {
   const { id, term } = state;
   const answer = { reject: false, rejectHint: 0 as Index, logTerm: 0 as Term };

@@ -1,19 +1,19 @@
 import type { MemberId } from './types.ts';
 
-/** The size of a majority of `memberCount`. */
+/** Returns the size of a majority of `memberCount` members. */
 export function majorityCount(memberCount: number): number {
   return Math.floor(memberCount / 2) + 1;
 }
 
 /**
- * The largest value that a majority of the voters has reached (Raft §5.3, §5.4.2: a match index; thesis §6.4:
- * a read round). One value per voter; sorts `values` in place, so that a caller may reuse the array.
- * 0 without voters: nobody can agree to anything.
+ * Returns the largest value that a majority of voters has reached, such as a match index (Raft §5.3, §5.4.2)
+ * or a read round (thesis §6.4). Returns 0 if there are no voters. `values` has one value per voter and is
+ * sorted in place, so that the caller can reuse the array.
  */
 export function majorityValue(values: number[]): number {
   const count = values.length;
   if (count === 0) return 0;
-  // Insertion sort, ascending: a handful of voters, and no allocation.
+  // Use an ascending insertion sort, because there are few voters and it does not allocate.
   for (let i = 1; i < count; i++) {
     const value = values[i]!;
     let j = i - 1;
@@ -26,7 +26,10 @@ export function majorityValue(values: number[]): number {
   return values[count - majorityCount(count)]!;
 }
 
-/** In a joint membership both majorities must have reached it (Raft §6). Without outgoing voters the first alone decides. */
+/**
+ * Returns the largest value that both majorities of a joint configuration have reached (Raft §6). Without
+ * outgoing voters, only `values` counts.
+ */
 export function jointMajorityValue(values: number[], valuesOutgoing: number[]): number {
   const value = majorityValue(values);
   return valuesOutgoing.length === 0 ? value : Math.min(value, majorityValue(valuesOutgoing));
@@ -34,7 +37,10 @@ export function jointMajorityValue(values: number[], valuesOutgoing: number[]): 
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 
-/** Votes of others than `voters` do not count; a voter without a vote has not answered yet. */
+/**
+ * Tallies the votes of `voters` and ignores all others. A voter that is missing from `votes` has not
+ * responded yet.
+ */
 export function voteResult(voters: readonly MemberId[], votes: ReadonlyMap<MemberId, boolean>): VoteResult {
   if (voters.length === 0) return 'lost';
   let granted = 0;
@@ -49,7 +55,10 @@ export function voteResult(voters: readonly MemberId[], votes: ReadonlyMap<Membe
   return granted + missing >= needed ? 'pending' : 'lost';
 }
 
-/** In a joint membership both majorities must agree (Raft §6). Without outgoing voters the first alone decides. */
+/**
+ * Tallies the votes in a joint configuration, where both majorities must agree (Raft §6). Without outgoing
+ * voters, only `voters` counts.
+ */
 export function jointVoteResult(
   voters: readonly MemberId[],
   votersOutgoing: readonly MemberId[],

@@ -11,8 +11,8 @@ import { noMember } from './types.ts';
 import type { ConfState, MemberId, Role, Term } from './types.ts';
 
 /**
- * What a member is in every role (figure 2, "State"), and its way out for messages. Only Raft changes the role and
- * the membership; what exists in one role alone is elsewhere.
+ * The state common to all roles (figure 2, "State"), and the outbox for messages. Only the Raft class changes
+ * the role and the configuration. Role-specific state is kept elsewhere.
  */
 export class RaftState {
   readonly id: MemberId;
@@ -24,12 +24,14 @@ export class RaftState {
   vote: MemberId;
   role: Role = 'follower';
   leader: MemberId = noMember;
-  /** The term last known durable. What a leader says before its disk write must rest on durable state. */
+  /**
+   * The last term known to be durable. Messages sent before the disk write may depend only on durable state.
+   */
   durableTerm: Term;
-  /** As of the applied index. */
+  /** The configuration as of the applied index. */
   membership: Membership;
 
-  /** Ticks since the leader was heard from; a leader's since its last CheckQuorum. */
+  /** Ticks since the last message from the leader. On the leader, ticks since the last CheckQuorum. */
   electionElapsed = 0;
   randomizedElectionTicks = 0;
 
@@ -52,12 +54,12 @@ export class RaftState {
     return this.membership.hasVoter(this.id);
   }
 
-  /** Leader stickiness: a leader was heard from within the minimum election timeout. */
+  /** Whether a message from the leader arrived within the minimum election timeout (leader stickiness). */
   get hearsLeader(): boolean {
     return this.leader !== noMember && this.electionElapsed < this.config.electionTicks;
   }
 
-  /** A role begins, perhaps in a new term, which has no vote yet. */
+  /** Resets the state for a new role. Moving to a new term also clears the vote. */
   reset(term: Term): void {
     if (term !== this.term) {
       assert(term > this.term, () => `term would go back from ${this.term} to ${term}`);
@@ -70,16 +72,16 @@ export class RaftState {
     this.randomizedElectionTicks = electionTicks + randomInteger(electionTicks);
   }
 
-  /** `progress`: of the member that a MsgApp goes to, for the trace. */
+  /** Queues a message. `progress` belongs to the recipient of a MsgApp and is used only for tracing. */
   send(message: Message, progress?: Progress): void {
     if (this.config.traceSpec !== undefined) this.spec({ name: 'send', message, progress });
     this.outbox.add(message, this.#promisesNothing(message));
   }
 
   /**
-   * Whether the message rests on durable state alone. A leader's entries need not be durable to be sent, but
-   * its term does: the only voter of its cluster leads before its term is written, and after a crash could
-   * send other entries under the same term.
+   * Reports whether the message depends only on durable state. A leader may send entries that are not
+   * durable, but its term must be durable. Otherwise a sole voter, which becomes leader before its term is
+   * written, could crash and then send different entries in the same term.
    */
   #promisesNothing(message: Message): boolean {
     switch (message.type) {
@@ -91,7 +93,7 @@ export class RaftState {
       case 'MsgHeartbeatResp':
         return this.durableTerm === this.term;
       case 'MsgAppResp':
-        // A refusal, or an acknowledgement of what had been written before.
+        // Only a rejection, or an ack of entries that are already durable, may be sent early.
         if (this.durableTerm !== this.term) return false;
         if (message.reject) return true;
         return this.log.pendingSnapshot === undefined && message.index <= this.log.stableIndex;
@@ -111,7 +113,10 @@ export class RaftState {
     this.trace?.({ type: 'role', id: this.id, role: this.role, term: this.term, leader: this.leader });
   }
 
-  /** Tells an event of the TLA+ specification. Where it is hot, ask for `config.traceSpec` before making one. */
+  /**
+   * Emits an event of the TLA+ specification. On hot paths, check `config.traceSpec` before building the
+   * event.
+   */
   spec(event: TracedEvent): void {
     const { traceSpec } = this.config;
     if (traceSpec === undefined) return;

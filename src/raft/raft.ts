@@ -35,17 +35,17 @@ import type { ConfChange, ConfChangeV2, ConfState, Entry, MemberId, Snapshot, Te
 const noTerm = 0 as Term;
 
 /**
- * The Raft state machine of one member: roles and terms, and who handles which message and tick. RawNode is the door
- * to it and states the invariants. What every role has is in RaftState, what a leader does in Leader, what followers
- * do in follower.ts, and voting in election.ts. Names follow the paper and etcd.
+ * The Raft state machine of one member. It manages roles and terms, and dispatches messages and ticks.
+ * RawNode is the public interface and documents the invariants. Common state is in RaftState, leader logic in
+ * Leader, follower logic in follower.ts, and voting in election.ts. Names follow the paper and etcd.
  */
 export class Raft {
   readonly state: RaftState;
   readonly applying: Applying;
   readonly #config: Config;
-  /** While this member leads. */
+  /** Set while this member is the leader. */
   #leading: Leader | undefined;
-  /** A candidate's, or a pre-candidate's. */
+  /** The votes received as a candidate or pre-candidate. */
   readonly #votes = new Map<MemberId, boolean>();
 
   constructor(config: Config) {
@@ -91,12 +91,13 @@ export class Raft {
   #campaign(kind: Campaign): void {
     if (kind === 'pre-election') this.#becomePreCandidate();
     else this.#becomeCandidate();
-    // Its own vote is durable before anyone can answer: requests leave after the write.
+    // The candidate's own vote is durable before any response arrives, because requests are sent after the
+    // write.
     this.#votes.set(this.state.id, true);
     if (!this.#countVotes()) requestVotes(this.state, kind);
   }
 
-  /** Acts on the tally. True when the campaign is over. */
+  /** Tallies the votes and acts on the result. Returns true if the campaign is decided. */
   #countVotes(): boolean {
     const { membership, role, term } = this.state;
     const result = membership.voteResult(this.#votes);
@@ -116,12 +117,12 @@ export class Raft {
     this.state.role = 'follower';
     this.state.leader = leader;
     this.state.traceRole();
-    // Finding the leader of its term changes nothing that the specification knows.
+    // Discovering the leader of the current term is not an event in the specification.
     const wasFollower = role === 'follower' || role === 'pre-candidate';
     if (!wasFollower || term !== oldTerm) this.state.spec({ name: 'BecomeFollower' });
   }
 
-  /** Changes neither term nor vote (thesis §9.6). */
+  /** Becoming a pre-candidate changes neither the term nor the vote (thesis §9.6). */
   #becomePreCandidate(): void {
     const { role } = this.state;
     assert(role !== 'leader', 'a leader does not campaign');
@@ -167,7 +168,8 @@ export class Raft {
     }
     if (message.to !== id || message.from === id) return;
     if (this.#config.traceSpec !== undefined) this.state.spec({ name: 'receive', message });
-    // Forwarded once at most: between two members that take each other for the leader nothing may circle.
+    // Forward at most once, so that a message cannot loop between two members that each consider the other
+    // the leader.
     if (message.type === 'MsgProp') this.#leading?.propose(message.entries);
     else if (message.type === 'MsgReadIndex') this.#leading?.read(message.context, message.from);
     else if (message.term < term) this.#stepLowerTerm(message);
@@ -179,26 +181,27 @@ export class Raft {
     const { state } = this;
     if (message.term > state.durableTerm) state.durableTerm = message.term;
     if (message.snapshot !== undefined) this.appliedSnapshot(message.snapshot);
-    // Of an earlier term: what it wrote may have been replaced by something else and then by its like (ABA). The
-    // write that made this term durable came later, and its answer covers all of it.
+    // Ignore a response from an earlier term: its entries may have been replaced and then restored (the ABA
+    // problem). The write that made the current term durable was issued later, and its response covers these
+    // entries.
     if (message.index === 0 || message.term < state.term) return;
     state.log.stableTo(message.index, message.logTerm);
     this.ackStable();
   }
 
-  /** Whether the message is to be handled; if so, `term` has caught up where it has to. */
+  /** Handles a message's higher term, stepping down if necessary. Returns whether to process the message. */
   #stepHigherTerm(message: Message): boolean {
     const { hearsLeader } = this.state;
     switch (message.type) {
       case 'MsgPreVote':
-        // Asking does not raise the term. Who hears its leader says nothing (thesis §9.6, §4.2.3).
+        // A pre-vote does not change the term. Ignore it while the leader is active (thesis §9.6, §4.2.3).
         return !hearsLeader;
       case 'MsgVote':
         if (this.#config.checkQuorum && hearsLeader && !message.transfer) return false;
         this.#becomeFollower(message.term, noMember);
         return true;
       case 'MsgPreVoteResp':
-        // A grant carries the term we would campaign in, not one that exists.
+        // A grant carries the future term that we would campaign in, so only a rejection changes our term.
         if (message.reject) this.#becomeFollower(message.term, noMember);
         return !message.reject;
       case 'MsgApp':
@@ -214,7 +217,8 @@ export class Raft {
 
   #stepLowerTerm(message: Message): void {
     if (message.type === 'MsgPreVote') refusePreVote(this.state, message);
-    // A leader behind us would never be heard while others stick to it, nor could we campaign.
+    // Notify the stale leader of our term. Otherwise we would ignore it forever, and could not win an
+    // election while the others follow it.
     else if (message.type === 'MsgApp' || message.type === 'MsgHeartbeat') {
       answerStaleLeader(this.state, message.from);
     }
@@ -237,7 +241,7 @@ export class Raft {
       case 'MsgSnap':
         this.#follow(message);
         return handleSnapshot(this.state, message);
-      // Answers to a leader that stepped down mean nothing any more.
+      // Responses are ignored once the leader has stepped down.
       case 'MsgAppResp':
         return this.#leading?.handleAppResp(message);
       case 'MsgHeartbeatResp':
@@ -268,7 +272,7 @@ export class Raft {
     this.#countVotes();
   }
 
-  /** Its sender leads this term. */
+  /** Recognizes the sender as the leader of the current term. */
   #follow({ from }: MsgApp | MsgHeartbeat | MsgSnap): void {
     const { id, role, term, leader } = this.state;
     assert(role !== 'leader', () => `two leaders in term ${term}: ${id} and ${from}`);
@@ -282,7 +286,7 @@ export class Raft {
     return this.#propose([{ type: 'normal', data }]);
   }
 
-  /** All or none. */
+  /** Proposes a batch, which is accepted or dropped as a whole. */
   proposeAll(datas: readonly Uint8Array[]): 'accepted' | 'dropped' {
     const entries: MsgProp['entries'][number][] = [];
     for (const data of datas) entries.push({ type: 'normal', data });
@@ -317,15 +321,16 @@ export class Raft {
   }
 
   /**
-   * A follower whose driver knows the leader to be gone: it grants votes at once, where CheckQuorum would have it
-   * stick to the leader. Not with lease-based reads, which rest on that.
+   * Makes a follower forget its leader, so that it grants votes immediately despite CheckQuorum. The driver
+   * calls this when it knows that the leader is gone. Has no effect with lease-based reads, which rely on
+   * leader stickiness.
    */
   forgetLeader(): void {
     if (this.state.role !== 'follower' || this.#config.readOnly === 'lease-based') return;
     this.state.leader = noMember;
   }
 
-  // ── The driver's reports ────────────────────────────────────────────────────────────────────────
+  // ── Reports from the driver ─────────────────────────────────────────────────────────────────────
 
   appliedEntries(entries: readonly Entry[]): void {
     const last = entries.at(-1);
@@ -336,9 +341,9 @@ export class Raft {
   }
 
   /**
-   * The membership is always the one as of the applied index. So it changes here and not when the snapshot
-   * arrives: the driver may then still be applying entries from before it. The new one may lack ourselves; an
-   * entry behind the snapshot tells of our addition.
+   * Records that a snapshot was applied and switches to its configuration. The configuration always
+   * corresponds to the applied index, so it cannot change when the snapshot arrives: the driver may still be
+   * applying earlier entries. The new configuration may lack this member, which a later entry then adds.
    */
   appliedSnapshot({ metadata }: Snapshot): void {
     assert(this.#leading === undefined, 'nobody campaigns before its snapshot is applied');
@@ -351,14 +356,15 @@ export class Raft {
   applyConfChange(change: ConfChange | ConfChangeV2 | 'nothing'): ConfState {
     const { state } = this;
     if (change === 'nothing') return state.confState;
-    // Else this member replayed the log without its founders (see `bootstrapSnapshot`) and might elect itself.
+    // A member that replayed the log without the initial configuration (see `bootstrapSnapshot`) could elect
+    // itself.
     assert(state.confState.voters.length > 0, 'a membership begins with a snapshot');
     const confState = applyToConfState(state.confState, change);
     state.spec({ name: 'ApplyConfChange', confState });
     state.membership = new Membership(confState);
     state.trace?.({ type: 'membership', id: state.id, confState });
     if (this.#leading === undefined) return confState;
-    // The change is committed, so the others can elect one of theirs (thesis §4.2.2).
+    // The change is committed, so the remaining voters can elect a new leader (thesis §4.2.2).
     if (!state.isVoter && this.#config.stepDownOnRemoval !== false) {
       this.#becomeFollower(state.term, noMember);
     } else {
@@ -383,9 +389,9 @@ export class Raft {
     this.#leading?.reportSnapshot(member, ok);
   }
 
-  // ── What RawNode asks ───────────────────────────────────────────────────────────────────────────
+  // ── Used by RawNode ─────────────────────────────────────────────────────────────────────────────
 
-  /** A leader's broadcasts join what the next Ready hands out. */
+  /** Adds the leader's pending broadcasts to the next Ready. */
   flush(): void {
     this.#leading?.flush();
   }
