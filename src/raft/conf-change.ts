@@ -40,7 +40,7 @@ export function decodeConfChangeV2(data: Uint8Array): ConfChangeV2 {
   const transition = space < 0 ? line : line.slice(0, space);
   assert(
     transition === 'auto' || transition === 'joint-implicit' || transition === 'joint-explicit',
-    () => `conf change transition ${transition}`,
+    () => `unknown conf change transition ${transition}`,
   );
   const changes =
     space < 0
@@ -73,7 +73,10 @@ function splitContext(data: Uint8Array): { readonly line: string; readonly conte
 function decodeStep(text: string): ConfChangeStep {
   const [type, member, ...rest] = text.split(' ');
   assert(rest.length === 0 && member !== undefined, 'malformed conf change');
-  assert(type === 'add-voter' || type === 'add-learner' || type === 'remove', () => `conf change ${type}`);
+  assert(
+    type === 'add-voter' || type === 'add-learner' || type === 'remove',
+    () => `unknown conf change type ${type}`,
+  );
   return { type, member: memberId(member) };
 }
 

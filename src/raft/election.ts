@@ -25,7 +25,7 @@ export function hasUnappliedConfChange({ log, config }: RaftState): boolean {
   let at = Math.max(log.applied + 1, log.firstIndex) as Index;
   while (at < end) {
     const page = log.slice(at, end, config.maxSizePerMessageBytes);
-    assert(page.ok, 'committed entries that are not applied are in the log');
+    assert(page.ok, 'unapplied committed entries must be in the log');
     if (page.value.some((entry) => entry.type === 'conf-change')) return true;
     at = (at + page.value.length) as Index;
   }

@@ -217,9 +217,9 @@ export class Leader {
 
   checkInvariants(): void {
     const { id, term, log, leader, vote } = this.#state;
-    assert(leader === id, 'a leader knows itself');
-    assert(vote === id, 'a leader voted for itself');
-    assert(log.lastTerm === term, 'a leader has an entry of its own term');
+    assert(leader === id, 'a leader must record itself as the leader');
+    assert(vote === id, 'a leader must have voted for itself');
+    assert(log.lastTerm === term, 'a leader must have an entry from its own term');
     this.#tracker.checkInvariants();
   }
 }

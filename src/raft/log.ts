@@ -62,7 +62,7 @@ export class RaftLog {
 
   get lastTerm(): Term {
     const term = this.termAt(this.lastIndex);
-    assert(term !== undefined, 'the last entry has a term');
+    assert(term !== undefined, 'the last entry must have a term');
     return term;
   }
 
@@ -90,7 +90,10 @@ export class RaftLog {
    * the range is not empty.
    */
   slice(lo: Index, hi: Index, maxBytes: number): Result<readonly Entry[], StorageError> {
-    assert(lo <= hi && hi <= this.lastIndex + 1, () => `slice [${lo}, ${hi}) of a log to ${this.lastIndex}`);
+    assert(
+      lo <= hi && hi <= this.lastIndex + 1,
+      () => `slice [${lo}, ${hi}) is out of bounds: last index is ${this.lastIndex}`,
+    );
     if (lo === hi) return ok([]);
     const offset = this.#unstable.offset;
     if (lo >= offset) return ok(this.#unstableSlice(lo, hi, maxBytes));
@@ -200,7 +203,7 @@ export class RaftLog {
     if (!this.hasNextCommitted(allowUnstable)) return [];
     const end = (this.#applicable(allowUnstable) + 1) as Index;
     const entries = this.slice((this.#applying + 1) as Index, end, maxBytes);
-    assert(entries.ok, 'committed entries that are not applied are in the log');
+    assert(entries.ok, 'unapplied committed entries must be in the log');
     return entries.value;
   }
 

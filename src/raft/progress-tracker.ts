@@ -102,9 +102,9 @@ export class ProgressTracker {
     for (const [member, { match, next, inflights }] of this.#progress) {
       assert(match < next, () => `${member}: match ${match} ≥ next ${next}`);
       assert(match <= log.lastIndex, () => `${member}: match ${match} > last ${log.lastIndex}`);
-      assert(inflights.count <= config.inflightMessagesMax, () => `${member}: too many inflight`);
+      assert(inflights.count <= config.inflightMessagesMax, () => `${member}: too many inflight messages`);
     }
     const own = this.#progress.get(id);
-    assert(own === undefined || own.match <= log.stableIndex, 'a leader counts only what it made durable');
+    assert(own === undefined || own.match <= log.stableIndex, 'a leader must count only its durable entries');
   }
 }

@@ -62,7 +62,7 @@ export class RaftState {
   /** Resets the state for a new role. Moving to a new term also clears the vote. */
   reset(term: Term): void {
     if (term !== this.term) {
-      assert(term > this.term, () => `term would go back from ${this.term} to ${term}`);
+      assert(term > this.term, () => `term must not decrease from ${this.term} to ${term}`);
       this.term = term;
       this.vote = noMember;
     }

@@ -125,7 +125,7 @@ export class Raft {
   /** Becoming a pre-candidate changes neither the term nor the vote (thesis §9.6). */
   #becomePreCandidate(): void {
     const { role } = this.state;
-    assert(role !== 'leader', 'a leader does not campaign');
+    assert(role !== 'leader', 'invalid transition from leader to pre-candidate');
     this.state.role = 'pre-candidate';
     this.state.leader = noMember;
     this.#votes.clear();
@@ -134,7 +134,7 @@ export class Raft {
   }
 
   #becomeCandidate(): void {
-    assert(this.state.role !== 'leader', 'a leader does not campaign');
+    assert(this.state.role !== 'leader', 'invalid transition from leader to candidate');
     this.#reset((this.state.term + 1) as Term);
     this.state.role = 'candidate';
     this.state.vote = this.state.id;
@@ -143,7 +143,7 @@ export class Raft {
   }
 
   #becomeLeader(): void {
-    assert(this.state.role === 'candidate', 'only a candidate becomes leader');
+    assert(this.state.role === 'candidate', 'only a candidate can become leader');
     this.#reset(this.state.term);
     this.state.role = 'leader';
     this.state.leader = this.state.id;
@@ -163,7 +163,7 @@ export class Raft {
   step(message: Message | LocalResponse): void {
     const { id, term } = this.state;
     if (message.type === 'MsgStorageAppendResp' || message.type === 'MsgStorageApplyResp') {
-      assert(message.to === id, 'the answer of a thread of another member');
+      assert(message.to === id, 'received a storage response for another member');
       return this.#stepLocal(message);
     }
     if (message.to !== id || message.from === id) return;
@@ -255,7 +255,7 @@ export class Raft {
         return;
       case 'MsgProp':
       case 'MsgReadIndex':
-        return assert(false, 'handled before terms are compared');
+        return assert(false, 'forwarded requests must be handled before terms are compared');
       default:
         unreachable(message);
     }
@@ -346,7 +346,7 @@ export class Raft {
    * applying earlier entries. The new configuration may lack this member, which a later entry then adds.
    */
   appliedSnapshot({ metadata }: Snapshot): void {
-    assert(this.#leading === undefined, 'nobody campaigns before its snapshot is applied');
+    assert(this.#leading === undefined, 'a member with a pending snapshot must not be the leader');
     this.state.log.stableSnapshotTo(metadata.index);
     this.state.spec({ name: 'ApplyConfChange', confState: metadata.confState });
     this.state.membership = new Membership(metadata.confState);
@@ -358,7 +358,7 @@ export class Raft {
     if (change === 'nothing') return state.confState;
     // A member that replayed the log without the initial configuration (see `bootstrapSnapshot`) could elect
     // itself.
-    assert(state.confState.voters.length > 0, 'a membership begins with a snapshot');
+    assert(state.confState.voters.length > 0, 'the initial configuration must come from a snapshot');
     const confState = applyToConfState(state.confState, change);
     state.spec({ name: 'ApplyConfChange', confState });
     state.membership = new Membership(confState);
@@ -420,19 +420,22 @@ export class Raft {
     assert(firstIndex <= lastIndex + 1, () => `first ${firstIndex} > last ${lastIndex} + 1`);
     assert(log.lastTerm <= term, () => `log has term ${log.lastTerm}, member ${term}`);
     assert(durableTerm <= term, () => `durable term ${durableTerm} > term ${term}`);
-    assert((this.#leading !== undefined) === (role === 'leader'), "who leads has a leader's state");
+    assert(
+      (this.#leading !== undefined) === (role === 'leader'),
+      'leader state must exist exactly in the leader role',
+    );
     switch (role) {
       case 'leader':
         return this.#leading?.checkInvariants();
       case 'candidate':
-        assert(vote === id, 'a candidate votes for itself');
-        assert(leader === noMember, 'a candidate knows no leader');
+        assert(vote === id, 'a candidate must have voted for itself');
+        assert(leader === noMember, 'a candidate must have no leader');
         return;
       case 'pre-candidate':
-        assert(leader === noMember, 'a pre-candidate knows no leader');
+        assert(leader === noMember, 'a pre-candidate must have no leader');
         return;
       case 'follower':
-        assert(leader !== id, 'a follower does not lead');
+        assert(leader !== id, 'a follower must not be its own leader');
         return;
       default:
         unreachable(role);
