@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { LeaderReads } from './leader-reads.ts';
 import type { MsgAppResp, MsgHeartbeatResp, MsgProp } from './messages.ts';
-import { Pace } from './pace.ts';
+import { Pace } from './round-timer.ts';
 import { ProgressTracker } from './progress-tracker.ts';
 import type { Progress } from './progress.ts';
 import { Proposals, traceOwnAck } from './proposals.ts';
