@@ -12,7 +12,7 @@ export const http2StreamsMax = 250;
 export function withHttp2(platform: Platform, streamsMax = http2StreamsMax): Platform {
   const { network } = platform;
   const http: Http = {
-    request: (...given) => network.http.request(...given),
+    request: (...args) => network.http.request(...args),
     serve(address, handle, options) {
       const { reportsLargeBodies } = options;
       const server = new GrpcServer(platform, {

@@ -17,7 +17,7 @@ import type { ProxyBackend } from '../proxy/proxy-backend.ts';
 import { ProxyMetrics } from '../proxy/proxy-metrics.ts';
 import { ServiceProxy } from '../proxy/service-proxy.ts';
 import { UserspaceBackend } from '../proxy/userspace-backend.ts';
-import { nftablesProblem } from '../cluster/agent/network.ts';
+import { checkNftables } from '../cluster/agent/network.ts';
 import { UserError } from '../base/user-error.ts';
 import type { Address } from '../platform/network.ts';
 
@@ -89,7 +89,7 @@ async function openBackend(
   signal: AbortSignal,
 ): Promise<{ readonly mode: string; readonly backend: ProxyBackend }> {
   const commands = new NetworkCommands(platform);
-  const problem = requested === 'userspace' ? undefined : await nftablesProblem(commands);
+  const problem = requested === 'userspace' ? undefined : await checkNftables(commands);
   if (requested === 'nftables' && problem !== undefined)
     throw new UserError(`--proxy-mode nftables: ${problem.message}`, { cause: problem });
   if (requested === 'userspace' || problem !== undefined) {

@@ -37,8 +37,8 @@ it('keeps the known servers in order while others are added and removed', () => 
   const at = (host: string): Address => ({ host, port: 6443 });
   const [a, b] = [at('a'), at('b')];
   const servers = new KnownServers([a, b]);
-  expect(servers.learn([at('b'), at('a')])).toBe(false);
-  expect(servers.learn([at('c'), at('b')])).toBe(true);
+  expect(servers.update([at('b'), at('a')])).toBe(false);
+  expect(servers.update([at('c'), at('b')])).toBe(true);
   expect(servers.all).toEqual([b, at('c')]);
   // A client identifies its current server by object identity.
   expect(servers.all[0]).toBe(b);

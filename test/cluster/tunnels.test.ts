@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { KubeletClient } from '../../src/apiserver/kubelets/kubelet-client.ts';
 import { userOf } from '../../src/apiserver/authentication/user.ts';
 import type { Node } from '../../src/api/types/node.ts';
-import { keepTunnels } from '../../src/cluster/agent/tunnels.ts';
+import { maintainTunnels } from '../../src/cluster/agent/tunnels.ts';
 import type { HttpResponse, HttpServerRequest } from '../../src/platform/http.ts';
 import type { Address, Listener } from '../../src/platform/network.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
@@ -96,7 +96,7 @@ describe('a kubelet whose port is closed to the API server', () => {
     );
     kubelet = await agent.network.http.serve(free, answer, { tls: 'mutual', upgrades: true });
     const options = { servers: () => [server.address], kubelet: kubelet.address };
-    void keepTunnels(agent, options, stop.signal);
+    void maintainTunnels(agent, options, stop.signal);
     await eventually('a tunnel', 10_000, async () => client.tunnels.nodes.length === 1);
   });
 

@@ -17,10 +17,10 @@ import { mapServiceAddress } from '../../proxy/service-address.ts';
 import { ServiceProxy } from '../../proxy/service-proxy.ts';
 import type { AgentSettings } from '../settings.ts';
 import { timingOf } from '../timing.ts';
-import { keepAgent, KnownServers, type MaintenanceAdapters } from './maintenance.ts';
+import { runAgentMaintenance, KnownServers, type MaintenanceAdapters } from './maintenance.ts';
 import { openAgentNetwork, type NetworkAdapters } from './network.ts';
-import { keepNode, type KeptNode } from './node-registration.ts';
-import { keepTunnels } from './tunnels.ts';
+import { runRegisteredNode, type NodeLifecycle } from './node-registration.ts';
+import { maintainTunnels } from './tunnels.ts';
 
 /** A container runtime, and the labels and annotations that describe it on the Node. */
 type NodeRuntime = Pick<KubeletOptions, 'runtime' | 'labels' | 'annotations'>;
@@ -45,8 +45,8 @@ export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
   openContainerd?(): Promise<NodeRuntime | undefined>;
   /** Opens the embedded runtime. If absent, the kubelet runs containers as plain processes. */
   openEmbeddedRuntime?(podCidr: string, network: PodNetwork | undefined): Promise<NodeRuntime>;
-  readonly stopPods: KeptNode['stopPods'];
-  readonly changePodCidr: KeptNode['changePodCidr'];
+  readonly stopPods: NodeLifecycle['stopPods'];
+  readonly changePodCidr: NodeLifecycle['changePodCidr'];
   /** Validates a static pod. It is an adapter because a real host loads the validation code only when it is needed. */
   readonly checkStaticPod: (manifest: object) => Promise<Result<Pod, string>>;
   /** Wraps a component's API client, so that the caller can observe it. */
@@ -80,7 +80,7 @@ export async function startAgent(
     'kube-proxy': observeClient(asProxy, 'kube-proxy'),
     network: observeClient(asProxy, 'network'),
   };
-  const node: KeptNode = {
+  const node: NodeLifecycle = {
     run: (assigned, each) => runNode(platform, clients, { ...settings, podCidr: assigned }, adapters, each),
     stopPods: adapters.stopPods,
     changePodCidr: adapters.changePodCidr,
@@ -88,12 +88,17 @@ export async function startAgent(
   const runRegistered = (each: AbortSignal): Promise<void> => {
     if (settings.registration === 'planned') return node.run(podCidr, each);
     const claim = { nodeName, agentId: adapters.agentId(), address: kubeletListen.host, podCidr, podNetwork };
-    return keepNode(platform, clients.registration, claim, node, each);
+    return runRegisteredNode(platform, clients.registration, claim, node, each);
   };
   const runTunnels = (each: AbortSignal): Promise<void> =>
-    keepTunnels(platform, { servers: () => servers.all, kubelet: kubeletListen }, each);
+    maintainTunnels(platform, { servers: () => servers.all, kubelet: kubeletListen }, each);
   const runMaintenance = (each: AbortSignal): Promise<void> =>
-    keepAgent(platform, { clients: { node: asNode, proxy: asProxy }, settings, servers }, adapters, each);
+    runAgentMaintenance(
+      platform,
+      { clients: { node: asNode, proxy: asProxy }, settings, servers },
+      adapters,
+      each,
+    );
   const tasks = [
     runRegistered,
     (each: AbortSignal) => runContained(platform, 'agent-maintenance', runMaintenance, each),

@@ -34,17 +34,17 @@ export class KnownServers {
    * Replaces the list and reports whether it changed. A server that remains keeps its object identity and its
    * order.
    */
-  learn(found: readonly Address[]): boolean {
+  update(found: readonly Address[]): boolean {
     const isSame = (a: Address, b: Address): boolean => a.host === b.host && a.port === b.port;
-    const staying = this.#servers.filter((one) => found.some((other) => isSame(one, other)));
-    const coming = found.filter((one) => !staying.some((other) => isSame(one, other)));
-    if (coming.length === 0 && staying.length === this.#servers.length) return false;
-    this.#servers = [...staying, ...coming];
+    const remaining = this.#servers.filter((one) => found.some((other) => isSame(one, other)));
+    const added = found.filter((one) => !remaining.some((other) => isSame(one, other)));
+    if (added.length === 0 && remaining.length === this.#servers.length) return false;
+    this.#servers = [...remaining, ...added];
     return true;
   }
 }
 
-interface AgentClients {
+interface MaintenanceClients {
   /** The node's own identity, which requests certificates. */
   readonly node: ApiClient;
   /** The identity of kube-proxy, which may read the API servers' endpoints. */
@@ -59,19 +59,23 @@ export interface MaintenanceAdapters {
 }
 
 /** Renews an agent's certificates before they expire, and tracks the addresses of the API servers. */
-export async function keepAgent(
+export async function runAgentMaintenance(
   { clock, logger }: Platform,
   {
     clients,
     settings,
     servers,
-  }: { readonly clients: AgentClients; readonly settings: AgentSettings; readonly servers: KnownServers },
+  }: {
+    readonly clients: MaintenanceClients;
+    readonly settings: AgentSettings;
+    readonly servers: KnownServers;
+  },
   { certificates, saveApiServers }: MaintenanceAdapters,
   signal: AbortSignal,
 ): Promise<void> {
   const updateServers = async (): Promise<void> => {
     const found = await findApiServers(clients.proxy);
-    if (found === undefined || !servers.learn(found)) return;
+    if (found === undefined || !servers.update(found)) return;
     saveApiServers(servers.all);
     logger.info('updated the list of API servers', {
       servers: servers.all.map(({ host }) => host).join(' '),

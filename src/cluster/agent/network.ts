@@ -29,7 +29,7 @@ export type ProxyMode = (typeof proxyModes)[number];
 const clusterDomain = 'cluster.local';
 const dnsPort = 53;
 /** By convention, cluster DNS has the tenth address of the service CIDR. */
-const dnsHost = 10;
+const dnsAddressIndex = 10;
 
 export interface NetworkAdapters {
   readonly proxyMode: ProxyMode;
@@ -112,7 +112,7 @@ export async function openAgentNetwork(
  * deletes the bridge, the routes, and the rules for Services and NetworkPolicies. Returns undefined if the
  * pods use loopback addresses.
  */
-export async function openLeftNetwork(
+export async function openLeftoverNetwork(
   platform: Platform,
   node: Pick<AgentNetworkOptions, 'podCidr' | 'podNetwork'>,
 ): Promise<{ readonly pods: PodNetwork; readonly remove: () => Promise<void> } | undefined> {
@@ -139,7 +139,7 @@ async function usesNftables(
       `--proxy nftables requires a pod network, but this node's pods use loopback addresses (${podCidr}): use --proxy userspace`,
     );
   }
-  const problem = await nftablesProblem(commands);
+  const problem = await checkNftables(commands);
   if (problem === undefined) return true;
   if (proxy === 'nftables') throw new UserError(`--proxy nftables: ${problem.message}`, { cause: problem });
   platform.logger.warn(
@@ -153,7 +153,7 @@ async function usesNftables(
 }
 
 /** Returns the error that prevents this process from using nftables, or undefined if it can. */
-export async function nftablesProblem(commands: NetworkCommands): Promise<Error | undefined> {
+export async function checkNftables(commands: NetworkCommands): Promise<Error | undefined> {
   try {
     await commands.run(['nft', cmd`list`, cmd`tables`]);
     return undefined;
@@ -210,5 +210,5 @@ async function openDns(
 }
 
 function dnsAddressOf(serviceCidr: string): string {
-  return new AddressBlock(serviceCidr).at(dnsHost);
+  return new AddressBlock(serviceCidr).at(dnsAddressIndex);
 }

@@ -80,16 +80,16 @@ async function findNode(client: ApiClient, name: string): Promise<Node | undefin
 }
 
 function createNode(client: ApiClient, { nodeName, agentId, podCidr, podNetwork }: NodeClaim): Promise<Node> {
-  const isOwnChoice = podNetwork === 'loopback';
+  const isChosenByAgent = podNetwork === 'loopback';
   const annotations = {
     [agentIdAnnotation]: agentId,
-    ...(podCidr !== undefined && !isOwnChoice && { [previousPodCidrAnnotation]: podCidr }),
+    ...(podCidr !== undefined && !isChosenByAgent && { [previousPodCidrAnnotation]: podCidr }),
   };
   return client.resource(nodes).create({
     apiVersion: 'v1',
     kind: 'Node',
     metadata: { name: nodeName, annotations },
-    spec: podCidr !== undefined && isOwnChoice ? { podCIDR: podCidr } : {},
+    spec: podCidr !== undefined && isChosenByAgent ? { podCIDR: podCidr } : {},
   });
 }
 

@@ -18,7 +18,7 @@ const retryMillis = 2000;
 
 type RunningClaim = NodeClaim & { readonly podCidr: string };
 
-export interface KeptNode {
+export interface NodeLifecycle {
   /** Runs the kubelet and the network until `signal` aborts. */
   readonly run: (podCidr: string, signal: AbortSignal) => Promise<void>;
   /** Stops all pods and removes the pod network. Called while `run` is not running. */
@@ -33,11 +33,11 @@ export interface KeptNode {
  *
  * @throws NodeNameTakenError, after stopping the pods, or UserError if a starting node is assigned no pod CIDR
  */
-export async function keepNode(
+export async function runRegisteredNode(
   platform: Platform,
   client: ApiClient,
   first: RunningClaim,
-  node: KeptNode,
+  node: NodeLifecycle,
   signal: AbortSignal,
 ): Promise<void> {
   let claim = first;
@@ -67,7 +67,7 @@ async function runUntilReassigned(
   platform: Platform,
   client: ApiClient,
   claim: RunningClaim,
-  node: KeptNode,
+  node: NodeLifecycle,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { nodeName, agentId, podCidr } = claim;
@@ -84,11 +84,11 @@ async function runUntilReassigned(
   const stop = new AbortController();
   const abort = (): void => stop.abort();
   let assigned: string | undefined;
-  const watch = async (ended: AbortSignal): Promise<void> => {
-    await informer.waitForSync(ended);
-    while (!ended.aborted) {
+  const watch = async (stopping: AbortSignal): Promise<void> => {
+    await informer.waitForSync(stopping);
+    while (!stopping.aborted) {
       try {
-        assigned = isAsClaimed() ? podCidr : await tryClaim(platform, client, claim, ended);
+        assigned = isAsClaimed() ? podCidr : await tryClaim(platform, client, claim, stopping);
       } catch (error) {
         if (error instanceof NodeNameTakenError) throw error;
         if (error instanceof UserError)
@@ -96,13 +96,13 @@ async function runUntilReassigned(
         else platform.containment.contain('background-task', error, { task: 'node-registration' });
       }
       if (assigned !== undefined && assigned !== podCidr) return abort();
-      await wakeup.wait(retryMillis, ended);
+      await wakeup.wait(retryMillis, stopping);
     }
   };
   signal.addEventListener('abort', abort);
   try {
     await runTogether(
-      [(ended) => node.run(podCidr, ended), (ended) => informer.run(ended), watch],
+      [(stopping) => node.run(podCidr, stopping), (stopping) => informer.run(stopping), watch],
       stop.signal,
     );
   } finally {

@@ -11,8 +11,8 @@ import { Yamux } from '../../streaming/yamux.ts';
 import { formatAddress } from '../address.ts';
 
 /** How often the list of API servers is checked for changes. */
-const lookAgainMillis = 5_000;
-const backoff = { baseMillis: 1_000, maxMillis: 30_000 };
+const pollMillis = 5_000;
+const backoffLimits = { baseMillis: 1_000, maxMillis: 30_000 };
 /** The timeout for connecting to the kubelet, which runs in this process. */
 const connectMillis = 5_000;
 
@@ -28,49 +28,49 @@ export interface TunnelOptions {
  * blocks direct connections. The tunnel carries TLS end to end, so the kubelet authenticates and authorizes
  * it like any other connection.
  */
-export async function keepTunnels(
+export async function maintainTunnels(
   platform: Platform,
   { servers, kubelet }: TunnelOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const kept = new Map<string, AbortController>();
+  const tunnels = new Map<string, AbortController>();
   while (!signal.aborted) {
     const known = new Map(servers().map((server) => [formatAddress(server), server]));
-    for (const [name, tunnel] of kept) {
+    for (const [name, tunnel] of tunnels) {
       if (known.has(name)) continue;
       tunnel.abort();
-      kept.delete(name);
+      tunnels.delete(name);
     }
     for (const [name, server] of known) {
-      if (kept.has(name)) continue;
-      const ended = new AbortController();
-      kept.set(name, ended);
+      if (tunnels.has(name)) continue;
+      const stop = new AbortController();
+      tunnels.set(name, stop);
       void runContained(
         platform,
         'tunnel',
-        (each) => keepTunnel(platform, server, kubelet, each),
-        ended.signal,
+        (each) => maintainTunnel(platform, server, kubelet, each),
+        stop.signal,
       );
     }
-    await platform.clock.sleep(lookAgainMillis, signal);
+    await platform.clock.sleep(pollMillis, signal);
   }
-  for (const tunnel of kept.values()) tunnel.abort();
+  for (const tunnel of tunnels.values()) tunnel.abort();
 }
 
 /** Maintains the tunnel to one server, and reconnects with backoff. */
-async function keepTunnel(
+async function maintainTunnel(
   platform: Platform,
   server: Address,
   kubelet: Address,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, logger, random } = platform;
-  const waiting = new Backoff(random, backoff);
+  const retryDelay = new Backoff(random, backoffLimits);
   const name = formatAddress(server);
   let lastProblem = '';
   while (!signal.aborted) {
     const problem = await serveTunnel(platform, server, kubelet, signal, () => {
-      waiting.reset();
+      retryDelay.reset();
       lastProblem = '';
       logger.info('opened a tunnel to an API server', { server: name });
     });
@@ -79,7 +79,7 @@ async function keepTunnel(
     if (problem !== lastProblem)
       logger.warn('tunnel to an API server is down, retrying', { server: name, problem });
     lastProblem = problem;
-    await clock.sleep(waiting.nextMillis(), signal);
+    await clock.sleep(retryDelay.nextMillis(), signal);
   }
 }
 
@@ -99,8 +99,8 @@ async function serveTunnel(
   try {
     const { status } = await network.http.request(server, request, { tls: 'mutual', signal }, (stream) => {
       const tunnel = new Yamux(stream, 'client', clock, {
-        opened: (asked) => {
-          const relay = new Relay(platform, asked);
+        opened: (incoming) => {
+          const relay = new Relay(platform, incoming);
           void relay.connect([{ ip: kubelet.host, port: kubelet.port }], connectMillis);
           return relay.clientEvents;
         },

@@ -15,11 +15,11 @@ import { bearerOf, type JoinToken } from './join-token.ts';
 
 const path = '/api/v1/namespaces/kube-public/configmaps/cluster-info';
 /** How long to retry. A server that has just started has not published cluster-info yet. */
-const patienceMillis = 20_000;
+const discoveryTimeoutMillis = 20_000;
 const retryMillis = 250;
 
 /** What a joining host has learned about a cluster by using its token. */
-export interface Introduction {
+export interface DiscoveredCluster {
   readonly server: Address;
   /** The certificate of the cluster CA, as PEM. */
   readonly ca: string;
@@ -54,15 +54,15 @@ export function parseServerUrl(flag: string, url: string): Address {
  *
  * @throws UserError if the server does not respond or belongs to another cluster
  */
-export async function meetCluster(
+export async function discoverCluster(
   server: Address,
   token: JoinToken,
   { pinOf, platformTrusting }: DiscoveryAdapters,
-): Promise<Introduction> {
-  const stranger = platformTrusting(undefined);
+): Promise<DiscoveredCluster> {
+  const untrusting = platformTrusting(undefined);
   // The server is not authenticated yet, so its response is validated against the token.
-  const ca = authorityIn(
-    await askForInfo(stranger, server, { ca: '', serverName: '', isUnchecked: true }),
+  const ca = extractCa(
+    await fetchClusterInfo(untrusting, server, { ca: '', serverName: '', isUnchecked: true }),
     server,
   );
   if (pinOf(ca) !== token.pin) {
@@ -73,7 +73,7 @@ export async function meetCluster(
   const platform = platformTrusting(ca);
   // Fetches it again, now over an authenticated connection.
   const { serviceCidr, failover } = mapOf(
-    JSON.parse(textOf((await askForInfo(platform, server, 'unnamed'))['drydock']) || '{}'),
+    JSON.parse(textOf((await fetchClusterInfo(platform, server, 'unnamed'))['drydock']) || '{}'),
   );
   return {
     server,
@@ -85,13 +85,13 @@ export async function meetCluster(
 }
 
 /** Returns the data of the `cluster-info` ConfigMap. */
-async function askForInfo(
+async function fetchClusterInfo(
   platform: Platform,
   server: Address,
   tls: HttpRequestOptions['tls'],
 ): Promise<JsonMap> {
   const request = { method: 'GET', path, headers: { accept: 'application/json' }, body: new Uint8Array(0) };
-  const until = platform.clock.monotonicMillis() + patienceMillis;
+  const deadlineMillis = platform.clock.monotonicMillis() + discoveryTimeoutMillis;
   for (;;) {
     let problem: string;
     try {
@@ -99,12 +99,12 @@ async function askForInfo(
       const text = decodeUtf8(await readAll(response));
       if (response.status === 200) return mapOf(mapOf(JSON.parse(text))['data']);
       problem = `status ${response.status}`;
-      if (response.status === 401 || response.status === 403) throw notOurs(server, problem);
+      if (response.status === 401 || response.status === 403) throw notJoinableError(server, problem);
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
       problem = error.message;
     }
-    if (platform.clock.monotonicMillis() > until) {
+    if (platform.clock.monotonicMillis() > deadlineMillis) {
       throw new UserError(
         `failed to fetch cluster-info from ${httpsUrl(server)} (${problem}): check that \`drydock server\` is running there and that no firewall blocks port ${server.port}`,
       );
@@ -113,23 +113,23 @@ async function askForInfo(
   }
 }
 
-function authorityIn(info: JsonMap, server: Address): string {
+function extractCa(info: JsonMap, server: Address): string {
   const config: unknown = parse(textOf(info['kubeconfig']));
   const [cluster] = listOf(mapOf(config)['clusters']);
   const encoded = textOf(mapOf(mapOf(cluster)['cluster'])['certificate-authority-data']);
   const ca = decodeUtf8(decodeBase64(encoded) ?? emptyBytes);
-  if (!ca.includes('BEGIN CERTIFICATE')) throw notOurs(server, 'cluster-info has no CA certificate');
+  if (!ca.includes('BEGIN CERTIFICATE')) throw notJoinableError(server, 'cluster-info has no CA certificate');
   return ca;
 }
 
-function notOurs(server: Address, why: string): UserError {
+function notJoinableError(server: Address, reason: string): UserError {
   return new UserError(
-    `${httpsUrl(server)} does not allow hosts to join (${why}): check that it is a \`drydock server\``,
+    `${httpsUrl(server)} does not allow hosts to join (${reason}): check that it is a \`drydock server\``,
   );
 }
 
 /** Returns the error for a token that the API server rejected. */
-export function tokenRefused(server: Address, { id }: JoinToken): UserError {
+export function tokenRejectedError(server: Address, { id }: JoinToken): UserError {
   return new UserError(
     `${httpsUrl(server)} rejected the token ${id}, which is unknown or has expired (after a day, by default): create a new one with \`drydock token create\` on a server`,
   );

@@ -4,30 +4,30 @@ import { readAll } from '../../client/server-pool.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { UserError } from '../../base/user-error.ts';
 import { httpsUrl } from '../address.ts';
-import { bearerHeader, tokenRefused, type Introduction } from './discovery.ts';
-import { joinPath, type JoinAnswer, type JoinRequest } from './join-service.ts';
+import { bearerHeader, tokenRejectedError, type DiscoveredCluster } from './discovery.ts';
+import { joinPath, type JoinResponse, type JoinRequest } from './join-service.ts';
 import type { JoinToken } from './join-token.ts';
 
 /** How long to retry. Servers join one at a time, and only while all voters are up. */
-const patienceMillis = 60_000;
+const joinTimeoutMillis = 60_000;
 const retryMillis = 100;
 
 /**
  * Asks the cluster to add this host as a server, and returns the cluster's settings and keys. @throws
  * UserError
  */
-export async function askToJoin(
-  { platform, server }: Introduction,
+export async function requestJoin(
+  { platform, server }: DiscoveredCluster,
   token: JoinToken,
-  wish: JoinRequest,
-): Promise<JoinAnswer> {
+  joinRequest: JoinRequest,
+): Promise<JoinResponse> {
   const request = {
     method: 'POST',
     path: joinPath,
     headers: { authorization: bearerHeader(token), 'content-type': 'application/json' },
-    body: encodeUtf8(JSON.stringify(wish)),
+    body: encodeUtf8(JSON.stringify(joinRequest)),
   };
-  const until = platform.clock.monotonicMillis() + patienceMillis;
+  const deadlineMillis = platform.clock.monotonicMillis() + joinTimeoutMillis;
   for (;;) {
     let problem: string;
     try {
@@ -36,8 +36,8 @@ export async function askToJoin(
         timeoutMillis: 10_000,
       });
       const text = decodeUtf8(await readAll(response));
-      if (response.status === 200) return JSON.parse(text) as JoinAnswer;
-      if (response.status === 401) throw tokenRefused(server, token);
+      if (response.status === 200) return JSON.parse(text) as JoinResponse;
+      if (response.status === 401) throw tokenRejectedError(server, token);
       if (response.status === 403) {
         throw new UserError(
           `the token ${token.id} is valid for agents only: create a server token with \`drydock token create --server\` on a server`,
@@ -50,9 +50,9 @@ export async function askToJoin(
       if (!(error instanceof NetworkError)) throw error;
       problem = error.message;
     }
-    if (platform.clock.monotonicMillis() > until) {
+    if (platform.clock.monotonicMillis() > deadlineMillis) {
       throw new UserError(
-        `failed to join within ${patienceMillis / 1000} s (${problem}): run \`drydock status\` on a server to check that all servers are up, and remove any that is permanently lost with \`drydock server remove\``,
+        `failed to join within ${joinTimeoutMillis / 1000} s (${problem}): run \`drydock status\` on a server to check that all servers are up, and remove any that is permanently lost with \`drydock server remove\``,
       );
     }
     await platform.clock.sleep(retryMillis);

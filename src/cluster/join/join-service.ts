@@ -35,7 +35,7 @@ export interface JoinRequest {
 }
 
 /** Everything that a joining server needs, including the cluster's private keys. */
-export interface JoinAnswer {
+export interface JoinResponse {
   readonly cluster: Pick<
     ServerSettings,
     'clusterToken' | 'members' | 'serviceCidr' | 'clusterCidr' | 'failover'
@@ -48,7 +48,7 @@ export interface JoinAnswer {
 
 export interface JoinServiceAdapters {
   /** Returns the keys for a server that joins. Undefined if the environment has none, so that no server can join. */
-  readonly readClusterKeys: (() => Pick<JoinAnswer, 'authorityKey' | 'tokenKey'>) | undefined;
+  readonly readClusterKeys: (() => Pick<JoinResponse, 'authorityKey' | 'tokenKey'>) | undefined;
   /** Returns a snapshot of the store in the format of `etcdctl snapshot save`. Undefined if none is served. */
   readonly openSnapshot: (() => Promise<AsyncIterable<Uint8Array>>) | undefined;
 }
@@ -73,12 +73,12 @@ export function joinService(
 ): (request: HttpServerRequest) => Promise<HttpResponse | undefined> {
   const { administration } = options;
   const { readClusterKeys, openSnapshot } = options.adapters;
-  const answer = async ({ method, path, body }: HttpServerRequest): Promise<HttpResponse | undefined> => {
+  const handle = async ({ method, path, body }: HttpServerRequest): Promise<HttpResponse | undefined> => {
     if (path === joinPath && method === 'POST' && readClusterKeys !== undefined)
-      return admit(options, readClusterKeys, readJoinRequest(body));
+      return handleJoin(options, readClusterKeys, readJoinRequest(body));
     if (path === membersPath && method === 'GET') {
       const members = await administration.members();
-      return json(200, members.map(listed));
+      return jsonResponse(200, members.map(toListedMember));
     }
     if (path === snapshotPath && method === 'GET' && openSnapshot !== undefined) {
       return {
@@ -92,39 +92,40 @@ export function joinService(
       const members = await administration.members();
       const member = members.find((one) => serverNameOf(one) === name);
       if (member === undefined) {
-        return refusal(
+        return errorResponse(
           404,
           `server ${name} not found: the servers are ${members.map(serverNameOf).join(', ')}`,
         );
       }
       if (members.length === 1) {
-        return refusal(
+        return errorResponse(
           409,
           `cannot remove ${name}, because it is the only server and has all the data: use \`drydock uninstall\``,
         );
       }
       await administration.remove(member.id);
-      return json(200, listed(member));
+      return jsonResponse(200, toListedMember(member));
     }
     return undefined;
   };
   return async (request) => {
     try {
-      return await answer(request);
+      return await handle(request);
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       // Another server is joining, or one is down. A retry may succeed.
-      return refusal(503, error.message);
+      return errorResponse(503, error.message);
     }
   };
 }
 
-async function admit(
+async function handleJoin(
   { settings, administration }: JoinServiceOptions,
   readClusterKeys: NonNullable<JoinServiceAdapters['readClusterKeys']>,
   request: JoinRequest | undefined,
 ): Promise<HttpResponse> {
-  if (request === undefined) return refusal(400, 'invalid join request: expected a name and a peerAddress');
+  if (request === undefined)
+    return errorResponse(400, 'invalid join request: expected a name and a peerAddress');
   const { name, peerAddress } = request;
   const peerUrl = httpsUrl(peerAddress);
   const known = (await administration.members()).find(
@@ -132,7 +133,7 @@ async function admit(
   );
   // A member that was added but never started has no name. It may request again, even from another address.
   if (known !== undefined && known.name !== '') {
-    return refusal(
+    return errorResponse(
       409,
       `the cluster already has a server ${serverNameOf(known)} at ${known.peerUrls.join(', ')}: choose another --name, or, if that server is permanently lost, run \`drydock server remove ${serverNameOf(known)}\` first`,
     );
@@ -142,17 +143,17 @@ async function admit(
     await administration.add(peerUrl, serverUser(name));
   }
   const { clusterToken, serviceCidr, clusterCidr, failover } = settings;
-  const answer: JoinAnswer = {
+  const handle: JoinResponse = {
     cluster: {
       clusterToken,
-      members: (await administration.members()).flatMap(configured),
+      members: (await administration.members()).flatMap(toServerMember),
       serviceCidr,
       ...(clusterCidr !== undefined && { clusterCidr }),
       failover,
     },
     ...readClusterKeys(),
   };
-  return json(200, answer);
+  return jsonResponse(200, handle);
 }
 
 function readJoinRequest(body: Uint8Array): JoinRequest | undefined {
@@ -169,14 +170,14 @@ function readJoinRequest(body: Uint8Array): JoinRequest | undefined {
   return { name: textOf(name), peerAddress: { host: textOf(host), port } };
 }
 
-function configured(member: ClusterMember): ServerMember[] {
+function toServerMember(member: ClusterMember): ServerMember[] {
   const peerAddress = addressOf(member.peerUrls[0] ?? '');
   return peerAddress === undefined
     ? []
     : [{ name: serverNameOf(member), peerAddress, user: serverUser(serverNameOf(member)) }];
 }
 
-function listed(member: ClusterMember): ListedMember {
+function toListedMember(member: ClusterMember): ListedMember {
   return {
     name: serverNameOf(member),
     id: member.id,
@@ -185,10 +186,10 @@ function listed(member: ClusterMember): ListedMember {
   };
 }
 
-function json(status: number, value: unknown): HttpResponse {
+function jsonResponse(status: number, value: unknown): HttpResponse {
   return { status, headers: { 'content-type': 'application/json' }, body: encodeUtf8(JSON.stringify(value)) };
 }
 
-function refusal(status: number, message: string): HttpResponse {
-  return json(status, { message });
+function errorResponse(status: number, message: string): HttpResponse {
+  return jsonResponse(status, { message });
 }

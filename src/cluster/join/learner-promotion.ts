@@ -8,13 +8,13 @@ const retryMillis = 50;
  * Promotes the store member of the server `name` once it has caught up (H3 in join-service.ts). Does nothing
  * if it is already a voter.
  */
-export async function becomeVoter(
+export async function promoteLearner(
   { clock, logger }: Platform,
   administration: StoreMembership,
   name: string,
   signal: AbortSignal,
 ): Promise<void> {
-  let told = '';
+  let loggedReason = '';
   while (!signal.aborted) {
     try {
       const self = (await administration.members()).find((member) => serverNameOf(member) === name);
@@ -27,9 +27,9 @@ export async function becomeVoter(
       }
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      if (error.message !== told)
+      if (error.message !== loggedReason)
         logger.info('waiting for the store member to catch up', { reason: error.message });
-      told = error.message;
+      loggedReason = error.message;
     }
     await clock.sleep(retryMillis, signal);
   }

@@ -12,7 +12,7 @@ import { encodeUtf8 } from '../../base/bytes.ts';
 
 const rbac = { group: 'rbac.authorization.k8s.io', version: 'v1', resource: 'clusterrolebindings' };
 
-type ClusterFacts = Pick<ServerSettings, 'apiListen' | 'serviceCidr' | 'failover' | 'volumesDirectory'>;
+type BootstrapSettings = Pick<ServerSettings, 'apiListen' | 'serviceCidr' | 'failover' | 'volumesDirectory'>;
 
 /**
  * Returns the ClusterRoleBinding `drydock:NAME` of `role` to `group`. A deleted binding is recreated at the
@@ -31,7 +31,7 @@ function binding(name: string, group: string, role: string): BootstrapObject {
 }
 
 /** Allows holders of a server token to request the cluster's keys. */
-const serving: readonly BootstrapObject[] = [
+const serverJoining: readonly BootstrapObject[] = [
   {
     place: { ...rbac, resource: 'clusterroles' },
     metadata: { name: 'drydock:server-joiner' },
@@ -84,7 +84,7 @@ const servingApproval: readonly BootstrapObject[] = [
  * Allows a node to obtain a kube-proxy certificate. The approving controller gains no privilege, because it
  * already signs certificates for the same signer.
  */
-const proxying: readonly BootstrapObject[] = [
+const proxyCertificates: readonly BootstrapObject[] = [
   {
     place: { ...rbac, resource: 'clusterroles' },
     metadata: { name: 'drydock:node-proxy-client' },
@@ -120,7 +120,7 @@ const joiners = 'system:bootstrappers';
  * The bindings that kubeadm creates. A token holder may request a node certificate, which is approved
  * automatically, and a node may renew its own.
  */
-const joining: readonly BootstrapObject[] = [
+const nodeJoining: readonly BootstrapObject[] = [
   binding('node-bootstrapper', joiners, 'system:node-bootstrapper'),
   binding('node-approval', joiners, `${requests}:nodeclient`),
   binding('node-renewal', 'system:nodes', `${requests}:selfnodeclient`),
@@ -131,7 +131,7 @@ const joining: readonly BootstrapObject[] = [
  * the CA before they trust the cluster. The controllers sign it.
  */
 function clusterInfo(
-  { apiListen, serviceCidr, failover }: ClusterFacts,
+  { apiListen, serviceCidr, failover }: BootstrapSettings,
   ca: string,
 ): readonly BootstrapObject[] {
   const metadata = { name: 'cluster-info', namespace: 'kube-public' };
@@ -232,11 +232,11 @@ function localPathClass(path: string | undefined): BootstrapObject {
  * Returns the objects that a `drydock server` creates at startup, in addition to those of every API server.
  * `ca` is the cluster CA, as PEM.
  */
-export function clusterFirstObjects(server: ClusterFacts, ca: string): readonly BootstrapObject[] {
+export function clusterBootstrapObjects(server: BootstrapSettings, ca: string): readonly BootstrapObject[] {
   return [
-    ...joining,
-    ...proxying,
-    ...serving,
+    ...nodeJoining,
+    ...proxyCertificates,
+    ...serverJoining,
     ...servingApproval,
     ...kubeletCaReaders,
     ...nodeNameCheck,

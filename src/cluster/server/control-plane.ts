@@ -16,11 +16,11 @@ import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
 import { Scheduler } from '../../scheduler/scheduler.ts';
 import { withHttp2 } from '../http2.ts';
 import { joinService, type JoinServiceAdapters } from '../join/join-service.ts';
-import { becomeVoter } from '../join/learner-promotion.ts';
+import { promoteLearner } from '../join/learner-promotion.ts';
 import type { ServerComponent, ServerSettings } from '../settings.ts';
 import { timingOf } from '../timing.ts';
-import { clusterFirstObjects } from './bootstrap-objects.ts';
-import { askMembers } from './member-status.ts';
+import { clusterBootstrapObjects } from './bootstrap-objects.ts';
+import { fetchMemberStatuses } from './member-status.ts';
 import { serverNameOf, type ServerStore } from './store.ts';
 
 const tokenIssuer = 'https://kubernetes.default.svc.cluster.local';
@@ -32,7 +32,7 @@ const releaseMillisMax = 500;
 /** How a server authenticates kubelets, authenticates itself to aggregated API servers, and signs certificates. */
 export interface ServerTrust {
   readonly apiServer: Pick<ApiServerOptions, 'kubelets' | 'proxyClient' | 'checkCertificateRequest'>;
-  readonly firstObjects: readonly BootstrapObject[];
+  readonly bootstrapObjects: readonly BootstrapObject[];
   /** Undefined on a server without the key of the cluster CA. */
   readonly signCertificate: SignCertificate | undefined;
   /** Rolls out the kubelet serving CA. */
@@ -94,7 +94,7 @@ export async function runControlPlane(
   if (settings.hasJoined === true) {
     // A member that fails while it catches up, for example because it has lost data, never becomes a voter.
     await Promise.race([
-      becomeVoter(platform, store.administration, settings.name, stop.signal),
+      promoteLearner(platform, store.administration, settings.name, stop.signal),
       stopped.promise,
     ]);
   }
@@ -150,10 +150,14 @@ async function startApiServer(
     enableBootstrapTokenAuth: true,
     // Without NodeRestriction, the Node authorizer lets any node create any pod.
     admission: { enable: ['NodeRestriction'] },
-    bootstrapObjects: [...clusterFirstObjects(settings, adapters.rootCa), ...(trust?.firstObjects ?? [])],
+    bootstrapObjects: [
+      ...clusterBootstrapObjects(settings, adapters.rootCa),
+      ...(trust?.bootstrapObjects ?? []),
+    ],
     extraHandler: joinService({ settings, administration, adapters }),
     isOnOneMachine: settings.mode === 'single-host',
-    storeMembers: () => askMembers(platform, settings, clientOf(platform, settings, membersTimeoutMillis)),
+    storeMembers: () =>
+      fetchMemberStatuses(platform, settings, clientOf(platform, settings, membersTimeoutMillis)),
   });
   await apiServer.start();
   return { apiServer, trust };

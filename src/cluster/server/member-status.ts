@@ -17,33 +17,36 @@ const timeoutMillis = 2000;
 /**
  * Returns the status of the store member behind an API server, or undefined if the server does not report it.
  */
-export async function askStore(platform: Platform, server: Address): Promise<MemberStatus | undefined> {
-  const answer = await tryHttpGet(platform, server, '/debug/store', { tls: 'mutual', timeoutMillis });
-  return answer?.status === 200 ? (JSON.parse(answer.text) as MemberStatus) : undefined;
+export async function fetchMemberStatus(
+  platform: Platform,
+  server: Address,
+): Promise<MemberStatus | undefined> {
+  const response = await tryHttpGet(platform, server, '/debug/store', { tls: 'mutual', timeoutMillis });
+  return response?.status === 200 ? (JSON.parse(response.text) as MemberStatus) : undefined;
 }
 
 /** Returns the status of all servers' members: the configured ones and those that joined later. */
-export async function askMembers(
+export async function fetchMemberStatuses(
   platform: Platform,
   { name, members, apiServers }: ServerSettings,
   client: ApiClient,
 ): Promise<readonly MemberStatusResponse[]> {
   const own = members.findIndex((member) => member.name === name);
   const servers = new Map(apiServers.map((server) => [formatAddress(server), server]));
-  for (const server of await laterServers(client)) servers.set(formatAddress(server), server);
-  const answers = await Promise.all(
+  for (const server of await advertisedServers(client)) servers.set(formatAddress(server), server);
+  const statuses = await Promise.all(
     [...servers].map(async ([address, server], i) => {
-      const status = await askStore(platform, server);
+      const status = await fetchMemberStatus(platform, server);
       // Servers that bootstrapped the cluster together know each other's names, even if one does not respond.
-      const told =
+      const configuredName =
         apiServers.length === members.length ? members[(own + i) % members.length]?.name : undefined;
-      return { name: status?.name ?? told ?? address, address, status };
+      return { name: status?.name ?? configuredName ?? address, address, status };
     }),
   );
-  return answers.toSorted((a, b) => compareStrings(a.name, b.name));
+  return statuses.toSorted((a, b) => compareStrings(a.name, b.name));
 }
 
-async function laterServers(client: ApiClient): Promise<readonly Address[]> {
+async function advertisedServers(client: ApiClient): Promise<readonly Address[]> {
   try {
     return (await findApiServers(client)) ?? [];
   } catch (error) {

@@ -36,7 +36,7 @@ import { connectAsAdministrator, requestJson } from './administrator.ts';
 import { membersPath, type ListedMember } from '../../cluster/join/join-service.ts';
 import { defaultDataDirectory } from '../machine-address.ts';
 import { readServerConfig } from '../server/open-server.ts';
-import { askStore } from '../../cluster/server/member-status.ts';
+import { fetchMemberStatus } from '../../cluster/server/member-status.ts';
 
 /** Timeout for the tunnel status request. A server may first have to probe its nodes. */
 const tunnelsMillisMax = 3_000;
@@ -138,7 +138,7 @@ export async function queryServers(
     locations.map(async ({ name, apiListen }) => ({
       name,
       address: formatAddress(apiListen),
-      status: await askStore(platform, apiListen),
+      status: await fetchMemberStatus(platform, apiListen),
     })),
   );
   return Promise.all(

@@ -17,7 +17,7 @@ import { agentConfigSchema } from '../files/config-schemas.ts';
 import { readConfig, readTextIfExists, writeConfig } from '../files/config-file.ts';
 import { integerOption } from '../options.ts';
 import { findApiServers } from '../../cluster/api-servers.ts';
-import { meetCluster, parseServerUrl, tokenRefused } from '../../cluster/join/discovery.ts';
+import { discoverCluster, parseServerUrl, tokenRejectedError } from '../../cluster/join/discovery.ts';
 import { bearerOf, parseJoinToken } from '../../cluster/join/join-token.ts';
 import { machineAddress, machineName } from '../machine-address.ts';
 import { obtainCertificate } from '../../cluster/certificates/node-certificates.ts';
@@ -96,7 +96,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   const host = options.advertiseAddress ?? (await machineAddress());
   const kubeletListen = { host, port: integerOption('--port', options.port, 1, 65_535) };
   const token = parseJoinToken(options.token);
-  const { server, ca, platform, serviceCidr, failover } = await meetCluster(
+  const { server, ca, platform, serviceCidr, failover } = await discoverCluster(
     parseServerUrl('--server', options.server),
     token,
     discoveryAdapters,
@@ -118,7 +118,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
     if (!(await hasClientCertificate(pkiDirectory, nodeName)))
       await obtainCertificate({ ...requester, client: bootstrapClient }, 'client');
   } catch (error) {
-    if (isApiError(error, 'Unauthorized')) throw tokenRefused(server, token);
+    if (isApiError(error, 'Unauthorized')) throw tokenRejectedError(server, token);
     throw error;
   }
   const clientWith = async (certificateDirectory: string): Promise<ApiClient> =>

@@ -53,7 +53,7 @@ export async function openServerTrust(platform: Platform, options: ServerTrustOp
       kubelets: { http: openKubeletHttp(platform, pkiDirectory, own, kubeletCa ?? '') },
       ...(frontProxyCa !== undefined && { proxyClient: await openProxyClient(platform, pkiDirectory) }),
     },
-    firstObjects: authentication === undefined ? [] : [authentication],
+    bootstrapObjects: authentication === undefined ? [] : [authentication],
     signCertificate: clusterCa && rollout && createSigner(clusterCa, () => rollout.advance()),
     run: async (signal) => rollout?.run(signal),
   };

@@ -1,6 +1,6 @@
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { openLeftNetwork } from '../../cluster/agent/network.ts';
+import { openLeftoverNetwork } from '../../cluster/agent/network.ts';
 import { openContainerd } from './agent-runtime.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { openNodeRuntime } from './node-runtime.ts';
@@ -24,7 +24,7 @@ export async function cleanUpNode(
     { nodeName, dataDirectory: directory, hostIP: kubeletListen.host },
   );
   if (containerd !== undefined) await cleanUp(containerd);
-  const network = await openLeftNetwork(platform, { podCidr, podNetwork });
+  const network = await openLeftoverNetwork(platform, { podCidr, podNetwork });
   const { runtime } = await openNodeRuntime(platform, {
     directory,
     podCidr,

@@ -11,8 +11,8 @@ import { readConfig } from '../files/config-file.ts';
 import type { FailoverProfile } from '../../cluster/timing.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { integerOption } from '../options.ts';
-import { meetCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
-import { askToJoin } from '../../cluster/join/join-request.ts';
+import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
+import { requestJoin } from '../../cluster/join/join-request.ts';
 import { parseJoinToken } from '../../cluster/join/join-token.ts';
 import { machineAddress, machineName } from '../machine-address.ts';
 import { bootstrapCluster, saveJoinedServer, serverConfigFile } from './server-files.ts';
@@ -124,10 +124,14 @@ async function joinCluster(
     );
   }
   const token = parseJoinToken(options.token);
-  const introduction = await meetCluster(parseServerUrl('--join', options.join!), token, discoveryAdapters);
+  const introduction = await discoverCluster(
+    parseServerUrl('--join', options.join!),
+    token,
+    discoveryAdapters,
+  );
   const { logger } = introduction.platform;
   logger.info('joining cluster', { server: httpsUrl(introduction.server), name: self.name });
-  const { cluster, authorityKey, tokenKey } = await askToJoin(introduction, token, self);
+  const { cluster, authorityKey, tokenKey } = await requestJoin(introduction, token, self);
   logger.info('added to the cluster as a learner', {
     servers: cluster.members.map(({ name }) => name).join(' '),
   });
