@@ -21,12 +21,12 @@ import type { Release } from '../cluster/releases.ts';
 import type { RandomStreams } from './random-streams.ts';
 
 /**
- * What runs on a host: it may return once everything is set up, and the host goes on living. `signal` asks it
- * to stop in good order; a crash asks nothing.
+ * A host's main function. It may return once setup is complete, and the host keeps running. `signal` requests
+ * a graceful shutdown; it is not aborted by a crash.
  */
 export type HostMain = (platform: Platform, signal: AbortSignal) => void | Promise<void>;
 
-/** What hosts share. */
+/** State shared by all hosts. */
 export interface HostWorld {
   readonly loop: EventLoop;
   readonly random: RandomStreams;
@@ -43,7 +43,7 @@ export interface HostOptions {
   readonly disk: DiskOptions;
 }
 
-/** One simulated machine: its disk and clock stay, its lives come and go. */
+/** One simulated machine. Its disk and clock persist across incarnations of its main process. */
 export class Host implements NetworkHost, EventHost, ProcessHost {
   readonly name: string;
   readonly index: number;
@@ -51,10 +51,10 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   readonly addresses = new Set<string>();
   readonly clock: HostClock;
   readonly disk: HostDisk;
-  /** The crash points that are armed, and the rare branches that are active. */
+  /** The host's armed crash points and active rare branches. */
   readonly points: HostFaultPoints;
   fuseEvents = 0;
-  /** What its next boot starts. */
+  /** The release that the next boot starts. */
   release: Release = 'newer';
   readonly processes: ProcessTable;
   readonly #world: HostWorld;
@@ -91,30 +91,35 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     return this.#world.programs;
   }
 
-  /** Whether its main process lives. */
+  /** Whether the main process is running. */
   get isUp(): boolean {
     return this.#life?.alive === true;
   }
 
-  /** How many times it has booted. */
+  /** Number of times the host has booted. */
   get epoch(): number {
     return this.#epoch;
   }
 
-  /** Of the current life. @throws AssertionError when the host is down */
+  /** The current incarnation's platform. @throws AssertionError if the host is down */
   get platform(): Platform {
     assert(this.isUp, () => `${this.name} is down`);
     return must(this.#platform);
   }
 
-  /** The same for a part of the current life that has a certificate of its own, as a process of its own would. */
+  /**
+   * Returns the current platform with a different client certificate, for a component that has its own
+   * identity.
+   */
   platformAs(identity: Identity): Platform {
     const { platform } = this;
     const http = new SimulatedHttp(must(this.#life), this, this.#world.fabric, identity);
     return { ...platform, network: { ...platform.network, http } };
   }
 
-  /** Starts a life; without `main` its owner drives it through `platform`. The host must be down. */
+  /**
+   * Starts a new incarnation. Without `main`, the caller drives it through `platform`. The host must be down.
+   */
   boot(main: HostMain = () => {}): void {
     assert(!this.isUp, () => `${this.name} is up already`);
     this.#main = main;
@@ -129,15 +134,15 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     life.after(0, 'boot', () => life.guard(main(platform, stopping.signal)));
   }
 
-  /** Asks the main process to stop in good order; it lives until it is killed, crashed or done. */
+  /** Requests a graceful shutdown. The main process runs until it finishes, is killed or crashes. */
   stop(): void {
     const stopping = this.#stopping;
     this.#life?.after(0, 'stop', () => stopping?.abort());
   }
 
   /**
-   * SIGKILL of the main process. Its kernel resets its connections at once, the page cache stays, and its child
-   * processes go on. Nothing if it is down.
+   * Sends SIGKILL to the main process. Its connections are reset immediately, while the page cache and child
+   * processes survive. Does nothing if the host is down.
    */
   kill(): void {
     if (this.isUp) this.#world.hits.hit('kill');
@@ -146,9 +151,9 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   }
 
   /**
-   * Power is lost: everything on the host ends, what was not synced is lost as the disk's options say, and peers notice after
-   * a while. With `silently` nobody tells them: they are left half open until they send something, or wonder at
-   * the silence. Nothing if it is off.
+   * Cuts the power. All processes stop, unsynced writes are lost according to the disk's options, and peers
+   * notice after a delay. With `silently`, peers' connections stay half-open until they send data or time
+   * out. Does nothing if the power is already off.
    */
   crash({ silently = false }: { readonly silently?: boolean } = {}): void {
     if (!this.#hasPower) return;
@@ -163,7 +168,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     this.#release();
   }
 
-  /** Loses power in the place of its event after the next `events` (>= 0). */
+  /** Lets the host run `events` (>= 0) more events, then cuts its power in place of the next one. */
   crashAfterEvents(events: number): void {
     assert(Number.isInteger(events) && events >= 0, () => `not a number of events: ${events}`);
     this.fuseEvents = events + 1;
@@ -174,13 +179,13 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     this.crash();
   }
 
-  /** Boots again with the same main, after a crash or a kill; crashes first if it is up. */
+  /** Boots the host again with the same main function. Crashes it first if it is up. */
   restart(): void {
     if (this.isUp) this.crash();
     this.boot(must(this.#main, () => `${this.name} never booted`));
   }
 
-  /** Nothing on the host runs for so long, while time goes on (SIGSTOP, a stalled VM). */
+  /** Freezes the host for `forMillis` while time advances, like SIGSTOP or a stalled VM. */
   pause(forMillis: number): void {
     this.#world.hits.hit('pause');
     this.#pausedUntilMillis = Math.max(this.#pausedUntilMillis, this.#world.loop.nowMillis + forMillis);
@@ -197,7 +202,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     this.disk.faults.capacityBytes = full ? this.disk.usedBytes : undefined;
   }
 
-  /** Nothing is encrypted here. */
+  /** Does nothing, because the simulation does not use TLS. */
   renewCertificates(): void {}
 
   newLife(name: string): Life {

@@ -9,17 +9,20 @@ import type {
 } from '../../src/platform/processes.ts';
 import type { Life } from './life.ts';
 
-/** How long it takes to read output, or to notice that there is some. */
+/** Latency of reading output and of output notifications. */
 const outputMillis = 0.1;
 const segmentBytes = 16 * 1024;
 
-/** What is kept of one stream: from byte `from` on. */
+/** The retained part of an output stream, starting at byte `from`. */
 interface KeptOutput {
   from: number;
   bytes: Uint8Array;
 }
 
-/** What a host keeps of a program that outlives its starter: its output and its end. Power loss takes it. */
+/**
+ * The output and exit status of a program that outlives the process that launched it. Both are lost on power
+ * loss.
+ */
 export class LaunchedProgram {
   readonly pid: number;
   readonly startId: string;
@@ -28,7 +31,7 @@ export class LaunchedProgram {
     stderr: { from: 0, bytes: emptyBytes },
   };
   exit: KeptExit | undefined;
-  /** The life that looks at it. */
+  /** The handle of the incarnation that is currently attached to the program. */
   view: SimulatedKeptProcess | undefined;
 
   constructor(pid: number, startId: string) {
@@ -48,7 +51,7 @@ export class LaunchedProgram {
   }
 }
 
-/** A launched program as one life sees it. */
+/** One incarnation's handle to a launched program. */
 export class SimulatedKeptProcess implements KeptProcess {
   readonly pid: number;
   readonly startId: string;
@@ -96,7 +99,7 @@ export class SimulatedKeptProcess implements KeptProcess {
     this.#changed = changed;
   }
 
-  /** Simulated programs read nothing. */
+  /** Simulated programs have no standard input. */
   openInput(): Promise<undefined> {
     return Promise.resolve(undefined);
   }

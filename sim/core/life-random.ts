@@ -3,8 +3,8 @@ import type { Life } from './life.ts';
 import { RandomStream } from './random-streams.ts';
 
 /**
- * The random numbers of one life. What still runs of a dead one, up to its next await, draws from a stream that nobody
- * sees: neither the trace nor any other stream knows of it.
+ * The Random of one incarnation. Code of an ended incarnation can still run until its next await. It then
+ * uses a separate stream, so that it affects neither the trace nor any other stream.
  */
 export class LifeRandom implements Random {
   readonly #life: Life;

@@ -3,19 +3,22 @@ import { DiskError, NetworkError, ProcessError } from '../../src/platform/errors
 import type { EventHost, EventLoop, EventOwner } from './event-loop.ts';
 
 /**
- * Why a life ended. `kill`: the process died and its kernel lives. `power`: the whole machine went, and the switch tells its
- * peers. `silence`: it went, and nobody is told.
+ * Why an incarnation ended.
+ *
+ * - `exit`, `kill`: the process ended, and its kernel keeps running.
+ * - `power`: the machine lost power, and its peers' connections are reset.
+ * - `silence`: the machine lost power, and its peers are not notified.
  */
 export type LifeEnd = 'exit' | 'kill' | 'power' | 'silence';
 
-/** Something that must know when its life ends: connections, listeners, locks. */
+/** A resource that is released when its incarnation ends, such as a connection, listener or lock. */
 export interface LifeResource {
   lifeEnded(end: LifeEnd): void;
 }
 
 /**
- * One run of a process on a host: the epoch. Every timer, callback and promise of simulated code belongs to
- * a life; when it has ended nothing of it ever runs or settles again (P2) — a SIGKILL runs no catch blocks.
+ * One lifetime of a process on a host. Every timer, callback and promise of simulated code belongs to an
+ * incarnation. After it ends, none of them runs or settles, just as SIGKILL runs no catch blocks.
  */
 export class Life implements EventOwner {
   readonly name: string;
@@ -34,13 +37,15 @@ export class Life implements EventOwner {
     return this.#alive;
   }
 
-  /** Runs `fire` in this life, as an event of its own. */
+  /** Schedules `fire` as an event of this incarnation. */
   after(delayMillis: number, kind: string, fire: () => void): Timer {
     if (!this.#alive) return { cancel: () => {} };
     return this.loop.schedule(this, delayMillis, kind, fire);
   }
 
-  /** Settles with what `act` returns or throws, as an event of its own; never once the life has ended. */
+  /**
+   * Runs `act` as a separate event and settles with its result. Never settles if the incarnation ends first.
+   */
   later<T>(delayMillis: number, kind: string, act: () => T): Promise<T> {
     if (!this.#alive) return new Promise(() => {});
     return new Promise((resolve, reject) => {
@@ -48,7 +53,8 @@ export class Life implements EventOwner {
         try {
           resolve(act());
         } catch (error) {
-          // Bugs go on to the loop, which stops the run; only the environment's failures are for the caller.
+          // Only environment failures are returned to the caller. Bugs propagate to the loop, which stops the
+          // run.
           if (!isEnvironmental(error)) throw error;
           reject(error);
         }
@@ -56,7 +62,7 @@ export class Life implements EventOwner {
     });
   }
 
-  /** A rejection of `promise` is a bug of this host. */
+  /** Fails the run, attributed to this host, if `promise` rejects. */
   guard(promise: Promise<unknown> | void): void {
     if (promise === undefined) return;
     promise.catch((error: unknown) => {
@@ -72,7 +78,7 @@ export class Life implements EventOwner {
     this.#resources.delete(resource);
   }
 
-  /** Idempotent. */
+  /** Ends the incarnation and releases its resources. It is idempotent. */
   end(end: LifeEnd): void {
     if (!this.#alive) return;
     this.#alive = false;

@@ -13,14 +13,17 @@ export interface LogLine {
   readonly fields: LogFields;
 }
 
-/** Every host's log in virtual time. Keeps the newest `linesMax` lines at or above `level`. */
+/**
+ * Collects the logs of all hosts with virtual timestamps. Retains the newest `linesMax` lines at or above
+ * `level`.
+ */
 export class LogBook {
   readonly #level: LogLevel;
   readonly #linesMax: number;
   readonly #onLine: ((line: string) => void) | undefined;
   readonly #lines: LogLine[] = [];
 
-  /** `onLine` is told each line, formatted, as it comes. */
+  /** `onLine` is called with each formatted line as it is logged. */
   constructor(level: LogLevel = 'info', linesMax = 50_000, onLine?: (line: string) => void) {
     this.#level = level;
     this.#linesMax = linesMax;
@@ -38,7 +41,7 @@ export class LogBook {
   add(line: LogLine): void {
     this.#lines.push(line);
     this.#onLine?.(this.format(line));
-    // Cut in halves, so that a line costs no more than a push on average.
+    // Trim in batches so that adding a line takes amortized constant time.
     if (this.#lines.length > 2 * this.#linesMax) this.#lines.splice(0, this.#linesMax);
   }
 

@@ -17,37 +17,39 @@ import { LaunchedProgram, SimulatedKeptProcess } from './launched-program.ts';
 import { Life } from './life.ts';
 import type { Program, ProgramNeed, ProgramProcess } from '../cluster/programs.ts';
 
-/** How long a fork, an exec and an exit take. */
+/** Latency of a fork and exec. */
 const spawnMillis = 1.5;
 const signalMillis = 0.1;
 
 const signalNumbers: Readonly<Record<Signal, number>> = { SIGINT: 2, SIGKILL: 9, SIGTERM: 15 };
 
-/** What a process table needs of its host. */
+/** What a process table requires from its host. */
 export interface ProcessHost {
   readonly name: string;
   readonly programs: ReadonlyMap<string, Program>;
-  /** A life on this host that is not the main process's. */
+  /** Creates an incarnation for a child process. */
   newLife(name: string): Life;
   platformOf(life: Life): Platform;
 }
 
-/** Looks on. */
+/** Observes process starts and exits. */
 export type ProcessWatcher = (change: 'started' | 'ended', pid: number, spec: ProgramSpec) => void;
 
 type ProgramSpec = Pick<ProcessSpec, 'command' | 'environment' | 'workingDirectory'>;
 
-/** Who is told of a program's output and end, in the very event. */
+/** Receives a program's output and exit status synchronously, in the event that produces them. */
 interface ProgramListener {
   output(stream: OutputStream, bytes: Uint8Array): void;
   ended(status: ExitStatus): void;
 }
 
-/** A host's running programs. They outlive the process that started them, and die with the host's power. */
+/**
+ * A host's running programs. They outlive the process that started them, and stop when the host loses power.
+ */
 export class ProcessTable {
   readonly host: ProcessHost;
   watcher: ProcessWatcher | undefined;
-  /** Those that outlive their starter, by folder. */
+  /** Programs started with `launch`, by directory. */
   readonly launched = new Map<string, LaunchedProgram>();
   readonly #processes = new Map<number, SimulatedProcess>();
   #lastPid = 100;
@@ -56,12 +58,12 @@ export class ProcessTable {
     this.host = host;
   }
 
-  /** Programs that run now, by pid. */
+  /** Running programs, by PID. */
   get running(): ReadonlyMap<number, SimulatedProcess> {
     return this.#processes;
   }
 
-  /** Throws a ProcessError when there is no such program. */
+  /** Starts a program. Throws a ProcessError if it does not exist. */
   start(
     spec: ProgramSpec,
     listen: (process: SimulatedProcess, platform: Platform) => ProgramListener,
@@ -142,12 +144,12 @@ class SimulatedProcess {
       onSignal: (signal, handle) => this.#handlers.set(signal, handle),
     };
     this.life.after(0, 'program starts', () => {
-      // A program that throws is a bug of the scenario, not an exit code.
+      // An error thrown by a program fails the run instead of becoming an exit code.
       this.life.guard(Promise.resolve(program(view)).then((exitCode) => this.#exit({ exitCode })));
     });
   }
 
-  /** The kernel delivers it: a paused host's programs still take it later. */
+  /** Delivers a signal. On a paused host, delivery is delayed until the pause ends. */
   signal(signal: Signal): void {
     this.life.after(signalMillis, signal, () => {
       const handle = this.#handlers.get(signal);
@@ -164,7 +166,7 @@ class SimulatedProcess {
   }
 }
 
-/** The host's processes as one life sees them. */
+/** One incarnation's view of its host's processes. */
 export class SimulatedProcesses implements Processes {
   readonly #life: Life;
   readonly #table: ProcessTable;

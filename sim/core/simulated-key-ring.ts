@@ -3,7 +3,10 @@ import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import { fnv1a64 } from '../../src/base/hash.ts';
 import type { KeyRing } from '../../src/platform/credentials.ts';
 
-/** Tokens that nobody in the dock forges: the same text for the same claims, on every host. */
+/**
+ * Signs tokens with a non-cryptographic hash, which is enough in simulation. The same claims give the same
+ * token on every host.
+ */
 export const simulatedKeyRing: KeyRing = {
   publicKeys: [],
   async sign(claims) {

@@ -4,10 +4,10 @@ import type { Ground, GroundHost } from '../actions/fault-target.ts';
 import type { PodsRunning } from '../checkers/pods-running.ts';
 import type { Condition, Scenario, Step } from '../scenario/scenario.ts';
 
-/** How often a waiting step looks again. */
+/** Interval at which a waiting step polls its condition. */
 const lookMillis = 20;
 
-/** Who is who in a cluster, now. */
+/** The current roles of a cluster's hosts. */
 export interface Roles<H> {
   readonly servers: readonly H[];
   readonly agents: readonly H[];
@@ -22,17 +22,17 @@ export interface TimelineOptions<H extends GroundHost> {
   readonly scenario: Scenario;
   readonly world: Ground<H>;
   readonly cluster: Roles<H>;
-  /** Does a step, in a world that can. */
+  /** Performs one step on the fault target. */
   readonly perform: (step: Step, stage: GroundStage<H>) => readonly H[] | Promise<readonly H[]>;
-  /** Before anybody's role is looked at: finds out who leads, where that must be asked for. */
+  /** Called before roles are resolved, for targets that must query which member is the leader. */
   readonly look?: () => Promise<void>;
-  /** What steps wait for, looked at while the run goes on. */
+  /** The checkers that track the steps' `when` conditions during the run. */
   readonly conditions: ReadonlyMap<Condition, PodsRunning>;
-  /** Told of each step that was done. */
+  /** Called after each completed step. */
   readonly done: (action: string, hosts: readonly H[]) => void;
 }
 
-/** Plays a scenario's steps, one after the other, from a host of its own: in either world. */
+/** Runs a scenario's steps in order from a dedicated host, in simulation or on real processes. */
 export class Timeline<H extends GroundHost> {
   readonly #options: TimelineOptions<H>;
   readonly #platform: Platform;
@@ -66,7 +66,7 @@ export class Timeline<H extends GroundHost> {
       await this.#stage.sleep(Math.max(1, scenario.durationMillis - world.now));
   }
 
-  /** undefined: the step was left out, as it allows. */
+  /** Performs a step. Returns undefined if the step is optional and was skipped. */
   async #perform(step: Step): Promise<readonly H[] | undefined> {
     const { action, line, optional } = step;
     const { look, perform } = this.#options;

@@ -1,28 +1,30 @@
 import { hashString, RollingHash } from './hash.ts';
 
-/** One event, as a run that is compared with another keeps it. */
+/** One event, as recorded for comparing two runs. */
 export interface TracedEvent {
   readonly atMillis: number;
-  /** -1: of the world itself. */
+  /** The host's index, or -1 for the simulator itself. */
   readonly host: number;
   readonly kind: string;
-  /** Of everything up to here. */
+  /** Hash of the trace up to and including this event. */
   readonly hash: number;
 }
 
-/** What a run leaves behind to be compared with another run of the same seed. */
+/** The data needed to compare a run with another run of the same seed. */
 export interface RunRecord {
   readonly hash: string;
-  /** Empty unless they were asked for. */
+  /** Empty unless `keepEvents` was set. */
   readonly events: readonly TracedEvent[];
 }
 
 export interface TraceOptions {
-  /** Keep all events, some dozens of bytes each. Default false. */
+  /** Retains all events, at a few dozen bytes each. Defaults to false. */
   readonly keepEvents?: boolean;
 }
 
-/** Hashes everything that happens in a run: two runs of one seed must give the same hash, to the event. */
+/**
+ * Hashes everything that happens in a run. Two runs of one seed must have the same hash after every event.
+ */
 export class Trace {
   readonly #hash = new RollingHash();
   readonly #kinds = new Map<string, number>();
@@ -37,21 +39,21 @@ export class Trace {
     return this.#events;
   }
 
-  /** One event of the loop. */
+  /** Records one event of the loop. */
   event(atMillis: number, host: number, kind: string): void {
     this.#mix(atMillis, host, kind);
     this.#events++;
     this.#kept?.push({ atMillis, host, kind, hash: this.#hash.word() });
   }
 
-  /** A detail within an event: what a digest of time, host and kind would not show. */
+  /** Records a detail of an event that its time, host and kind do not capture. */
   detail(atMillis: number, host: number, kind: string, detail: string | number): void {
     this.#mix(atMillis, host, kind);
     if (typeof detail === 'number') this.#hash.mixFloat(detail);
     else this.#hash.mix(hashString(detail));
   }
 
-  /** One random draw, a float in [0, 1). */
+  /** Records one random value in [0, 1). */
   draw(value: number): void {
     this.#hash.mix((value * 0x1_0000_0000) | 0);
   }
@@ -76,23 +78,26 @@ export class Trace {
   }
 }
 
-/** The first event that is not the same in two runs of a seed. */
+/** The first event that differs between two runs of a seed. */
 export interface Divergence {
-  /** How many events came before it. */
+  /** Number of preceding events. */
   readonly index: number;
   /**
-   * As each run has it; undefined in one that was over by then. Both alike: it happened in both, and did something else in each,
-   * such as drawing another number.
+   * The event in each run, or undefined if that run had already ended. If both look the same, the event
+   * behaved differently in each run, for example by generating a different random value.
    */
   readonly events: readonly [TracedEvent | undefined, TracedEvent | undefined];
 }
 
-/** Finds the first difference of two runs that kept their events, or undefined when they are the same. */
+/**
+ * Returns the first difference between two runs recorded with `keepEvents`, or undefined if they are
+ * identical.
+ */
 export function compareRuns(a: RunRecord, b: RunRecord): Divergence | undefined {
   if (a.hash === b.hash) return undefined;
   let index = 0;
   while (index < a.events.length && a.events[index]!.hash === b.events[index]?.hash) index++;
-  // What an event does shows in the hash of the next one.
+  // An event's effects first appear in the hash of the next event.
   if (index > 0 && sameEvent(a.events[index], b.events[index])) index--;
   return { index, events: [a.events[index], b.events[index]] };
 }

@@ -1,14 +1,15 @@
 import { AssertionError } from '../../src/base/assert.ts';
 
 /**
- * Runtime traps: while a simulation runs, whatever would bring in the real time, real timers or real
- * randomness throws, and says who did it and what to use instead. The types and test/tidy.test.ts find
- * this in our own code; the traps find it in packages too.
+ * Runtime traps. While a simulation runs, any use of the real clock, timers or randomness throws an error
+ * that names the host and the replacement to use. The type checker and test/tidy.test.ts catch such uses in
+ * drydock's code; the traps also catch them in dependencies.
  *
- * process.nextTick is left alone: the engine's own rejection handling uses it, and it is drained with the microtasks.
+ * process.nextTick is not trapped, because Node's rejection handling uses it and it is drained with the
+ * microtasks.
  */
 
-/** Object, member and the remedy. */
+/** The trapped functions, each with the remedy for its error message. */
 const trapped: readonly (readonly [object: string, member: string, remedy: string])[] = [
   ['Math', '.random', 'use platform.random'],
   ['globalThis', '.setTimeout', 'use platform.clock.setTimer'],
@@ -28,8 +29,8 @@ let restoreAll: (() => void)[] = [];
 let culprit: () => string = () => 'nobody';
 
 /**
- * Sets the traps; the returned function takes them down again. Nested calls keep them up until the last one
- * is undone. `who` names the host that is running.
+ * Installs the traps and returns a function that removes them. With nested calls, they stay installed until
+ * the last one is undone. `currentHost` returns the name of the running host.
  */
 export function setTraps(who: () => string): () => void {
   const outer = culprit;
@@ -59,7 +60,7 @@ function spring(name: string, remedy: string): never {
   throw new AssertionError(`${culprit()} touched ${name} in a simulation: ${remedy}`);
 }
 
-/** `new Date(millis)` stays: it only formats. */
+/** Traps reads of the current date. `new Date(millis)` is deterministic and remains allowed. */
 function trapDate(): () => void {
   const Real = Date;
   const trap = function (...args: unknown[]): unknown {

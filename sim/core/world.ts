@@ -1,18 +1,20 @@
 /**
- * sim/: the other world. One process, one seed: virtual time, network, disks, clocks and processes for any
- * number of hosts, and faults at will. The same constructors run here as on real machines.
+ * The deterministic simulator. From one seed and in one process, it provides virtual time, network, disks,
+ * clocks and processes for any number of hosts, with fault injection. The simulated hosts run the same code
+ * as real ones.
  *
- * Boundary: sees everything except platform/os and cli; no node:* and no real time, so that a whole world also
- * runs in a Web Worker. What it needs of the engine (a macrotask, a way to drain microtasks) is injected.
+ * It does not import platform/os, cli or node:* and never reads real time, so a simulation can also run in a
+ * Web Worker. What it needs from the engine (macrotasks and draining microtasks) is injected.
  *
- * Invariants
- *   S1  One seed, one history: two runs of a seed give the same trace hash, in any process and engine mode.
- *   S2  One event runs at a time, in order of (time, seeded order of hosts, sequence); microtasks drain after each.
- *   S3  Nothing of a life that has ended runs or settles again, and no promise of it is rejected.
- *   S4  Simulated code never waits for anything real: what schedules outside the loop is an AssertionError.
- *   S5  Random numbers come from streams named after their use, so that faults can be removed one by one.
- *   S6  Costs are proportional to what happens, never to what is stored: files and queues are not copied.
- *   S7  An error that nobody handles ends the run and is attributed to a host and a virtual time.
+ * Invariants:
+ * - S1: Two runs of a seed give the same trace hash, in any process and engine mode.
+ * - S2: Events run one at a time, ordered by (time, seeded host order, sequence). Microtasks drain after
+ *   each.
+ * - S3: After an incarnation ends, none of its code runs and none of its promises resolves or rejects.
+ * - S4: Simulated code never waits for real I/O. Scheduling from outside the loop throws an AssertionError.
+ * - S5: Random values come from streams named after their use, so that faults can be removed one at a time.
+ * - S6: Cost is proportional to activity, not to stored data: files and queues are not copied.
+ * - S7: An unhandled error stops the run and is attributed to a host and a virtual time.
  */
 
 import { assert, must } from '../../src/base/assert.ts';
@@ -44,25 +46,25 @@ export interface WorldOptions {
   readonly seed: number | string;
   readonly engine: Engine;
   readonly network?: Partial<NetworkOptions>;
-  /** For every host that does not say otherwise. */
+  /** Default disk options, which each host can override. */
   readonly disk?: Partial<DiskOptions>;
-  /** Wall clocks differ by up to so much, either way. Default 20. */
+  /** Maximum initial wall clock offset of a host, in either direction. Defaults to 20. */
   readonly clockOffsetMillisMax?: number;
-  /** Oscillators are wrong by up to so many parts per million, either way. Default 20. */
+  /** Maximum oscillator drift in parts per million, in either direction. Defaults to 20. */
   readonly clockDriftPpmMax?: number;
   readonly logLevel?: LogLevel;
-  /** Told each line of every host's log, with its virtual time. */
+  /** Called with each log line of every host, prefixed with its virtual time. */
   readonly onLog?: (line: string) => void;
   readonly trace?: TraceOptions;
   readonly loop?: EventLoopOptions;
 }
 
 export interface NewHost {
-  /** What its certificate says; without one it has none to show. */
+  /** The identity in the host's certificate. If unset, the host presents no certificate. */
   readonly identity?: Identity;
-  /** Default `newer`. */
+  /** Defaults to `newer`. */
   readonly release?: Release;
-  /** Addresses besides its name. */
+  /** Addresses of the host in addition to its name. */
   readonly addresses?: readonly string[];
   readonly disk?: Partial<DiskOptions>;
   readonly clock?: Partial<ClockSettings>;
@@ -72,12 +74,12 @@ export class World {
   readonly loop: EventLoop;
   readonly random: RandomStreams;
   readonly fabric: Fabric;
-  /** What faults really did. */
+  /** Counts of the faults that took effect. */
   readonly hits = new FaultHits();
-  /** Where faults may destroy what was promised to be kept. */
+  /** Limits which hosts may lose durable data. */
   readonly atlas = new FaultAtlas(this.hits);
   readonly logs: LogBook;
-  /** Programs that hosts can spawn, by name; add to it before they do. */
+  /** Programs that hosts can spawn, by name. Register a program before it is spawned. */
   readonly programs: Map<string, Program> = defaultPrograms();
   readonly #options: WorldOptions;
   readonly #trace: Trace;
@@ -97,12 +99,12 @@ export class World {
     this.loop.forgives = (owner, error) => this.#diesOfHarm(owner, error);
   }
 
-  /** Virtual milliseconds since the world began. */
+  /** Virtual milliseconds since the start of the simulation. */
   get now(): number {
     return this.loop.nowMillis;
   }
 
-  /** In the order in which they were added. */
+  /** All hosts, in the order in which they were added. */
   get hosts(): readonly Host[] {
     return [...this.#hosts.values()];
   }
@@ -111,7 +113,7 @@ export class World {
     return this.loop.failure;
   }
 
-  /** A new machine, switched on and with nothing running: `boot` starts something. */
+  /** Adds a host that is powered on but runs nothing until `boot` is called. */
   addHost(name: string, options: NewHost = {}): Host {
     assert(!this.#hosts.has(name), () => `there is a host ${name} already`);
     const random = this.random.stream(`clock/${name}`);
@@ -134,12 +136,12 @@ export class World {
     return host;
   }
 
-  /** @throws AssertionError when there is none */
+  /** Returns the host with this name. @throws AssertionError if there is none */
   host(name: string): Host {
     return must(this.#hosts.get(name), () => `no host ${name}`);
   }
 
-  /** Makes `address` lead to `host`: its own, or a pod's. */
+  /** Routes `address`, which belongs to the host or one of its pods, to `host`. */
   addAddress(host: Host, address: string): void {
     this.fabric.addAddress(host, address);
     host.addresses.add(address);
@@ -150,38 +152,38 @@ export class World {
     host.addresses.delete(address);
   }
 
-  /** The way from one host to another, for faults of one direction. */
+  /** Returns the path from one host to another, for injecting faults in one direction. */
   path(from: Host, to: Host): Path {
     return this.fabric.path(from, to);
   }
 
-  /** Nothing passes between the two any more, either way. */
+  /** Cuts both directions between two hosts. */
   cut(a: Host, b: Host): void {
     this.path(a, b).cut(this.now);
     this.path(b, a).cut(this.now);
   }
 
-  /** Takes away everything that was done to the ways between the two. */
+  /** Clears all network faults between two hosts. */
   heal(a: Host, b: Host): void {
     this.path(a, b).mend(this.now);
     this.path(b, a).mend(this.now);
   }
 
-  /** Cuts every path between a host of `group` and one outside it. */
+  /** Cuts every path between a host in `group` and a host outside it. */
   partition(group: readonly Host[]): void {
     for (const a of group) {
       for (const b of this.hosts) if (!group.includes(b)) this.cut(a, b);
     }
   }
 
-  /** Takes away everything that was done to the network. */
+  /** Clears all network faults. */
   healAll(): void {
     for (const path of this.fabric.paths()) path.mend(this.now);
   }
 
   /**
-   * Takes every fault away from a host's disk, clock and code. What is lost or rotten stays so. A pause ends in its time,
-   * and nothing boots by this.
+   * Clears a host's disk faults, clock faults and fault points. It does not restore lost or corrupted data,
+   * end a pause or boot the host.
    */
   mend(host: Host): void {
     host.disk.mend();
@@ -191,8 +193,9 @@ export class World {
   }
 
   /**
-   * Beyond the promise a host whose disk was harmed may refuse in any way, as long as it is loud: its process ends, as it would
-   * at sea, and the run goes on.
+   * Handles an unhandled error on a host whose disk was damaged after the fault atlas limits were lifted.
+   * Such a host may fail in any way except silently, so its process exits, as it would in production, and the
+   * run continues. Returns false for any other error.
    */
   #diesOfHarm({ host: { index }, name }: EventOwner, error: unknown): boolean {
     const host = must(this.hosts[index]);
@@ -210,17 +213,17 @@ export class World {
     return true;
   }
 
-  /** An event of the world itself: what a nemesis or a scenario does at its time. */
+  /** Schedules an event that belongs to no host, such as a step of a nemesis or scenario. */
   schedule(delayMillis: number, kind: string, fire: () => void): Timer {
     return this.loop.schedule(undefined, delayMillis, kind, fire);
   }
 
-  /** Runs virtual time on. One run at a time. */
+  /** Advances virtual time. Calls must not overlap. */
   run(options: RunOptions = {}): Promise<RunResult> {
     return this.loop.run(options);
   }
 
-  /** Adds a detail of the running event to the trace, so that a difference in it shows in the hash. */
+  /** Adds a detail of the running event to the trace, so that it affects the hash. */
   trace(kind: string, host: Host | undefined, detail: string | number): void {
     this.#trace.detail(this.now, host?.index ?? -1, kind, detail);
   }
@@ -229,7 +232,7 @@ export class World {
     return this.#trace.hash();
   }
 
-  /** For compareRuns. */
+  /** Returns the run's record, for `compareRuns`. */
   record(): RunRecord {
     return this.#trace.record();
   }
