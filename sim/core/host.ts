@@ -121,7 +121,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
    * Starts a new incarnation. Without `main`, the caller drives it through `platform`. The host must be down.
    */
   boot(main: HostMain = () => {}): void {
-    assert(!this.isUp, () => `${this.name} is up already`);
+    assert(!this.isUp, () => `${this.name} is already up`);
     this.#main = main;
     this.#epoch++;
     this.#hasPower = true;
@@ -170,7 +170,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
 
   /** Lets the host run `events` (>= 0) more events, then cuts its power in place of the next one. */
   crashAfterEvents(events: number): void {
-    assert(Number.isInteger(events) && events >= 0, () => `not a number of events: ${events}`);
+    assert(Number.isInteger(events) && events >= 0, () => `invalid event count: ${events}`);
     this.fuseEvents = events + 1;
   }
 

@@ -66,7 +66,7 @@ export class RandomStream implements Random {
   }
 
   integer(bound: number): number {
-    assert(Number.isInteger(bound) && bound >= 1 && bound <= 2 ** 32, () => `not a bound: ${bound}`);
+    assert(Number.isInteger(bound) && bound >= 1 && bound <= 2 ** 32, () => `invalid bound: ${bound}`);
     return Math.floor(this.#next() * bound);
   }
 
@@ -112,7 +112,7 @@ export class RandomStream implements Random {
 
   /** Returns a random element of `choices`, which must not be empty. */
   pick<T>(choices: readonly T[]): T {
-    assert(choices.length > 0, 'nothing to pick from');
+    assert(choices.length > 0, 'cannot pick from an empty list');
     return choices[this.integer(choices.length)]!;
   }
 }

@@ -96,7 +96,7 @@ export class Timeline<H extends GroundHost> {
             const found = conditions.get(moment.condition)?.finish(world.now)?.message;
             throw this.#errorAt(
               line,
-              `what the step waits for did not come true within ${moment.withinMillis} ms${found === undefined ? '' : ` (${found})`}; give it longer with \`within\`, or wait for something else`,
+              `the step's condition was not met within ${moment.withinMillis} ms${found === undefined ? '' : ` (${found})`}; increase \`within\`, or change the condition`,
             );
           }
           await this.#stage.sleep(lookMillis);
@@ -127,7 +127,7 @@ export class Timeline<H extends GroundHost> {
       [...servers, ...agents].filter((host) => host.name === role);
     if (hosts.length === 0) {
       throw new ScenarioError(
-        `there is no ${role} at this moment; let the step wait for one with \`when: {leader: present}\`, name a host, or leave the step out then with \`else: skip\``,
+        `no host currently has the role ${role}; wait for one with \`when: {leader: present}\`, name a host, or skip the step with \`else: skip\``,
       );
     }
     return hosts;

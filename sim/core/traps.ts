@@ -57,7 +57,7 @@ export function setTraps(who: () => string): () => void {
 }
 
 function spring(name: string, remedy: string): never {
-  throw new AssertionError(`${culprit()} touched ${name} in a simulation: ${remedy}`);
+  throw new AssertionError(`${culprit()} used ${name} in a simulation: ${remedy}`);
 }
 
 /** Traps reads of the current date. `new Date(millis)` is deterministic and remains allowed. */

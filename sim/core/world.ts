@@ -115,7 +115,7 @@ export class World {
 
   /** Adds a host that is powered on but runs nothing until `boot` is called. */
   addHost(name: string, options: NewHost = {}): Host {
-    assert(!this.#hosts.has(name), () => `there is a host ${name} already`);
+    assert(!this.#hosts.has(name), () => `host ${name} already exists`);
     const random = this.random.stream(`clock/${name}`);
     const offset = this.#options.clockOffsetMillisMax ?? 20;
     const drift = this.#options.clockDriftPpmMax ?? 20;
@@ -205,7 +205,7 @@ export class World {
       atMillis: this.now,
       host: name,
       level: 'error',
-      message: 'dies of harm',
+      message: 'process exited because of disk damage',
       fields: { message },
     });
     this.hits.hit('died-of-harm');
