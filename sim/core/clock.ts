@@ -2,7 +2,7 @@ import { assert } from '../../src/base/assert.ts';
 import type { Clock, Timer } from '../../src/platform/clock.ts';
 import type { EventHost, EventLoop } from './event-loop.ts';
 import type { FaultHits } from './fault-hits.ts';
-import type { Life } from './life.ts';
+import type { Life } from './incarnation.ts';
 
 /** The initial error of a host's clock relative to simulation time. */
 export interface ClockSettings {

@@ -5,7 +5,7 @@ import {
   type RareBranch,
 } from '../../src/platform/fault-points.ts';
 import type { FaultHits } from './fault-hits.ts';
-import type { Life } from './life.ts';
+import type { Life } from './incarnation.ts';
 import type { RandomStream, RandomStreams } from './random-streams.ts';
 
 /** Configures a host's rare branches. Each branch is activated with probability `activeProbability`. */

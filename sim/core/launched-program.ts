@@ -7,7 +7,7 @@ import type {
   OutputPosition,
   OutputStream,
 } from '../../src/platform/processes.ts';
-import type { Life } from './life.ts';
+import type { Life } from './incarnation.ts';
 
 /** Latency of reading output and of output notifications. */
 const outputMillis = 0.1;

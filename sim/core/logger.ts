@@ -1,5 +1,5 @@
 import type { LogFields, Logger } from '../../src/platform/logger.ts';
-import type { Life } from './life.ts';
+import type { Life } from './incarnation.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 

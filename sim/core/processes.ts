@@ -14,7 +14,7 @@ import type {
   Signal,
 } from '../../src/platform/processes.ts';
 import { LaunchedProgram, SimulatedKeptProcess } from './launched-program.ts';
-import { Life } from './life.ts';
+import { Life } from './incarnation.ts';
 import type { Program, ProgramNeed, ProgramProcess } from '../cluster/programs.ts';
 
 /** Latency of a fork and exec. */

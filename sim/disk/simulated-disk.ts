@@ -1,7 +1,7 @@
 import { assert } from '../../src/base/assert.ts';
 import type { Disk, DiskFile, DiskLock } from '../../src/platform/disk.ts';
 import { DiskError } from '../../src/platform/errors.ts';
-import type { Life } from '../core/life.ts';
+import type { Life } from '../core/incarnation.ts';
 import { parts, type FileSystem } from './file-system.ts';
 import type { HostDisk } from './host-disk.ts';
 import type { FileInode } from './inode.ts';

@@ -1,5 +1,5 @@
 import type { DiskRoom, DiskUsage, FileAccess, FileFacts, Files } from '../../src/platform/files.ts';
-import type { Life } from '../core/life.ts';
+import type { Life } from '../core/incarnation.ts';
 import type { FileSystem } from './file-system.ts';
 import type { HostDisk } from './host-disk.ts';
 

@@ -1,7 +1,7 @@
 import type { Timer } from '../../src/platform/clock.ts';
 import type { NetworkErrorCode } from '../../src/platform/errors.ts';
 import { Fifo } from '../core/fifo.ts';
-import type { Life, LifeEnd, LifeResource } from '../core/life.ts';
+import type { Life, LifeEnd, LifeResource } from '../core/incarnation.ts';
 import type { Breakable, Path, Stalled } from './path.ts';
 import { estimateBytes } from './plain-data.ts';
 

@@ -3,7 +3,7 @@ import { NetworkError, type NetworkErrorCode } from '../../src/platform/errors.t
 import type { Address, Identity, Listener } from '../../src/platform/network.ts';
 import type { EventLoop } from '../core/event-loop.ts';
 import type { FaultHits } from '../core/fault-hits.ts';
-import type { Life, LifeResource } from '../core/life.ts';
+import type { Life, LifeResource } from '../core/incarnation.ts';
 import type { RandomStreams } from '../core/random-streams.ts';
 import { ConnectionEnd, type EndEvents } from './connection.ts';
 import type { PacketTap } from './packet-tap.ts';

@@ -12,7 +12,7 @@ import type {
 import type { Address, Identity, Listener } from '../../src/platform/network.ts';
 import type { ByteStream, StreamEvents } from '../../src/platform/streams.ts';
 import { Fifo } from '../core/fifo.ts';
-import type { Life } from '../core/life.ts';
+import type { Life } from '../core/incarnation.ts';
 import type { ConnectionEnd, EndEvents } from './connection.ts';
 import type { Caller, Fabric, NetworkHost, Protocol } from './fabric.ts';
 import { acceptStream, SimulatedStream } from './simulated-streams.ts';

@@ -1,7 +1,7 @@
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { Link, LinkEvents, Links } from '../../src/platform/links.ts';
 import type { Address, Identity, Listener } from '../../src/platform/network.ts';
-import type { Life } from '../core/life.ts';
+import type { Life } from '../core/incarnation.ts';
 import type { ConnectionEnd, EndEvents } from './connection.ts';
 import type { Fabric, NetworkHost } from './fabric.ts';
 import { sealMessage } from './plain-data.ts';

@@ -2,7 +2,7 @@ import type { Http } from '../../src/platform/http.ts';
 import type { Links } from '../../src/platform/links.ts';
 import type { Network } from '../../src/platform/network.ts';
 import type { Streams } from '../../src/platform/streams.ts';
-import type { Life } from '../core/life.ts';
+import type { Life } from '../core/incarnation.ts';
 import type { Fabric, NetworkHost } from './fabric.ts';
 import { SimulatedHttp } from './simulated-http.ts';
 import { SimulatedLinks } from './simulated-links.ts';

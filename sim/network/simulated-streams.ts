@@ -2,7 +2,7 @@ import { NetworkError } from '../../src/platform/errors.ts';
 import type { Address, Identity, Listener } from '../../src/platform/network.ts';
 import type { ByteStream, StreamConnectOptions, StreamEvents, Streams } from '../../src/platform/streams.ts';
 import { Fifo } from '../core/fifo.ts';
-import type { Life } from '../core/life.ts';
+import type { Life } from '../core/incarnation.ts';
 import type { ConnectionEnd, EndEvents } from './connection.ts';
 import type { Caller, Fabric, NetworkHost } from './fabric.ts';
 

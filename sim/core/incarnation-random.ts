@@ -1,5 +1,5 @@
 import type { Random } from '../../src/platform/random.ts';
-import type { Life } from './life.ts';
+import type { Life } from './incarnation.ts';
 import { RandomStream } from './random-streams.ts';
 
 /**
