@@ -24,39 +24,49 @@ import type {
   Term,
 } from './types.ts';
 
-/** A value while it is being made. */
+/** A mutable version of `T`, used while building a value. */
 type Draft<T> = { -readonly [key in keyof T]: T[key] };
 
 /**
- * raft/: consensus on a log (Ongaro and Ousterhout; Ongaro's thesis), in etcd's words. RawNode is its door.
+ * RawNode is the entry point of raft/, an implementation of the Raft consensus algorithm (Ongaro and
+ * Ousterhout; Ongaro's thesis) that follows etcd's design and names.
  *
- * Boundary: a pure, synchronous state machine. Messages and ticks go in, a Ready comes out; the driver writes,
- * sends and applies. No I/O, no clock, no randomness of its own, no promise. Any message may be lost, doubled,
- * late or out of order.
+ * It is a pure, synchronous state machine. It consumes messages and ticks and produces a Ready, and the
+ * driver writes, sends and applies. It has no I/O, clock, randomness or promises of its own. Messages may be
+ * lost, duplicated, delayed or reordered.
  *
- * Per Ready the driver has four duties, in this order:
- *   1. make `snapshot`, `entries` and `hardState` durable, in one write, and let Storage show them
- *      (`messagesBeforeSync` may leave meanwhile);
- *   2. send `messages`;
- *   3. apply `snapshot`, then `committedEntries` (calling `applyConfChange` for conf-change entries), and serve
- *      each of `readStates` once its index is applied;
- *   4. call `advance()`. Until then there is no other Ready, but step, tick and propose go on.
- * With `asyncStorageWrites` duties 1 to 3 belong to two queues that answer by messages, and 4 falls away (`Ready`).
+ * For each Ready, the driver must do the following, in order:
+ * 1. Persist `snapshot`, `entries` and `hardState` in one write, and make them visible in Storage.
+ *    `messagesBeforeSync` may be sent in parallel.
+ * 2. Send `messages`.
+ * 3. Apply `snapshot`, then `committedEntries`, calling `applyConfChange` for conf-change entries. Serve each
+ *    of `readStates` once its index is applied.
+ * 4. Call `advance()`. Until then there is no new Ready, but `step`, `tick` and `propose` may still be
+ *    called.
  *
- * Invariants
- *   R1  Election safety: at most one leader per term (§5.2). Term and vote are durable before they are told.
- *   R2  Log matching: same index and term, same prefix (§5.3). Only a conflict truncates, never below commit.
- *   R3  Leader completeness: a leader holds all committed entries (§5.4). Commit counts only its own term.
- *   R4  Nobody acknowledges what is not durable: followers' answers leave after the write, and the leader's own
- *       copy counts after `advance`.
- *   R5  applied ≤ committed ≤ lastIndex; per member 0 ≤ match < next. Term and commit never decrease.
- *   R6  A read index is given only after a majority confirmed, later than the request, that this is the leader,
- *       and after it committed in its own term (thesis §6.4).
- *   R7  One membership change at a time, none before the leader's first own commit is applied (thesis §4.1).
- *   R8  What was handed out is never mutated.
+ * With `asyncStorageWrites`, two queues perform steps 1 to 3 and respond with messages, and step 4 is omitted
+ * (see `Ready`).
  *
- * At most once is not promised: a forwarded proposal may be lost or, when the network doubles it, appended
- * twice. Proposals need an identity that the state machine knows; reads need a fresh context each.
+ * Invariants:
+ * - R1, election safety: there is at most one leader per term (§5.2). The term and vote are durable before
+ *   they are sent.
+ * - R2, log matching: logs that share an index and term share the prefix (§5.3). Only a conflict truncates
+ *   the log, and never below the commit index.
+ * - R3, leader completeness: a leader has all committed entries (§5.4). It commits by counting replicas only
+ *   for entries of its own term.
+ * - R4: only durable entries are acknowledged. Followers respond after the write, and the leader's own copy
+ *   counts after `advance`.
+ * - R5: applied ≤ committed ≤ lastIndex, and 0 ≤ match < next for each member. The term and commit index
+ *   never decrease.
+ * - R6: a leader returns a read index only after it has committed in its own term and a quorum has confirmed
+ *   its leadership since the request arrived (thesis §6.4).
+ * - R7: at most one conf change is pending, and none is proposed before the leader's first entry is applied
+ *   (thesis §4.1).
+ * - R8: values returned to the driver are never mutated.
+ *
+ * At-most-once delivery is not guaranteed. A forwarded proposal may be lost, or appended twice if the network
+ * duplicates it. Proposals therefore need an id that the state machine recognizes, and each read needs a
+ * unique context.
  */
 export class RawNode {
   readonly #raft: Raft;
@@ -74,53 +84,64 @@ export class RawNode {
     this.#softState = { leader: this.#state.leader, role: this.#state.role };
   }
 
-  /** One unit of logical time. */
+  /** Advances the logical clock by one tick. */
   tick(): void {
     this.#raft.tick();
   }
 
-  /** Stands for election now (after a pre-vote when so configured), if it is a voter. */
+  /** Starts an election, or a pre-vote if configured. Has no effect unless this member is a voter. */
   campaign(): void {
     this.#raft.campaign();
   }
 
   /**
-   * Puts `data` on its way into the log; committing shows in a later Ready, perhaps never. `dropped`: no leader
-   * is known, leadership is being transferred, or too much is uncommitted. Try again later.
+   * Proposes that `data` be appended to the log. If it commits, which is not guaranteed, it appears in a
+   * later Ready. Returns `dropped` if there is no leader, leadership is being transferred, or too much data
+   * is uncommitted. The caller may retry later.
    */
   propose(data: Uint8Array): 'accepted' | 'dropped' {
     return this.#raft.propose(data);
   }
 
-  /** As `propose`, for many at once, which are accepted or dropped together. */
+  /** Like `propose`, for a batch that is accepted or dropped as a whole. */
   proposeAll(datas: readonly Uint8Array[]): 'accepted' | 'dropped' {
     return this.#raft.proposeAll(datas);
   }
 
-  /** As `propose`; also `dropped` while another change is in flight (a leader forwarded to drops silently). */
+  /**
+   * Like `propose`, but also returns `dropped` while another change is pending. The leader drops a forwarded
+   * change silently.
+   */
   proposeConfChange(change: ConfChange | ConfChangeV2): 'accepted' | 'dropped' {
     return this.#raft.proposeConfChange(change);
   }
 
-  /** The driver applied a conf-change entry, or refused to (`nothing`). Returns the membership from here on. */
+  /**
+   * Applies a committed conf change and returns the new configuration. The driver passes `nothing` if it
+   * rejected the change.
+   */
   applyConfChange(change: ConfChange | ConfChangeV2 | 'nothing'): ConfState {
     return this.#raft.applyConfChange(change);
   }
 
-  /** A message from another member, or the answer of an own thread. What is stale, misaddressed or from a removed member has no effect. */
+  /**
+   * Processes a message from another member or a response from a local storage thread. Messages that are
+   * stale, misaddressed or from a removed member have no effect.
+   */
   step(message: Message | LocalResponse): void {
     this.#raft.step(message);
   }
 
   /**
-   * Asks for the index at which a linearizable read may be served; it comes as a ReadState. An accepted request
-   * may get none (the leader changed, a message was lost): try again with a new context.
+   * Requests the index at which a linearizable read may be served. The result arrives as a ReadState. An
+   * accepted request may get no result if the leader changes or a message is lost; retry it with a new
+   * context.
    */
   readIndex(context: string): 'accepted' | 'dropped' {
     return this.#raft.readIndex(context);
   }
 
-  /** Whether `ready` would hand out anything. False while a Ready is outstanding. */
+  /** Reports whether `ready` would return any work. Returns false while a Ready is outstanding. */
   hasReady(): boolean {
     if (this.#outstanding !== undefined) return false;
     this.#raft.flush();
@@ -133,7 +154,7 @@ export class RawNode {
     );
   }
 
-  /** Everything to be done now. @throws AssertionError while another Ready is outstanding */
+  /** Returns the pending work. @throws AssertionError if another Ready is outstanding */
   ready(): Ready {
     assert(this.#outstanding === undefined, 'advance() before the next ready()');
     this.#raft.flush();
@@ -161,7 +182,7 @@ export class RawNode {
       messages: this.#async ? none : output.messages,
       mustSync,
     };
-    // Assigned, not spread: spreads of what may be absent were half the cost of a commit.
+    // Assign the optional fields, because conditional spreads accounted for half the cost of a commit.
     if (softStateChanged) ready.softState = this.#softState;
     if (hardStateChanged) ready.hardState = this.#hardState;
     if (snapshot !== undefined) ready.snapshot = snapshot;
@@ -185,7 +206,8 @@ export class RawNode {
     const { id, term, durableTerm, log } = this.#state;
     let responses: MsgStorageAppend['responses'] = messages;
     if (entries.length > 0 || snapshot !== undefined || term !== durableTerm) {
-      // All that is being written, not this part alone: an answer lost to a change of term is made up for.
+      // Acknowledge all unstable entries, not only this batch, to make up for responses that a term change
+      // invalidated.
       const index = log.hasUnstableEntries ? log.lastIndex : (0 as Index);
       const logTerm = log.hasUnstableEntries ? log.lastTerm : (0 as Term);
       const type = 'MsgStorageAppendResp';
@@ -214,7 +236,10 @@ export class RawNode {
     return { type: 'MsgStorageApply', from: id, to: 'apply', entries, responses: [response] };
   }
 
-  /** The last Ready is durable, in Storage, and applied. @throws AssertionError if there is none */
+  /**
+   * Reports that the last Ready is durable, visible in Storage and applied. @throws AssertionError if no
+   * Ready is outstanding
+   */
   advance(): void {
     const ready = this.#outstanding;
     assert(ready !== undefined, 'advance() without ready()');
@@ -228,32 +253,41 @@ export class RawNode {
     raft.ackStable();
   }
 
-  /** Lets this follower vote for another at once, for its leader is known to be gone. */
+  /** Lets this follower vote for another member immediately. Call it when the leader is known to be gone. */
   forgetLeader(): void {
     this.#raft.forgetLeader();
   }
 
-  /** Hands leadership to a voter; forgotten if it does not succeed within an election timeout. */
+  /**
+   * Transfers leadership to a voter. The transfer is aborted if it does not finish within an election
+   * timeout.
+   */
   transferLeader(to: MemberId): void {
     this.#raft.transferLeader(to);
   }
 
-  /** The last messages to this member were not delivered. */
+  /** Reports that the last messages to a member were not delivered. */
   reportUnreachable(id: MemberId): void {
     this.#raft.reportUnreachable(id);
   }
 
-  /** Some member can be reached again: a leader sends its heartbeats now, so that it learns who leads (etcd's MsgBeat). */
+  /**
+   * Reports that a member is reachable again. A leader sends heartbeats immediately, so that the member
+   * discovers it (etcd's MsgBeat).
+   */
   reportReachable(): void {
     this.#raft.reportReachable();
   }
 
-  /** Whether a MsgSnap reached this member. Without a report it counts as lost after ten election timeouts. */
+  /**
+   * Reports whether a MsgSnap reached a member. Without a report, the snapshot is considered lost after ten
+   * election timeouts.
+   */
   reportSnapshot(id: MemberId, ok: boolean): void {
     this.#raft.reportSnapshot(id, ok);
   }
 
-  /** The current term: what most callers want of `status`, without building one. */
+  /** The current term. Cheaper than building a `status`. */
   get term(): Term {
     return this.#state.term;
   }
@@ -267,7 +301,7 @@ export class RawNode {
     return this.#state.role;
   }
 
-  /** The leader of the current term as far as this member knows, or noMember. */
+  /** The known leader of the current term, or noMember. */
   get leader(): MemberId {
     return this.#state.leader;
   }
@@ -276,7 +310,7 @@ export class RawNode {
     return this.#raft.status();
   }
 
-  /** Checks R1–R7 as far as one member can see; costs O(members). @throws AssertionError */
+  /** Checks the parts of R1–R7 that are visible to one member, in O(members) time. @throws AssertionError */
   checkInvariants(): void {
     this.#raft.checkInvariants();
     assert(this.#state.term >= this.#hardState.term, 'the term went back');

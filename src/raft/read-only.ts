@@ -1,24 +1,24 @@
 import type { Index, MemberId } from './types.ts';
 
-/** Reads a leader holds at once, waiting or in a round; more are dropped and their callers try again. */
+/** Maximum number of pending reads on a leader. Further reads are dropped, and their callers retry. */
 export const readsPendingMax = 4096;
 
 export interface PendingRead {
   readonly context: string;
   readonly from: MemberId;
-  /** The leader's commit index when the read arrived: what the reader must have applied. */
+  /** The leader's commit index when the read arrived. The reader must have applied this index. */
   readonly index: Index;
-  /** The heartbeat round that began after the read arrived and therefore can confirm it. */
+  /** The first heartbeat round that starts after the read arrived, and can therefore confirm it. */
   readonly round: number;
 }
 
 /**
- * ReadIndex (thesis §6.4): a leader may answer a read once a majority has confirmed, after the read arrived,
- * that it still is the leader. Heartbeats carry a round number; one round serves every read that waits for it,
- * and a confirmed round confirms all before it.
+ * The queue of ReadIndex requests (thesis §6.4). A leader may serve a read once a quorum has confirmed its
+ * leadership after the read arrived. Heartbeats carry a round number. One round serves all reads that wait
+ * for it, and confirming a round confirms all earlier ones.
  */
 export class ReadOnly {
-  /** The round that heartbeats carry now; 0 before the first. */
+  /** The current round, or 0 before the first. */
   #round = 0;
   #confirmed = 0;
   #reads: PendingRead[] = [];
@@ -27,7 +27,7 @@ export class ReadOnly {
     return this.#round;
   }
 
-  /** No round is under way. */
+  /** Whether no round is in progress. */
   get idle(): boolean {
     return this.#round === this.#confirmed;
   }
@@ -40,17 +40,17 @@ export class ReadOnly {
     return this.#reads.length;
   }
 
-  /** What heartbeats carry: the current round while it is not confirmed. */
+  /** The context to attach to heartbeats: the current round if it is unconfirmed, otherwise empty. */
   get context(): string {
     return this.idle ? '' : String(this.#round);
   }
 
-  /** Adds a read to the next round: answers to the current one may be older than the read. */
+  /** Adds a read to the next round, because responses to the current round may predate the read. */
   add(context: string, from: MemberId, index: Index): void {
     this.#reads.push({ context, from, index, round: this.#round + 1 });
   }
 
-  /** Begins the next round if a read waits for it. */
+  /** Starts the next round if a read is waiting for it. */
   beginRound(): boolean {
     const last = this.#reads.at(-1);
     if (last === undefined || last.round <= this.#round) return false;
@@ -58,12 +58,12 @@ export class ReadOnly {
     return true;
   }
 
-  /** Begins the next round though no read may wait for it. */
+  /** Starts the next round even if no read is waiting. */
   forceRound(): void {
     this.#round++;
   }
 
-  /** Takes out, in order of arrival, the reads that `round` confirms. */
+  /** Removes and returns the reads that `round` confirms, in order of arrival. */
   confirm(round: number): readonly PendingRead[] {
     if (round <= this.#confirmed) return [];
     this.#confirmed = round;

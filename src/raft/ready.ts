@@ -1,7 +1,7 @@
 import type { Message, MsgStorageAppend, MsgStorageApply } from './messages.ts';
 import type { Entry, HardState, Index, MemberId, Role, Snapshot } from './types.ts';
 
-/** What others may want to show; not persisted. */
+/** Volatile state that is useful for logging and status. It is not persisted. */
 export interface SoftState {
   readonly leader: MemberId;
   readonly role: Role;
@@ -14,34 +14,35 @@ export interface ReadState {
 }
 
 /**
- * What the driver must do, in this order (etcd raft `Ready`):
- *   1. make `snapshot`, `entries` and `hardState` durable (an fsync is needed when `mustSync`);
- *   2. then send `messages`. A leader's MsgApp may go out before 1, for a leader's own entries count only
- *      once they are durable (Raft thesis §10.2.1): those are in `messagesBeforeSync`;
- *   3. apply `snapshot`, then `committedEntries`;
- *   4. call `advance()`.
+ * The work that the driver must do, in this order (etcd raft's `Ready`):
+ * 1. Persist `snapshot`, `entries` and `hardState`, with fsync if `mustSync`.
+ * 2. Send `messages`. `messagesBeforeSync` may be sent before step 1. It includes a leader's MsgApps, because
+ *    the leader counts its own entries only once they are durable (Raft thesis §10.2.1).
+ * 3. Apply `snapshot`, then `committedEntries`.
+ * 4. Call `advance()`.
  *
- * With `asyncStorageWrites` there is no `advance`, and the next Ready may be taken at once. The driver sends
- * `messagesBeforeSync`, queues `append` for the thread that writes and `apply` for the one that applies (either may
- * be the same thread, and each keeps its order). `messages` is empty: they are among the append's `responses`. The
- * fields `entries`, `hardState`, `snapshot`, `committedEntries` repeat what the two say.
+ * With `asyncStorageWrites` there is no `advance`, and the next Ready may be taken immediately. The driver
+ * sends `messagesBeforeSync`, and queues `append` for the append thread and `apply` for the apply thread.
+ * These may be the same thread, and each queue is processed in order. `messages` is empty, because they are
+ * in the append's `responses`. `entries`, `hardState`, `snapshot` and `committedEntries` duplicate the
+ * contents of the two requests.
  */
 export interface Ready {
-  /** Present when changed. */
+  /** Set only if the soft state changed. */
   readonly softState?: SoftState;
-  /** Present when changed. */
+  /** Set only if the hard state changed. */
   readonly hardState?: HardState;
   readonly readStates: readonly ReadState[];
-  /** To be appended; truncates what the log held from `entries[0].index` on. */
+  /** Entries to append. They replace any stored entries from `entries[0].index` on. */
   readonly entries: readonly Entry[];
   readonly snapshot?: Snapshot;
   readonly committedEntries: readonly Entry[];
-  /** May leave at once, in parallel with the disk write. */
+  /** Messages that may be sent immediately, in parallel with the disk write. */
   readonly messagesBeforeSync: readonly Message[];
-  /** Must not leave before the write of this Ready is durable. */
+  /** Messages that must not be sent until this Ready's write is durable. */
   readonly messages: readonly Message[];
   readonly mustSync: boolean;
-  /** Only with `asyncStorageWrites`. */
+  /** `append` and `apply` are set only with `asyncStorageWrites`. */
   readonly append?: MsgStorageAppend;
   readonly apply?: MsgStorageApply;
 }

@@ -5,10 +5,10 @@ import type { RaftState } from './raft-state.ts';
 import { entryBytes } from './storage.ts';
 import type { Entry, Index, MemberId } from './types.ts';
 
-/** A snapshot whose outcome nobody reported counts as lost after this many election timeouts. */
+/** Election timeouts after which a snapshot with no reported outcome is considered lost. */
 const snapshotTimeoutElections = 10;
 
-/** What a leader sends to its followers (§5.3, §7). */
+/** Sends entries, snapshots and heartbeats from the leader to its followers (§5.3, §7). */
 export class Replication {
   readonly #state: RaftState;
   readonly #tracker: ProgressTracker;
@@ -28,13 +28,15 @@ export class Replication {
     const { id: from, term, log, membership } = this.#state;
     for (const to of membership.members) {
       if (to === from) continue;
-      // Not beyond what is known to match: a follower must not commit what it may not hold.
+      // Cap the commit index at `match`, because a follower must not commit entries that it may not have.
       const commit = Math.min(this.#tracker.of(to).match, log.committed) as Index;
       this.#state.send({ type: 'MsgHeartbeat', from, to, term, commit, context });
     }
   }
 
-  /** Sends the next entries to a member, or the snapshot it needs first. True when a message went out. */
+  /**
+   * Sends a member its next entries, or a snapshot if they are compacted. Returns true if a message was sent.
+   */
   sendAppend(to: MemberId, progress: Progress, evenIfEmpty: boolean): boolean {
     if (progress.isPaused()) return false;
     const { id: from, term, log, config } = this.#state;
@@ -58,7 +60,7 @@ export class Replication {
   }
 
   #sendSnapshot(to: MemberId, progress: Progress): boolean {
-    // To one that does not answer it would be wasted; its first sign of life brings us back here.
+    // Do not waste a snapshot on an inactive follower. Its next response triggers another attempt.
     if (!progress.recentActive) return false;
     const { id, term, log, config } = this.#state;
     const snapshot = log.snapshotToSend();
@@ -70,10 +72,11 @@ export class Replication {
     return true;
   }
 
-  /** A follower's log did not match: goes back, and tries again. */
+  /** Handles a rejected MsgApp by lowering `next` and probing again. */
   handleReject({ from, index, rejectHint, logTerm }: MsgAppResp, progress: Progress): void {
     let hint = rejectHint;
-    // Skip what of ours is of a later term than the follower's at the hint: it cannot match (§5.3).
+    // Skip our entries with a higher term than the follower's entry at the hint, because they cannot match
+    // (§5.3).
     if (logTerm > 0) hint = this.#state.log.findConflictByTerm(hint, logTerm).index;
     if (progress.lostAcknowledged(index, hint, this.#state.log.committed)) return;
     if (!progress.maybeDecrease(index, hint)) return;
@@ -81,17 +84,17 @@ export class Replication {
     this.sendAppend(from, progress, true);
   }
 
-  /** A follower has more than before, and perhaps room: sends all that fits. */
+  /** Sends as many MsgApps as the inflight window allows. */
   fillWindow(to: MemberId, progress: Progress): void {
     while (this.sendAppend(to, progress, false)) {
-      // The window opened: fill it.
+      // The loop condition does the work.
     }
   }
 
-  /** A heartbeat's answer shows that messages get through again. */
+  /** Resumes replication, because a heartbeat response shows that the follower is reachable. */
   handleHeartbeatResp(from: MemberId, progress: Progress): void {
     progress.paused = false;
-    // Something may have been lost. An append, even an empty one, makes the follower say what it has.
+    // Messages may have been lost. Even an empty append makes the follower report its position.
     if (progress.match < this.#state.log.lastIndex || progress.state === 'StateProbe') {
       this.sendAppend(from, progress, true);
     }

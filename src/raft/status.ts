@@ -21,6 +21,6 @@ export interface Status {
   readonly applied: Index;
   readonly lastIndex: Index;
   readonly confState: ConfState;
-  /** Per member, in id order; only a leader knows it. */
+  /** The progress of each member, sorted by id. Empty except on the leader. */
   readonly progress: readonly MemberStatus[];
 }

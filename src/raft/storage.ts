@@ -5,17 +5,23 @@ import type { Result } from '../base/result.ts';
 import { noMember } from './types.ts';
 import type { ConfState, Entry, HardState, Index, Snapshot, Term } from './types.ts';
 
-/** `compacted`: the log no longer holds it, a snapshot does. `unavailable`: not there, or not now. */
+/**
+ * `compacted` means that a snapshot has replaced the requested entries. `unavailable` means that the data
+ * does not exist or is temporarily unavailable.
+ */
 export type StorageError = 'compacted' | 'unavailable';
 
-/** What an entry costs in a message besides its data; a rough, stable figure for the size limits. */
+/** A fixed estimate of an entry's encoding overhead, used for the size limits. */
 const entryOverheadBytes = 16;
 
 export function entryBytes(entry: Entry): number {
   return entry.data.length + entryOverheadBytes;
 }
 
-/** How many of `entries[from..to)` fit into `maxBytes`; one always does, so that a huge entry still moves. */
+/**
+ * Returns how many of `entries[from..to)` fit into `maxBytes`. The first always fits, so that an oversized
+ * entry makes progress.
+ */
 export function countWithin(entries: readonly Entry[], from: number, to: number, maxBytes: number): number {
   let bytes = 0;
   for (let i = from; i < to; i++) {
@@ -26,19 +32,27 @@ export function countWithin(entries: readonly Entry[], from: number, to: number,
 }
 
 /**
- * The stable part of the log, as Raft reads it. Reads are synchronous, so the driver keeps the tail of the
- * log in memory (MemoryStorage does) and its disk format is its own business.
+ * Raft's read-only view of the stable log. Reads are synchronous, so the driver keeps the tail of the log in
+ * memory (see MemoryStorage). The driver chooses the on-disk format.
  */
 export interface Storage {
-  /** The hard state last made durable, and the membership as of the driver's `applied` index. */
+  /** Returns the last durable hard state, and the configuration as of the driver's `applied` index. */
   initialState(): { readonly hardState: HardState; readonly confState: ConfState };
-  /** Entries lo ≤ index < hi, cut after `maxBytes` but never below one. Not to be mutated. */
+  /**
+   * Returns the entries in [lo, hi), limited to `maxBytes` but at least one. The caller must not mutate them.
+   */
   entries(lo: Index, hi: Index, maxBytes: number): Result<readonly Entry[], StorageError>;
-  /** Known for firstIndex - 1 ≤ index ≤ lastIndex: the entry before the first one is still compared. */
+  /**
+   * Returns the term of an entry in [firstIndex - 1, lastIndex]. The term before the first entry is retained
+   * for log matching.
+   */
   term(index: Index): Result<Term, StorageError>;
   firstIndex(): Index;
   lastIndex(): Index;
-  /** The newest snapshot. `unavailable` while one is being made: Raft asks again later. */
+  /**
+   * Returns the latest snapshot, or `unavailable` while one is being created, in which case Raft retries
+   * later.
+   */
   snapshot(): Result<Snapshot, 'unavailable'>;
 }
 
@@ -52,15 +66,19 @@ export const emptySnapshot: Snapshot = {
 export const bootstrapIndex = 1 as Index;
 
 /**
- * Where every first member of a cluster starts: its membership, at an index the log begins after. A member that
- * joins later starts from `emptySnapshot`, finds nothing to match, and is sent a snapshot; were the membership at
- * index 0 instead, it would replay the log without ever learning who founded the cluster.
+ * Returns the snapshot that every initial member of a cluster starts from: the initial configuration, at an
+ * index that precedes the log. A member that joins later starts from `emptySnapshot`, matches no entry, and
+ * is sent a snapshot. If the configuration were at index 0, that member would replay the log without ever
+ * learning the initial members.
  */
 export function bootstrapSnapshot(confState: ConfState, data: Uint8Array = emptyBytes): Snapshot {
   return { metadata: { index: bootstrapIndex, term: 0 as Term, confState }, data };
 }
 
-/** Storage in memory: the whole of it for tests, the readable tail of the write-ahead log for a member. */
+/**
+ * An in-memory Storage. It holds the whole log in tests, and the tail of the write-ahead log in a real
+ * member.
+ */
 export class MemoryStorage implements Storage {
   #hardState: HardState = { term: 0 as Term, vote: noMember, commit: 0 as Index };
   #confState: ConfState;
@@ -70,7 +88,10 @@ export class MemoryStorage implements Storage {
   #compactedTerm: Term;
   #entries: Entry[] = [];
 
-  /** From the newest snapshot: a founding member's is `bootstrapSnapshot`, a joining one's `emptySnapshot`. */
+  /**
+   * Starts from the latest snapshot: `bootstrapSnapshot` for an initial member, or `emptySnapshot` for a
+   * joining one.
+   */
   constructor(snapshot: Snapshot = emptySnapshot) {
     this.#snapshot = snapshot;
     this.#confState = snapshot.metadata.confState;
@@ -113,18 +134,18 @@ export class MemoryStorage implements Storage {
     this.#hardState = hardState;
   }
 
-  /** For a driver that keeps the membership beside its state machine: the one as of its applied index. */
+  /** Sets the configuration as of the applied index, for a driver that stores it with its state machine. */
   setConfState(confState: ConfState): void {
     this.#confState = confState;
   }
 
-  /** Appends, first truncating what it holds from `entries[0].index` on. There may be no gap. */
+  /** Appends entries, replacing any from `entries[0].index` on. The entries must not leave a gap. */
   append(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
     const keep = first.index - this.#compactedIndex - 1;
     if (keep < 0) {
-      // A snapshot overtook part of these entries; what it covers is not needed again.
+      // Skip the entries that a snapshot already covers.
       this.append(entries.slice(-keep));
       return;
     }
@@ -133,7 +154,10 @@ export class MemoryStorage implements Storage {
     for (const entry of entries) this.#entries.push(entry);
   }
 
-  /** Replaces the log by a snapshot received from the leader. Nothing happens when it is not newer. */
+  /**
+   * Replaces the log with a snapshot received from the leader. Ignores a snapshot that is not newer than the
+   * current one.
+   */
   applySnapshot(snapshot: Snapshot): void {
     const { index, term, confState } = snapshot.metadata;
     if (index <= this.#snapshot.metadata.index) return;
@@ -144,7 +168,7 @@ export class MemoryStorage implements Storage {
     this.#entries = [];
   }
 
-  /** Records the state machine's own snapshot at an applied `index`; the log stays until `compact`. */
+  /** Records a snapshot of the state machine at an applied `index`. The entries remain until `compact`. */
   createSnapshot(index: Index, confState: ConfState, data: Uint8Array): Snapshot {
     assert(index >= this.#snapshot.metadata.index, () => `snapshot ${index} is older than the newest`);
     const term = this.term(index);
@@ -153,7 +177,7 @@ export class MemoryStorage implements Storage {
     return this.#snapshot;
   }
 
-  /** Forgets entries up to and including `index`, which a snapshot must cover. */
+  /** Discards the entries up to and including `index`, which a snapshot must cover. */
   compact(index: Index): void {
     if (index <= this.#compactedIndex) return;
     assert(index <= this.#snapshot.metadata.index, () => `compact ${index} is not covered by a snapshot`);

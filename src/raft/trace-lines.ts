@@ -3,16 +3,22 @@ import { noMember } from './types.ts';
 import type { ConfChangeV2, ConfState, HardState, Index, MemberId, Role } from './types.ts';
 
 /**
- * Trace lines that etcd-raft's TLA+ trace validation reads (tla/Traceetcdraft.tla): one JSON object per event, all
- * members into one file in causal order. Some things are told in the specification's words rather than ours:
- *   - a pre-candidate is a follower still, for pre-votes change nothing that the specification knows;
- *   - a candidate's and a leader's own consent are messages to themselves;
- *   - the founders' first entry is of term 1, where our bootstrap snapshot has 0;
- *   - an append commits no further than it reaches, which is what its receiver makes of it anyway.
- * What it does not model has no line (pre-votes, reads, transfers), or one at which it stops: a joint membership; a term
- * or a commit learned from a message without a line, or from a refused vote; candidates ignored under CheckQuorum; a sole
- * voter, who leads before its first Ready; a snapshot's answer, and a snapshot over commits; a heartbeat's commit where
- * nothing is committed yet; two changes applied from one Ready; a member added a second time.
+ * Formats trace lines for etcd-raft's TLA+ trace validation (tla/Traceetcdraft.tla). Each event is one JSON
+ * object, and all members write to one file in causal order. Some events are translated to the
+ * specification's model:
+ * - A pre-candidate is reported as a follower, because the specification has no pre-votes.
+ * - A candidate's own vote and a leader's own ack are messages to itself.
+ * - The bootstrap entry has term 1, whereas our bootstrap snapshot has term 0.
+ * - An append's commit index is capped at its last entry, as the receiver would cap it anyway.
+ *
+ * Pre-votes, reads and transfers are not modelled and produce no line. Validation stops at these other
+ * unmodelled cases:
+ * - a joint configuration, two changes applied from one Ready, or a member added twice;
+ * - a term or commit index learned from an untraced message or from a vote rejection;
+ * - a candidate that is ignored under CheckQuorum;
+ * - a sole voter, which becomes leader before its first Ready;
+ * - the response to a snapshot, or a snapshot that replaces committed entries;
+ * - a heartbeat's commit index when nothing is committed yet.
  */
 export interface TraceState {
   readonly id: MemberId;
@@ -30,7 +36,7 @@ export type TracedEvent =
   | {
       readonly name: 'send';
       readonly message: Message;
-      /** Of the member that a MsgApp goes to. */
+      /** The progress of a MsgApp's recipient. */
       readonly progress?: { readonly match: Index; readonly next: Index } | undefined;
     }
   | { readonly name: 'receive'; readonly message: Message };
@@ -44,7 +50,7 @@ const roleNames = {
 
 const actions = { 'add-voter': 'AddNewServer', 'add-learner': 'AddLearner', remove: 'RemoveServer' } as const;
 
-/** Heartbeats and snapshots are appends to the specification. */
+/** The specification models heartbeats and snapshots as appends. */
 const messageNames: { readonly [type in Message['type']]?: string } = {
   MsgApp: 'AppendEntriesRequest',
   MsgHeartbeat: 'AppendEntriesRequest',
@@ -55,7 +61,10 @@ const messageNames: { readonly [type in Message['type']]?: string } = {
   MsgVoteResp: 'RequestVoteResponse',
 };
 
-/** The line for an event, without its newline, or undefined when the specification does not know it. */
+/**
+ * Returns the line for an event, without a newline, or undefined if the specification does not model the
+ * event.
+ */
 export function traceLine(state: TraceState, event: TracedEvent): string | undefined {
   const { id, role, hardState, lastIndex, confState } = state;
   const common = {
@@ -81,7 +90,7 @@ export function traceLine(state: TraceState, event: TracedEvent): string | undef
         nid: member,
         action: actions[type],
       }));
-      // Leaving a joint membership.
+      // An empty change leaves a joint configuration, which is not modelled.
       if (changes.length === 0) return undefined;
       return line({ name: event.name, ...common, prop: { cc: { changes } } });
     }
@@ -118,7 +127,7 @@ function traceMessage(message: Message): object {
     }
     case 'MsgAppResp': {
       const { index, logTerm, rejectHint } = message;
-      // Index 0 accepts nothing: it is our answer to a stale leader, to the specification a refusal.
+      // Index 0 is our response to a stale leader, which the specification models as a rejection.
       const reject = message.reject || index === 0;
       return { ...msg, index, logTerm, reject, rejectHint };
     }
@@ -135,7 +144,7 @@ function traceMessage(message: Message): object {
   }
 }
 
-/** Of the entry that a message names. */
+/** Returns the specification's term for the entry that a message refers to. */
 function termOf({ index, logTerm }: MsgApp | MsgVote): number {
   return index > 0 ? Math.max(1, logTerm) : 0;
 }

@@ -1,6 +1,6 @@
 import type { ConfState, Index, MemberId, Role, Term } from './types.ts';
 
-/** What happened inside, for transcripts and for people. Nothing in Raft depends on anyone listening. */
+/** An internal event, reported for transcripts and logs. Raft behaves the same with or without a listener. */
 export type TraceEvent =
   | {
       readonly type: 'role';

@@ -5,7 +5,10 @@ import type { Brand } from '../base/brand.ts';
 export type Term = Brand<number, 'Term'>;
 /** A position in the log. Index 0 precedes the first entry. */
 export type Index = Brand<number, 'Index'>;
-/** A Raft participant: 64 bits as lower-case hex without leading zeros. `noMember` is nobody. */
+/**
+ * The id of a Raft participant: 64 bits as lower-case hex without leading zeros. `noMember` stands for no
+ * member.
+ */
 export type MemberId = Brand<string, 'MemberId'>;
 
 export function term(value: number): Term {
@@ -25,12 +28,12 @@ export function memberId(value: string): MemberId {
   return value as MemberId;
 }
 
-/** Numeric order of member ids. */
+/** Compares member ids numerically. */
 export function compareMembers(a: MemberId, b: MemberId): number {
   return a.length - b.length || (a < b ? -1 : a > b ? 1 : 0);
 }
 
-/** One slot of the log. `data` is opaque to Raft. */
+/** A log entry. `data` is opaque to Raft. */
 export interface Entry {
   readonly index: Index;
   readonly term: Term;
@@ -38,25 +41,29 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** What must be durable before any message that depends on it leaves (Raft, figure 2). */
+/** The state that must be durable before any message that depends on it is sent (Raft figure 2). */
 export interface HardState {
   readonly term: Term;
-  /** Whom this member voted for in `term`, or noMember. */
+  /** The candidate that this member voted for in `term`, or noMember. */
   readonly vote: MemberId;
   readonly commit: Index;
 }
 
 /**
- * The membership at a point of the log. While it is joint (Raft §6), `votersOutgoing` holds the voters before the
- * change, and a decision needs a majority of both. The last three are absent when empty or false.
+ * The cluster configuration at a point in the log. In a joint configuration (Raft §6), `votersOutgoing` holds
+ * the old voters, and a decision needs a majority of both sets. The optional fields are omitted when empty or
+ * false.
  */
 export interface ConfState {
   readonly voters: readonly MemberId[];
   readonly learners: readonly MemberId[];
   readonly votersOutgoing?: readonly MemberId[];
-  /** Outgoing voters that become learners when the joint membership is left: nobody is both at once. */
+  /**
+   * Outgoing voters that become learners when the joint configuration is left. A member is never both a voter
+   * and a learner.
+   */
   readonly learnersNext?: readonly MemberId[];
-  /** The leader leaves the joint membership by itself as soon as it is applied. */
+  /** Whether the leader automatically leaves the joint configuration once it is applied. */
   readonly autoLeave?: boolean;
 }
 
@@ -77,17 +84,18 @@ export interface ConfChangeStep {
   readonly member: MemberId;
 }
 
-/** One step at a time (thesis §4.1). */
+/** A single-member configuration change (thesis §4.1). */
 export interface ConfChange extends ConfChangeStep {
-  /** What the owner of the state machine wants to know when the change is applied. Opaque to Raft. */
+  /** Application data that is passed back when the change is applied. Opaque to Raft. */
   readonly context?: Uint8Array;
 }
 
 /**
- * Any number of steps at once (Raft §6). `auto` without steps leaves a joint membership.
- *   auto            joint only when there is more than one step; left automatically
- *   joint-implicit  joint; left automatically
- *   joint-explicit  joint; left when somebody proposes a change without steps
+ * A configuration change with any number of steps (Raft §6). The transitions are:
+ * - `auto`: uses a joint configuration only for more than one step, and leaves it automatically. With no
+ *   steps, it leaves the current joint configuration.
+ * - `joint-implicit`: uses a joint configuration and leaves it automatically.
+ * - `joint-explicit`: uses a joint configuration until the application proposes a change with no steps.
  */
 export interface ConfChangeV2 {
   readonly transition: 'auto' | 'joint-implicit' | 'joint-explicit';

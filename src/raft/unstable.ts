@@ -3,15 +3,15 @@ import { none } from '../base/lists.ts';
 import type { Entry, Index, Snapshot, Term } from './types.ts';
 
 /**
- * The tail of the log, and a received snapshot, that the driver has not reported durable yet.
- * `entries[i]` has index `offset + i`; everything below `offset` is in Storage or in `snapshot`. What was handed out
- * to be written is in progress and not handed out again.
+ * The log entries and the received snapshot that the driver has not reported as durable yet. `entries[i]` has
+ * index `offset + i`, and everything below `offset` is in Storage or in `snapshot`. Data that was handed out
+ * for writing is in progress, and is not handed out again.
  */
 export class Unstable {
   #offset: Index;
   #entries: Entry[] = [];
   #snapshot: Snapshot | undefined;
-  /** Entries below are being written. Invariant: offset ≤ this ≤ offset + length. */
+  /** Entries below this index are being written. Invariant: offset ≤ offsetInProgress ≤ offset + length. */
   #offsetInProgress: Index;
   #snapshotInProgress = false;
 
@@ -25,7 +25,7 @@ export class Unstable {
     return next || this.#offsetInProgress < this.#offset + this.#entries.length;
   }
 
-  /** What is to be written and is not yet: a copy, for it is handed out. */
+  /** Returns a copy of the entries that are not yet being written. */
   nextEntries(): readonly Entry[] {
     const from = this.#offsetInProgress - this.#offset;
     return from === this.#entries.length ? none : this.#entries.slice(from);
@@ -52,7 +52,7 @@ export class Unstable {
     return this.#snapshot;
   }
 
-  /** The live array: for reading at once, not for keeping. */
+  /** The underlying array. Callers must not retain it. */
   get entries(): readonly Entry[] {
     return this.#entries;
   }
@@ -67,7 +67,7 @@ export class Unstable {
     if (first === undefined) return;
     const keep = first.index - this.#offset;
     assert(keep <= this.#entries.length, () => `gap: unstable log ends before ${first.index}`);
-    // A write under way of what is replaced here will be followed by the write of its replacement.
+    // The replacement entries must be written even if a write of the replaced ones is in progress.
     if (first.index < this.#offsetInProgress) this.#offsetInProgress = first.index;
     if (keep <= 0) {
       this.#offset = first.index;
@@ -86,7 +86,10 @@ export class Unstable {
     this.#snapshotInProgress = false;
   }
 
-  /** The driver wrote entries up to this one. Ignored when another leader replaced them meanwhile. */
+  /**
+   * Marks the entries up to (index, term) as durable. Has no effect if another leader has replaced them
+   * since.
+   */
   stableTo(index: Index, term: Term): void {
     if (index < this.#offset || this.term(index) !== term) return;
     const count = index - this.#offset + 1;
