@@ -156,7 +156,7 @@ export class RawNode {
 
   /** Returns the pending work. @throws AssertionError if another Ready is outstanding */
   ready(): Ready {
-    assert(this.#outstanding === undefined, 'advance() before the next ready()');
+    assert(this.#outstanding === undefined, 'advance() must be called before the next ready()');
     this.#raft.flush();
     const { term, vote, log } = this.#state;
     const entries = log.nextUnstableEntries();
@@ -242,7 +242,7 @@ export class RawNode {
    */
   advance(): void {
     const ready = this.#outstanding;
-    assert(ready !== undefined, 'advance() without ready()');
+    assert(ready !== undefined, 'advance() called without ready()');
     this.#outstanding = undefined;
     const raft = this.#raft;
     if (ready.hardState !== undefined) this.#state.durableTerm = ready.hardState.term;
@@ -313,8 +313,8 @@ export class RawNode {
   /** Checks the parts of R1–R7 that are visible to one member, in O(members) time. @throws AssertionError */
   checkInvariants(): void {
     this.#raft.checkInvariants();
-    assert(this.#state.term >= this.#hardState.term, 'the term went back');
-    assert(this.#state.log.committed >= this.#hardState.commit, 'the commit index went back');
+    assert(this.#state.term >= this.#hardState.term, 'the term must not decrease');
+    assert(this.#state.log.committed >= this.#hardState.commit, 'the commit index must not decrease');
   }
 
   #hardStateChanged(): boolean {

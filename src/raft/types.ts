@@ -12,19 +12,19 @@ export type Index = Brand<number, 'Index'>;
 export type MemberId = Brand<string, 'MemberId'>;
 
 export function term(value: number): Term {
-  assert(Number.isSafeInteger(value) && value >= 0, () => `not a term: ${value}`);
+  assert(Number.isSafeInteger(value) && value >= 0, () => `invalid term: ${value}`);
   return value as Term;
 }
 
 export function index(value: number): Index {
-  assert(Number.isSafeInteger(value) && value >= 0, () => `not an index: ${value}`);
+  assert(Number.isSafeInteger(value) && value >= 0, () => `invalid index: ${value}`);
   return value as Index;
 }
 
 export const noMember = '0' as MemberId;
 
 export function memberId(value: string): MemberId {
-  assert(/^[1-9a-f][0-9a-f]{0,15}$/.test(value), () => `not a member id: ${value}`);
+  assert(/^[1-9a-f][0-9a-f]{0,15}$/.test(value), () => `invalid member id: ${value}`);
   return value as MemberId;
 }
 
