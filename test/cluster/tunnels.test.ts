@@ -19,12 +19,12 @@ import { eventually } from '../e2e/live-cluster.ts';
 /** The address that the Node reports. Nothing listens on it. */
 const closedHost = '127.0.0.9';
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
-const bytesOf = (words: string): Uint8Array => new TextEncoder().encode(words);
+const bytesOf = (value: string): Uint8Array => new TextEncoder().encode(value);
 const nothing = new Uint8Array(0);
 
 describe('a kubelet whose port is closed to the API server', () => {
   const stop = new AbortController();
-  const asked: HttpServerRequest[] = [];
+  const requests: HttpServerRequest[] = [];
   let directory: string;
   let platform: Platform;
   let client: KubeletClient;
@@ -48,8 +48,8 @@ describe('a kubelet whose port is closed to the API server', () => {
   /**
    * Serves `/ticks` until the client disconnects. `/echo` echoes its input and appends an exclamation mark.
    */
-  const answer = async (request: HttpServerRequest): Promise<HttpResponse> => {
-    asked.push(request);
+  const handle = async (request: HttpServerRequest): Promise<HttpResponse> => {
+    requests.push(request);
     if (request.path !== '/echo') {
       const ticks = async function* (): AsyncGenerator<Uint8Array> {
         for (let i = 0; ; i++) yield bytesOf(`${i}\n`.repeat(10_000));
@@ -94,7 +94,7 @@ describe('a kubelet whose port is closed to the API server', () => {
       async (request) => client.tunnels.accept(request, userOf(request.identity!.user, [])),
       { tls: 'mutual', upgrades: true },
     );
-    kubelet = await agent.network.http.serve(free, answer, { tls: 'mutual', upgrades: true });
+    kubelet = await agent.network.http.serve(free, handle, { tls: 'mutual', upgrades: true });
     const options = { servers: () => [server.address], kubelet: kubelet.address };
     void maintainTunnels(agent, options, stop.signal);
     await eventually('a tunnel', 10_000, async () => client.tunnels.nodes.length === 1);
@@ -111,7 +111,7 @@ describe('a kubelet whose port is closed to the API server', () => {
     let whole = '';
     for await (const part of body as AsyncIterable<Uint8Array>) whole += text(part);
     expect([status, whole]).toEqual([200, 'hello']);
-    expect(asked.at(-1)!.identity).toEqual({ user: 'server-1', groups: ['system:masters'] });
+    expect(requests.at(-1)!.identity).toEqual({ user: 'server-1', groups: ['system:masters'] });
     const nodes = [closedNode(), nodeAt('n2', kubelet.address)];
     expect(await client.tunnelStatus(nodes)).toEqual([{ node: 'n1', isNeeded: true }]);
   });
@@ -122,20 +122,20 @@ describe('a kubelet whose port is closed to the API server', () => {
     expect(text((await reader.next()).value as Uint8Array)).toMatch(/^0\n0\n/);
     // Other requests are not blocked meanwhile.
     await client.requestExpecting(closedNode(), get('/pods'), 200);
-    const left = new Promise((resolve) => asked.at(-2)!.left!().addEventListener('abort', resolve));
+    const left = new Promise((resolve) => requests.at(-2)!.left!().addEventListener('abort', resolve));
     await reader.return?.();
     await left;
   });
 
   it('carries upgraded connections, including half-close', async () => {
-    const heard: string[] = [];
+    const received: string[] = [];
     await new Promise<void>((resolve, reject) => {
       const request = { ...get('/echo'), headers: { connection: 'Upgrade', upgrade: 'echo' } };
       const accept = (stream: Parameters<NonNullable<HttpResponse['upgrade']>>[0]) => {
         stream.write(bytesOf('who is there'));
         stream.end();
         return {
-          data: (bytes: Uint8Array) => void heard.push(text(bytes)),
+          data: (bytes: Uint8Array) => void received.push(text(bytes)),
           drained: () => {},
           ended: () => resolve(),
           closed: () => {},
@@ -143,13 +143,13 @@ describe('a kubelet whose port is closed to the API server', () => {
       };
       client.requestExpecting(closedNode(), request, 101, { accept }).catch(reject);
     });
-    expect(heard.join('')).toBe('who is there!');
+    expect(received.join('')).toBe('who is there!');
   });
 
   it("is reached directly where possible, and never through another node's tunnel", async () => {
-    const before = asked.length;
+    const before = requests.length;
     await client.requestExpecting(nodeAt('n1', kubelet.address), get('/pods'), 200);
-    expect(asked).toHaveLength(before + 1);
+    expect(requests).toHaveLength(before + 1);
     expect(await client.tunnelStatus([nodeAt('n1', kubelet.address)])).toEqual([
       { node: 'n1', isNeeded: false },
     ]);
