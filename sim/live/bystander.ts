@@ -1,7 +1,7 @@
 import type { GroundHost } from '../actions/fault-target.ts';
 import { assert } from '../../src/base/assert.ts';
 
-/** Whoever takes part and has no role: nothing is done to those but to their ways. */
+/** A host that only runs a client. Faults can affect its network paths, but never the host itself. */
 export class Bystander implements GroundHost {
   readonly name: string;
   readonly isUp = true;

@@ -5,26 +5,26 @@ import type { HostProcess } from './test-hosts/host-process.ts';
 import type { Launched } from './test-hosts/hosted-cluster.ts';
 import type { TestHost } from './test-hosts/test-host.ts';
 
-/** How long a program may take to end in good order. */
+/** The time allowed for a graceful shutdown. */
 const stopMillisMax = 20_000;
 
 export interface ClusterHostOptions {
   readonly machine: TestHost;
-  /** Starts what it is for: a server or an agent. */
+  /** Starts the host's server or agent. */
   readonly launch: () => Launched;
-  /** Rejects when it gets no new certificates. */
+  /** Rotates the host's certificates. Rejects on failure. */
   readonly renew: () => Promise<void>;
   readonly hits: FaultHits;
-  /** Something went another way than was asked for. */
+  /** Called when an operation fails or the process exits unexpectedly. */
   readonly onFailed: (what: string) => void;
 }
 
-/** A test host that runs a server or an agent. What is done to it is done in order, each when the one before is over. */
+/** A test host that runs a server or an agent. Operations on it are queued and run one at a time. */
 export class ClusterHost implements GroundHost {
   readonly name: string;
   readonly machine: TestHost;
   readonly #options: ClusterHostOptions;
-  /** Who was told to end, or had to. */
+  /** The processes whose exit is expected. */
   readonly #leaving = new WeakSet<HostProcess>();
   #process: HostProcess | undefined;
   #isUp = false;
@@ -42,7 +42,7 @@ export class ClusterHost implements GroundHost {
     return this.#isUp;
   }
 
-  /** Resolves when all that was asked for so far is done. */
+  /** Resolves when all operations queued so far are done. */
   get settled(): Promise<void> {
     return this.#work;
   }
@@ -78,7 +78,10 @@ export class ClusterHost implements GroundHost {
     });
   }
 
-  /** There is no other build: it ends in good order and starts again, which is what an upgrade is to the others. */
+  /**
+   * Simulates an upgrade with a graceful restart. There is only one build, and to the other hosts this looks
+   * the same.
+   */
   install(): void {
     this.#isUp = true;
     this.#do('be upgraded', async () => {
@@ -100,7 +103,7 @@ export class ClusterHost implements GroundHost {
   }
 
   setDiskFull(full: boolean): void {
-    // Who ends for want of room is excused until it is started again.
+    // A process that exits while its disk is full is not a failure, until it is started again.
     if (full) this.#isFull = true;
     if (full) this.#options.hits.hit('disk-full');
     this.#do(full ? 'have a full disk' : 'have room', () => this.machine.setDiskFull(full));
@@ -110,7 +113,7 @@ export class ClusterHost implements GroundHost {
     this.#do('get new certificates', this.#options.renew);
   }
 
-  /** What comes now is its end. */
+  /** Marks the run as over, so that later exits and errors are ignored. */
   close(): void {
     this.#isClosed = true;
   }
@@ -128,7 +131,7 @@ export class ClusterHost implements GroundHost {
     try {
       await ready;
     } catch (error) {
-      // Who has ended is told of above.
+      // An exit is already reported above.
       if (!process.hasEnded) throw error;
     }
   }
@@ -146,7 +149,7 @@ export class ClusterHost implements GroundHost {
       this.#options.onFailed(`ended with ${code} when it was asked to: ${lastOf(process)}`);
   }
 
-  /** Whoever runs may end now. */
+  /** Marks the exit of the current process as expected, and returns the process. */
   #dismiss(): HostProcess | undefined {
     const leaving = this.#process;
     this.#process = undefined;

@@ -2,8 +2,8 @@ import type { GroundPath } from '../actions/fault-target.ts';
 import type { PathFaults, Spell } from '../network/path.ts';
 
 /**
- * The way from one test host to another. The switch between them drops packets and does nothing else: to TCP a way that is clogged
- * for a while is the same as one that is cut, for all that was lost is sent again.
+ * The network path from one test host to another. The switch between them can only drop packets. For TCP, a
+ * temporary clog is the same as a cut, because lost packets are retransmitted.
  */
 export class HostPath implements GroundPath {
   readonly faults: PathFaults;
@@ -13,7 +13,7 @@ export class HostPath implements GroundPath {
   #cut = false;
   #clogged = false;
 
-  /** `lose`: from now on so many of a hundred packets are lost on the way. */
+  /** `lose` sets the percentage of packets that the path drops. */
   constructor(lose: (percent: number) => void) {
     this.#lose = lose;
     const changed = (loss: number | undefined): void => this.#change(() => (this.#loss = loss));
@@ -25,7 +25,7 @@ export class HostPath implements GroundPath {
       set lossProbability(loss) {
         changed(loss);
       },
-      // Scenarios that ask for these were refused.
+      // Scenarios that use these faults are rejected before the run.
       latencyMillis: undefined,
       slowness: 1,
       bytesPerSecond: undefined,
@@ -66,7 +66,7 @@ export class HostPath implements GroundPath {
     });
   }
 
-  /** The scenario was refused. */
+  /** Scenarios that reset connections are rejected before the run. */
   resetConnections(): void {}
 
   get #percent(): number {

@@ -21,17 +21,17 @@ import type { RealMember, RealSite } from './real-site.ts';
 import { StoreView } from './store-view.ts';
 import { TimedGround } from './timed-ground.ts';
 
-/** On the disk, where it is found from outside: it leads to the store past every fault of the network. */
+/** This socket is on the host's disk, so it can be reached from outside regardless of network faults. */
 const storeSocket = '/var/lib/etcd.sock';
 const diskMegabytes = 1024;
 const requestTimeoutMillis = 3000;
 const statusMillisMax = 10_000;
 const retryMillis = 50;
 
-/** A server's host, and the member of the store on it. */
+/** A server's host, with its store member. */
 class ServerHost extends ClusterHost implements RealMember {
   readonly client: MemberClient;
-  /** As its cluster has named it, once it runs. */
+  /** The member ID that the cluster assigned. It is set once the member runs. */
   id: MemberId = noMember;
 
   constructor(platform: Platform, options: ClusterHostOptions) {
@@ -46,7 +46,7 @@ class ServerHost extends ClusterHost implements RealMember {
         this.id = (await this.client.status(statusMillisMax)).id;
         return;
       } catch (error) {
-        // The store's socket opens a moment after the API.
+        // The store's socket opens shortly after the API's.
         if (!(error instanceof GrpcError) || performance.now() > until) throw error;
         await new Promise((resume) => setTimeout(resume, retryMillis));
       }
@@ -55,8 +55,9 @@ class ServerHost extends ClusterHost implements RealMember {
 }
 
 /**
- * Servers and agents as `drydock server` and `drydock agent` on test hosts, `server-1`, `agent-1` and on. Who uses the API sits on one more
- * host, `people`, so that he feels what is done to the network; who uses the store sits beside the member that he asks.
+ * Runs `drydock server` and `drydock agent` on test hosts named `server-1`, `agent-1` and so on. API clients
+ * connect from an extra host, `people`, so network faults affect them. Store clients connect locally to their
+ * member.
  */
 export class HostsGround extends TimedGround<HostPath> implements RealSite {
   readonly members: readonly ServerHost[];
@@ -120,7 +121,7 @@ export class HostsGround extends TimedGround<HostPath> implements RealSite {
     };
   }
 
-  /** Switches the hosts on. `notes`: which settings have no effect on them. */
+  /** Boots the hosts. `notes` lists the scenario settings that have no effect on them. */
   static async open(
     platform: Platform,
     cluster: ScenarioCluster,
@@ -150,7 +151,7 @@ export class HostsGround extends TimedGround<HostPath> implements RealSite {
     return [...this.members, ...this.agents, this.#people];
   }
 
-  /** One server after the other, for each joins those before; then all agents. */
+  /** Starts the servers one at a time, because each joins the earlier ones, and then all agents. */
   async start(): Promise<void> {
     for (const host of this.members) {
       host.restart();
@@ -193,7 +194,7 @@ export class HostsGround extends TimedGround<HostPath> implements RealSite {
     return new HostPath((percent) => {
       if (percent > 0) this.hits.hit(percent === 100 ? 'packet-cut' : 'packet-lost');
       this.#machines.lose([way], percent).catch((error: unknown) => {
-        // What a timeline still does when all is over nobody minds.
+        // Ignore failures of timeline steps that run after the end.
         if (!this.#isClosed) this.#fail(from.name, `has a way that cannot be changed: ${String(error)}`);
       });
     });

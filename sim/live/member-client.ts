@@ -11,7 +11,7 @@ import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { noMember, term, type MemberId, type Term } from '../../src/raft/types.ts';
 
-/** What a member says of itself. */
+/** The status that a member reports. */
 export interface Status {
   readonly id: MemberId;
   readonly leader: MemberId;
@@ -20,7 +20,7 @@ export interface Status {
   readonly revision: number;
 }
 
-/** Asks one member, by a way that no fault is in. All reject with a GrpcError when it does not answer in time. */
+/** Calls one member over a connection that faults do not affect. Methods reject with GrpcError on timeout. */
 export class MemberClient {
   readonly #channel: GrpcChannel;
 
@@ -42,7 +42,7 @@ export class MemberClient {
     };
   }
 
-  /** HashKV of a revision, 0 for the newest. */
+  /** Calls HashKV for a revision, or for the latest if it is 0. */
   async hashKv(
     revision: number,
     timeoutMillis: number,

@@ -2,17 +2,23 @@ import type { StoreSettings } from '../cluster/store-hosts.ts';
 
 const tickMillisDefault = 50;
 const electionTicksDefault = 10;
-/** `drydock etcd` asks for it, as etcd does. */
+/** `drydock etcd` requires at least this many, as etcd does. */
 const electionTicksMin = 5;
 
-/** What the dock makes quick: clients of the workloads ping often, and watches hear often that nothing happens. */
+/**
+ * Shortens timings as the simulation does, so that workload clients may ping often and watches get frequent
+ * progress notifications.
+ */
 const quick = {
   'bcrypt-cost': '4',
   'grpc-keepalive-min-time': '500ms',
   'watch-progress-notify-interval': '3s',
 };
 
-/** A scenario's settings as flags of `drydock etcd`, and a note for each that has none. */
+/**
+ * Converts a scenario's settings to `drydock etcd` flags, with a note for each setting that cannot be
+ * applied.
+ */
 export function memberFlags(settings: StoreSettings): {
   readonly flags: readonly string[];
   readonly notes: readonly string[];

@@ -10,26 +10,26 @@ import type { MemberId } from '../../src/raft/types.ts';
 import { MemberClient } from './member-client.ts';
 import type { RealMember } from './real-site.ts';
 
-/** Of its log, for whoever is told that it ended. */
+/** The number of log lines included in the report of an unexpected exit. */
 const lastLinesMax = 5;
 
 export interface MemberProcessOptions {
   readonly name: string;
   readonly id: MemberId;
-  /** Program and first arguments: what takes etcd's flags. */
+  /** The program and leading arguments of a command that accepts etcd's flags. */
   readonly command: readonly string[];
   readonly flags: readonly string[];
-  /** Where it serves clients, without a relay between. */
+  /** The member's direct client address, without a relay. */
   readonly clientAddress: Address;
-  /** Where its log goes. */
+  /** The directory for its log. */
   readonly folder: string;
   readonly hits: FaultHits;
   readonly onLog: (line: string) => void;
-  /** It ended though nobody killed it. */
+  /** Called if the process exits without having been killed. */
   readonly onEnded: (how: string) => void;
 }
 
-/** A `drydock etcd` that is killed, stopped and started again on the same data. */
+/** A `drydock etcd` process that can be killed, paused and restarted on the same data. */
 export class MemberProcess implements RealMember {
   readonly name: string;
   readonly id: MemberId;
@@ -37,7 +37,7 @@ export class MemberProcess implements RealMember {
   readonly #options: MemberProcessOptions;
   readonly #lastLines: string[] = [];
   #child: ChildProcess | undefined;
-  /** Those that were told to end, and are not to be wondered at. */
+  /** The processes that were killed, whose exit is expected. */
   readonly #killed = new Set<ChildProcess>();
   #wanted = false;
   #closed = false;
@@ -61,11 +61,11 @@ export class MemberProcess implements RealMember {
   start(): void {
     if (this.#wanted || this.#closed) return;
     this.#wanted = true;
-    // The one before holds the ports and the lock of the data until it is gone.
+    // The previous process holds the ports and the data lock until it has exited.
     if (this.#child === undefined) this.#spawn();
   }
 
-  /** SIGKILL: the page cache stays. Nothing if it is down. */
+  /** Sends SIGKILL, which preserves the page cache. Does nothing if the member is down. */
   kill(): void {
     if (!this.#wanted) return;
     this.#wanted = false;
@@ -73,7 +73,7 @@ export class MemberProcess implements RealMember {
     this.#end();
   }
 
-  /** A killed process is the most that can be done: this machine keeps its power. */
+  /** A power loss cannot be simulated here, so this only kills the process. */
   crash(): void {
     this.kill();
   }
@@ -99,7 +99,7 @@ export class MemberProcess implements RealMember {
     this.#refuse('certificates');
   }
 
-  /** SIGSTOP, and SIGCONT in its time. */
+  /** Sends SIGSTOP, and SIGCONT after `forMillis`. */
   pause(forMillis: number): void {
     const child = this.#child;
     if (child === undefined) return;
@@ -112,7 +112,7 @@ export class MemberProcess implements RealMember {
     }, forMillis);
   }
 
-  /** For good; resolves when the process is gone. */
+  /** Stops the member permanently. Resolves when the process has exited. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#wanted = false;

@@ -7,18 +7,21 @@ import type { RealSite } from './real-site.ts';
 
 export interface SiteOptions {
   readonly seed: number;
-  /** Program and first arguments: what takes drydock's commands. */
+  /** The program and leading arguments of drydock. */
   readonly drydock: readonly string[];
-  /** What takes etcd's flags, for members of a store alone. */
+  /** The command that accepts etcd's flags, for scenarios with only a store. */
   readonly etcd: readonly string[];
-  /** For logs and data. */
+  /** The directory for logs and data. */
   readonly folder: string;
   readonly onLog: (line: string) => void;
-  /** Somebody ended though nobody asked for it. */
+  /** Called if a process exits unexpectedly. */
   readonly onEnded: (name: string, how: string) => void;
 }
 
-/** Makes the place that a scenario's cluster needs; nothing of the cluster runs yet. `notes`: what of it means nothing there. */
+/**
+ * Prepares the environment for a scenario's cluster without starting it. `notes` lists the settings that have
+ * no effect there.
+ */
 export async function openSite(
   platform: Platform,
   { cluster }: Scenario,

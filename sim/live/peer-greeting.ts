@@ -1,13 +1,13 @@
 import type { Recognize, Ways } from './relay.ts';
 
-/** A greeting comes at once; who has said so much without one is somebody else. */
+/** A peer sends its greeting first, so a connection without one in this many bytes is not a peer's. */
 const greetingBytesMax = 16 * 1024;
 const headEnd = Buffer.from('\r\n\r\n');
 
 /**
- * Tells which member dialled from the first message on a link (src/etcd/peer/peers.ts, Hello): its id is in there as text. All members
- * know a member by one address, whoever told them of it, so the port cannot tell. Links are WebSockets, whose clients
- * mask what they send (RFC 6455, section 5.3).
+ * Identifies the member that dialled from the first message on a link (Hello in src/etcd/peer/peers.ts),
+ * which contains its ID as text. The port cannot identify it, because all members reach a member at the same
+ * address. Links are WebSockets, whose clients mask their frames (RFC 6455, section 5.3).
  */
 export function recognizePeer(members: ReadonlyMap<string, Ways>): Recognize {
   let said = Buffer.alloc(0);
@@ -23,7 +23,7 @@ export function recognizePeer(members: ReadonlyMap<string, Ways>): Recognize {
   };
 }
 
-/** What the first frame says; undefined while it is not there as a whole. */
+/** Returns the unmasked payload of the first frame, or undefined until it is complete. */
 function firstMessage(frame: Buffer): Buffer | undefined {
   if (frame.length < 2) return undefined;
   const short = frame[1]! & 0x7f;

@@ -4,7 +4,10 @@ import type { Step } from '../scenario/scenario.ts';
 import { must } from '../../src/base/assert.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 
-/** Does a step as it is done to real processes. `api`: where the cluster has one; without, nobody asks for it. */
+/**
+ * Performs a step on real processes. `api` is undefined if the cluster has no API servers, and no step then
+ * uses it.
+ */
 export function performForReal(
   { action, value }: Step,
   stage: GroundStage,

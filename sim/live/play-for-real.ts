@@ -31,15 +31,15 @@ import type { RealMember, RealSite } from './real-site.ts';
 
 export interface RealOptions {
   readonly seed: number;
-  /** What takes drydock's commands: program and first arguments. Default: this build. */
+  /** The program and leading arguments of drydock. Defaults to this build. */
   readonly drydock?: readonly string[];
-  /** What takes etcd's flags, for a store alone. Default: `drydock etcd`. */
+  /** The command that accepts etcd's flags, for scenarios with only a store. Defaults to `drydock etcd`. */
   readonly command?: readonly string[];
-  /** Told each line of every process's log. */
+  /** Receives every log line of every process. */
   readonly onLog?: (line: string) => void;
-  /** Told how far it is. */
+  /** Receives progress messages. */
   readonly onProgress?: (line: string) => void;
-  /** Stands between the workload's clients and the store: tests plant bugs here, to see that they are found. */
+  /** Wraps the workload's store clients. Tests inject bugs here to verify that the checkers find them. */
   readonly storeClient?: (etcd: StoreConnection) => StoreConnection;
 }
 
@@ -50,9 +50,10 @@ const readUpMillisMax = 20_000;
 const pollMillis = 50;
 
 /**
- * Plays a scenario on this machine, in real time, and judges it: members of a store alone as processes, servers and agents on test hosts.
+ * Runs a scenario on this machine in real time and checks the result. Store members run as plain processes,
+ * and servers and agents run on test hosts.
  *
- * @throws UserError where there can be no test hosts, and one that says what would help; exit code 2
+ * @throws UserError with exit code 2 and a remedy if test hosts are needed but unavailable
  */
 export async function playForReal(scenario: Scenario, options: RealOptions): Promise<RealReport> {
   const missing = scenario.cluster.agents === undefined ? undefined : missingForHosts();
@@ -116,7 +117,7 @@ class RealRun {
       },
     });
     this.#ground = ground;
-    // However this process ends, what it started ends with it.
+    // Make sure that child processes do not outlive this one, however it exits.
     const killAll = (): void => void ground.close();
     process.once('exit', killAll);
     const { judges, notJudged } = judgesForReal(expect.always);
@@ -162,7 +163,10 @@ class RealRun {
     };
   }
 
-  /** The timeline, then the proof that a healthy majority gets on, then health for everyone, as in the simulator. */
+  /**
+   * Runs the timeline, checks that a healthy majority makes progress, and then clears all faults, as the
+   * simulator does.
+   */
   async #run(ground: RealSite): Promise<void> {
     const scenario = this.#scenario;
     await this.#start(ground);
@@ -196,7 +200,7 @@ class RealRun {
       await Promise.race([played(), failed, watching]);
       await this.#settle(ground);
     } finally {
-      // After a step that failed too: a revision that was not read yet would look lost.
+      // Do this even after a failed step, or a revision that was not read yet would look lost.
       actors.close();
       await this.#readUp(ground);
     }
@@ -242,7 +246,7 @@ class RealRun {
     this.#say('the run begins');
   }
 
-  /** On a busy machine answers are late, and elections take their time: who leads is asked for again for a moment. */
+  /** Polls briefly until there is a leader, because responses and elections are slow on a busy machine. */
   async #findLeader(ground: RealSite): Promise<void> {
     const startedAt = performance.now();
     for (;;) {
@@ -252,7 +256,7 @@ class RealRun {
     }
   }
 
-  /** Who leads is worth knowing when nobody asks, too. */
+  /** Polls the members continuously, so that elections are recorded even when no step needs the leader. */
   async #keepLooking(ground: RealSite): Promise<never> {
     for (;;) {
       await this.#platform.clock.sleep(lookEveryMillis);
@@ -271,7 +275,7 @@ class RealRun {
     });
   }
 
-  /** Until all that anybody was told of has been read; and what members hash is told. */
+  /** Waits until every acknowledged revision has been read, then records each member's hash. */
   async #readUp(ground: RealSite): Promise<void> {
     await this.#look(ground);
     const { revisions } = this.#truth;
@@ -292,7 +296,9 @@ class RealRun {
     }
   }
 
-  /** A run that was cut short has not read everything: then its judges have nothing to go by. */
+  /**
+   * Runs the checkers. They are skipped if revisions are missing, which is expected if the run was cut short.
+   */
   #judge(judges: readonly Checker[]): void {
     const { revisions } = this.#truth;
     const cutShort = this.#violations.some(({ checker }) => checker === 'crash' || checker === 'assertion');

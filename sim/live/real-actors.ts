@@ -11,13 +11,13 @@ import type { Platform } from '../../src/platform/platform.ts';
 import type { RealSite } from './real-site.ts';
 
 export interface RealActorsOptions {
-  /** How long people begin anything new. */
+  /** How long clients keep starting new operations. */
   readonly durationMillis: number;
-  /** Stands between the people and the store. */
+  /** Wraps the clients' connections to the store. */
   readonly storeClient: (etcd: StoreConnection) => StoreConnection;
 }
 
-/** Somebody's life ended by a bug. */
+/** An unexpected exception in a workload actor. */
 export class ActorError extends Error {
   override readonly name = 'ActorError';
   readonly actor: string;
@@ -28,7 +28,10 @@ export class ActorError extends Error {
   }
 }
 
-/** The people of the dock's workloads as they are, with clients of real members: all by gRPC, each through relays of their own. */
+/**
+ * Runs the simulator's workload actors unchanged against real members. All use gRPC, each through its own
+ * relays.
+ */
 export class RealActors {
   readonly #ground: RealSite;
   readonly #hindsight: Hindsight;
@@ -42,7 +45,7 @@ export class RealActors {
     this.#options = options;
   }
 
-  /** Everyone wakes up. Rejects when somebody's life ends by a bug, and never resolves. */
+  /** Starts all actors. Rejects if one of them throws, and never resolves. */
   boot(chosen: Workloads): Promise<never> {
     return new Promise((_resolve, reject) => {
       for (const { name, actors } of workloads) {
@@ -50,7 +53,7 @@ export class RealActors {
         if (value === undefined) continue;
         for (const [i, actor] of actors(value).entries()) {
           this.#live(actor, i).catch((error: unknown) => {
-            // What they do while all is closed nobody minds.
+            // Ignore errors during shutdown.
             if (!this.#closed) reject(new ActorError(actor.name, error));
           });
         }
@@ -90,7 +93,7 @@ export class RealActors {
     await run(platform, stage);
   }
 
-  /** As the client, and every revision that an answer tells of is known from then on. */
+  /** Wraps a client so that the revision of every response is recorded as observed. */
   #noting(etcd: StoreConnection, node: string): StoreConnection {
     const hindsight = this.#hindsight;
     const noted = async <T extends { readonly header: { readonly revision: number } }>(

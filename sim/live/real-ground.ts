@@ -22,7 +22,7 @@ export interface RealGroundOptions {
   readonly seed: number;
   readonly members: number;
   readonly command: readonly string[];
-  /** For every member, beyond who and where it is. */
+  /** Extra flags for every member, in addition to its name and addresses. */
   readonly flags: readonly string[];
   readonly folder: string;
   readonly onLog: (line: string) => void;
@@ -30,8 +30,8 @@ export interface RealGroundOptions {
 }
 
 /**
- * Members as processes of this machine, `server-1` and on, and relays on every way to them: between each two, and from each actor.
- * All that is said between them passes here, so that it can be cut, slowed and broken in each direction.
+ * Runs store members as local processes named `server-1` and so on. Every connection between members, and
+ * from each actor, goes through a relay, so it can be cut, slowed or reset in each direction.
  */
 export class RealGround extends TimedGround<RelayPath> implements RealSite {
   readonly members: readonly MemberProcess[];
@@ -75,7 +75,7 @@ export class RealGround extends TimedGround<RelayPath> implements RealSite {
     };
   }
 
-  /** Opens the relays between members. Nothing runs yet. */
+  /** Opens the relays between members, without starting the members. */
   static async prepare(platform: Platform, options: RealGroundOptions): Promise<RealGround> {
     const ports = await freePorts(options.members * 2);
     const clients = ports.slice(0, options.members).map(addressAt);
@@ -119,12 +119,12 @@ export class RealGround extends TimedGround<RelayPath> implements RealSite {
     return [...this.members, ...this.#actors];
   }
 
-  /** Where a member serves clients, without a relay. */
+  /** Returns a member's client address without a relay. */
   directAddress(member: RealMember): Address {
     return this.#addresses[this.members.findIndex((one) => one === member)]!;
   }
 
-  /** Somebody who takes part: the addresses at which they reach the members, in their order. */
+  /** Adds a client and returns the addresses at which it reaches the members, in member order. */
   async addActor(name: string): Promise<readonly Address[]> {
     const actor = new Bystander(name);
     this.#actors.push(actor);
@@ -138,7 +138,7 @@ export class RealGround extends TimedGround<RelayPath> implements RealSite {
     return addresses;
   }
 
-  /** Kills all at once; resolves when they are gone. */
+  /** Kills all members at once, and resolves when they have exited. */
   async close(): Promise<void> {
     this.endTimers();
     for (const relay of this.#relays) relay.close();
@@ -149,7 +149,7 @@ export class RealGround extends TimedGround<RelayPath> implements RealSite {
     return new RelayPath(this.random.stream(`network/${from.name}->${to.name}`), this.hits);
   }
 
-  /** By the dialler's id: its ways to the member, and back. */
+  /** Returns the paths to and from a member, keyed by the ID of the member that dials. */
   #waysTo(index: number): ReadonlyMap<string, Ways> {
     const target = this.members[index]!;
     const others = this.members.filter((member) => member !== target);

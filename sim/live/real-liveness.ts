@@ -12,7 +12,10 @@ const retryMillis = 100;
 const writeMillisMax = 1000;
 const hashMillisMax = 2000;
 
-/** A random majority heals, with the ways between them and to everyone who is no member (sim/checkers/liveness.ts). */
+/**
+ * Clears the faults on a random majority, and on the paths among it and to all non-members
+ * (sim/checkers/liveness.ts).
+ */
 export function healCore(ground: RealSite): readonly RealMember[] {
   const { members, hosts } = ground;
   const core = drawCore(ground.random.stream('liveness'), members, Math.floor(members.length / 2) + 1);
@@ -29,7 +32,7 @@ export function healEveryone(ground: RealSite): void {
   for (const host of [...ground.members, ...ground.agents]) wake(host);
 }
 
-/** What the core fails to do; undefined when it has made progress within the bound. */
+/** Returns how the healthy majority failed to make progress, or undefined if it did so in time. */
 export async function awaitProgress(
   ground: RealSite,
   core: readonly RealMember[],
@@ -49,7 +52,7 @@ export async function awaitProgress(
     for (;;) {
       await ground.view.look();
       const leader = ground.view.leader();
-      // A leader outside of the core may be cut off from one inside: nobody must bring that one up to date.
+      // A leader outside the majority may still be cut off from a member in it, which then need not catch up.
       if (leader !== undefined && !core.includes(leader)) return undefined;
       if ((ground.view.statusOf(member)?.applied ?? 0) >= applied) break;
       if (performance.now() > deadline) {
@@ -61,7 +64,10 @@ export async function awaitProgress(
   return undefined;
 }
 
-/** What must hold at the end and does not come true in time. `pods`: what is expected of them, kept up to date by somebody else. */
+/**
+ * Waits for the final expectations and returns those that are not met in time. The caller keeps `pods` up to
+ * date.
+ */
 export async function awaitFinals(
   site: RealSite,
   { finally: finals, withinMillis }: Expectations,
@@ -75,7 +81,7 @@ export async function awaitFinals(
   return message === undefined ? found : [...found, { checker: 'converged', atMillis: site.now, message }];
 }
 
-/** How the members differ after so long; undefined as soon as they do not. */
+/** Resolves with undefined as soon as the members agree, or with their difference after `withinMillis`. */
 async function awaitConverged(ground: RealSite, withinMillis: number): Promise<string | undefined> {
   const deadline = performance.now() + withinMillis;
   for (;;) {
@@ -119,7 +125,7 @@ async function someoneWrites(core: readonly RealMember[]): Promise<boolean> {
       return true;
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error;
-      // A write that is refused for want of a user was in the log as well.
+      // A write that is rejected for lack of a user went through the log too, which counts as progress.
       if (error.code === grpcCode.invalidArgument) return true;
     }
   }

@@ -6,21 +6,21 @@ import { AssertionError } from '../../src/base/assert.ts';
 import { ActorError } from './real-actors.ts';
 
 /**
- * As of a simulated run, with what a real one cannot tell left empty: `traceHash`, `points`, `branches`, `probes`. `simulatedMillis` is
- * wall time, `events` what was observed.
+ * The report of a live run. `traceHash`, `points`, `branches` and `probes` are empty. `simulatedMillis` is
+ * wall time, and `events` counts observed events.
  */
 export interface RealReport extends SimulationReport {
   readonly mode: 'real';
   readonly realMillis: number;
-  /** Judges that would have to look inside members. */
+  /** The checkers that were skipped because they need the members' internal state. */
   readonly notJudged: readonly CheckerName[];
-  /** What of the scenario means nothing to real processes. */
+  /** The scenario settings that have no effect on real processes. */
   readonly notes: readonly string[];
-  /** Data and logs of a run that failed. */
+  /** The directory with the data and logs of a failed run. */
   readonly folder?: string;
 }
 
-/** What ended a run before its time. */
+/** Converts the error that ended a run early to a violation. */
 export function violationOf(error: unknown, atMillis: number): Violation {
   if (error instanceof ActorError) return { where: error.actor, ...violationOf(error.cause, atMillis) };
   if (error instanceof ScenarioError) return { checker: 'scenario', atMillis, message: error.message };

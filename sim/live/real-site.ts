@@ -13,26 +13,32 @@ export interface RealMember extends GroundHost {
   readonly client: MemberClient;
 }
 
-/** Where a scenario is played for real: members behind relays (real-ground.ts), or servers and agents on test hosts (hosts-ground.ts). */
+/**
+ * A cluster of real processes that a scenario runs on: members behind relays (relayed-cluster.ts), or servers
+ * and agents on test hosts (test-host-cluster.ts).
+ */
 export interface RealSite extends Ground, Roles<GroundHost> {
   readonly hits: FaultHits;
   readonly members: readonly RealMember[];
   readonly view: StoreView;
-  /** Switches everyone on. Rejects when somebody does not start. */
+  /** Starts all hosts. Rejects if one fails to start. */
   start(): Promise<void>;
-  /** The run begins now: `now` counts from here. */
+  /** Marks the start of the run, from which `now` counts. */
   begin(): void;
-  /** Where a member serves the store, whatever is done to the network. */
+  /** Returns an address of a member's store that network faults do not affect. */
   directAddress(member: RealMember): Address;
-  /** Somebody who takes part: the addresses at which he reaches the members' store, in their order. */
+  /** Adds a client and returns the addresses at which it reaches the members, in member order. */
   addActor(name: string): Promise<readonly Address[]>;
-  /** A client of all API servers that begins with the one of that index; undefined: there are none. */
+  /**
+   * Returns a client for all API servers that tries the one at index `first` first, or undefined if there are
+   * none.
+   */
   apiClient(first: number): ApiClient | undefined;
-  /** Ends everything at once; resolves when it is gone. */
+  /** Stops everything at once, and resolves when it has exited. */
   close(): Promise<void>;
 }
 
-/** Boots it if it is down. */
+/** Starts the host if it is down. */
 export function wake(host: GroundHost): void {
   if (!host.isUp) host.restart();
 }

@@ -9,21 +9,21 @@ const noFaults: Readonly<PathFaults> = {
   slowness: 1,
   bytesPerSecond: undefined,
 };
-/** As sim/network/path.ts has it: how a lost packet comes late. */
+/** The retransmission delay of a lost packet, as in sim/network/path.ts. */
 const retransmitMillis = 200;
 const retransmitsMax = 6;
-/** What a slow way is slower than. */
+/** The base latency that `slowness` multiplies. */
 const usualMillis = 0.5;
 
-/** One direction of a connection that goes this way. */
+/** One direction of a connection that uses this path. */
 export interface Lane {
-  /** The way is open again. */
+  /** Called when the path is no longer blocked. */
   resume(): void;
-  /** Breaks the connection at both ends. */
+  /** Resets the connection at both ends. */
   reset(): void;
 }
 
-/** The way from one host to another for everything that relays carry, with the faults of the moment. */
+/** The relayed network path from one host to another, with its current faults. */
 export class RelayPath implements GroundPath {
   readonly faults: PathFaults = { ...noFaults };
   readonly #random: RandomStream;
@@ -32,7 +32,7 @@ export class RelayPath implements GroundPath {
   readonly #spells = new Set<Spell>();
   #cut = false;
   #clogged = false;
-  /** When the last byte will have left the narrow part. */
+  /** When the bandwidth limit will have let the last queued byte through. */
   #busyUntilMillis = 0;
 
   constructor(random: RandomStream, hits: FaultHits) {
@@ -44,12 +44,12 @@ export class RelayPath implements GroundPath {
     return this.#cut;
   }
 
-  /** Nothing arrives now. */
+  /** Whether the path currently delivers nothing. */
   get isBlocked(): boolean {
     return this.#cut || this.#clogged;
   }
 
-  /** How much longer than by itself a piece takes. */
+  /** Returns the delay that the faults add to a chunk of this size. */
   delayMillis(bytes: number, nowMillis: number): number {
     const { lossProbability = 0, latencyMillis, slowness, bytesPerSecond } = this.faults;
     let delay = latencyMillis === undefined ? 0 : this.#random.between(...latencyMillis);
@@ -65,7 +65,7 @@ export class RelayPath implements GroundPath {
     return delay + this.#busyUntilMillis - nowMillis;
   }
 
-  /** A piece has to wait because the way is blocked. */
+  /** Records that a chunk is held because the path is blocked. */
   held(): void {
     this.#hits.hit(this.#cut ? 'packet-cut' : 'packet-held');
   }

@@ -3,28 +3,31 @@ import { createServer, connect, type AddressInfo, type Server, type Socket } fro
 import type { Address } from '../../src/platform/network.ts';
 import type { Lane, RelayPath } from './relay-path.ts';
 
-/** The two directions of what is said over a connection. */
+/** The paths for the two directions of a connection. */
 export interface Ways {
-  /** From the one who dialled to the one who listens. */
+  /** From the dialler to the listener. */
   readonly there: RelayPath;
   readonly back: RelayPath;
 }
 
 /**
- * Whose a connection is, told from what its dialler said first. undefined: not known yet, and until then everything passes: the
- * bytes are handed on all the same.
+ * Identifies a connection's paths from the first bytes that its dialler sends. It returns undefined until
+ * they are known, and data passes without faults meanwhile.
  */
 export type Recognize = (bytes: Uint8Array) => Ways | undefined;
 
-/** Bytes that wait on a lane; what more the sender has stays in its kernel. */
+/** The maximum number of bytes buffered per direction. Anything more stays in the sender's kernel. */
 const waitingBytesMax = 256 * 1024;
-/** A connection whose bytes are held for longer than this breaks at their sender (TCP_USER_TIMEOUT, as sim/network has it). */
+/**
+ * A connection whose bytes are held longer than this breaks at the sender (TCP_USER_TIMEOUT, as in
+ * sim/network).
+ */
 const brokenAfterMillis = 5000;
 const loopback = '127.0.0.1';
 
 /**
- * A port that leads to another one, over ways that can be cut, clogged and slowed in each direction. As TCP does it hands on every
- * byte, in order, or breaks: what is cut waits, and comes when the cut is healed in time.
+ * A TCP relay whose paths can be cut, clogged and slowed in each direction. Like TCP, it delivers every byte
+ * in order or breaks the connection. Data that a cut holds is delivered if the cut heals in time.
  */
 export class Relay {
   readonly #server: Server;
@@ -38,7 +41,7 @@ export class Relay {
     this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => this.#accept(near));
   }
 
-  /** On a port of the system's choosing. `recognize` is asked for anew for each connection. */
+  /** Listens on an ephemeral port. `recognize` is called once for each connection. */
   static async open(target: Address, recognize: () => Recognize): Promise<Relay> {
     const relay = new Relay(target, recognize);
     await new Promise<void>((resolve, reject) => {
@@ -91,7 +94,7 @@ class Connection {
       [near, this.#there],
       [far, this.#back],
     ] as const) {
-      // `close` follows, and says what it must.
+      // The `close` event follows and handles the failure.
       socket.on('error', () => {});
       socket.on('end', () => lane.end());
       socket.on('close', (failed) => {
@@ -102,11 +105,13 @@ class Connection {
         this.#onClosed();
       });
     }
-    // Who is known by the port alone is so before anything is said.
+    // A connection that the port alone identifies is recognized before it sends anything.
     this.#look(new Uint8Array(0));
   }
 
-  /** At once, whatever still waits to be written: resetAndDestroy would wait for one who is stopped. */
+  /**
+   * Closes both sockets at once, dropping unwritten data. resetAndDestroy would wait for a paused process.
+   */
   destroy(): void {
     this.#near.destroy();
     this.#far.destroy();
@@ -125,7 +130,7 @@ type Piece =
   | { readonly type: 'bytes'; readonly bytes: Uint8Array; readonly dueMillis: number }
   | { readonly type: 'end' | 'break'; readonly dueMillis: number };
 
-/** One direction of a connection: hands on what it takes, when its way lets it. */
+/** One direction of a connection. It forwards data when its path allows. */
 class RelayLane implements Lane {
   readonly #from: Socket;
   readonly #to: Socket;
@@ -135,7 +140,7 @@ class RelayLane implements Lane {
   #waitingBytes = 0;
   #lastDueMillis = 0;
   #timer: NodeJS.Timeout | undefined;
-  /** Runs while something is held by a blocked way. */
+  /** Runs while a blocked path holds data. */
   #patience: NodeJS.Timeout | undefined;
   #ended = false;
 
@@ -146,7 +151,7 @@ class RelayLane implements Lane {
     to.on('drain', () => this.#control());
   }
 
-  /** From now on its bytes go this way. */
+  /** Routes all further data over `path`. */
   travel(path: RelayPath): void {
     this.#path = path;
     path.attach(this);
@@ -164,14 +169,14 @@ class RelayLane implements Lane {
     this.#pump();
   }
 
-  /** The sender says no more. */
+  /** Handles the sender's end of stream. */
   end(): void {
     this.#ended = true;
     this.#push({ type: 'end', dueMillis: this.#due(0) });
     this.#pump();
   }
 
-  /** The sender is gone. */
+  /** Handles the closing of the sender's socket. */
   close(failed: boolean): void {
     if (this.#ended && !failed) return;
     this.#push({ type: 'break', dueMillis: this.#due(0) });
@@ -194,7 +199,7 @@ class RelayLane implements Lane {
   #due(bytes: number): number {
     const now = performance.now();
     const delay = this.#path?.delayMillis(bytes, now) ?? 0;
-    // Nothing overtakes in a stream.
+    // A stream is never reordered.
     this.#lastDueMillis = Math.max(this.#lastDueMillis, now + delay);
     return delay === 0 && this.#waiting.length === 0 ? now : this.#lastDueMillis;
   }
@@ -235,7 +240,7 @@ class RelayLane implements Lane {
     }
   }
 
-  /** Reads on while what waits is not too much. */
+  /** Applies backpressure to the sender while too much data is buffered. */
   #control(): void {
     if (this.#waitingBytes > waitingBytesMax || this.#to.writableNeedDrain) this.#from.pause();
     else if (this.#from.isPaused()) this.#from.resume();

@@ -5,7 +5,7 @@ import type { Clock, Timer } from '../../../src/platform/clock.ts';
 import { decodeFrame, encodeFrame } from '../../../src/platform/os/link-frames.ts';
 import type { Body, Envelope } from './node.ts';
 
-/** A link's part in Maelstrom's network, which loses messages and never says so. */
+/** A link's packet on Maelstrom's network, which drops messages silently. */
 type Packet =
   | { readonly type: 'link'; readonly step: 'open' | 'opened' | 'alive' | 'close'; readonly link: string }
   | {
@@ -18,7 +18,7 @@ type Packet =
 
 const openMillis = 1000;
 const aliveEveryMillis = 500;
-/** Silence for so long means that the other end is gone. */
+/** A link is considered broken after this long without a packet. */
 const silenceMillisMax = 2000;
 
 /** One end of a link. */
@@ -32,8 +32,8 @@ interface End {
 }
 
 /**
- * Links over a network of single messages that may be lost: in order and whole, or broken. Each message carries its number, a gap
- * breaks the link, and so does silence. A link's name begins with the node that opened it.
+ * Implements ordered, reliable links over a network that may drop single messages. Each message has a
+ * sequence number, and a gap or a timeout breaks the link. A link's name starts with the node that opened it.
  */
 export class MaelstromLinks implements Links {
   readonly #self: string;
@@ -77,7 +77,7 @@ export class MaelstromLinks implements Links {
     return this.#begin(name, host, events);
   }
 
-  /** Takes a packet that came in. */
+  /** Handles an incoming packet. */
   receive({ src, body }: Envelope): void {
     const packet = body as unknown as Packet;
     const { link: name } = packet;
@@ -130,7 +130,7 @@ export class MaelstromLinks implements Links {
         const data = Buffer.from(encodeFrame(message)).toString('base64');
         this.#packet(peer, { type: 'link', step: 'data', link: name, number: end.sent++, data });
       },
-      // Maelstrom takes whatever it is given.
+      // Maelstrom applies no backpressure.
       bufferedBytes: () => 0,
       close: () => this.#break(name, 'closed by this side', true),
     };

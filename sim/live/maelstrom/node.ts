@@ -1,7 +1,10 @@
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 
-/** What travels between Maelstrom's nodes and clients: one JSON object per line (Maelstrom's protocol.md). */
+/**
+ * A message between Maelstrom's nodes and clients, sent as one JSON object per line (Maelstrom's
+ * protocol.md).
+ */
 export interface Envelope {
   readonly src: string;
   readonly dest: string;
@@ -15,13 +18,13 @@ export interface Body {
   readonly [field: string]: unknown;
 }
 
-/** Who this node is, and who there is. */
+/** The content of the `init` message: this node's ID and those of all nodes. */
 export interface Introduction {
   readonly nodeId: string;
   readonly nodeIds: readonly string[];
 }
 
-/** Maelstrom's codes: whoever gets a definite one knows that nothing happened. */
+/** Maelstrom's error codes. A definite code guarantees that the operation had no effect. */
 export const errorCodes = {
   timeout: 0,
   notSupported: 10,
@@ -33,7 +36,7 @@ export const errorCodes = {
   txnConflict: 30,
 } as const;
 
-/** A refusal with one of Maelstrom's codes. */
+/** An error with one of Maelstrom's codes. */
 export class MaelstromError extends Error {
   override readonly name = 'MaelstromError';
   readonly code: number;
@@ -44,13 +47,13 @@ export class MaelstromError extends Error {
   }
 }
 
-/** Standard input and output as Maelstrom uses them. */
+/** Speaks Maelstrom's protocol on standard input and output. */
 export class MaelstromNode {
   readonly #output: Writable;
   #introduction: Introduction | undefined;
   #onMessage: ((message: Envelope) => void) | undefined;
   #nextId = 1;
-  /** Resolves when the input has ended: the test is over. */
+  /** Resolves when the input ends, which means that the test is over. */
   readonly ended: Promise<void>;
 
   constructor(input: Readable, output: Writable) {
@@ -64,7 +67,7 @@ export class MaelstromNode {
     });
   }
 
-  /** Who this node is: Maelstrom's first message. What comes after it goes to `onMessage`. */
+  /** Resolves with Maelstrom's `init` message. Later messages go to `onMessage`. */
   introduced(onMessage: (message: Envelope) => void): Promise<Introduction> {
     this.#onMessage = onMessage;
     return new Promise((resolve) => {

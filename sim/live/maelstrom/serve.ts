@@ -53,7 +53,7 @@ async function respond(
       throw new MaelstromError(errorCodes.temporarilyUnavailable, 'the member is starting');
     const body = await answer(etcd, message.body);
     if (body !== undefined) node.reply(message, body);
-    // An answer to a message of ours, which wants none; other requests are not known here.
+    // Ignore replies to this node's own messages. Any other request type is unsupported.
     else if (message.body.in_reply_to === undefined)
       throw new MaelstromError(errorCodes.notSupported, `there is no ${message.body.type} here`);
   } catch (error) {

@@ -3,20 +3,21 @@ import type { EtcdClient } from '../../../src/etcd/client/client.ts';
 import { EtcdError } from '../../../src/etcd/errors.ts';
 import { type Body, errorCodes, MaelstromError } from './node.ts';
 
-/** A key or value of Maelstrom: any JSON. */
+/** A Maelstrom key or value, which can be any JSON. */
 type Json = unknown;
 
 /** One operation of a transaction: read, append to a list, or write. */
 type Operation = readonly ['r' | 'append' | 'w', Json, Json];
 
-/** A transaction that finds its keys changed each time is given up after so many attempts. */
+/** The number of attempts at a transaction whose keys keep changing. */
 const attemptsMax = 20;
 
 /**
- * Answers Maelstrom's workloads with the store: lin-kv (`read`, `write`, `cas`), txn-list-append and txn-rw-register (`txn`).
+ * Serves Maelstrom's workloads from the store: lin-kv (`read`, `write`, `cas`), txn-list-append and
+ * txn-rw-register (`txn`).
  *
- * @returns the answer's body; undefined for a message of another type
- * @throws MaelstromError, whose code says whether something may have happened
+ * @returns the response body, or undefined for a message of another type
+ * @throws MaelstromError, whose code says whether the operation may have taken effect
  */
 export async function answer(etcd: EtcdClient, body: Body): Promise<Body | undefined> {
   try {
@@ -65,7 +66,7 @@ async function compareAndSet(etcd: EtcdClient, key: Json, from: Json, to: Json):
   );
 }
 
-/** Reads a snapshot of all keys, works on it, and writes if nothing has changed since. */
+/** Runs an optimistic transaction: reads a snapshot of its keys, and writes only if they are unchanged. */
 async function transact(etcd: EtcdClient, operations: readonly Operation[]): Promise<readonly Operation[]> {
   const names = [...new Set(operations.map(([, key]) => nameOf(key)))];
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
@@ -90,7 +91,7 @@ async function transact(etcd: EtcdClient, operations: readonly Operation[]): Pro
       written.add(name);
       return [type, key, argument];
     });
-    // All reads come from one revision: nothing needs to be written to prove it.
+    // All reads come from one revision, so a read-only transaction needs no validation.
     if (written.size === 0) return done;
     const { succeeded } = await etcd.txn({
       compare,

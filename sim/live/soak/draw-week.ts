@@ -5,10 +5,10 @@ import type { RawStep } from '../../scenario/read-timeline.ts';
 const servers = ['server-1', 'server-2', 'server-3'];
 const agents = ['agent-1', 'agent-2'];
 const replicas = 4;
-/** What an event takes with the rest behind it, about. */
+/** The approximate duration of an event, including the pause after it. */
 const eventSeconds = 30;
 
-/** One thing that happens in a week: steps after the first, which comes when all pods run. */
+/** Generates the steps of one event. The first step runs once all pods are running. */
 type Draw = (random: RandomStream, name: string) => readonly [first: RawStep, ...RawStep[]];
 
 const events: Readonly<Record<string, Draw>> = {
@@ -32,7 +32,7 @@ const events: Readonly<Record<string, Draw>> = {
       { at: '+1s', restart: host },
     ];
   },
-  // Whoever shows certificates looks for new ones every ten seconds.
+  // Components check for new certificates every ten seconds.
   certificates: () => [{ renew: 'servers' }, { at: '+12s', upgrade: 'follower[0]' }],
   reboot: (random, name) => [
     { crash: { host: random.pick([...servers, ...agents]), silently: random.chance(0.5) }, as: name },
@@ -42,8 +42,9 @@ const events: Readonly<Record<string, Draw>> = {
 };
 
 /**
- * A week in the life of three servers and two nodes, as a scenario: every kind of event comes as often as the others, in an order that the
- * seed draws, and the next one waits until the workload runs again.
+ * Generates a scenario with a week's worth of operational events on three servers and two nodes. All kinds of
+ * event are equally frequent, and the seed determines their order. Each waits until the workload is running
+ * again.
  */
 export function drawWeek(seed: number, minutes: number): RawScenario {
   const random = new RandomStreams(seed).stream('week');
@@ -56,7 +57,7 @@ export function drawWeek(seed: number, minutes: number): RawScenario {
     timeline.push(
       { when: { 'pods-running': { count: replicas, labels: { app: 'hello' } } }, within: '3m', ...first },
       ...others,
-      // The others come to rest meanwhile; and no node stays closed.
+      // Let the cluster settle, and leave no node cordoned.
       { at: '+15s', uncordon: 'agents' },
     );
   }
