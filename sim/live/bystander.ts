@@ -20,6 +20,6 @@ export class Bystander implements GroundHost {
   renewCertificates = (): void => this.#refuse();
 
   #refuse(): void {
-    assert(false, `no role means ${this.name}`);
+    assert(false, `${this.name} is a client and cannot be the target of a host fault`);
   }
 }

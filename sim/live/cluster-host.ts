@@ -50,21 +50,21 @@ export class ClusterHost implements GroundHost {
   crash({ silently = false } = {}): void {
     this.#isUp = false;
     this.#options.hits.hit(silently ? 'crash-silent' : 'crash');
-    this.#do('lose power', async () => {
+    this.#do('power off', async () => {
       this.#dismiss();
       if (this.machine.isUp) await this.machine.crash({ silently });
     });
   }
 
   crashAfterEvents(): void {
-    assert(false, 'the scenario was refused: a real host has no events to count');
+    assert(false, 'the scenario should have been rejected: a real host has no events to count');
   }
 
   kill(): void {
     if (!this.#isUp) return;
     this.#isUp = false;
     this.#options.hits.hit('kill');
-    this.#do('be killed', async () => {
+    this.#do('kill its process', async () => {
       await this.#dismiss()?.stop('SIGKILL');
     });
   }
@@ -84,7 +84,7 @@ export class ClusterHost implements GroundHost {
    */
   install(): void {
     this.#isUp = true;
-    this.#do('be upgraded', async () => {
+    this.#do('upgrade', async () => {
       const leaving = this.#dismiss();
       if (leaving !== undefined) await this.#stop(leaving);
       if (!this.machine.isUp) await this.machine.boot();
@@ -106,11 +106,11 @@ export class ClusterHost implements GroundHost {
     // A process that exits while its disk is full is not a failure, until it is started again.
     if (full) this.#isFull = true;
     if (full) this.#options.hits.hit('disk-full');
-    this.#do(full ? 'have a full disk' : 'have room', () => this.machine.setDiskFull(full));
+    this.#do(full ? 'fill its disk' : 'free its disk', () => this.machine.setDiskFull(full));
   }
 
   renewCertificates(): void {
-    this.#do('get new certificates', this.#options.renew);
+    this.#do('renew its certificates', this.#options.renew);
   }
 
   /** Marks the run as over, so that later exits and errors are ignored. */
@@ -126,7 +126,7 @@ export class ClusterHost implements GroundHost {
       if (this.#leaving.has(process) || this.#isClosed) return;
       this.#process = undefined;
       this.#isUp = false;
-      if (!this.#isFull) this.#options.onFailed(`ended by itself with ${code}: ${lastOf(process)}`);
+      if (!this.#isFull) this.#options.onFailed(`exited unexpectedly with code ${code}: ${lastOf(process)}`);
     });
     try {
       await ready;
@@ -138,15 +138,13 @@ export class ClusterHost implements GroundHost {
 
   async #stop(process: HostProcess): Promise<void> {
     const late = setTimeout(() => {
-      this.#options.onFailed(
-        `did not end within ${stopMillisMax} ms when it was asked to: ${lastOf(process)}`,
-      );
+      this.#options.onFailed(`did not stop within ${stopMillisMax} ms: ${lastOf(process)}`);
       void process.stop('SIGKILL');
     }, stopMillisMax);
     const code = await process.stop();
     clearTimeout(late);
     if (code !== 0 && code !== null)
-      this.#options.onFailed(`ended with ${code} when it was asked to: ${lastOf(process)}`);
+      this.#options.onFailed(`exited with code ${code} during a graceful stop: ${lastOf(process)}`);
   }
 
   /** Marks the exit of the current process as expected, and returns the process. */
@@ -163,7 +161,7 @@ export class ClusterHost implements GroundHost {
       try {
         await act();
       } catch (error) {
-        if (!this.#isClosed) this.#options.onFailed(`does not ${what}: ${(error as Error).message}`);
+        if (!this.#isClosed) this.#options.onFailed(`failed to ${what}: ${(error as Error).message}`);
       }
     });
   }

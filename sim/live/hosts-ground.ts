@@ -139,7 +139,7 @@ export class HostsGround extends TimedGround<HostPath> implements RealSite {
       notes:
         settings.length === 0
           ? []
-          : [`${settings.join(', ')}: servers choose for themselves, and are not asked`],
+          : [`${settings.join(', ')}: ignored, because servers use their own settings`],
     };
   }
 
@@ -195,7 +195,7 @@ export class HostsGround extends TimedGround<HostPath> implements RealSite {
       if (percent > 0) this.hits.hit(percent === 100 ? 'packet-cut' : 'packet-lost');
       this.#machines.lose([way], percent).catch((error: unknown) => {
         // Ignore failures of timeline steps that run after the end.
-        if (!this.#isClosed) this.#fail(from.name, `has a way that cannot be changed: ${String(error)}`);
+        if (!this.#isClosed) this.#fail(from.name, `failed to change a network path: ${String(error)}`);
       });
     });
   }

@@ -36,11 +36,13 @@ export function memberFlags(settings: StoreSettings): {
     requestTimeoutMillis,
   } = settings;
   if (electionTicks < electionTicksMin) {
-    notes.push(`election-ticks is ${electionTicks}, and ${electionTicksMin} for real: members refuse less`);
+    notes.push(
+      `election-ticks is raised from ${electionTicks} to ${electionTicksMin}, the minimum for real members`,
+    );
   }
-  if (segmentBytes !== undefined) notes.push('segment-bytes is no flag of a member: its default holds');
+  if (segmentBytes !== undefined) notes.push('segment-bytes is ignored, because members have no such flag');
   if (requestTimeoutMillis !== undefined) {
-    notes.push('request-timeout is no flag of a member: it follows from the election timeout');
+    notes.push('request-timeout is ignored, because members derive it from the election timeout');
   }
   const flags: Readonly<Record<string, string | number | undefined>> = {
     'heartbeat-interval': tickMillis,

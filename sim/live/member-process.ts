@@ -130,7 +130,7 @@ export class MemberProcess implements RealMember {
     const child = spawn(must(program), [...first, ...flags], { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child = child;
     this.#pausedUntilMillis = 0;
-    this.#note(`--- process ${child.pid} begins`);
+    this.#note(`--- process ${child.pid} started`);
     let rest = '';
     const read = (chunk: Buffer): void => {
       const lines = `${rest}${chunk.toString()}`.split('\n');
@@ -146,11 +146,11 @@ export class MemberProcess implements RealMember {
     const ended = (how: string): void => {
       if (over) return;
       over = true;
-      this.#note(`--- process ${child.pid} ended: ${how}`);
+      this.#note(`--- process ${child.pid} exited: ${how}`);
       this.#child = undefined;
       if (!this.#killed.delete(child)) {
         this.#wanted = false;
-        onEnded(`ended by itself: ${how}; it said last: ${this.#lastLines.slice(0, -1).join(' | ')}`);
+        onEnded(`exited unexpectedly: ${how}; last output: ${this.#lastLines.slice(0, -1).join(' | ')}`);
       } else if (this.#wanted) this.#spawn();
     };
     child.once('exit', (code, signal) => ended(signal ?? `exit code ${code}`));
@@ -158,7 +158,7 @@ export class MemberProcess implements RealMember {
   }
 
   #refuse(what: string): void {
-    assert(false, `the scenario was refused: a member behind relays has no ${what}`);
+    assert(false, `the scenario should have been rejected: a member behind relays does not have ${what}`);
   }
 
   #end(): void {

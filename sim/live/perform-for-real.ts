@@ -16,9 +16,9 @@ export function performForReal(
   const operated = {
     ...stage,
     get api() {
-      return must(api, 'the cluster has API servers');
+      return must(api, 'this step requires API servers');
     },
   };
-  if (action.real === undefined) throw new ScenarioError('this is done in a simulated world only');
+  if (action.real === undefined) throw new ScenarioError('this step is supported only in simulation');
   return isPartly(action) ? action.real.perform(value, operated) : action.perform(value, operated);
 }

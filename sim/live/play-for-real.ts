@@ -58,7 +58,7 @@ const pollMillis = 50;
 export async function playForReal(scenario: Scenario, options: RealOptions): Promise<RealReport> {
   const missing = scenario.cluster.agents === undefined ? undefined : missingForHosts();
   if (missing !== undefined)
-    throw new UserError(`${scenario.file} cannot be played here: ${missing}`, { exitCode: 2 });
+    throw new UserError(`cannot run ${scenario.file} on this machine: ${missing}`, { exitCode: 2 });
   const run = new RealRun(scenario, options);
   return run.play();
 }
@@ -211,7 +211,7 @@ class RealRun {
     const { livenessMillis } = expect;
     if (livenessMillis !== undefined) {
       const core = healCore(ground);
-      this.#say(`a core heals: ${core.map(({ name }) => name).join(' ')}`);
+      this.#say(`clearing faults on a majority: ${core.map(({ name }) => name).join(' ')}`);
       const stuck = await awaitProgress(ground, core, livenessMillis);
       if (stuck !== undefined) this.#found('liveness', stuck);
       healEveryone(ground);
@@ -220,7 +220,7 @@ class RealRun {
   }
 
   async #start(ground: RealSite): Promise<void> {
-    this.#say(`${[...ground.members, ...ground.agents].length} hosts start; logs are in ${this.#folder}`);
+    this.#say(`starting ${[...ground.members, ...ground.agents].length} hosts; logs are in ${this.#folder}`);
     await ground.start();
     const { clock } = this.#platform;
     const startedAt = performance.now();
@@ -229,7 +229,9 @@ class RealRun {
       ground.members.every((member) => ground.view.statusOf(member) !== undefined);
     while (!ready() && !this.#over) {
       if (performance.now() - startedAt > startMillisMax) {
-        throw new ScenarioError(`the members do not serve within ${startMillisMax} ms; see ${this.#folder}`);
+        throw new ScenarioError(
+          `the members were not ready within ${startMillisMax} ms; see ${this.#folder}`,
+        );
       }
       await clock.sleep(pollMillis);
       await this.#look(ground);
@@ -243,7 +245,7 @@ class RealRun {
       this.#readers.push(reader);
       this.#truth.follow(member.name, reader);
     }
-    this.#say('the run begins');
+    this.#say('run started');
   }
 
   /** Polls briefly until there is a leader, because responses and elections are slow on a busy machine. */
@@ -307,7 +309,7 @@ class RealRun {
     else if (!cutShort) {
       this.#found(
         'no-lost-ack',
-        `no member shows revision ${missing}, though somebody was told of it or of a later one; if it was compacted before it could be read, keep more`,
+        `no member has revision ${missing}, although it or a later one was acknowledged; if it was compacted before it could be read, retain more revisions`,
       );
     }
   }

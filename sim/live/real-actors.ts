@@ -80,7 +80,7 @@ export class RealActors {
       connect: async (_kind, credentials) => {
         const at = next++ % addresses.length;
         const { name: node, isUp } = ground.members[at]!;
-        if (!isUp || this.#closed) throw new NetworkError('ECONNREFUSED', `${node} does not run`);
+        if (!isUp || this.#closed) throw new NetworkError('ECONNREFUSED', `${node} is not running`);
         const etcd = connectForWorkload(platform, addresses[at]!, credentials);
         this.#connections.add(etcd);
         return this.#options.storeClient(this.#noting(etcd, node));

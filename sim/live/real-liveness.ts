@@ -42,7 +42,7 @@ export async function awaitProgress(
   const names = core.map(({ name }) => name).join(', ');
   while (!(await someoneWrites(core))) {
     if (performance.now() > deadline) {
-      return `${names} are healthy and connected, but acknowledge no write in ${withinMillis} ms`;
+      return `${names} are healthy and connected, but acknowledged no write within ${withinMillis} ms`;
     }
     await sleep(retryMillis);
   }
@@ -56,7 +56,7 @@ export async function awaitProgress(
       if (leader !== undefined && !core.includes(leader)) return undefined;
       if ((ground.view.statusOf(member)?.applied ?? 0) >= applied) break;
       if (performance.now() > deadline) {
-        return `${member.name} is healthy, but does not reach index ${applied} in ${withinMillis} ms`;
+        return `${member.name} is healthy, but did not reach index ${applied} within ${withinMillis} ms`;
       }
       await sleep(retryMillis);
     }
@@ -97,7 +97,7 @@ async function differenceOf(ground: RealSite): Promise<string | undefined> {
   for (const member of ground.members) {
     const { name } = member;
     const status = ground.view.statusOf(member);
-    if (status === undefined) return `${name} is not up again`;
+    if (status === undefined) return `${name} did not come back up`;
     const { applied, revision } = status;
     if (first !== undefined && applied !== first.applied) {
       return `${name} has applied ${applied} entries, ${first.name} ${first.applied}`;
@@ -108,11 +108,11 @@ async function differenceOf(ground: RealSite): Promise<string | undefined> {
       state = `${hash} at ${revision}, compacted at ${compactRevision}`;
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error;
-      return `${name} does not hash: ${error.message}`;
+      return `HashKV failed on ${name}: ${error.message}`;
     }
     first ??= { name, applied, state };
     if (state !== first.state) {
-      return `${name} and ${first.name} hold different things: HashKV ${state} and ${first.state}`;
+      return `${name} and ${first.name} have different data: HashKV ${state} and ${first.state}`;
     }
   }
   return undefined;

@@ -73,7 +73,7 @@ export class MaelstromLinks implements Links {
       this.#packet(host, { type: 'link', step: 'open', link: name });
     });
     this.#opening.delete(name);
-    if (!opened) throw new NetworkError('ETIMEDOUT', `${host} does not answer`);
+    if (!opened) throw new NetworkError('ETIMEDOUT', `connecting to ${host} timed out`);
     return this.#begin(name, host, events);
   }
 
@@ -149,7 +149,7 @@ export class MaelstromLinks implements Links {
     this.#timer = this.#clock.setTimer(aliveEveryMillis, () => {
       const now = this.#clock.monotonicMillis();
       for (const [name, end] of this.#ends) {
-        if (now - end.heardAtMillis > silenceMillisMax) this.#break(name, 'the other end is silent', true);
+        if (now - end.heardAtMillis > silenceMillisMax) this.#break(name, 'the other end timed out', true);
         else this.#packet(end.peer, { type: 'link', step: 'alive', link: name });
       }
       this.#beat();

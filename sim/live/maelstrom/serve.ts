@@ -55,7 +55,7 @@ async function respond(
     if (body !== undefined) node.reply(message, body);
     // Ignore replies to this node's own messages. Any other request type is unsupported.
     else if (message.body.in_reply_to === undefined)
-      throw new MaelstromError(errorCodes.notSupported, `there is no ${message.body.type} here`);
+      throw new MaelstromError(errorCodes.notSupported, `unsupported message type ${message.body.type}`);
   } catch (error) {
     if (!(error instanceof MaelstromError)) throw error;
     node.reply(message, { type: 'error', code: error.code, text: error.message });

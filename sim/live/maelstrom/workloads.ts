@@ -103,11 +103,11 @@ async function transact(etcd: EtcdClient, operations: readonly Operation[]): Pro
     });
     if (succeeded) return done;
   }
-  throw new MaelstromError(errorCodes.txnConflict, `its keys changed ${attemptsMax} times while it was made`);
+  throw new MaelstromError(errorCodes.txnConflict, `the transaction conflicted ${attemptsMax} times`);
 }
 
 function absent(key: Json): MaelstromError {
-  return new MaelstromError(errorCodes.keyDoesNotExist, `there is no key ${JSON.stringify(key)}`);
+  return new MaelstromError(errorCodes.keyDoesNotExist, `key ${JSON.stringify(key)} does not exist`);
 }
 
 function nameOf(key: Json): string {

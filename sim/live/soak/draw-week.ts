@@ -63,8 +63,7 @@ export function drawWeek(seed: number, minutes: number): RawScenario {
   }
   return {
     name: 'week',
-    about:
-      'Upgrades, drains, crashes, full disks and new certificates, one after the other, while people write.',
+    about: 'Upgrades, drains, crashes, full disks and certificate renewals in sequence, while clients write.',
     modes: ['sim', 'real'],
     cluster: { servers: servers.length, agents: agents.length },
     objects: [{ file: 'manifests/hello.yaml' }],
