@@ -8,7 +8,7 @@ import { NetworkError } from '../../src/platform/errors.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import type { RealSite } from './real-site.ts';
+import type { RealSite } from './live-cluster.ts';
 
 export interface RealActorsOptions {
   /** How long clients keep starting new operations. */

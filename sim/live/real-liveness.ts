@@ -4,7 +4,7 @@ import type { Violation } from '../cluster/observations.ts';
 import type { Expectations } from '../scenario/scenario.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { GrpcError, grpcCode } from '../../src/grpc/status.ts';
-import { wake, type RealMember, type RealSite } from './real-site.ts';
+import { wake, type RealMember, type RealSite } from './live-cluster.ts';
 
 const key = encodeUtf8('/liveness');
 const value = encodeUtf8('progress');

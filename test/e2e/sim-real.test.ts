@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import type { Scenario } from '../../sim/scenario/scenario.ts';
-import { playForReal, type RealOptions } from '../../sim/live/play-for-real.ts';
+import { playForReal, type RealOptions } from '../../sim/live/run-live.ts';
 import { losePuts, repeatReads, skipEvents } from '../sim/lying-clients.ts';
 import { drydock } from './live-cluster.ts';
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import type { Scenario } from '../../sim/scenario/scenario.ts';
-import { playForReal } from '../../sim/live/play-for-real.ts';
+import { playForReal } from '../../sim/live/run-live.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { shareOf } from '../thorough.ts';

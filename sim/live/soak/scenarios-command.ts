@@ -3,7 +3,7 @@ import { join, relative } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { playForReal } from '../play-for-real.ts';
+import { playForReal } from '../run-live.ts';
 import type { RealReport } from '../real-report.ts';
 import { renderFailures, renderReal } from '../../node/report-text.ts';
 import { parseSeeds } from '../../node/seeds.ts';

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 
 import { scenarioText } from '../../swarm/draw-scenario.ts';
-import { playForReal } from '../play-for-real.ts';
+import { playForReal } from '../run-live.ts';
 import { renderReal } from '../../node/report-text.ts';
 import { readScenario } from '../../node/source.ts';
-import { drawWeek } from './draw-week.ts';
+import { drawWeek } from './generate-week.ts';
 import { drydock, positive } from './options.ts';
 
 interface Options {

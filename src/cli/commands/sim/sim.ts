@@ -10,7 +10,7 @@ import { integerOption } from '../../../host/options.ts';
 import { addHistoryCommand } from './history.ts';
 import { addListCommand } from './list.ts';
 import { addReplayCommand } from './replay.ts';
-import { playForReal } from '../../../../sim/live/play-for-real.ts';
+import { playForReal } from '../../../../sim/live/run-live.ts';
 import { missedProbes, renderReal, renderRun, renderSweep } from '../../../../sim/node/report-text.ts';
 import { runTimedSimulation } from '../../../../sim/node/scenario-run.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';

@@ -1,9 +1,9 @@
 import type { Scenario } from '../scenario/scenario.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { HostsGround } from './hosts-ground.ts';
+import { HostsGround } from './test-host-cluster.ts';
 import { memberFlags } from './member-flags.ts';
-import { RealGround } from './real-ground.ts';
-import type { RealSite } from './real-site.ts';
+import { RealGround } from './relayed-cluster.ts';
+import type { RealSite } from './live-cluster.ts';
 
 export interface SiteOptions {
   readonly seed: number;

@@ -12,12 +12,12 @@ import { noMember, type MemberId } from '../../src/raft/types.ts';
 import { apiPort, HostedCluster } from './test-hosts/hosted-cluster.ts';
 import type { TestHost } from './test-hosts/test-host.ts';
 import { TestHosts } from './test-hosts/test-hosts.ts';
-import { Bystander } from './bystander.ts';
+import { Bystander } from './client-host.ts';
 import { ClusterHost, type ClusterHostOptions } from './cluster-host.ts';
 import { HostPath } from './host-path.ts';
 import { MemberClient } from './member-client.ts';
-import type { SiteOptions } from './open-site.ts';
-import type { RealMember, RealSite } from './real-site.ts';
+import type { SiteOptions } from './open-live-cluster.ts';
+import type { RealMember, RealSite } from './live-cluster.ts';
 import { StoreView } from './store-view.ts';
 import { TimedGround } from './timed-ground.ts';
 

@@ -22,12 +22,12 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { scriptPath } from '../../src/host/program.ts';
 import { missingForHosts } from './test-hosts/test-hosts.ts';
-import { openSite } from './open-site.ts';
-import { performForReal } from './perform-for-real.ts';
+import { openSite } from './open-live-cluster.ts';
+import { performForReal } from './perform-live.ts';
 import { RealActors } from './real-actors.ts';
 import { awaitFinals, awaitProgress, healCore, healEveryone } from './real-liveness.ts';
 import { violationOf, type RealReport } from './real-report.ts';
-import type { RealMember, RealSite } from './real-site.ts';
+import type { RealMember, RealSite } from './live-cluster.ts';
 
 export interface RealOptions {
   readonly seed: number;
