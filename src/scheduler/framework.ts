@@ -6,84 +6,94 @@ import type { PodShape, PodView } from './state/pod-view.ts';
 import type { TypicalPod } from './policies/typical-pods.ts';
 
 /**
- * The scheduling framework: what a plugin may decide, in kube-scheduler's words and order. A plugin is one file and
- * one line in plugins/registry.ts; a policy is a set of them, and one file and one line in policies/registry.ts.
+ * The plugin interface of the scheduling framework, with the extension points of kube-scheduler in their
+ * order. A plugin is one file and one line in plugins/registry.ts. A policy is a set of plugins, and is one
+ * file and one line in policies/registry.ts.
  *
- * There are two kinds of questions. `filter` and `score` see one node and a pod's shape, and nothing else: their
- * answers are remembered until the node changes, for every pod of that shape. `preFilter` and `preScore` see the
- * whole cluster first, and hand back who answers for each node in this cycle.
+ * There are two kinds of methods. `filter` and `score` see only one node and a pod's shape, so their results
+ * are cached for all pods of that shape until the node changes. `preFilter` and `preScore` see the whole
+ * cluster, and return an object that evaluates each node in this cycle.
  *
- * Every method is a pure, synchronous function of its arguments: no clock, no randomness, no I/O, and but for
- * the scores that `normalize` is there to rewrite it changes nothing it is given. So one policy gives the same
- * answers in a benchmark, in a simulation and on a live cluster. What has to happen in the API is returned as an
- * Effect, which the host carries out. `reserve` and `unreserve` alone may keep books, inside the plugin.
+ * Every method must be a pure, synchronous function of its arguments, without clocks, randomness or I/O. It
+ * must not modify its arguments, except for the scores passed to `normalize`. A policy therefore behaves
+ * identically in a benchmark, in simulation and on a real cluster. API calls are returned as an Effect, which
+ * the driver performs. Only `reserve` and `unreserve` may keep state inside the plugin.
  */
 export interface Plugin {
   readonly name: string;
 
-  /** What it looks up in `snapshot.objects`: the host keeps these alone fresh. */
+  /** The kinds that the plugin reads from `snapshot.objects`. The driver watches only these. */
   readonly uses?: readonly (keyof ObjectKinds)[];
 
-  // The queue.
+  // Queueing.
 
-  /** Why the pod must not be tried yet. undefined: it may enter the active queue. */
+  /** Returns a rejection if the pod must not enter the active queue yet. */
   preEnqueue?(pod: PodView): Verdict;
-  /** QueueSort: whether `a` is tried before `b`. One plugin has this, the same one in all profiles. */
+  /**
+   * QueueSort: reports whether `a` is scheduled before `b`. Exactly one plugin implements it, the same in all
+   * profiles.
+   */
   less?(a: QueuedPod, b: QueuedPod): boolean;
   /**
-   * Whether what happened may have ended what this plugin rejected pods of this shape for (kube: QueueingHintFn).
-   * Absent: what `filter` says of the node where it happened; without `filter` everything may help.
+   * Reports whether the event may make pods of this shape schedulable after this plugin rejected them (kube:
+   * QueueingHintFn). If absent, `filter` is rerun on the event's node. Without `filter`, every event may
+   * help.
    */
   helps?(event: ClusterEvent, pod: PodShape): boolean;
 
   // The scheduling cycle.
 
-  /** Whether pods of this shape can run on the node at all. */
+  /** Returns a rejection if pods of this shape cannot run on the node. */
   filter?(pod: PodShape, node: NodeView): Verdict;
-  /** For what depends on more than one node. undefined: every node passes (kube: Skip). */
+  /** Returns a filter that may depend on several nodes, or undefined if every node passes (kube: Skip). */
   preFilter?(pod: PodView, snapshot: NodeSnapshot): NodeFilter | undefined;
-  /** When no node suits: how to make room. The first plugin of a profile that has an answer decides. */
+  /** Makes room for a pod that has no feasible node. The first plugin that returns a nomination wins. */
   postFilter?(pod: PodView, trial: Trial): Nomination | undefined;
 
-  /** How well the node suits: an integer from 0 to `nodeScoreMax`, or any number if `normalize` maps it there. */
+  /**
+   * Scores the node: an integer from 0 to `nodeScoreMax`, or any number if `normalize` maps it to that range.
+   */
   score?(pod: PodShape, node: NodeView): number;
-  /** For what depends on more than one node. undefined: all nodes score 0 (kube: Skip). */
+  /** Returns a scorer that may depend on several nodes, or undefined if all nodes score 0 (kube: Skip). */
   preScore?(pod: PodView, feasible: readonly NodeView[], snapshot: NodeSnapshot): NodeScorer | undefined;
-  /** Brings the scores of all feasible nodes into 0..nodeScoreMax, in place. */
+  /** Maps the scores of all feasible nodes to 0..nodeScoreMax, in place. */
   normalize?(scores: Float64Array): void;
 
-  /** Which of the node's devices the pod gets, by index; the first plugin of a profile that has this decides. */
+  /** Selects the indexes of the node's devices for the pod. The first plugin that implements it decides. */
   devices?(pod: PodShape, node: NodeView): readonly number[];
 
-  /** The same plugin for a cluster where such pods are expected; a host that knows them asks before it begins. */
+  /**
+   * Returns this plugin tuned for the expected pods. A driver that knows the workload calls it before
+   * starting.
+   */
   expecting?(pods: readonly TypicalPod[]): Plugin;
 
-  /** Takes what the pod will use there and no node counts. A rejection ends the attempt. */
+  /** Reserves resources that the node does not account for. A rejection ends the attempt. */
   reserve?(pod: PodView, node: NodeView): Verdict;
-  /** Gives it back, in reverse order, also when this plugin's `reserve` was never reached. */
+  /** Undoes `reserve`. Plugins are called in reverse order, even if their own `reserve` was never reached. */
   unreserve?(pod: PodView, nodeName: string): void;
   /**
-   * Whether the pod may be bound now: undefined, a rejection, or for how long to wait. Asked again each time another
-   * pod comes to wait; `waiting` are the others that do.
+   * Allows binding (undefined), rejects the pod or makes it wait. It is called again whenever another pod
+   * reaches Permit. `waiting` holds the other waiting pods.
    */
   permit?(pod: PodView, nodeName: string, waiting: readonly PodView[]): Permission;
 
   // The binding cycle.
 
-  /** What must be done before the pod is bound. */
+  /** Returns the work that must complete before the pod is bound. */
   preBind?(pod: PodView, nodeName: string): Effect | undefined;
-  /** Binds the pod, with the `devices` that it has now; the first plugin of a profile that returns an effect does. */
+  /** Binds the pod with its assigned `devices`. The first plugin that returns an effect is used. */
   bind?(pod: PodView, nodeName: string): Effect | undefined;
-  /** What may be done afterwards; a failure is logged and changes nothing. */
+  /** Returns work to do after binding. A failure is only logged. */
   postBind?(pod: PodView, nodeName: string): Effect | undefined;
 }
 
-/** Makes a plugin from the `args` of its pluginConfig. @throws ConfigurationError for args that make no sense */
+/** Creates a plugin from the `args` of its pluginConfig. @throws ConfigurationError if they are invalid */
 export type PluginFactory = (args: JsonMap) => Plugin;
 
-/** One field of a configuration that cannot be used. */
+/** An invalid field in a scheduler configuration. */
 export class ConfigurationError extends Error {
-  /** `scoringStrategy.type`; '' is the whole. */
+  /** Path of the field, such as `scoringStrategy.type`. Empty for the whole value. */
   readonly field: string;
 
   constructor(field: string, problem: string) {
@@ -93,84 +103,99 @@ export class ConfigurationError extends Error {
   }
 }
 
-/** Work on the API that the host does for a plugin; a replay leaves it out. Rejects with ApiError or NetworkError. */
+/**
+ * API calls that the driver makes for a plugin. A replay skips them. Rejects with ApiError or NetworkError.
+ */
 export type Effect = (client: ApiClient, signal: AbortSignal) => Promise<void>;
 
-/** undefined: go on. */
+/** The result of `permit`. Undefined allows binding. */
 export type Permission = Rejection | { readonly waitMillis: number } | undefined;
 
-/** Something that may help a pod that waits (kube: ClusterEvent). */
+/** An event that may make a pending pod schedulable (kube: ClusterEvent). */
 export type ClusterEvent =
-  /** It came, or something on it changed that scheduling looks at. */
+  /** A node was added, or changed in a way that affects scheduling. */
   | { readonly type: 'node-changed'; readonly node: NodeView }
   | { readonly type: 'node-gone'; readonly name: string }
-  /** A pod has a node now, or its labels changed there. */
+  /** A pod was bound, or the labels of a bound pod changed. */
   | { readonly type: 'pod-placed'; readonly pod: PodView }
-  /** A pod is gone or has ended, and its room is free; without `node` the node is gone too. */
+  /**
+   * A pod was deleted or terminated, which frees its resources. `node` is undefined if the node is gone too.
+   */
   | { readonly type: 'pod-left'; readonly pod: PodView; readonly node: NodeView | undefined }
-  /** A pod without a node came. */
+  /** An unbound pod was added. */
   | { readonly type: 'pod-waiting'; readonly pod: PodView }
-  /** An object of a kind that a plugin `uses` came, changed or went. */
+  /** An object of a kind that a plugin `uses` was added, changed or deleted. */
   | { readonly type: 'object-changed'; readonly kind: keyof ObjectKinds };
 
 export interface QueuedPod {
   readonly pod: PodView;
-  /** When it entered the queue; orders pods of one priority. */
+  /** Time at which the pod entered the queue. It orders pods of equal priority. */
   readonly queuedAtMillis: number;
-  /** Times it was taken. */
+  /** Number of times that the pod was popped from the queue. */
   readonly attempts: number;
 }
 
-/** Where room is made for a pod, and by whom. */
+/** The result of preemption: the nominated node and the pods to evict from it. */
 export interface Nomination {
   readonly node: string;
   readonly victims: readonly PodView[];
 }
 
-/** What would be if pods left a node. */
+/** Lets a PostFilter plugin simulate the removal of pods from nodes. */
 export interface Trial {
   readonly snapshot: NodeSnapshot;
-  /** Nodes whose pods are in the way: those that were not rejected for good. */
+  /** The nodes whose rejection preemption could resolve. */
   readonly resolvable: readonly NodeView[];
-  /** `attempt` moves pods of the node away and back and asks whether the pod fits; afterwards all is as it was. */
+  /**
+   * Runs `attempt` on a copy of the node, on which it can remove and restore pods. All changes are then
+   * undone.
+   */
   on<T>(node: NodeView, attempt: (node: TrialNode) => T): T;
-  /** Whether what fits there hangs on the pod's shape and the node alone, so that it can be remembered until the node changes. */
+  /**
+   * Reports whether feasibility depends only on the shape and this node, so that it can be cached until the
+   * node changes.
+   */
   isLocal(node: NodeView): boolean;
 }
 
 export interface TrialNode {
   remove(pod: PodView): void;
   putBack(pod: PodView): void;
-  /** Whether all filters let the pod pass now. */
+  /** Reports whether the pod now passes all filters. */
   fits(): boolean;
 }
 
-/** Answers for each node in one cycle; made by `preFilter`. */
+/** The per-cycle filter that `preFilter` returns. */
 export interface NodeFilter {
-  /** The only nodes that can pass, by name; absent: all may (kube: PreFilterResult). */
+  /** Names of the only nodes that can pass. If absent, all can (kube: PreFilterResult). */
   readonly nodeNames?: ReadonlySet<string>;
-  /** Why no node at all can pass, whatever the nodes are (kube: a PreFilter that fails). */
+  /** A rejection that applies to every node (kube: a failed PreFilter). */
   readonly everywhere?: Rejection;
   filter?(node: NodeView): Verdict;
-  /** `pod` came to or left `node` after this was made, as preemption tries it (kube: PreFilterExtensions). */
+  /** Called when preemption adds (1) or removes (-1) `pod` on `node` (kube: PreFilterExtensions). */
   podMoved?(pod: PodView, node: NodeView, by: 1 | -1): void;
 }
 
-/** Answers for each feasible node in one cycle; made by `preScore`. */
+/** The per-cycle scorer that `preScore` returns. */
 export interface NodeScorer {
   score(node: NodeView): number;
-  /** Instead of the plugin's `normalize`, where the scale depends on the cycle. `nodes[i]` has `scores[i]`. */
+  /**
+   * Overrides the plugin's `normalize` if the scale depends on the cycle. `scores[i]` belongs to `nodes[i]`.
+   */
   normalize?(scores: Float64Array, nodes: readonly NodeView[]): void;
 }
 
-/** undefined: the node passes. */
+/** The result of a filter. Undefined means that the node passes. */
 export type Verdict = Rejection | undefined;
 
-/** Why a node does not suit a pod. */
+/** Why a node is not feasible for a pod. */
 export interface Rejection {
-  /** As they appear in the event: "Insufficient cpu". At least one. */
+  /** At least one reason, as shown in events, such as "Insufficient cpu". */
   readonly reasons: readonly string[];
-  /** No change on this node's pods would help (kube: UnschedulableAndUnresolvable), so preemption need not try. */
+  /**
+   * Whether removing pods from the node cannot help, so that preemption skips it (kube:
+   * UnschedulableAndUnresolvable).
+   */
   readonly unresolvable: boolean;
 }
 
@@ -179,37 +204,37 @@ export const nodeScoreMax = 100;
 export const unschedulable = (...reasons: string[]): Rejection => ({ reasons, unresolvable: false });
 export const unresolvable = (...reasons: string[]): Rejection => ({ reasons, unresolvable: true });
 
-/** Which of the best nodes is taken when several have the same score: a factor of its own in every experiment. */
+/** How to choose among nodes with the same best score. It is a separate factor in every experiment. */
 export const tieBreaks = [
-  /** The first that was found. */
+  /** The first node found. */
   'first',
-  /** The first in name order. */
+  /** The first node in name order. */
   'name',
-  /** The first in an order of nodes that the seed shuffles once. */
+  /** The first node in a fixed order derived from the seed. */
   'seeded',
-  /** Any of them, each as likely: one draw. */
+  /** A uniformly random node, using one random number. */
   'random',
-  /** Any of them, each as likely, by as many draws as kube-scheduler makes. */
+  /** A uniformly random node, using as many random numbers as kube-scheduler. */
   'kube',
 ] as const;
 export type TieBreak = (typeof tieBreaks)[number];
 
-/** How many nodes are looked at. */
+/** How many nodes are evaluated. */
 export type Sampling =
   /** Every node. */
   | 'all'
-  /** Until enough are feasible: 50 % of a hundred nodes, 5 % of very many (kube's default). */
+  /** Until enough are feasible: from 50% of 100 nodes down to 5% of a very large cluster (kube's default). */
   | 'adaptive'
-  /** Until this many per cent are feasible, 1 to 100 (kube: percentageOfNodesToScore). */
+  /** Until this percentage, from 1 to 100, is feasible (kube: percentageOfNodesToScore). */
   | number;
 
-/** A set of plugins with weights: one scheduling policy. */
+/** A scheduling policy: a set of weighted plugins. */
 export interface Profile {
   readonly name: string;
-  /** A plugin of weight 0 filters, and is not asked for scores. */
+  /** A plugin with weight 0 filters but does not score. */
   readonly plugins: readonly { readonly plugin: Plugin; readonly weight: number }[];
   readonly tieBreak: TieBreak;
-  /** For `seeded`. */
+  /** The seed for the `seeded` tie-break. */
   readonly seed: number;
   readonly sampling: Sampling;
 }

@@ -17,11 +17,11 @@ export interface PodWriterOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly recorder: EventRecorder;
-  /** As the API shows them. */
+  /** The pods as last observed in the API. */
   readonly shown: Lister<Pod>;
 }
 
-/** Tells pods' owners what became of them: by events, and by the conditions that `kubectl describe` shows. */
+/** Reports scheduling outcomes through events and pod conditions. */
 export class PodWriter {
   readonly #options: PodWriterOptions;
 
@@ -55,7 +55,7 @@ export class PodWriter {
     });
   }
 
-  /** Deletes a pod that is in the way of one with a higher priority. */
+  /** Deletes a victim to make room for a pod of higher priority. */
   async evict(victim: PodView, preemptor: PodView, node: string): Promise<void> {
     const { name, uid, shape } = victim;
     const condition: Condition = {
@@ -64,14 +64,17 @@ export class PodWriter {
       reason: 'PreemptionByScheduler',
       message: `${preemptor.shape.schedulerName}: preempting to accommodate a higher priority pod`,
     };
-    // A pod that ends without saying why would count as failed.
+    // Set the condition first. Without it, the terminated pod would count as an ordinary failure.
     if (!(await this.#patchStatus(victim, { conditions: [condition] }))) return;
     const deletion = this.#options.client.resource(pods).delete(name, { namespace: shape.namespace, uid });
     if (!(await this.#unlessRefused(victim, deletion))) return;
     this.#tell(victim, preemptor, 'Normal', 'Preempted', `Preempted by pod ${preemptor.uid} on node ${node}`);
   }
 
-  /** In the name of the profile that `decided` belongs to, as each has its own recorder in kube-scheduler. */
+  /**
+   * Records an event under the profile name of `decided`, because kube-scheduler has one recorder per
+   * profile.
+   */
   #tell(pod: PodView, decided: PodView, type: 'Normal' | 'Warning', reason: string, message: string): void {
     this.#options.recorder.record(eventSubject(pod), type, reason, message, decided.shape.schedulerName);
   }
@@ -83,7 +86,7 @@ export class PodWriter {
     return this.#unlessRefused(pod, this.#options.client.resource(pods).patch(name, patch, options));
   }
 
-  /** Whether it was done. What was not comes again with the next attempt. */
+  /** Reports whether the request succeeded. A failed write is repeated by the next scheduling attempt. */
   async #unlessRefused({ key }: PodView, request: Promise<unknown>): Promise<boolean> {
     try {
       await request;
@@ -96,7 +99,7 @@ export class PodWriter {
   }
 }
 
-/** As much of the pod as an event names. */
+/** Returns a stub Pod with the fields that an event reference needs. */
 function eventSubject({ name, uid, shape: { namespace } }: PodView): Pod {
   return {
     apiVersion: 'v1',

@@ -1,32 +1,35 @@
 import { must } from '../../base/assert.ts';
 import { SchedulerCore, type CoreOptions, type Input } from '../core.ts';
 
-/** A line of a recording: all that a scheduler heard, in order, and what it decided. */
+/** One line of a recording, which holds all inputs of a scheduler in order, and its decisions. */
 export type RecordedLine = TermBegun | Input | Choice;
 
-/** A core that knows nothing yet. */
+/** Marks the start of a leadership term, with an empty core. */
 export interface TermBegun {
   readonly type: 'begun';
   readonly seed: number;
 }
 
-/** What became of one pod. */
+/** The decision for one pod. */
 export interface Choice {
   readonly type: 'chosen';
   readonly pod: string;
-  /** null: no node suited. */
+  /** The selected node, or null if none was feasible. */
   readonly node: string | null;
 }
 
-/** One decision, and what this core makes of the same moment; undefined: it had no pod to decide on. */
+/**
+ * A recorded decision (`first`) and its replay (`second`), which is undefined if the replay had no pod to
+ * schedule.
+ */
 export interface SecondChoice {
   readonly first: Choice;
   readonly second: Choice | undefined;
 }
 
 /**
- * Has a core hear what another one heard. With the same options it decides the same; with others it tells what would have
- * been chosen at each moment of the same history.
+ * Replays a recording through a new core. With the same options it reproduces the decisions. With other
+ * options it shows what would have been decided at each point of the same history.
  */
 export class Rehearing {
   readonly #options: Omit<CoreOptions, 'seed' | 'onDecision'>;
@@ -48,9 +51,9 @@ export class Rehearing {
       this.#core = new SchedulerCore({ ...this.#options, seed: line.seed, onDecision });
       return undefined;
     }
-    // Another policy may not have asked where the first one did.
+    // A different policy may not have called the extenders where the recorded one did.
     if (line.type === 'extended' && !this.#isAsking) return undefined;
-    // What else was not chosen then belongs to no later moment.
+    // Discard unmatched decisions, so that they are not paired with a later record.
     this.#choices = [];
     const actions = must(this.#core, 'a recording begins with a term').step(line);
     if (line.type === 'extended') this.#isAsking = false;

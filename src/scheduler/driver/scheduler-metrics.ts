@@ -8,12 +8,15 @@ export type AttemptResult = 'scheduled' | 'unschedulable' | 'error';
 
 const attemptLabels = ['profile', 'result'];
 
-/** GET /metrics under kube-scheduler's names (pkg/scheduler/metrics). It outlives terms of leadership. */
+/**
+ * The scheduler's metrics, with the names of kube-scheduler (pkg/scheduler/metrics). They span leadership
+ * terms.
+ */
 export class SchedulerMetrics {
   readonly #metrics = new Metrics();
   readonly #attempts: CounterFamily;
   readonly #durations = new HistogramFamily(attemptLabels, exponentialBounds(0.001, 2, 15));
-  /** Of the queue of the present term; empty while another scheduler leads. */
+  /** Returns the queue sizes of the current term. Empty while another scheduler leads. */
   pending: () => Partial<QueueCounts> = () => ({});
 
   constructor(processFacts: () => ProcessFacts, containment: Containment) {

@@ -22,8 +22,10 @@ export interface Known {
 }
 
 /**
- * What would be decided about a pod now if it had no node: every node is looked at, and all of them are in the record. `known`: whoever
- * has nodes and pods already need not ask again. Changes nothing. Rejects with ApiError (Timeout: `signal` aborted first) or NetworkError.
+ * Computes where a pod would be scheduled now if it were unbound, without changing anything. All nodes are
+ * evaluated and recorded. Pass `known` to reuse nodes and pods that the caller already has.
+ *
+ * Rejects with NetworkError or ApiError, which is a Timeout if `signal` aborts first.
  */
 export async function lookAgain(
   platform: Platform,
@@ -95,7 +97,7 @@ async function listAll(client: ApiClient): Promise<Known> {
   return { nodes: nodes.items, pods: pods.items };
 }
 
-/** More than any look takes. */
+/** Longer than any dry run takes. */
 const foreverMillis = 2 ** 40;
 
 /**
@@ -111,7 +113,7 @@ function listing(client: ApiClient, { clock }: Platform, failed: (error: unknown
           try {
             return await client.resource(ref).list(options);
           } catch (error) {
-            // After an expired continue token the informer lists again without pages.
+            // After an expired continue token, the informer retries the list without pagination.
             if (!isApiError(error, 'Expired')) failed(error);
             throw error;
           }

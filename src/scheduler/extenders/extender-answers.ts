@@ -1,29 +1,32 @@
 import { nodeScoreMax, unresolvable, unschedulable, type Profile } from '../framework.ts';
 
-/** What extenders scored the best with. */
+/** The maximum score that an extender can give. */
 const extenderScoreMax = 10;
 
-/** What extenders said of one pod. They are asked before the decision, so that it is a function of what they said. */
+/**
+ * The extenders' results for one pod. They are collected before the cycle, so that the decision is a pure
+ * function of them.
+ */
 export interface ExtenderAnswers {
-  /** The nodes that they were asked about; no other can be taken. */
+  /** The nodes that were sent to the extenders. No other node can be selected. */
   readonly nodes: readonly string[];
   readonly extenders: readonly ExtenderAnswer[];
-  /** One failed that must not be ignored: nothing is decided. */
+  /** Set if a non-ignorable extender failed, in which case the pod is not scheduled. */
   readonly error?: string;
 }
 
 export interface ExtenderAnswer {
   readonly name: string;
   readonly weight: number;
-  /** Why, by node. */
+  /** Rejection reasons by node. */
   readonly failed: Readonly<Record<string, string>>;
-  /** The same, where no pod that leaves would help. */
+  /** Rejection reasons by node, where preemption would not help. */
   readonly unresolvable: Readonly<Record<string, string>>;
-  /** By node, from 0 to 10; absent: 0. */
+  /** Scores from 0 to 10 by node. A missing node scores 0. */
   readonly scores: Readonly<Record<string, number>>;
 }
 
-/** An extender that has answered is a plugin for this one pod. */
+/** Converts each extender's result to a plugin for this one pod. */
 export function pluginsOf({ nodes, extenders }: ExtenderAnswers): Profile['plugins'] {
   const asked = new Set(nodes);
   return extenders.map(({ name, weight, failed, unresolvable: never, scores }) => ({

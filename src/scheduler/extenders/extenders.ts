@@ -18,7 +18,7 @@ interface Eviction {
   readonly victims: readonly Pod[];
 }
 
-/** Whether one of these must be asked before a pod of this shape gets a node. */
+/** Reports whether any extender filters or scores pods of this shape. */
 export function haveASay(extenders: readonly ExtenderConfiguration[], shape: PodShape): boolean {
   return extenders.some((each) => {
     const judges = (each.filterVerb ?? '') !== '' || (each.prioritizeVerb ?? '') !== '';
@@ -26,7 +26,10 @@ export function haveASay(extenders: readonly ExtenderConfiguration[], shape: Pod
   });
 }
 
-/** It may care for pods alone that ask for some resource. */
+/**
+ * Reports whether the extender handles the pod. With `managedResources`, it handles only pods that request
+ * one.
+ */
 function isInterested(
   { managedResources = [] }: ExtenderConfiguration,
   { requests: { others } }: PodShape,
@@ -36,7 +39,7 @@ function isInterested(
   );
 }
 
-/** Programs that have a say over HTTP in where pods go (kube: scheduler extenders), in the order of the configuration. */
+/** Calls the scheduler extenders over HTTP, in configuration order. */
 export class Extenders {
   readonly #extenders: readonly Extender[];
   readonly #platform: Platform;
@@ -46,7 +49,10 @@ export class Extenders {
     this.#extenders = configurations.map((configuration) => new Extender(platform, configuration));
   }
 
-  /** Each is asked about the nodes that those before it left; those that are left in the end are scored. */
+  /**
+   * Calls each extender's filter with the nodes that passed the earlier ones, and then scores the remaining
+   * nodes.
+   */
   async ask(pod: Pod, shape: PodShape, nodes: readonly Node[]): Promise<ExtenderAnswers> {
     const names = nodes.map(({ metadata: { name } }) => name);
     const interested = this.#extenders.filter((each) => each.isInterested(shape));
@@ -69,7 +75,10 @@ export class Extenders {
     return { nodes: names, extenders: answers.map((answer, i) => ({ ...answer, scores: scores[i]! })) };
   }
 
-  /** Whom of the victims the extenders agree with; undefined: not with this node. */
+  /**
+   * Returns the uids of the victims that the extenders accept, or undefined if they reject preemption on this
+   * node.
+   */
   async agreeTo(pod: Pod, shape: PodShape, eviction: Eviction): Promise<ReadonlySet<string> | undefined> {
     let uids = new Set(eviction.victims.map(({ metadata: { uid } }) => uid));
     for (const extender of this.#extenders.filter((each) => each.isInterested(shape) && each.preempts)) {
@@ -87,7 +96,10 @@ export class Extenders {
     return uids;
   }
 
-  /** Whether one of them bound the pod; otherwise we have to. Rejects with a NetworkError when one that matters fails. */
+  /**
+   * Binds the pod through an extender. Returns false if none did, in which case the caller must bind it.
+   * Rejects with a NetworkError if a non-ignorable extender fails.
+   */
   async bind(pod: PodView, node: string): Promise<boolean> {
     const binder = this.#extenders.find((each) => each.binds && each.isInterested(pod.shape));
     try {
@@ -104,7 +116,7 @@ export class Extenders {
     this.#platform.logger.warn('an extender failed', { extender: name, error: message });
   }
 
-  /** Who cannot score changes nothing. */
+  /** Returns an extender's scores. A failure is logged and yields no scores. */
   async #scoresBy(extender: Extender, pod: Pod, nodes: readonly Node[]): Promise<ExtenderAnswer['scores']> {
     if (nodes.length === 0) return {};
     try {
@@ -123,7 +135,9 @@ function isNamed({ failed, unresolvable }: Verdict, name: string): boolean {
   return Object.hasOwn(failed, name) || Object.hasOwn(unresolvable, name);
 }
 
-/** One of them. Its methods reject with a NetworkError when it fails or answers what is no answer. */
+/**
+ * The client for one extender. Its methods reject with a NetworkError on a failure or an invalid response.
+ */
 class Extender {
   readonly #platform: Platform;
   readonly #configuration: ExtenderConfiguration;
@@ -179,7 +193,7 @@ class Extender {
     const unresolvable = mapOf(field(answer, 'FailedAndUnresolvableNodes')) as Readonly<
       Record<string, string>
     >;
-    // It need not say why a node is out.
+    // An extender may drop a node without giving a reason.
     const silent = nodes
       .map(({ metadata: { name } }) => name)
       .filter((name) => !left.has(name) && !isNamed({ failed, unresolvable }, name));
@@ -201,7 +215,7 @@ class Extender {
     return Object.fromEntries(scores) as Readonly<Record<string, number>>;
   }
 
-  /** The uids of those who are to go; undefined: not from this node. */
+  /** Returns the uids of the pods to evict, or undefined if the extender rejects this node. */
   async preempt(pod: Pod, { node, victims }: Eviction): Promise<readonly string[] | undefined> {
     const isCapable = this.#configuration.nodeCacheCapable === true;
     const answer = await this.#ask('preemptVerb', {
@@ -235,7 +249,7 @@ class Extender {
         };
   }
 
-  /** An answer that may say what went wrong. */
+  /** Sends a request and throws if the response has an `Error` field. */
   async #ask(verb: Verb, question: JsonMap): Promise<JsonMap> {
     const answer = mapOf(await this.#exchange(verb, question));
     const error = textOf(field(answer, 'Error'));
@@ -273,7 +287,7 @@ class Extender {
     return {
       ca: caData,
       serverName: serverName ?? this.#address.host,
-      // Whoever asks for HTTPS so and names no authority trusts anybody (extender.go: makeTransport).
+      // With enableHTTPS and no CA, verification is skipped, as in extender.go (makeTransport).
       ...((insecure || (enableHTTPS && caData === '')) && { isUnchecked: true }),
       ...(certData !== undefined && keyData !== undefined && { client: { cert: certData, key: keyData } }),
     };
@@ -284,7 +298,7 @@ class Extender {
   }
 }
 
-/** Extenders may write the names of fields in any case, for Go reads them so. */
+/** Looks up a field case-insensitively, as Go's JSON decoder does. */
 function field(answer: JsonMap, name: string): unknown {
   if (Object.hasOwn(answer, name)) return answer[name];
   const key = Object.keys(answer).find((each) => each.toLowerCase() === name.toLowerCase());

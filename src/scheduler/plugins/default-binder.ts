@@ -3,7 +3,7 @@ import { pods } from '../../client/resources.ts';
 import type { Plugin } from '../framework.ts';
 import { deviceAnnotations } from '../state/gpus.ts';
 
-/** Binds through the pod's `binding` subresource, which refuses a pod that has a node. */
+/** Binds through the pod's `binding` subresource, which rejects a pod that is already bound. */
 export const defaultBinder: Plugin = {
   name: 'DefaultBinder',
   bind:

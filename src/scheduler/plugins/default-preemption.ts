@@ -8,7 +8,10 @@ import type { PodIndex } from '../state/pod-indexes.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 
 export interface DefaultPreemptionArgs {
-  /** So many nodes are tried out at least: per cent of all, and a number. */
+  /**
+   * Minimum number of candidate nodes to find, as a percentage of all nodes and as a count. The larger
+   * applies.
+   */
   readonly minCandidateNodesPercentage?: number;
   readonly minCandidateNodesAbsolute?: number;
 }
@@ -18,19 +21,21 @@ export const defaultPreemptionArgs: Decoder<DefaultPreemptionArgs> = fields({
   minCandidateNodesAbsolute: integer(0, Number.MAX_SAFE_INTEGER),
 });
 
-/** A node that would do, and who would have to go. */
+/** A node on which preemption would succeed, and its victims. */
 interface Candidate {
   readonly node: string;
-  /** The most important first. */
+  /** The victims, most important first. */
   readonly victims: readonly PodView[];
-  /** What to choose by: the first number that is less decides. */
+  /** The cost of preempting here. Costs are compared lexicographically, and the lowest wins. */
   readonly harm: readonly number[];
 }
 
-/** By the node's slot, what was found there for pods of one shape; no candidate: nobody's leaving would help. */
+/**
+ * Cached results for one pod shape, by node slot. An undefined candidate means that preemption cannot help.
+ */
 type Found = ({ readonly generation: number; readonly candidate: Candidate | undefined } | undefined)[];
 
-/** How many pods on nodes have each priority. */
+/** Counts the placed pods by priority. */
 class Priorities implements PodIndex {
   readonly #counts = new Map<number, number>();
   /** Infinity when there are no pods. */
@@ -47,11 +52,14 @@ class Priorities implements PodIndex {
 
 const priorities = (): Priorities => new Priorities();
 
-/** Priorities start at -2³¹; sums of them must not prefer many pods of low priority to a few. */
+/**
+ * Makes all priorities non-negative. Otherwise, a sum would favor many victims of negative priority over few.
+ */
 const priorityShift = 2 ** 31;
 
 /**
- * Makes room for a pod at the cost of pods of lower priority, on the node where that hurts least (default_preemption.go).
+ * Makes room for a pod by evicting lower-priority pods, on the node where that costs least
+ * (default_preemption.go).
  */
 export function defaultPreemption({
   minCandidateNodesPercentage = 10,
@@ -77,13 +85,14 @@ export function defaultPreemption({
         const isLocal = budgets.length === 0 && trial.isLocal(node);
         if (isLocal && known?.generation === generation) return known.candidate;
         const candidate = tryOut(node, pod, trial, budgets);
-        // Without gaps, or it becomes a table of numbers that is slow to look into.
+        // Fill the gaps, because a sparse array falls back to slow dictionary mode.
         while (found.length < slot) found.push(undefined);
         if (isLocal) found[slot] = { generation, candidate };
         return candidate;
       };
       const candidates: Candidate[] = [];
-      // kube-scheduler begins anywhere. Here the pod says where, so that the same pod is answered the same.
+      // kube-scheduler starts at a random offset. Derive it from the pod instead, so that decisions are
+      // deterministic.
       const start = Number(fnv1a64(pod.uid) % BigInt(Math.max(1, resolvable.length)));
       for (let i = 0; i < resolvable.length && candidates.length < wanted; i++) {
         const candidate = candidateOn(resolvable[(start + i) % resolvable.length]!);
@@ -94,7 +103,7 @@ export function defaultPreemption({
   };
 }
 
-/** Those who were chosen last time are still leaving. */
+/** Reports whether victims on the pod's nominated node are still terminating. */
 function isRoomOnItsWay(pod: PodView, { snapshot, resolvable }: Trial): boolean {
   const node = pod.nominatedNode === undefined ? undefined : snapshot.node(pod.nominatedNode);
   if (node === undefined || !resolvable.includes(node)) return false;
@@ -104,7 +113,9 @@ function isRoomOnItsWay(pod: PodView, { snapshot, resolvable }: Trial): boolean 
   return false;
 }
 
-/** Takes all pods of lower priority away, and puts back whom the pod leaves room for, the most important first. */
+/**
+ * Selects victims: removes all lower-priority pods, then restores those that still fit, most important first.
+ */
 function tryOut(
   node: NodeView,
   pod: PodView,
@@ -137,7 +148,7 @@ function moreImportantFirst(a: PodView, b: PodView): number {
   return startOf(a) === startOf(b) ? 0 : startOf(a) - startOf(b);
 }
 
-/** A pod that has not started has run for the shortest time. */
+/** Returns the pod's start time. A pod that has not started counts as the newest. */
 function startOf({ startedAtMillis = Infinity }: PodView): number {
   return startedAtMillis;
 }
@@ -154,7 +165,7 @@ function budgetsOf({ objects }: NodeSnapshot): readonly Budget[] {
   }));
 }
 
-/** Those whom a budget would keep if all of these went, in this order, and the others. */
+/** Splits the pods by whether evicting them, in this order, would violate a disruption budget. */
 function sortedByBudget(
   pods: readonly PodView[],
   budgets: readonly Budget[],
@@ -180,7 +191,10 @@ function isAbout({ budget, namespace }: Budget, { name, shape }: PodView): boole
   return matchesLabelSelector(selector, shape.labels);
 }
 
-/** Fewest broken budgets; then lowest priority of the worst victim; lowest sum; fewest victims; latest start; first. */
+/**
+ * Selects by fewest budget violations, lowest top victim priority, lowest priority sum, fewest victims,
+ * latest start time and finally order.
+ */
 function leastHarmful(candidates: readonly Candidate[]): Nomination | undefined {
   let best: Candidate | undefined;
   for (const candidate of candidates)
@@ -190,7 +204,7 @@ function leastHarmful(candidates: readonly Candidate[]): Nomination | undefined 
 
 function harmOf(victims: readonly PodView[], violations: number): readonly number[] {
   const [worst] = victims;
-  // The room is there already.
+  // The pod already fits without victims.
   if (worst === undefined) return [-1];
   const highest = worst.shape.priority;
   const starts = victims.filter(({ shape }) => shape.priority === highest).map(startOf);

@@ -3,8 +3,8 @@ import type { ClusterObjects } from '../state/cluster-objects.ts';
 import type { PodShape } from '../state/pod-view.ts';
 
 /**
- * What selects the pods that belong together with this one: by the services in front of it and by its workload.
- * undefined: it belongs to none (helper.DefaultSelector).
+ * Returns the selector of the pods that share this pod's Services and owner, or undefined if it has neither
+ * (helper.DefaultSelector).
  */
 export function defaultSelectorOf(
   { namespace, labels, owner }: PodShape,

@@ -4,11 +4,11 @@ import type { Topology } from '../state/topology.ts';
 interface KeySums {
   readonly key: string;
   readonly topology: Topology;
-  /** By domain. */
+  /** Sums by domain. */
   readonly sums: Float64Array;
 }
 
-/** Sums for the domains that nodes are in, by several labels at once (kube: topologyToMatchedTermCount). */
+/** Sums per topology domain, for several topology keys (kube: topologyToMatchedTermCount). */
 export class DomainSums {
   readonly #snapshot: NodeSnapshot;
   readonly #byKey: KeySums[] = [];
@@ -18,7 +18,7 @@ export class DomainSums {
     this.#snapshot = snapshot;
   }
 
-  /** Adds to the domain that the node is in by its label `key`; nothing if it has none. */
+  /** Adds to the node's domain for `key`. Does nothing if the node lacks that label. */
   add(key: string, node: NodeView, amount: number): void {
     let found = this.#byKey.find((each) => each.key === key);
     if (found === undefined) {
@@ -34,13 +34,13 @@ export class DomainSums {
     this.#nonZeroCount += Number(after !== 0) - Number(before !== 0);
   }
 
-  /** Of the domain that the node is in by its label `key`; 0 if it is in none. */
+  /** Returns the sum of the node's domain for `key`, or 0 if the node lacks that label. */
   at(key: string, node: NodeView): number {
     for (const each of this.#byKey) if (each.key === key) return sumAt(each, node);
     return 0;
   }
 
-  /** Of all domains that the node is in. */
+  /** Returns the total over all of the node's domains. */
   total(node: NodeView): number {
     let total = 0;
     for (const each of this.#byKey) total += sumAt(each, node);

@@ -4,7 +4,10 @@ const otherModel = unresolvable("node(s) didn't match Pod's GPU model");
 const tooFew = unresolvable('Insufficient GPUs');
 const taken = unschedulable('Insufficient GPUs');
 
-/** GPUs that pods share: enough devices of a model that will do must each have as much left as is asked of one. */
+/**
+ * Filters nodes for shared GPUs: enough devices of an accepted model must each have the requested fraction
+ * free.
+ */
 export const gpuShare: Plugin = {
   name: 'GpuShare',
   filter({ gpu }, { gpus: { model, milliLeft } }) {

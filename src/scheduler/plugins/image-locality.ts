@@ -1,13 +1,13 @@
 import { nodeScoreMax, type Plugin } from '../framework.ts';
 
 const mebibyte = 1024 * 1024;
-/** Less is not worth a preference. */
+/** Images below this total size earn no preference. */
 const bytesMin = 23 * mebibyte;
 const bytesMaxPerContainer = 1000 * mebibyte;
 
 /**
- * Prefers nodes that have the pod's images, big ones above all. An image counts for less the fewer nodes have it, so
- * that pods do not all go to the one that pulled it first (image_locality.go).
+ * Prefers nodes that already have the pod's images, weighted by size. An image counts less if few nodes have
+ * it, so that pods do not all go to the node that pulled it first (image_locality.go).
  */
 export const imageLocality: Plugin = {
   name: 'ImageLocality',
@@ -31,7 +31,7 @@ export const imageLocality: Plugin = {
   },
 };
 
-/** As nodes list it: without a tag or digest it is the latest. */
+/** Normalizes an image name as nodes report it: a name without a tag or digest means `latest`. */
 function withTag(image: string): string {
   return image.lastIndexOf(':') <= image.lastIndexOf('/') ? `${image}:latest` : image;
 }

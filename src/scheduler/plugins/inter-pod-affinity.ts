@@ -7,9 +7,9 @@ import { DomainSums } from './domain-sums.ts';
 import { affinityTermsOf, isAbout, type AffinityTerm } from './pod-affinity-terms.ts';
 
 export interface InterPodAffinityArgs {
-  /** What it counts for in scores that a pod that is there requires to be near the new one. 0 to 100. */
+  /** Scoring weight, from 0 to 100, of an existing pod's required affinity to the incoming pod. */
   readonly hardPodAffinityWeight?: number;
-  /** Leave out what pods that are there prefer, for pods that prefer nothing themselves. */
+  /** Ignores the preferred terms of existing pods if the incoming pod has no preferred terms. */
   readonly ignorePreferredTermsOfExistingPods?: boolean;
 }
 
@@ -22,7 +22,7 @@ const farFromWanted = unresolvable("node(s) didn't match pod affinity rules");
 const nearUnwanted = unschedulable("node(s) didn't match pod anti-affinity rules");
 const unwantedHere = unschedulable("node(s) didn't satisfy existing pods anti-affinity rules");
 
-/** Keeps pods near to others, or apart: as the pod says, and as the pods say that are there. */
+/** Applies inter-pod affinity and anti-affinity, both the incoming pod's and those of existing pods. */
 export function interPodAffinity({
   hardPodAffinityWeight = 1,
   ignorePreferredTermsOfExistingPods = false,
@@ -64,7 +64,7 @@ interface IndexMakers {
   readonly attraction: PodIndexMaker<Attraction>;
 }
 
-/** From the lowest, 0, to the highest, 100. All the same: 0. */
+/** Scales the scores linearly so that the lowest is 0 and the highest 100. Equal scores all become 0. */
 function spreadOut(scores: Float64Array): void {
   let min = Infinity;
   let max = -Infinity;
@@ -74,12 +74,12 @@ function spreadOut(scores: Float64Array): void {
   }
   const range = max - min;
   for (let i = 0; i < scores.length; i++) {
-    // In this order: the last bit decides where it is cut off.
+    // Keep this order of operations, because rounding in the last bit affects the truncation.
     scores[i] = range === 0 ? 0 : Math.trunc(nodeScoreMax * ((scores[i]! - min) / range));
   }
 }
 
-/** Pods that have terms at all: most clusters have few, and most pods need not look further. */
+/** Counts the pods that have affinity terms. Most clusters have few, so most pods can skip this plugin. */
 class HoldersOfTerms implements PodIndex {
   any = 0;
   antiAffinity = 0;
@@ -93,14 +93,14 @@ class HoldersOfTerms implements PodIndex {
 
 const holdersOfTerms = (): HoldersOfTerms => new HoldersOfTerms();
 
-/** The labels by which pods of one shape matter to a pod, each as often as there is a term. */
+/** The topology keys through which pods of another shape affect a pod, one per matching term. */
 interface Relation {
   readonly wanted: readonly string[];
   readonly unwanted: readonly string[];
   readonly rejecting: readonly string[];
 }
 
-/** Where the pods are that a pod must be near to, or far from. */
+/** Counts, per domain, the existing pods that affect a pod's required affinity and anti-affinity. */
 class Neighbours implements PodIndex {
   readonly shape: PodShape;
   readonly #snapshot: NodeSnapshot;
@@ -109,7 +109,7 @@ class Neighbours implements PodIndex {
   readonly wanted: DomainSums;
   /** Pods that match a term of its anti-affinity. */
   readonly unwanted: DomainSums;
-  /** Pods with an anti-affinity that it matches. */
+  /** Pods with an anti-affinity term that the pod matches. */
   readonly rejecting: DomainSums;
 
   constructor(shape: PodShape, snapshot: NodeSnapshot, of?: Neighbours) {
@@ -136,7 +136,7 @@ class Neighbours implements PodIndex {
     return new Neighbours(this.shape, this.#snapshot, this);
   }
 
-  /** Whether a pod of the same shape would do as the one to be near to. */
+  /** Reports whether the pod matches its own affinity terms. */
   wantsItsLike(): boolean {
     return this.#relationTo(this.shape).wanted.length > 0;
   }
@@ -189,12 +189,12 @@ class AffinityFilter implements NodeFilter {
       if (!Object.hasOwn(node.labels, topologyKey)) return false;
       if (wanted.at(topologyKey, node) <= 0) isNear = false;
     }
-    // The first of pods that want to be near each other has to start somewhere.
+    // Allow the first of a group of pods with affinity to each other, which has nothing to match yet.
     return isNear || (this.#neighbours.wantsItsLike() && wanted.isZero());
   }
 }
 
-/** How much a pod is drawn to each domain, by its own preferences and by those of the pods there. */
+/** Sums the affinity weights per domain, from the pod's own preferences and those of existing pods. */
 class Attraction implements PodIndex {
   readonly #shape: PodShape;
   readonly #snapshot: NodeSnapshot;

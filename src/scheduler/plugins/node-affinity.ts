@@ -12,7 +12,7 @@ import type { PodShape } from '../state/pod-view.ts';
 import { normalizeToMax } from './normalize.ts';
 
 export interface NodeAffinityArgs {
-  /** Holds for every pod, besides what the pod says itself. */
+  /** An affinity that applies to every pod, in addition to the pod's own. */
   readonly addedAffinity?: NodeAffinity;
 }
 
@@ -26,7 +26,10 @@ const unmatched = unresolvable("node(s) didn't match Pod's node affinity/selecto
 const unmatchedAdded = unresolvable("node(s) didn't match scheduler-enforced node affinity");
 const conflicting = unresolvable('pod affinity terms conflict');
 
-/** nodeSelector and node affinity: required terms filter, preferred terms score by the sum of their weights. */
+/**
+ * Applies nodeSelector and node affinity. Required terms filter, and preferred terms score by their summed
+ * weights.
+ */
 export function nodeAffinity({ addedAffinity = {} }: NodeAffinityArgs = {}): Plugin {
   return {
     name: 'NodeAffinity',
@@ -44,7 +47,7 @@ export function nodeAffinity({ addedAffinity = {} }: NodeAffinityArgs = {}): Plu
   };
 }
 
-/** Whether the pod's nodeSelector and required node affinity let it onto the node. */
+/** Reports whether the node matches the pod's nodeSelector and required node affinity. */
 export function matchesNodeAffinity(pod: PodShape, node: NodeView): boolean {
   return (
     matchesNodeSelector(pod.nodeSelector, node) &&
@@ -52,7 +55,7 @@ export function matchesNodeAffinity(pod: PodShape, node: NodeView): boolean {
   );
 }
 
-/** Sum of the weights of the preferred terms that match. */
+/** Returns the sum of the weights of the matching preferred terms. */
 function preference(affinity: NodeAffinity | undefined, node: NodeView): number {
   let sum = 0;
   for (const { weight, preference: term } of affinity?.preferredDuringSchedulingIgnoredDuringExecution ??
@@ -63,8 +66,8 @@ function preference(affinity: NodeAffinity | undefined, node: NodeView): number 
 }
 
 /**
- * The nodes that the terms name, if each names some: pods of a DaemonSet are for one node, and no other need be
- * looked at.
+ * Returns the allowed node names if every term restricts `metadata.name`. DaemonSet pods do, so only their
+ * one node needs to be evaluated.
  */
 function namesRequired(affinity: NodeAffinity | undefined): ReadonlySet<string> | undefined {
   const terms = affinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;

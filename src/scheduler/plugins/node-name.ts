@@ -2,7 +2,7 @@ import { unresolvable, type Plugin } from '../framework.ts';
 
 const otherNode = unresolvable("node(s) didn't match the requested node name");
 
-/** A pod that names its node runs there or nowhere. */
+/** Restricts a pod that specifies a node name to that node. */
 export const nodeName: Plugin = {
   name: 'NodeName',
   preFilter: ({ nodeName: wanted }) =>

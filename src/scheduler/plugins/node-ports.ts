@@ -3,7 +3,7 @@ import { unschedulable, type Plugin } from '../framework.ts';
 
 const taken = unschedulable("node(s) didn't have free ports for the requested pod ports");
 
-/** Two pods cannot listen on the same port of a node. */
+/** Rejects nodes on which one of the pod's host ports is already in use. */
 export const nodePorts: Plugin = {
   name: 'NodePorts',
   filter({ hostPorts }, node) {

@@ -11,8 +11,8 @@ export const nodeResourcesBalancedAllocationArgs: Decoder<NodeResourcesBalancedA
 });
 
 /**
- * Prefers nodes whose resources would be used more evenly with the pod than they are without it: 75 if it makes no
- * difference, 50 to 100 otherwise (balanced_allocation.go).
+ * Prefers nodes whose resource usage the pod would make more balanced. The score is from 50 to 100, and 75 if
+ * the balance is unchanged (balanced_allocation.go).
  */
 export function nodeResourcesBalancedAllocation({
   resources = cpuAndMemory,
@@ -20,7 +20,7 @@ export function nodeResourcesBalancedAllocation({
   return {
     name: 'NodeResourcesBalancedAllocation',
     score(pod, node) {
-      // Else all pods that ask for nothing would go to the one node that is most even (kubernetes#129138).
+      // Otherwise, all pods without requests would go to the most balanced node (kubernetes#129138).
       if (resources.every(({ name }) => amountOf(pod.requests, name) === 0)) return 0;
       const withPod: number[] = [];
       const without: number[] = [];
@@ -36,14 +36,15 @@ export function nodeResourcesBalancedAllocation({
   };
 }
 
-/** 100 less the standard deviation, in per cent: 50 to 100. */
+/** Returns 100 minus the standard deviation in percent, which is from 50 to 100. */
 function evenness(fractions: readonly number[]): number {
   return Math.trunc((1 - standardDeviation(fractions)) * nodeScoreMax);
 }
 
 function standardDeviation(values: readonly number[]): number {
   if (values.length < 2) return 0;
-  // Simpler, and not the same to the last bit: scores are cut off there.
+  // This shortcut differs from the general formula in the last bit, which matters because scores are
+  // truncated.
   if (values.length === 2) return Math.abs((values[0]! - values[1]!) / 2);
   let sum = 0;
   for (const value of values) sum += value;

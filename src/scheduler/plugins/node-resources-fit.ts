@@ -13,7 +13,7 @@ import type { PodShape } from '../state/pod-view.ts';
 import { cpuAndMemory, resourceSpecs, resourceUse, type ResourceSpec } from './resources.ts';
 
 export interface NodeResourcesFitArgs {
-  /** Extended resources that need not fit: by name, or by what is before the slash. */
+  /** Extended resources to exclude from the fit check, by name or by the group before the slash. */
   readonly ignoredResources?: readonly string[];
   readonly ignoredResourceGroups?: readonly string[];
   readonly scoringStrategy?: ScoringStrategy;
@@ -25,7 +25,9 @@ export interface ScoringStrategy {
   readonly requestedToCapacityRatio?: { readonly shape?: Shape };
 }
 
-/** The score, 0 to 10, at some utilizations in per cent, in rising order; straight lines between them. */
+/**
+ * A piecewise linear function from utilization in percent to a score from 0 to 10, in increasing utilization.
+ */
 type Shape = readonly { readonly utilization: number; readonly score: number }[];
 
 const shape: Decoder<Shape> = (value, field) => {
@@ -52,10 +54,13 @@ export const nodeResourcesFitArgs: Decoder<NodeResourcesFitArgs> = fields({
   }),
 });
 
-/** Scores one resource of a node: `requested` of `capacity` would be in use, capacity > 0. An integer, 0 to 100. */
+/**
+ * Scores one resource from 0 to 100, as an integer, given the amount that would be requested. `capacity` is
+ * positive.
+ */
 type ResourceScorer = (requested: number, capacity: number) => number;
 
-/** What a pod requests must be free on its node; the strategy says which of those nodes is best (fit.go). */
+/** Filters nodes by free resources, and scores them with the configured strategy (fit.go). */
 export function nodeResourcesFit(args: NodeResourcesFitArgs = {}): Plugin {
   const { ignoredResources = [], ignoredResourceGroups = [], scoringStrategy = {} } = args;
   const ignored = (name: string): boolean =>
@@ -68,13 +73,13 @@ export function nodeResourcesFit(args: NodeResourcesFitArgs = {}): Plugin {
   };
 }
 
-/** Says of each resource that does not suffice that it does not (fit.go: fitsRequest). */
+/** Returns a rejection that lists every insufficient resource (fit.go: fitsRequest). */
 function whatIsMissing({ requests }: PodShape, node: NodeView, ignored: (name: string) => boolean): Verdict {
   const { allocatable, requested } = node;
   const reasons: string[] = [];
   let never = false;
   if (node.pods.size >= node.podCountMax) reasons.push('Too many pods');
-  // A request of nothing fits even where more is requested than there is.
+  // A zero request fits even on an overcommitted node.
   if (requests.milliCpu > 0 && requests.milliCpu > allocatable.milliCpu - requested.milliCpu) {
     reasons.push('Insufficient cpu');
     never = requests.milliCpu > allocatable.milliCpu;
@@ -111,15 +116,15 @@ function scorerOf({
   }
 }
 
-/** Prefers the node that would have the most left: spreads pods (least_allocated.go). */
+/** Prefers the node with the most left, which spreads pods (least_allocated.go). */
 const leastAllocated: ResourceScorer = (requested, capacity) =>
   requested > capacity ? 0 : Math.trunc(((capacity - requested) * nodeScoreMax) / capacity);
 
-/** Prefers the node that would have the least left: packs pods (most_allocated.go). */
+/** Prefers the node with the least left, which packs pods (most_allocated.go). */
 const mostAllocated: ResourceScorer = (requested, capacity) =>
   Math.trunc((Math.min(requested, capacity) * nodeScoreMax) / capacity);
 
-/** The line through these points (requested_to_capacity_ratio.go). */
+/** Returns a scorer that interpolates between the points (requested_to_capacity_ratio.go). */
 function requestedToCapacity(line: Shape): ResourceScorer {
   const points = line.map(({ utilization, score }) => ({ utilization, score: score * 10 }));
   return (requested, capacity) => {
@@ -127,7 +132,7 @@ function requestedToCapacity(line: Shape): ResourceScorer {
     const next = points.findIndex((point) => utilization <= point.utilization);
     const to = points.at(next);
     const from = points[next - 1];
-    // Before the first point, and after the last, the line goes on level.
+    // The function is constant before the first point and after the last.
     if (next === -1 || from === undefined || to === undefined) return to?.score ?? 0;
     return (
       from.score +
@@ -138,7 +143,7 @@ function requestedToCapacity(line: Shape): ResourceScorer {
   };
 }
 
-/** Over the resources that the node has; `onlyPositive` leaves out those that score nothing. */
+/** Returns the weighted mean score of the resources that the node has. `onlyPositive` omits zero scores. */
 function weightedMean(
   pod: PodShape,
   node: NodeView,

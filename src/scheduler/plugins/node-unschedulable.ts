@@ -5,7 +5,7 @@ import { isTolerated } from '../../api/nodes/toleration.ts';
 const cordon: Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 const cordoned = unresolvable('node(s) were unschedulable');
 
-/** Cordoned nodes take no new pods, but for those that tolerate just that. */
+/** Rejects cordoned nodes, unless the pod tolerates the unschedulable taint. */
 export const nodeUnschedulable: Plugin = {
   name: 'NodeUnschedulable',
   filter: (pod, node) => (node.unschedulable && !isTolerated(cordon, pod.tolerations) ? cordoned : undefined),

@@ -4,7 +4,7 @@ import type { PodView } from '../state/pod-view.ts';
 
 const tooMany = unschedulable('node(s) exceed max volume count');
 
-/** A CSI driver can have so many volumes on a node, as its CSINode says (nodevolumelimits/csi.go). */
+/** Enforces each CSI driver's volume limit from the node's CSINode (nodevolumelimits/csi.go). */
 export const nodeVolumeLimits: Plugin = {
   name: 'NodeVolumeLimits',
   uses: ['claims', 'volumes', 'storageClasses', 'volumeLimits'],
@@ -30,7 +30,9 @@ export const nodeVolumeLimits: Plugin = {
   helps: ({ type }) => type !== 'pod-placed' && type !== 'pod-waiting',
 };
 
-/** The driver of each volume; one that is not there yet counts for its claim. */
+/**
+ * Maps each of the pod's volumes to its driver. A volume that is not provisioned yet is keyed by its claim.
+ */
 function volumesOf({ claims, shape }: PodView, objects: ClusterObjects): ReadonlyMap<string, string> {
   const drivers = new Map<string, string>();
   for (const name of claims) {

@@ -1,6 +1,6 @@
 import { nodeScoreMax } from '../framework.ts';
 
-/** Scales so that the highest becomes 100 (helper.DefaultNormalizeScore). All zero stays zero. */
+/** Scales the scores so that the highest is 100 (helper.DefaultNormalizeScore). All-zero scores stay zero. */
 export function normalizeToMax(scores: Float64Array): void {
   let max = 0;
   for (const score of scores) if (score > max) max = score;
@@ -8,7 +8,7 @@ export function normalizeToMax(scores: Float64Array): void {
   for (let i = 0; i < scores.length; i++) scores[i] = Math.trunc((scores[i]! * nodeScoreMax) / max);
 }
 
-/** The same for scores where less is better. All zero becomes 100. */
+/** Like `normalizeToMax`, for scores where lower is better. All-zero scores become 100. */
 export function normalizeReversed(scores: Float64Array): void {
   normalizeToMax(scores);
   for (let i = 0; i < scores.length; i++) scores[i] = nodeScoreMax - scores[i]!;

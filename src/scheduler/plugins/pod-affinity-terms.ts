@@ -5,17 +5,17 @@ import type { PodAffinity, PodAffinityTerm } from '../../api/types/pod.ts';
 import type { ClusterObjects } from '../state/cluster-objects.ts';
 import type { PodShape } from '../state/pod-view.ts';
 
-/** A term of a pod's affinity to other pods, with what it takes from the pod itself. */
+/** A pod affinity term, with its namespaces and label keys resolved against the pod that owns it. */
 export interface AffinityTerm {
   readonly topologyKey: string;
   readonly namespaces: readonly string[];
   readonly namespaceSelector: LabelSelector | undefined;
-  /** undefined: no pod matches. */
+  /** If undefined, no pod matches. */
   readonly selector: LabelSelector | undefined;
 }
 
 export interface WeightedTerm extends AffinityTerm {
-  /** Negative: rather not near the pods that match. */
+  /** Negative for anti-affinity. */
   readonly weight: number;
 }
 
@@ -50,7 +50,7 @@ export function affinityTermsOf(shape: PodShape): AffinityTerms {
   return terms;
 }
 
-/** Whether the term is about pods of this shape. */
+/** Reports whether the term matches pods of this shape. */
 export function isAbout(
   { namespaces, namespaceSelector, selector }: AffinityTerm,
   { namespace, labels }: PodShape,
@@ -69,7 +69,7 @@ function termOf(term: PodAffinityTerm, { namespace, labels }: PodShape): Affinit
   const { topologyKey, namespaces = [], namespaceSelector } = term;
   return {
     topologyKey,
-    // Neither names nor a selector: the pod's own.
+    // Without namespaces or a namespace selector, the term applies to the pod's own namespace.
     namespaces: namespaces.length === 0 && namespaceSelector === undefined ? [namespace] : namespaces,
     namespaceSelector,
     selector: selectorWithKeys(term, labels),

@@ -16,9 +16,9 @@ import { hostname, type SpreadCounts } from './spread-counts.ts';
 import { SpreadRules } from './spread-rules.ts';
 
 export interface PodTopologySpreadArgs {
-  /** For pods that have none themselves. Without selector: it is that of the pod's services and workload. */
+  /** Constraints for pods that define none. Their selector is derived from the pod's Services and owner. */
   readonly defaultConstraints?: readonly TopologySpreadConstraint[];
-  /** `System`: the defaults of Kubernetes, and not `defaultConstraints`. */
+  /** `System` uses the Kubernetes defaults instead of `defaultConstraints`. */
   readonly defaultingType?: 'System' | 'List';
 }
 
@@ -26,7 +26,7 @@ export const podTopologySpreadArgs: Decoder<PodTopologySpreadArgs> = fields({
   defaultConstraints: list(
     struct<TopologySpreadConstraint>('v1.TopologySpreadConstraint', (constraint, field, errors) => {
       checkSpreadConstraints([constraint], field, errors);
-      // The selector is that of the pod's own services and workload.
+      // The selector is derived from each pod's Services and owner.
       if ('labelSelector' in constraint)
         errors.forbidden(
           `${field}.labelSelector`,
@@ -47,14 +47,14 @@ const unlabelled = unresolvable(
   "node(s) didn't match pod topology spread constraints (missing required label)",
 );
 
-/** Spreads pods of a kind evenly over zones, racks or machines. */
+/** Spreads matching pods evenly across topology domains, such as zones, racks or hosts. */
 export function podTopologySpread({
   defaultConstraints = [],
   defaultingType = 'System',
 }: PodTopologySpreadArgs = {}): Plugin {
   const rules =
     defaultingType === 'System'
-      ? // Nodes without a zone still spread pods over machines.
+      ? // Nodes without a zone label must still be spread by host name.
         new SpreadRules(systemDefaults, { needAllLabels: false })
       : new SpreadRules(defaultConstraints, { needAllLabels: true });
   return {
@@ -71,12 +71,12 @@ export function podTopologySpread({
   };
 }
 
-/** No domain may have more pods than the one with the fewest and `maxSkew`. */
+/** Rejects nodes whose domain would exceed the least populated domain by more than `maxSkew` pods. */
 class SpreadFilter implements NodeFilter {
   readonly #shape: PodShape;
   #counts: SpreadCounts;
   #isCopy = false;
-  /** By constraint: how many pods a domain may have before this one comes. */
+  /** Per constraint, the highest pod count at which a domain can still accept this pod. */
   #roomUpTo: readonly number[];
 
   constructor(shape: PodShape, counts: SpreadCounts) {
@@ -113,17 +113,20 @@ function limitsOf({ spreads }: SpreadCounts, shape: PodShape): readonly number[]
       domains++;
       if (counts[domain]! < fewest) fewest = counts[domain]!;
     }
-    // Domains that are still to come have no pods.
+    // With fewer than `minDomains` domains, the missing ones count as empty.
     if (domains < minDomains) fewest = 0;
     return fewest + maxSkew - (isAbout(shape) ? 1 : 0);
   });
 }
 
-/** Prefers domains with fewer pods; a constraint with many domains weighs more, for each has few (scoring.go). */
+/**
+ * Prefers domains with fewer pods. A constraint with many domains has more weight, because each has few pods
+ * (scoring.go).
+ */
 class SpreadScorer implements NodeScorer {
   readonly #counts: SpreadCounts;
   readonly #labelsNeeded: readonly string[];
-  /** By constraint. */
+  /** One weight per constraint. */
   readonly #weights: readonly number[];
 
   constructor(counts: SpreadCounts, labelsNeeded: readonly string[], feasible: readonly NodeView[]) {

@@ -1,6 +1,6 @@
 import type { Plugin } from '../framework.ts';
 
-/** The highest priority first, and within one who has waited longest. */
+/** Orders pods by descending priority, and then by time in the queue. */
 export const prioritySort: Plugin = {
   name: 'PrioritySort',
   less(a, b) {

@@ -23,11 +23,11 @@ import { volumeRestrictions } from './volume-restrictions.ts';
 import { volumeZone } from './volume-zone.ts';
 
 interface Registered<Args> {
-  /** Without arguments: as kube-scheduler has it when nobody configures it. */
+  /** Creates the plugin. Without arguments, it has the defaults of kube-scheduler. */
   readonly make: (args?: Args) => Plugin;
-  /** The same from arguments as somebody wrote them. */
+  /** Creates the plugin from unvalidated configuration arguments. */
   readonly configure: PluginFactory;
-  /** How much its scores count when nobody says otherwise. */
+  /** The default scoring weight. */
   readonly weight: number;
 }
 
@@ -43,7 +43,7 @@ function configurable<Args>(
   return { make, configure: (args) => make(decode(args, '')), weight };
 }
 
-/** Every plugin by its name in a KubeSchedulerConfiguration, in the order in which they are asked. */
+/** All plugins by their KubeSchedulerConfiguration name, in execution order. */
 export const plugins = {
   SchedulingGates: plugin(1, schedulingGates),
   PrioritySort: plugin(1, prioritySort),
@@ -69,7 +69,7 @@ export const plugins = {
   DefaultBinder: plugin(1, defaultBinder),
 } as const;
 
-/** What kube-scheduler runs when nobody configures it. */
+/** The default plugins of kube-scheduler, with their default weights. */
 export const defaultPlugins: Profile['plugins'] = Object.values(plugins).map(({ make, weight }) => ({
   plugin: make(),
   weight,

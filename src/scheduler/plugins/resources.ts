@@ -4,10 +4,10 @@ import { ConfigurationError } from '../framework.ts';
 import type { NodeView } from '../state/node-view.ts';
 import type { PodShape } from '../state/pod-view.ts';
 
-/** A resource that a plugin scores, as KubeSchedulerConfiguration names it. */
+/** A resource to score, as specified in a KubeSchedulerConfiguration. */
 export interface ResourceSpec {
   readonly name: string;
-  /** 1 to 100; 1 if absent. */
+  /** From 1 to 100. Defaults to 1. */
   readonly weight?: number;
 }
 
@@ -21,7 +21,7 @@ export const resourceSpecs: Decoder<readonly ResourceSpec[]> = list((value, fiel
 
 export const cpuAndMemory: readonly ResourceSpec[] = [{ name: 'cpu' }, { name: 'memory' }];
 
-/** How much of a resource the node has, how much of it is requested there, and how much the pod adds. */
+/** A node's capacity of one resource, the amount already requested on it, and the pod's request. */
 export interface ResourceUse {
   readonly capacity: number;
   readonly used: number;
@@ -29,8 +29,9 @@ export interface ResourceUse {
 }
 
 /**
- * Of one resource; undefined if it does not count: the node has none, or it is a device that the pod does not ask for
- * (resource_allocation.go). `withDefaults` counts 100m and 200 MiB for containers that leave out CPU and memory.
+ * Returns the usage of one resource. Returns undefined if the node has none, or if it is a scalar resource
+ * that the pod does not request (resource_allocation.go). `withDefaults` counts 100m and 200 MiB for
+ * containers without CPU and memory requests.
  */
 export function resourceUse(
   pod: PodShape,
@@ -58,7 +59,7 @@ export function amountOf(amounts: Amounts, name: string): number {
       return amounts.milliCpu;
     case 'memory':
       return amounts.memoryBytes;
-    // How many pods a node takes is no amount of anything.
+    // The pod limit is a count, not a resource that pods request.
     case 'pods':
       return 0;
     default:
@@ -66,7 +67,9 @@ export function amountOf(amounts: Amounts, name: string): number {
   }
 }
 
-/** What Kubernetes calls a scalar resource: extended resources, huge pages, volumes. */
+/**
+ * Reports whether the resource is a Kubernetes scalar resource: extended, huge pages or attachable volumes.
+ */
 function isDevice(name: string): boolean {
   return name.includes('/') || name.startsWith('hugepages-') || name.startsWith('attachable-volumes-');
 }

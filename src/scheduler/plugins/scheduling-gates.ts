@@ -1,6 +1,6 @@
 import { unresolvable, type Plugin } from '../framework.ts';
 
-/** A pod waits outside of the queue until somebody has taken all its gates away. */
+/** Keeps a pod out of the active queue until all its scheduling gates are removed. */
 export const schedulingGates: Plugin = {
   name: 'SchedulingGates',
   preEnqueue({ shape: { schedulingGates: gates } }) {

@@ -10,22 +10,22 @@ import { hasUntoleratedTaint } from '../../api/nodes/toleration.ts';
 
 export const hostname = 'kubernetes.io/hostname';
 
-/** One constraint of a pod, and how many of the pods that it is about are in each domain. */
+/** One spread constraint of a pod, with the number of matching pods per domain. */
 export interface Spread {
   readonly constraint: TopologySpreadConstraint;
-  /** Whether it is about pods of this shape. */
+  /** Reports whether the constraint's selector matches pods of this shape. */
   readonly isAbout: (shape: PodShape) => boolean;
-  /** By the node's slot; -1: it has no such label. */
+  /** Each node's domain by slot, or -1 if the node lacks the topology label. */
   readonly domains: Int32Array;
-  /** By the node's slot: 1 if the pods on it count. */
+  /** By node slot, 1 if the node's pods are counted. */
   readonly counted: Uint8Array;
-  /** By domain: 1 if a node in it counts. */
+  /** By domain, 1 if it has an eligible node. */
   readonly eligible: Uint8Array;
-  /** By domain. */
+  /** Number of matching pods by domain. */
   readonly counts: Int32Array;
 }
 
-/** How pods are spread that the constraints of one pod are about (kube: TpValueToMatchNum). */
+/** The per-domain counts for all spread constraints of one pod (kube: TpValueToMatchNum). */
 export class SpreadCounts implements PodIndex {
   readonly namespace: string;
   readonly spreads: readonly Spread[];
@@ -36,21 +36,21 @@ export class SpreadCounts implements PodIndex {
   }
 
   podMoved({ shape, terminating }: PodView, { slot }: NodeView, by: 1 | -1): void {
-    // Who is on his way out is as good as gone (kubernetes#87621).
+    // Terminating pods are not counted (kubernetes#87621).
     if (terminating || shape.namespace !== this.namespace) return;
     for (const { isAbout, domains, counted, counts } of this.spreads) {
       if (counted[slot] === 1 && isAbout(shape)) counts[domains[slot]!]! += by;
     }
   }
 
-  /** With counts of its own. */
+  /** Returns a copy with independent counts. */
   copy(): SpreadCounts {
     const spreads = this.spreads.map((spread) => ({ ...spread, counts: spread.counts.slice() }));
     return new SpreadCounts(this.namespace, spreads);
   }
 }
 
-/** A constraint of pods of this shape, with no pod counted yet. Nodes count that have all labels in `labelsNeeded`. */
+/** Returns the empty counts for one constraint. Only nodes with all of `labelsNeeded` are eligible. */
 export function spreadOf(
   shape: PodShape,
   constraint: TopologySpreadConstraint,
@@ -59,7 +59,7 @@ export function spreadOf(
 ): Spread {
   const { nodeAffinityPolicy = 'Honor', nodeTaintsPolicy = 'Ignore' } = constraint;
   const topology = snapshot.topology(constraint.topologyKey);
-  // Scores look at the node's own pods there, whoever may come to the node (scoring.go: Score).
+  // For the host name key, scoring counts each node's own pods regardless of eligibility (scoring.go: Score).
   const isPerNode = constraint.topologyKey === hostname && constraint.whenUnsatisfiable === 'ScheduleAnyway';
   const slots = 1 + snapshot.nodes.reduce((highest, { slot }) => Math.max(highest, slot), -1);
   const domains = new Int32Array(slots).fill(-1);
@@ -89,10 +89,10 @@ export function spreadOf(
   };
 }
 
-/** Asked for every pod in the cluster, so each shape is matched once. */
+/** Returns a matcher that is memoized by shape, because it is called for every pod in the cluster. */
 function selectionBy(constraint: TopologySpreadConstraint, { labels }: PodShape): Spread['isAbout'] {
   const selector = selectorWithKeys(constraint, labels);
-  // Here, and nowhere else, an empty selector selects nobody (common.go: countPodsMatchSelector).
+  // Unlike elsewhere, an empty selector matches no pods here (common.go: countPodsMatchSelector).
   if (selector === undefined || isEmptySelector({ ...selector })) return () => false;
   const known = new WeakMap<PodShape, boolean>();
   return (shape) => {
