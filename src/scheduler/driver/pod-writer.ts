@@ -93,7 +93,7 @@ export class PodWriter {
       return true;
     } catch (error) {
       if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
-      this.#options.logger.debug('could not write to a pod', { pod: key, error: error.message });
+      this.#options.logger.debug('failed to update pod', { pod: key, error: error.message });
       return false;
     }
   }

@@ -55,7 +55,7 @@ export class Rehearing {
     if (line.type === 'extended' && !this.#isAsking) return undefined;
     // Discard unmatched decisions, so that they are not paired with a later record.
     this.#choices = [];
-    const actions = must(this.#core, 'a recording begins with a term').step(line);
+    const actions = must(this.#core, 'a recording must start with a `begun` record').step(line);
     if (line.type === 'extended') this.#isAsking = false;
     if (actions.some(({ type }) => type === 'ask')) this.#isAsking = true;
     return undefined;

@@ -29,11 +29,15 @@ export class SchedulerMetrics {
     );
     this.#metrics.observed(
       'scheduler_scheduling_attempt_duration_seconds',
-      'Time of an attempt, its binding included.',
+      'Duration of a scheduling attempt, including binding.',
       this.#durations,
     );
-    this.#metrics.labelled('scheduler_pending_pods', 'Pods without a node.', 'gauge', ['queue'], () =>
-      Object.entries(this.pending()).map(([queue, podCount]) => [[queue], podCount] as const),
+    this.#metrics.labelled(
+      'scheduler_pending_pods',
+      'Number of pending pods, by queue.',
+      'gauge',
+      ['queue'],
+      () => Object.entries(this.pending()).map(([queue, podCount]) => [[queue], podCount] as const),
     );
   }
 

@@ -70,7 +70,7 @@ export async function lookAgain(
   );
   given?.removeEventListener('abort', giveUp);
   if (failures.length > 0) throw failures[0];
-  if (given?.aborted === true) throw timeout('not all that the scheduler looks at could be read', 0);
+  if (given?.aborted === true) throw timeout('timed out reading the cluster state for scheduling', 0);
   const { nodeName: _node, ...spec } = pod.spec;
   const { nominatedNodeName: _nominated, ...status } = pod.status ?? {};
   const view = views.of({ ...pod, spec, status });

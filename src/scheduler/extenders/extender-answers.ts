@@ -35,7 +35,7 @@ export function pluginsOf({ nodes, extenders }: ExtenderAnswers): Profile['plugi
       name,
       preFilter: () => ({
         filter({ name: node }) {
-          if (!asked.has(node)) return unresolvable('node(s) came when extenders had been asked');
+          if (!asked.has(node)) return unresolvable('node(s) were added after the extenders were called');
           if (Object.hasOwn(never, node)) return unresolvable(never[node]!);
           return Object.hasOwn(failed, node) ? unschedulable(failed[node]!) : undefined;
         },

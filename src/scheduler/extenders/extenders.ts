@@ -113,7 +113,7 @@ export class Extenders {
   }
 
   #failed({ name }: Extender, { message }: NetworkError): void {
-    this.#platform.logger.warn('an extender failed', { extender: name, error: message });
+    this.#platform.logger.warn('extender call failed', { extender: name, error: message });
   }
 
   /** Returns an extender's scores. A failure is logged and yields no scores. */
@@ -211,7 +211,9 @@ class Extender {
       ([, score]) => !Number.isInteger(score) || Number(score) < 0 || Number(score) > 10,
     );
     if (wrong !== undefined)
-      throw this.#failure(`it scored ${wrong[0]} with ${String(wrong[1])}, not from 0 to 10`);
+      throw this.#failure(
+        `invalid score ${String(wrong[1])} for ${wrong[0]}: expected an integer from 0 to 10`,
+      );
     return Object.fromEntries(scores) as Readonly<Record<string, number>>;
   }
 
@@ -277,7 +279,7 @@ class Extender {
     try {
       return JSON.parse(text) as unknown;
     } catch (error) {
-      throw this.#failure(`its answer is no JSON: ${(error as Error).message}`);
+      throw this.#failure(`response is not valid JSON: ${(error as Error).message}`);
     }
   }
 
@@ -309,6 +311,6 @@ type Verb = 'filterVerb' | 'prioritizeVerb' | 'preemptVerb' | 'bindVerb';
 
 async function wholeBody(body: Uint8Array | AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const whole = await gatherBytes(body, answerBytesMax);
-  if (whole.length > answerBytesMax) throw new NetworkError('EOTHER', 'the answer is too long');
+  if (whole.length > answerBytesMax) throw new NetworkError('EOTHER', 'response is too large');
   return whole;
 }
