@@ -2,7 +2,7 @@ import type { Pod } from '../api/types/pod.ts';
 import { element, table, type Child } from '../page/element.ts';
 import type { Platform } from '../platform/platform.ts';
 import { defaultPolicy } from '../scheduler/policies/registry.ts';
-import { lookAgain } from '../scheduler/driver/second-look.ts';
+import { lookAgain } from '../scheduler/driver/dry-run.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Reading a few lists takes no longer, unless the token may not. */

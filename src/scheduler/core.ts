@@ -7,7 +7,7 @@ import type { ObjectKinds } from './state/cluster-objects.ts';
 import { SchedulingCycle, type DecideOptions, type Decision, type Scheduled } from './cycle/cycle.ts';
 import type { DecisionRecord } from './cycle/decision-record.ts';
 import { recordOf } from './cycle/decision-record.ts';
-import { pluginsOf, type ExtenderAnswers } from './extenders/extender-answers.ts';
+import { pluginsOf, type ExtenderAnswers } from './extenders/extender-results.ts';
 import type { ClusterEvent, Nomination, Plugin, Profile, QueuedPod, Rejection } from './framework.ts';
 import { Gangs, gangOf, gangScheduling, helpsGang } from './cycle/gang.ts';
 import type { NodeSnapshot } from './state/node-view.ts';

@@ -46,7 +46,7 @@ import {
   type UntimedInput,
 } from './core.ts';
 import type { ExtenderConfiguration } from './config/configuration.ts';
-import type { ExtenderAnswers } from './extenders/extender-answers.ts';
+import type { ExtenderAnswers } from './extenders/extender-results.ts';
 import { Extenders, haveASay } from './extenders/extenders.ts';
 import type { Effect, Plugin, Profile } from './framework.ts';
 import { objectInformers } from './driver/object-informers.ts';

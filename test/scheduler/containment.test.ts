@@ -5,7 +5,7 @@ import { defaultPlugins } from '../../src/scheduler/plugins/registry.ts';
 import { policy } from '../../src/scheduler/policies/policy.ts';
 import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';
 import { Scheduler } from '../../src/scheduler/scheduler.ts';
-import { lookAgain } from '../../src/scheduler/driver/second-look.ts';
+import { lookAgain } from '../../src/scheduler/driver/dry-run.ts';
 import { failure, FakeApiServer } from '../client/fake-api-server.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
 import { recordingContainment } from '../recording-containment.ts';

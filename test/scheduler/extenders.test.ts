@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import type { ExtenderConfiguration } from '../../src/scheduler/config/configuration.ts';
-import { pluginsOf } from '../../src/scheduler/extenders/extender-answers.ts';
+import { pluginsOf } from '../../src/scheduler/extenders/extender-results.ts';
 import { Extenders, haveASay } from '../../src/scheduler/extenders/extenders.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
 import { node, nodeInfo, pod, snapshotOf, view } from './objects.ts';

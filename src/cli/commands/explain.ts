@@ -8,7 +8,7 @@ import { pods } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
-import { lookAgain } from '../../scheduler/driver/second-look.ts';
+import { lookAgain } from '../../scheduler/driver/dry-run.ts';
 import { connect } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { decisionLogName, findDecision, type LoggedDecision } from '../../host/files/decision-log.ts';

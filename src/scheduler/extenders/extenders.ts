@@ -7,7 +7,7 @@ import type { ForeignTls } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ExtenderConfiguration } from '../config/configuration.ts';
-import type { ExtenderAnswer, ExtenderAnswers } from './extender-answers.ts';
+import type { ExtenderAnswer, ExtenderAnswers } from './extender-results.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 
 const timeoutMillisDefault = 5000;
