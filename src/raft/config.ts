@@ -72,7 +72,7 @@ export interface Config {
 }
 
 /** Validates the configuration. @throws AssertionError */
-export function checkConfig(config: Config): void {
+export function validateConfig(config: Config): void {
   assert(config.id !== noMember, 'id must not be noMember');
   assert(config.heartbeatTicks >= 1, 'heartbeatTicks must be at least 1');
   assert(config.electionTicks > config.heartbeatTicks, 'electionTicks must be greater than heartbeatTicks');

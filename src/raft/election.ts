@@ -52,13 +52,13 @@ export function traceOwnVote(state: RaftState, name: 'send' | 'receive'): void {
   state.spec({ name, message: voteResp(state, 'MsgVoteResp', state.id, state.term, false) });
 }
 
-export function answerVoteRequest(state: RaftState, message: MsgVote | MsgPreVote): void {
+export function handleVoteRequest(state: RaftState, message: MsgVote | MsgPreVote): void {
   const { id, vote } = state;
   const { from, term, index, logTerm } = message;
   const pre = message.type === 'MsgPreVote';
-  const free =
+  const canVote =
     vote === from || (vote === noMember && state.leader === noMember) || (pre && term > state.term);
-  const granted = free && state.log.isUpToDate(index, logTerm);
+  const granted = canVote && state.log.isUpToDate(index, logTerm);
   state.trace?.({ type: 'vote', id, term, candidate: from, pre, granted });
   if (pre) {
     // A grant echoes the requested term. A rejection carries our own term.
@@ -73,14 +73,17 @@ export function answerVoteRequest(state: RaftState, message: MsgVote | MsgPreVot
 }
 
 /** Rejects a MsgPreVote for a stale term. */
-export function refusePreVote(state: RaftState, { from }: MsgPreVote): void {
+export function rejectPreVote(state: RaftState, { from }: MsgPreVote): void {
   state.send(voteResp(state, 'MsgPreVoteResp', from, state.term, true));
 }
 
 /**
  * Reports whether a response belongs to the current campaign. A pre-vote granted for another term is stale.
  */
-export function answersCampaign({ role, term }: RaftState, message: MsgVoteResp | MsgPreVoteResp): boolean {
+export function isForCurrentCampaign(
+  { role, term }: RaftState,
+  message: MsgVoteResp | MsgPreVoteResp,
+): boolean {
   if (message.type === 'MsgVoteResp') return role === 'candidate';
   return role === 'pre-candidate' && (message.reject || message.term === term + 1);
 }
@@ -93,7 +96,7 @@ export function answersCampaign({ role, term }: RaftState, message: MsgVoteResp 
  * do not know that the entry is committed. No candidate could then win. Rejections therefore carry the commit
  * index, as in TiKV's raft.
  */
-export function commitByRefusal(
+export function commitFromRejection(
   state: RaftState,
   { commit, commitTerm }: MsgVoteResp | MsgPreVoteResp,
 ): boolean {

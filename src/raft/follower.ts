@@ -50,7 +50,7 @@ function restore({ id, log, trace }: RaftState, snapshot: Snapshot): void {
  * Responds to a leader with a stale term. Our higher term makes it step down, so that the cluster converges
  * on one term.
  */
-export function answerStaleLeader(state: RaftState, to: MemberId): void {
+export function respondToStaleLeader(state: RaftState, to: MemberId): void {
   acknowledge(state, to, noIndex);
 }
 

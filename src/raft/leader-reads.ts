@@ -11,7 +11,7 @@ export class LeaderReads {
   readonly #tracker: ProgressTracker;
   readonly #readOnly = new ReadOnly();
   /** Reads that arrived before the leader's first commit in its term (§6.4, step 1). */
-  #early: { readonly context: string; readonly from: MemberId }[] = [];
+  #postponed: { readonly context: string; readonly from: MemberId }[] = [];
 
   constructor(state: RaftState, tracker: ProgressTracker) {
     this.#state = state;
@@ -19,23 +19,23 @@ export class LeaderReads {
   }
 
   add(context: string, from: MemberId): 'accepted' | 'dropped' {
-    if (this.#early.length + this.#readOnly.pending >= readsPendingMax) return 'dropped';
+    if (this.#postponed.length + this.#readOnly.pending >= readsPendingMax) return 'dropped';
     const { log, term, config } = this.#state;
     if (!log.matches(log.committed, term)) {
       // The commit index may still lag behind what a previous leader acknowledged.
-      this.#early.push({ context, from });
+      this.#postponed.push({ context, from });
       return 'accepted';
     }
-    if (config.readOnly === 'lease-based') this.#answer(context, from, log.committed);
+    if (config.readOnly === 'lease-based') this.#respond(context, from, log.committed);
     else this.#readOnly.add(context, from, log.committed);
     return 'accepted';
   }
 
   /** Releases the postponed reads. Called once the leader has committed an entry in its own term. */
-  releaseEarly(): void {
-    if (this.#early.length === 0) return;
-    const reads = this.#early;
-    this.#early = [];
+  releasePostponed(): void {
+    if (this.#postponed.length === 0) return;
+    const reads = this.#postponed;
+    this.#postponed = [];
     for (const { context, from } of reads) this.add(context, from);
   }
 
@@ -73,11 +73,11 @@ export class LeaderReads {
     if (this.idle) return;
     const confirmed = Math.min(this.#tracker.majorityReadRound(), this.#readOnly.round);
     for (const { context, from, index } of this.#readOnly.confirm(confirmed)) {
-      this.#answer(context, from, index);
+      this.#respond(context, from, index);
     }
   }
 
-  #answer(context: string, to: MemberId, index: Index): void {
+  #respond(context: string, to: MemberId, index: Index): void {
     const { id: from, term, outbox } = this.#state;
     if (to === from) outbox.addReadState({ context, index });
     else this.#state.send({ type: 'MsgReadIndexResp', from, to, term, context, index });

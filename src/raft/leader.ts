@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { LeaderReads } from './leader-reads.ts';
 import type { MsgAppResp, MsgHeartbeatResp, MsgProp } from './messages.ts';
-import { Pace } from './round-timer.ts';
+import { RoundTimer } from './round-timer.ts';
 import { ProgressTracker } from './progress-tracker.ts';
 import type { Progress } from './progress.ts';
 import { Proposals, traceOwnAck } from './proposals.ts';
@@ -20,7 +20,7 @@ export class Leader {
   readonly #tracker: ProgressTracker;
   readonly #replication: Replication;
   readonly #reads: LeaderReads;
-  readonly #pace: Pace;
+  readonly #roundTimer: RoundTimer;
   readonly #proposals: Proposals;
   #heartbeatElapsed = 0;
   #transferee: MemberId = noMember;
@@ -33,7 +33,7 @@ export class Leader {
     this.#tracker = new ProgressTracker(state);
     this.#replication = new Replication(state, this.#tracker);
     this.#reads = new LeaderReads(state, this.#tracker);
-    this.#pace = new Pace(this.#reads, state.config.roundTicksMax ?? Infinity);
+    this.#roundTimer = new RoundTimer(this.#reads, state.config.roundTicksMax ?? Infinity);
     const own = this.#tracker.of(state.id);
     own.match = state.log.stableIndex;
     own.becomeReplicate();
@@ -55,7 +55,7 @@ export class Leader {
       // Abort a leadership transfer that takes longer than an election timeout (thesis §3.10).
       this.#transferee = noMember;
     }
-    if (!this.#pace.tick()) return false;
+    if (!this.#roundTimer.tick()) return false;
     this.#tracker.tickSnapshots();
     if (this.#heartbeatElapsed >= config.heartbeatTicks) {
       this.#heartbeatElapsed = 0;
@@ -85,14 +85,14 @@ export class Leader {
   // ── Responses ───────────────────────────────────────────────────────────────────────────────────
 
   handleAppResp(message: MsgAppResp): void {
-    const progress = this.#hear(message.from);
+    const progress = this.#markActive(message.from);
     if (progress === undefined) return;
     if (message.reject) this.#replication.handleReject(message, progress);
     else this.#handleAccept(message, progress);
   }
 
   handleHeartbeatResp({ from, context }: MsgHeartbeatResp): void {
-    const progress = this.#hear(from);
+    const progress = this.#markActive(from);
     if (progress === undefined) return;
     this.#replication.handleHeartbeatResp(from, progress);
     if (context === '') return;
@@ -101,7 +101,7 @@ export class Leader {
   }
 
   /** Marks the sender as recently active and returns its progress. Returns undefined for a removed member. */
-  #hear(from: MemberId): Progress | undefined {
+  #markActive(from: MemberId): Progress | undefined {
     const progress = this.#tracker.get(from);
     if (progress !== undefined) progress.recentActive = true;
     return progress;
@@ -140,7 +140,7 @@ export class Leader {
     if (index <= log.committed || !log.matches(index, term)) return false;
     log.commitTo(index);
     if (this.#state.config.traceSpec !== undefined) this.#state.spec({ name: 'Commit' });
-    this.#reads.releaseEarly();
+    this.#reads.releasePostponed();
     return true;
   }
 
@@ -159,9 +159,9 @@ export class Leader {
   }
 
   /** Updates the leader's state after a configuration change. */
-  followMembership(): void {
+  switchToConfig(): void {
     const { membership } = this.#state;
-    this.#tracker.followMembership();
+    this.#tracker.switchToConfig();
     if (!this.#state.isVoter) return;
     if (!membership.hasVoter(this.#transferee)) this.#transferee = noMember;
     // A smaller quorum may allow more entries to commit, and a new member must be probed.

@@ -18,7 +18,7 @@ export class ProgressTracker {
 
   constructor(state: RaftState) {
     this.#state = state;
-    this.followMembership();
+    this.switchToConfig();
   }
 
   get(member: MemberId): Progress | undefined {
@@ -31,7 +31,7 @@ export class ProgressTracker {
   }
 
   /** Switches to the current configuration, preserving the progress of the members that remain. */
-  followMembership(): void {
+  switchToConfig(): void {
     const { id, membership } = this.#state;
     const progress = new Map<MemberId, Progress>();
     for (const member of membership.members) {

@@ -92,6 +92,6 @@ export class Proposals {
 /** Traces the leader's own ack, which the specification models as a message to itself, as etcd does. */
 export function traceOwnAck(state: RaftState, name: 'send' | 'receive', index: Index): void {
   const { id, term } = state;
-  const answer = { reject: false, rejectHint: 0 as Index, logTerm: 0 as Term };
-  state.spec({ name, message: { type: 'MsgAppResp', from: id, to: id, term, index, ...answer } });
+  const response = { reject: false, rejectHint: 0 as Index, logTerm: 0 as Term };
+  state.spec({ name, message: { type: 'MsgAppResp', from: id, to: id, term, index, ...response } });
 }

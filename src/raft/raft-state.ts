@@ -55,7 +55,7 @@ export class RaftState {
   }
 
   /** Whether a message from the leader arrived within the minimum election timeout (leader stickiness). */
-  get hearsLeader(): boolean {
+  get inLease(): boolean {
     return this.leader !== noMember && this.electionElapsed < this.config.electionTicks;
   }
 
@@ -75,7 +75,7 @@ export class RaftState {
   /** Queues a message. `progress` belongs to the recipient of a MsgApp and is used only for tracing. */
   send(message: Message, progress?: Progress): void {
     if (this.config.traceSpec !== undefined) this.spec({ name: 'send', message, progress });
-    this.outbox.add(message, this.#promisesNothing(message));
+    this.outbox.add(message, this.#canSendBeforeSync(message));
   }
 
   /**
@@ -83,7 +83,7 @@ export class RaftState {
    * durable, but its term must be durable. Otherwise a sole voter, which becomes leader before its term is
    * written, could crash and then send different entries in the same term.
    */
-  #promisesNothing(message: Message): boolean {
+  #canSendBeforeSync(message: Message): boolean {
     switch (message.type) {
       case 'MsgApp':
       case 'MsgSnap':

@@ -1,20 +1,20 @@
 import { assert, unreachable } from '../base/assert.ts';
 import { Applying } from './applying.ts';
 import { applyToConfState, encodeConfChange, encodeConfChangeV2, isV2 } from './conf-change.ts';
-import { checkConfig } from './config.ts';
+import { validateConfig } from './config.ts';
 import type { Config } from './config.ts';
 import {
-  answerVoteRequest,
-  answersCampaign,
-  commitByRefusal,
+  handleVoteRequest,
+  isForCurrentCampaign,
+  commitFromRejection,
   hasUnappliedConfChange,
   isPromotable,
-  refusePreVote,
+  rejectPreVote,
   requestVotes,
   traceOwnVote,
 } from './election.ts';
 import type { Campaign } from './election.ts';
-import { answerStaleLeader, handleAppend, handleHeartbeat, handleSnapshot } from './follower.ts';
+import { respondToStaleLeader, handleAppend, handleHeartbeat, handleSnapshot } from './follower.ts';
 import { Leader } from './leader.ts';
 import { Membership } from './membership.ts';
 import type {
@@ -44,12 +44,12 @@ export class Raft {
   readonly applying: Applying;
   readonly #config: Config;
   /** Set while this member is the leader. */
-  #leading: Leader | undefined;
+  #leader: Leader | undefined;
   /** The votes received as a candidate or pre-candidate. */
   readonly #votes = new Map<MemberId, boolean>();
 
   constructor(config: Config) {
-    checkConfig(config);
+    validateConfig(config);
     this.#config = config;
     this.state = new RaftState(config);
     this.applying = new Applying(this.state.log, config);
@@ -60,8 +60,8 @@ export class Raft {
   // ── Time ────────────────────────────────────────────────────────────────────────────────────────
 
   tick(): void {
-    if (this.#leading === undefined) this.#tickElection();
-    else if (!this.#leading.tick()) {
+    if (this.#leader === undefined) this.#tickElection();
+    else if (!this.#leader.tick()) {
       const { id, term, trace } = this.state;
       trace?.({ type: 'quorum-lost', id, term });
       this.#becomeFollower(term, noMember);
@@ -149,13 +149,13 @@ export class Raft {
     this.state.leader = this.state.id;
     this.state.traceRole();
     this.state.spec({ name: 'BecomeLeader' });
-    this.#leading = new Leader(this.state);
+    this.#leader = new Leader(this.state);
   }
 
   #reset(term: Term): void {
     this.state.reset(term);
     this.#votes.clear();
-    this.#leading = undefined;
+    this.#leader = undefined;
   }
 
   // ── Messages ────────────────────────────────────────────────────────────────────────────────────
@@ -170,8 +170,8 @@ export class Raft {
     if (this.#config.traceSpec !== undefined) this.state.spec({ name: 'receive', message });
     // Forward at most once, so that a message cannot loop between two members that each consider the other
     // the leader.
-    if (message.type === 'MsgProp') this.#leading?.propose(message.entries);
-    else if (message.type === 'MsgReadIndex') this.#leading?.read(message.context, message.from);
+    if (message.type === 'MsgProp') this.#leader?.propose(message.entries);
+    else if (message.type === 'MsgReadIndex') this.#leader?.read(message.context, message.from);
     else if (message.term < term) this.#stepLowerTerm(message);
     else if (message.term === term || this.#stepHigherTerm(message)) this.#stepCurrentTerm(message);
   }
@@ -191,7 +191,7 @@ export class Raft {
 
   /** Handles a message's higher term, stepping down if necessary. Returns whether to process the message. */
   #stepHigherTerm(message: Message): boolean {
-    const { hearsLeader } = this.state;
+    const { inLease: hearsLeader } = this.state;
     switch (message.type) {
       case 'MsgPreVote':
         // A pre-vote does not change the term. Ignore it while the leader is active (thesis §9.6, §4.2.3).
@@ -216,11 +216,11 @@ export class Raft {
   }
 
   #stepLowerTerm(message: Message): void {
-    if (message.type === 'MsgPreVote') refusePreVote(this.state, message);
+    if (message.type === 'MsgPreVote') rejectPreVote(this.state, message);
     // Notify the stale leader of our term. Otherwise we would ignore it forever, and could not win an
     // election while the others follow it.
     else if (message.type === 'MsgApp' || message.type === 'MsgHeartbeat') {
-      answerStaleLeader(this.state, message.from);
+      respondToStaleLeader(this.state, message.from);
     }
   }
 
@@ -228,7 +228,7 @@ export class Raft {
     switch (message.type) {
       case 'MsgVote':
       case 'MsgPreVote':
-        return answerVoteRequest(this.state, message);
+        return handleVoteRequest(this.state, message);
       case 'MsgVoteResp':
       case 'MsgPreVoteResp':
         return this.#handleVoteResp(message);
@@ -243,13 +243,13 @@ export class Raft {
         return handleSnapshot(this.state, message);
       // Responses are ignored once the leader has stepped down.
       case 'MsgAppResp':
-        return this.#leading?.handleAppResp(message);
+        return this.#leader?.handleAppResp(message);
       case 'MsgHeartbeatResp':
-        return this.#leading?.handleHeartbeatResp(message);
+        return this.#leader?.handleHeartbeatResp(message);
       case 'MsgReadIndexResp':
         return this.state.outbox.addReadState({ context: message.context, index: message.index });
       case 'MsgTransferLeader':
-        return this.#leading?.transferTo(message.transferee);
+        return this.#leader?.transferTo(message.transferee);
       case 'MsgTimeoutNow':
         if (this.state.role === 'follower') this.#hup('transfer');
         return;
@@ -263,8 +263,8 @@ export class Raft {
 
   #handleVoteResp(message: MsgVoteResp | MsgPreVoteResp): void {
     const { state } = this;
-    if (!answersCampaign(state, message)) return;
-    if (message.reject && commitByRefusal(state, message)) {
+    if (!isForCurrentCampaign(state, message)) return;
+    if (message.reject && commitFromRejection(state, message)) {
       this.#becomeFollower(state.term, noMember);
       return;
     }
@@ -287,9 +287,9 @@ export class Raft {
   }
 
   /** Proposes a batch, which is accepted or dropped as a whole. */
-  proposeAll(datas: readonly Uint8Array[]): 'accepted' | 'dropped' {
+  proposeAll(payloads: readonly Uint8Array[]): 'accepted' | 'dropped' {
     const entries: MsgProp['entries'][number][] = [];
-    for (const data of datas) entries.push({ type: 'normal', data });
+    for (const data of payloads) entries.push({ type: 'normal', data });
     return this.#propose(entries);
   }
 
@@ -299,7 +299,7 @@ export class Raft {
   }
 
   #propose(entries: MsgProp['entries']): 'accepted' | 'dropped' {
-    if (this.#leading !== undefined) return this.#leading.propose(entries);
+    if (this.#leader !== undefined) return this.#leader.propose(entries);
     const { id: from, leader: to } = this.state;
     if (to === noMember || this.#config.disableProposalForwarding === true) return 'dropped';
     this.state.send({ type: 'MsgProp', from, to, term: noTerm, entries });
@@ -308,7 +308,7 @@ export class Raft {
 
   readIndex(context: string): 'accepted' | 'dropped' {
     const { id: from, leader: to } = this.state;
-    if (this.#leading !== undefined) return this.#leading.read(context, from);
+    if (this.#leader !== undefined) return this.#leader.read(context, from);
     if (to === noMember) return 'dropped';
     this.state.send({ type: 'MsgReadIndex', from, to, term: noTerm, context });
     return 'accepted';
@@ -316,7 +316,7 @@ export class Raft {
 
   transferLeader(transferee: MemberId): void {
     const { id: from, leader: to, term } = this.state;
-    if (this.#leading !== undefined) this.#leading.transferTo(transferee);
+    if (this.#leader !== undefined) this.#leader.transferTo(transferee);
     else if (to !== noMember) this.state.send({ type: 'MsgTransferLeader', from, to, term, transferee });
   }
 
@@ -337,7 +337,7 @@ export class Raft {
     if (last === undefined) return;
     this.applying.release(entries);
     this.state.log.appliedTo(last.index);
-    this.#leading?.applied(entries);
+    this.#leader?.applied(entries);
   }
 
   /**
@@ -346,7 +346,7 @@ export class Raft {
    * applying earlier entries. The new configuration may lack this member, which a later entry then adds.
    */
   appliedSnapshot({ metadata }: Snapshot): void {
-    assert(this.#leading === undefined, 'a member with a pending snapshot must not be the leader');
+    assert(this.#leader === undefined, 'a member with a pending snapshot must not be the leader');
     this.state.log.stableSnapshotTo(metadata.index);
     this.state.spec({ name: 'ApplyConfChange', confState: metadata.confState });
     this.state.membership = new Membership(metadata.confState);
@@ -363,37 +363,37 @@ export class Raft {
     state.spec({ name: 'ApplyConfChange', confState });
     state.membership = new Membership(confState);
     state.trace?.({ type: 'membership', id: state.id, confState });
-    if (this.#leading === undefined) return confState;
+    if (this.#leader === undefined) return confState;
     // The change is committed, so the remaining voters can elect a new leader (thesis §4.2.2).
     if (!state.isVoter && this.#config.stepDownOnRemoval !== false) {
       this.#becomeFollower(state.term, noMember);
     } else {
-      this.#leading.followMembership();
+      this.#leader.switchToConfig();
     }
     return confState;
   }
 
   ackStable(): void {
-    this.#leading?.ackStable();
+    this.#leader?.ackStable();
   }
 
   reportUnreachable(member: MemberId): void {
-    this.#leading?.reportUnreachable(member);
+    this.#leader?.reportUnreachable(member);
   }
 
   reportReachable(): void {
-    this.#leading?.reportReachable();
+    this.#leader?.reportReachable();
   }
 
   reportSnapshot(member: MemberId, ok: boolean): void {
-    this.#leading?.reportSnapshot(member, ok);
+    this.#leader?.reportSnapshot(member, ok);
   }
 
   // ── Used by RawNode ─────────────────────────────────────────────────────────────────────────────
 
   /** Adds the leader's pending broadcasts to the next Ready. */
   flush(): void {
-    this.#leading?.flush();
+    this.#leader?.flush();
   }
 
   status(): Status {
@@ -408,7 +408,7 @@ export class Raft {
       applied: log.applied,
       lastIndex: log.lastIndex,
       confState,
-      progress: this.#leading?.status() ?? [],
+      progress: this.#leader?.status() ?? [],
     };
   }
 
@@ -421,12 +421,12 @@ export class Raft {
     assert(log.lastTerm <= term, () => `log has term ${log.lastTerm}, member ${term}`);
     assert(durableTerm <= term, () => `durable term ${durableTerm} > term ${term}`);
     assert(
-      (this.#leading !== undefined) === (role === 'leader'),
+      (this.#leader !== undefined) === (role === 'leader'),
       'leader state must exist exactly in the leader role',
     );
     switch (role) {
       case 'leader':
-        return this.#leading?.checkInvariants();
+        return this.#leader?.checkInvariants();
       case 'candidate':
         assert(vote === id, 'a candidate must have voted for itself');
         assert(leader === noMember, 'a candidate must have no leader');

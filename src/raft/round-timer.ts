@@ -12,7 +12,7 @@ const lateRoundsMax = 3;
  * from electing a new leader. This class therefore times heartbeat rounds (thesis §6.2), using the round
  * numbers that confirm reads.
  */
-export class Pace {
+export class RoundTimer {
   readonly #reads: LeaderReads;
   readonly #roundTicksMax: number;
   #round = 0;

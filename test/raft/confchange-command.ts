@@ -53,7 +53,7 @@ export class ConfChanges {
     expect(changed.ok ? changed.value : changed.error).toEqual(naiveChange(before, change));
     if (!changed.ok) return [changed.error];
     this.#state.membership = new Membership(changed.value);
-    this.#tracker.followMembership();
+    this.#tracker.switchToConfig();
     return [describeConfState(changed.value), ...this.#tracker.status().map(describeProgress)];
   }
 }

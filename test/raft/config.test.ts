@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { checkConfig } from '../../src/raft/config.ts';
+import { validateConfig } from '../../src/raft/config.ts';
 import type { Config } from '../../src/raft/config.ts';
 import { MemoryStorage } from '../../src/raft/storage.ts';
 import { index, noMember } from '../../src/raft/types.ts';
@@ -22,10 +22,10 @@ const valid: Config = {
 
 describe("a member's configuration", () => {
   it('is accepted at its limits', () => {
-    checkConfig(valid);
-    checkConfig({ ...valid, electionTicks: 2, maxSizePerMessageBytes: 0, inflightBytesMax: 1 });
-    checkConfig({ ...valid, readOnly: 'lease-based' });
-    checkConfig({ ...valid, readOnly: 'safe', checkQuorum: false });
+    validateConfig(valid);
+    validateConfig({ ...valid, electionTicks: 2, maxSizePerMessageBytes: 0, inflightBytesMax: 1 });
+    validateConfig({ ...valid, readOnly: 'lease-based' });
+    validateConfig({ ...valid, readOnly: 'safe', checkQuorum: false });
   });
 
   it.each<[string, Partial<Config>]>([
@@ -40,7 +40,7 @@ describe("a member's configuration", () => {
     ['uncommittedBytesMax must be positive', { uncommittedBytesMax: 0 }],
     ['lease-based reads need checkQuorum', { readOnly: 'lease-based', checkQuorum: false }],
   ])('is refused where %s', (message, wrong) => {
-    expect(() => checkConfig({ ...valid, ...wrong })).toThrow(message);
+    expect(() => validateConfig({ ...valid, ...wrong })).toThrow(message);
   });
 
   it('is refused when its storage contradicts it', () => {
