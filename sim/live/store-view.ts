@@ -5,7 +5,7 @@ import type { RealMember } from './live-cluster.ts';
 
 const statusMillisMax = 500;
 
-/** What the members of a store said of themselves when they were last asked. */
+/** The most recently polled status of a store's members. */
 export class StoreView {
   readonly #members: readonly RealMember[];
   #statuses = new Map<RealMember, Status>();
@@ -14,7 +14,7 @@ export class StoreView {
     this.#members = members;
   }
 
-  /** Asks everyone who runs. `told` hears of each answer. */
+  /** Polls all running members. `onStatus` receives each response. */
   async look(told: (member: RealMember, status: Status) => void = () => {}): Promise<void> {
     const statuses = new Map<RealMember, Status>();
     await Promise.all(
@@ -36,7 +36,7 @@ export class StoreView {
     this.#statuses = statuses;
   }
 
-  /** Whoever leads in the newest term that anybody has told of. */
+  /** Returns the leader of the highest term that any member has reported. */
   leader(): RealMember | undefined {
     let newest: Status | undefined;
     for (const status of this.#statuses.values()) {

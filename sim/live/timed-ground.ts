@@ -4,7 +4,7 @@ import { RandomStreams } from '../core/random-streams.ts';
 import { must } from '../../src/base/assert.ts';
 import type { Timer } from '../../src/platform/clock.ts';
 
-/** A ground in real time, whatever its ways are made of. */
+/** The base class of fault targets that run in real time, whatever implements their network paths. */
 export abstract class TimedGround<P extends GroundPath> implements Ground {
   readonly random: RandomStreams;
   readonly hits = new FaultHits();
@@ -24,7 +24,7 @@ export abstract class TimedGround<P extends GroundPath> implements Ground {
     return performance.now() - this.#startedAtMillis;
   }
 
-  /** The run begins now. */
+  /** Marks the start of the run. */
   begin(): void {
     this.#startedAtMillis = performance.now();
   }
@@ -80,7 +80,7 @@ export abstract class TimedGround<P extends GroundPath> implements Ground {
     };
   }
 
-  /** Nothing that was scheduled happens any more. */
+  /** Cancels all scheduled timers. */
   protected endTimers(): void {
     for (const timer of this.#timers) clearTimeout(timer);
   }

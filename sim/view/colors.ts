@@ -1,4 +1,7 @@
-/** The page's colours, read from its style so that light and dark are decided in one place. */
+/**
+ * The page's colours. They are read from its style sheet, so that the light and dark themes are defined in
+ * one place.
+ */
 export interface Colors {
   readonly text: string;
   readonly faint: string;
@@ -34,7 +37,7 @@ export function colorsOf(root: HTMLElement): Colors {
   };
 }
 
-/** A colour for a term: neighbours are told apart, and a term has the same one everywhere. */
+/** Returns a stable colour for a term that differs clearly from those of adjacent terms. */
 export function termColor(term: number): string {
   return `hsl(${(term * 137.5) % 360} 55% 55%)`;
 }

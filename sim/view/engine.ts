@@ -1,6 +1,6 @@
 import type { Engine } from '../core/event-loop.ts';
 
-/** What the simulator needs of the engine it runs in, as a Web Worker has it: the same run as in Node, in the same order. */
+/** Returns the simulator's engine for a Web Worker. It gives the same event order as Node. */
 export function workerEngine(): Engine {
   const { port1, port2 } = new MessageChannel();
   const due: (() => void)[] = [];

@@ -1,42 +1,44 @@
 import { assert, must } from '../../../src/base/assert.ts';
 
 /**
- * The judge of a soak: what clients were told, held to what the store says happened.
+ * The checker of a soak run. It validates the responses that clients received against the store's event
+ * history.
  *
- * The store numbers its changes, so nothing needs to be searched for: the events after a revision are its own account of the
- * order, and every answer names the revision it was given at. Pure: no clock, no I/O; times are given.
+ * No search is needed, because the store numbers its changes: the events give their order, and every response
+ * names its revision. It is pure, with no clock and no I/O. The caller supplies the times.
  *
- * What it holds the store to
- *   J1  An acknowledged write is in the account, at the revision of its answer, whole, and nowhere else.
- *   J2  A write of unknown outcome is in it at most once, whole. A refused one is not in it.
- *   J3  Whatever is in the account was asked for: by a write, or by the end of a lease that may end.
- *   J4  An answer is what is true at its revision: what was read, what a comparison found, what was there to delete.
- *   J5  No answer's revision is below one that anybody knew when its call began, and a change's is above it.
- *   J6  A lease lives as long as its holder was promised, and what was attached to it ends with it, in one revision.
- *   J7  What the account said once it says for ever.
+ * Invariants
+ *   J1 An acknowledged write appears in the history exactly once, in full, at the revision of its response.
+ *   J2 A write with an unknown outcome appears at most once, in full. A rejected write does not appear.
+ *   J3 Every event was caused by a write, or by the end of a lease that was allowed to end.
+ *   J4 A response is correct at its revision: the value read, the result of a comparison, the keys deleted.
+ *   J5 A response's revision is not below any that was known when the call started, and a write's is above
+ *   them.
+ *   J6 A lease lives for as long as it was granted, and its keys are deleted with it in one revision.
+ *   J7 The history never changes once it has been observed.
  */
 
-/** A change of one key, as a client asks for it. Values are unique: they say who wrote. */
+/** A change of one key that a client requests. Values are unique, so they identify the writer. */
 export type Effect =
   | { readonly type: 'put'; readonly key: string; readonly value: string; readonly lease: bigint }
   | { readonly type: 'delete'; readonly key: string };
 
-/** A call that is under way, or was. */
+/** A client's request. */
 export interface Call {
-  /** Done, if `compare` holds. Empty for a read. */
+  /** Applied if `compare` holds. Empty for a read. */
   readonly effects: readonly Effect[];
-  /** The key must have been changed last at this revision; 0: must not exist. */
+  /** The key's last change must be at this revision, or the key must not exist if it is 0. */
   readonly compare?: { readonly key: string; readonly modRevision: number };
 }
 
 export type Outcome =
-  /** `succeeded`: the effects were asked to be done; for a lone delete: something was there. */
+  /** `succeeded` means that the effects were applied. For a single delete, it means that the key existed. */
   | { readonly type: 'written'; readonly revision: number; readonly succeeded: boolean }
   | { readonly type: 'read'; readonly revision: number; readonly key: string; readonly value?: string }
   | { readonly type: 'refused' }
   | { readonly type: 'unknown' };
 
-/** A change as the store tells of it. */
+/** A change as the store reports it. */
 export interface Change {
   readonly type: 'put' | 'delete';
   readonly key: string;
@@ -47,36 +49,36 @@ export interface Change {
   readonly version: number;
 }
 
-/** A promise that was broken. The message says by which answer or event. */
+/** A violated guarantee. The message names the response or the event. */
 export class Violation extends Error {
   override readonly name = 'Violation';
 }
 
 interface BegunCall {
   readonly call: Call;
-  /** The newest revision that anybody knew when it began. */
+  /** The highest revision that any client had seen when the call started. */
   readonly floor: number;
   outcome?: Outcome;
-  /** Where the account has it. */
+  /** The revision at which the history contains it. */
   foundAt?: number;
 }
 
 interface Lease {
-  /** Milliseconds; on the clock of whoever calls. */
+  /** The end of the granted TTL, in milliseconds on the caller's clock. */
   promisedUntil: number;
   revoking: boolean;
   revoked: boolean;
 }
 
-/** Of changes that are compared with what members and watches tell again, so many are remembered. */
+/** The number of revisions retained for comparison with what members and watches report later. */
 const rememberedRevisionsMax = 20_000;
 
 export class History {
-  /** All keys after revision `judged`. */
+  /** All keys as of the revision `checked`. */
   readonly state = new Map<string, Change>();
   readonly #byRevision = new Map<number, string>();
   readonly #byValue = new Map<string, BegunCall>();
-  /** Lone deletes of unknown outcome, by key, in the order they began. */
+  /** Single deletes with an unknown outcome, by key, in the order in which they started. */
   readonly #doubtfulDeletes = new Map<string, BegunCall[]>();
   readonly #leases = new Map<bigint, Lease>();
   #open: BegunCall[] = [];
@@ -84,17 +86,17 @@ export class History {
   #judged = 1;
   acknowledged = 0;
   unknown = 0;
-  /** Of those, how many were found to have been done. */
+  /** The number of calls with an unknown outcome that turned out to have been applied. */
   unknownDone = 0;
   refused = 0;
   leasesEnded = 0;
 
-  /** Up to here everything is judged. A new store is at 1. */
+  /** The revision up to which the history has been checked. A new store is at 1. */
   get judged(): number {
     return this.#judged;
   }
 
-  /** Somebody was told of this revision. */
+  /** Records that a client has seen this revision. */
   know(revision: number): void {
     if (revision > this.#known) this.#known = revision;
   }
@@ -128,7 +130,7 @@ export class History {
 
   // ── Leases ──────────────────────────────────────────────────────────────────────────────────────
 
-  /** Granted or renewed, by a call that began so long before the promised end. */
+  /** Records a grant or a renewal. `untilMillis` is the start of that call plus the TTL. */
   promise(lease: bigint, untilMillis: number): void {
     const known = this.#leases.get(lease);
     if (known === undefined) {
@@ -144,7 +146,10 @@ export class History {
     must(this.#leases.get(lease)).revoked = true;
   }
 
-  /** The store says that the lease is not there, to a call that ended now. @throws Violation */
+  /**
+   * Records that a call which ended at `nowMillis` did not find the lease. Throws Violation if it expired
+   * early.
+   */
   leaseMissing(lease: bigint, nowMillis: number): void {
     const { revoking, promisedUntil } = must(this.#leases.get(lease));
     if (!revoking && nowMillis < promisedUntil) {
@@ -154,18 +159,18 @@ export class History {
     }
   }
 
-  /** The store served it to a call that began after its end was acknowledged. @throws Violation */
+  /** Records that a call used the lease. Throws Violation if its revocation was already acknowledged. */
   leaseAlive(lease: bigint): void {
     if (must(this.#leases.get(lease)).revoked) {
       throw new Violation(`lease ${lease.toString(16)} was revoked, which was acknowledged, and lives`);
     }
   }
 
-  // ── Judging ─────────────────────────────────────────────────────────────────────────────────────
+  // ── Checking ────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Goes on to `revision`, by the store's account of all changes after `judged` in order. No call may be under way.
-   * `seenMillis` says when somebody first heard of a revision.
+   * Checks the history up to `revision`, given all changes after `checked` in order. No call may be in
+   * flight. `seenMillis` returns when a revision was first observed.
    *
    * @throws Violation
    */
@@ -180,7 +185,7 @@ export class History {
         );
       }
     }
-    // At the revision that is judged already: reads, and writes that did nothing.
+    // Responses at the revision that is already checked are reads and writes that changed nothing.
     this.#answersAt(this.#judged, answers, undefined);
     while (this.#judged < revision) {
       const next = this.#judged + 1;
@@ -208,7 +213,10 @@ export class History {
     }
   }
 
-  /** What else is told of revisions that are judged must be what was told first. @throws Violation */
+  /**
+   * Checks that another source reports the same changes for revisions that are already checked. Throws
+   * Violation.
+   */
   compare(who: string, changes: readonly Change[], after: number): void {
     let at = 0;
     for (let revision = after + 1; revision <= this.#judged; revision++) {
@@ -228,12 +236,12 @@ export class History {
     }
   }
 
-  /** Revisions above this can be compared again. */
+  /** Revisions above this one can still be compared. */
   get rememberedAfter(): number {
     return Math.max(1, this.#judged - rememberedRevisionsMax);
   }
 
-  /** What a member holds, against what the account sums up to. @throws Violation */
+  /** Checks a member's keys against the state that the history produces. Throws Violation. */
   compareState(who: string, held: readonly Change[]): void {
     const told = fingerprint(held.toSorted((a, b) => (a.key < b.key ? -1 : 1)));
     const expected = fingerprint([...this.state.values()].toSorted((a, b) => (a.key < b.key ? -1 : 1)));
@@ -244,7 +252,7 @@ export class History {
     }
   }
 
-  /** Who made the changes of a revision; undefined for the end of a lease. */
+  /** Returns the call that made a revision's changes, or undefined if a lease ended. */
   #writer(
     revision: number,
     changes: readonly Change[],
@@ -345,7 +353,7 @@ export class History {
     this.#byRevision.delete(revision - rememberedRevisionsMax);
   }
 
-  /** What was answered at a revision, with the state as it is after it. */
+  /** Checks the responses at a revision against the state after it. */
   #answersAt(revision: number, answers: Map<number, BegunCall[]>, writer: BegunCall | undefined): void {
     for (const answer of answers.get(revision) ?? []) {
       if (answer === writer) continue;
@@ -386,7 +394,7 @@ export class History {
   }
 }
 
-/** Whether it was answered that the call changed something. */
+/** Reports whether the response says that the call changed something. */
 function changed({ outcome }: BegunCall): boolean {
   return outcome?.type === 'written' && outcome.succeeded;
 }

@@ -4,20 +4,26 @@ import { EtcdError } from '../../../src/etcd/errors.ts';
 import type { RandomStream } from '../../core/random-streams.ts';
 import type { Change, Effect, History, Outcome } from './history.ts';
 
-/** Everything that a soak writes. */
+/** The prefix of all keys that a soak run writes. */
 export const prefix = 'soak/';
-/** Few, so that writers meet. Keys with a lease are another worker's each: a lone delete there would look like a lease's end. */
+/**
+ * There are few shared keys, so that writers conflict. Leased keys are private to each worker, because a
+ * single delete of one would look like the end of a lease.
+ */
 const sharedKeys = 16;
 const keysPerLease = 3;
-/** Of a value beyond its name: mostly little; now and then enough to fill segments of the log and pages of the backend. */
+/**
+ * The padding of values. It is usually small, but occasionally large enough to fill log segments and backend
+ * pages.
+ */
 const paddingChars = { usual: 200, large: 40_000, largeChance: 0.01 };
-/** After a refusal or a loss: nobody calls a dead cluster in a tight loop. */
+/** The pause after a failed call, so that clients do not call a dead cluster in a tight loop. */
 const restMillis = 5;
 const leaseNotFound = 'etcdserver: requested lease not found';
 
 export const leaseTtlSeconds = 2;
 
-/** What a client is told of a key, as the judge reads it: of a value its name only. */
+/** Converts an event for the checker, keeping only the name part of its value. */
 export function changeOf({ type, kv }: Event): Change {
   const { key, value, lease, modRevision, createRevision, version } = kv;
   return { type, key, value: nameOf(value), lease, modRevision, createRevision, version };
@@ -33,13 +39,16 @@ function nameOf(value: Uint8Array): string {
   return at < 0 ? text : text.slice(0, at);
 }
 
-/** One client that calls and waits, again and again, until it is paused. It tells the judge what it asks for and what it is told. */
+/**
+ * A client that makes one call at a time until it is paused. It records every request and response in the
+ * history.
+ */
 export class Worker {
   readonly #name: string;
   readonly #etcd: EtcdClient;
   readonly #history: History;
   readonly #random: RandomStream;
-  /** Where it saw a key changed last. */
+  /** The last modification revision that it saw for each key. */
   readonly #seen = new Map<string, number>();
   #values = 0;
   #lease: LeaseId | undefined;
@@ -53,13 +62,13 @@ export class Worker {
     this.#random = random;
   }
 
-  /** `onViolation` hears at once what no answer may say. */
+  /** Starts making calls. `onViolation` is called at once for a response that can never be correct. */
   run(onViolation: (error: unknown) => void): void {
     this.#running = true;
     this.#idle = this.#work().catch(onViolation);
   }
 
-  /** Resolves when its last call has ended. */
+  /** Stops making calls, and resolves when the last one has finished. */
   async pause(): Promise<void> {
     this.#running = false;
     await this.#idle;
@@ -109,7 +118,10 @@ export class Worker {
     });
   }
 
-  /** If the key is as this client saw it last: puts it, and another one, or deletes that. Otherwise looks. */
+  /**
+   * If the key is unchanged since this client last saw it, puts it and also puts or deletes another key.
+   * Otherwise reads it.
+   */
   async #compareAndPut(key: string): Promise<boolean> {
     const { name, bytes } = this.#value();
     const other = `${prefix}${this.#random.integer(sharedKeys).toString(16)}`;
@@ -179,10 +191,10 @@ export class Worker {
         history.revoking(lease);
         await this.#etcd.leaseRevoke(lease);
         history.revoked(lease);
-        // Kept for a call or two more: it must be gone for them.
+        // Keep the ID for a few more calls, which must find that the lease is gone.
         return true;
       }
-      // Forgotten: it ends by itself.
+      // Abandon the lease, so that it expires.
       this.#lease = undefined;
       return true;
     } catch (error) {
@@ -197,7 +209,7 @@ export class Worker {
     this.#history.leaseMissing(lease, performance.now());
   }
 
-  /** Whether there was an answer. */
+  /** Makes a call and records it. Reports whether it succeeded. */
   async #call(
     effects: readonly Effect[],
     compare: { readonly key: string; readonly modRevision: number } | undefined,
@@ -209,7 +221,7 @@ export class Worker {
       return true;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      // A client that was closed, or that gave up after it had sent, cannot know either.
+      // The outcome is also unknown if the client was closed or gave up after sending.
       end({ type: error.outcomeUnknown || error.code === 'canceled' ? 'unknown' : 'refused' });
       if (error.message === leaseNotFound && this.#lease !== undefined) this.#leaseIsGone(this.#lease);
       return false;

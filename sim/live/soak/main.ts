@@ -5,11 +5,11 @@ import { addMembersCommand } from './members-command.ts';
 import { addScenariosCommand } from './scenarios-command.ts';
 import { addWeekCommand } from './week-command.ts';
 
-/** `npm run soak`: long runs that look for what the tests have no time for. */
+/** `npm run soak`: long runs that find what the tests have no time for. */
 const program = new Command('soak').description(
   'look for long: at real members that are killed (the default), at every scenario with many seeds, or at a cluster of five hosts for a week in an hour',
 );
-// Wrong usage is 2, in sub-commands too: they take this over when they are made.
+// Usage errors exit with 2. Subcommands inherit this setting when they are created.
 program.exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2));
 addMembersCommand(program);
 addScenariosCommand(program);

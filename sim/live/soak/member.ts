@@ -16,18 +16,18 @@ const requestMillisMax = 5_000;
 
 export interface MemberOptions {
   readonly name: string;
-  /** What takes etcd's flags: program and first arguments. */
+  /** The program and leading arguments of a command that accepts etcd's flags. */
   readonly command: readonly string[];
-  /** Where its data directory and its log go. */
+  /** The parent of its data directory and its log. */
   readonly directory: string;
   readonly clientPort: number;
   readonly peerPort: number;
-  /** `NAME=URL,…` of all members. */
+  /** The `NAME=URL` list of all members. */
   readonly initialCluster: string;
   readonly flags: readonly string[];
 }
 
-/** A member as a process that is killed and started again on the same data. What it prints goes to NAME.log. */
+/** A member process that is killed and restarted on the same data. Its output goes to NAME.log. */
 export class Member {
   readonly name: string;
   readonly address: Address;
@@ -39,7 +39,7 @@ export class Member {
   #expected = false;
   #client: GrpcEtcdClient | undefined;
   #channel: GrpcChannel | undefined;
-  /** The newest revision that it ever told. */
+  /** The highest revision that it has ever reported. */
   #told = 0;
 
   constructor(platform: Platform, options: MemberOptions) {
@@ -55,7 +55,7 @@ export class Member {
     return this.#child !== undefined;
   }
 
-  /** Calls of this member alone, in this life. */
+  /** A client for this member alone, valid until the process exits. */
   get client(): GrpcEtcdClient {
     return must(this.#client, 'the member does not serve');
   }
@@ -64,7 +64,10 @@ export class Member {
     return this.#client !== undefined;
   }
 
-  /** Starts the process; resolves when it serves, or has been killed. @throws Violation when it ends by itself */
+  /**
+   * Starts the process, and resolves when it serves or has been killed. Rejects with Violation if it exits by
+   * itself.
+   */
   async start(): Promise<void> {
     assert(this.#child === undefined, `${this.name} runs already`);
     const { command, clientPort, peerPort, initialCluster, flags } = this.#options;
@@ -118,7 +121,7 @@ export class Member {
     });
   }
 
-  /** Hears when the process ends by itself after it served. */
+  /** Called if the process exits unexpectedly after it started serving. */
   onFailure: (failure: Violation) => void = () => {};
 
   #serve(): void {
@@ -129,7 +132,7 @@ export class Member {
     this.#channel = new GrpcChannel(this.#platform, this.address);
   }
 
-  /** kill -9; resolves when the process is gone. Does nothing when it does not run. */
+  /** Sends SIGKILL and resolves when the process has exited. Does nothing if it is not running. */
   async kill(): Promise<void> {
     const child = this.#child;
     if (child === undefined) return;
@@ -143,13 +146,16 @@ export class Member {
     this.#channel = undefined;
   }
 
-  /** SIGKILL without waiting, for the end of this process. */
+  /** Sends SIGKILL without waiting, for use when this process exits. */
   abandon(): void {
     this.#expected = true;
     this.#child?.kill('SIGKILL');
   }
 
-  /** The revision of what it has applied, which never falls, not over its deaths either. @throws Violation, EtcdError */
+  /**
+   * Returns the member's applied revision, which must never decrease, even across restarts. Rejects with
+   * Violation or EtcdError.
+   */
   async revision(): Promise<number> {
     const { header } = await this.client.range({ key: 'none', countOnly: true, serializable: true });
     if (header.revision < this.#told) {
@@ -159,7 +165,7 @@ export class Member {
     return header.revision;
   }
 
-  /** HashKV: hash, and what it is of. */
+  /** Returns the member's HashKV with the revisions that it covers. */
   async hash(revision: number): Promise<string> {
     const reply = await must(this.#channel).unary(
       '/etcdserverpb.Maintenance/HashKV',

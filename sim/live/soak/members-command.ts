@@ -9,7 +9,7 @@ import { Violation } from './history.ts';
 import { positive } from './options.ts';
 import { soak, type SoakFigures } from './soak.ts';
 
-/** `npm run soak`: soak.ts says what is done to whom; this file reads options and tells how it goes. */
+/** The options of `npm run soak`. This file parses them and reports progress, and soak.ts does the work. */
 
 interface Options {
   readonly cycles: number;

@@ -8,7 +8,7 @@ export function positive(text: string): number {
   return value;
 }
 
-/** This build's program, as it is installed. */
+/** The command that runs this build of drydock. */
 export const drydock: readonly string[] = [
   process.execPath,
   join(import.meta.dirname, '../../../program/cli/drydock.js'),

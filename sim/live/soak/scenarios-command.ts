@@ -21,7 +21,7 @@ interface Options {
 
 const folder = join(import.meta.dirname, '../../../../scenarios');
 
-/** `npm run soak -- scenarios`: every scenario that is shipped, with many seeds. */
+/** `npm run soak -- scenarios`: runs every shipped scenario with many seeds. */
 export function addScenariosCommand(program: Command): void {
   program
     .command('scenarios')
@@ -85,7 +85,7 @@ async function soakScenarios(names: readonly string[], options: Options): Promis
   return failed === 0 ? 0 : 1;
 }
 
-/** One after the other: each has the machine for itself. */
+/** Runs the scenarios one at a time, so that each has the machine to itself. */
 async function playAllForReal(names: readonly string[], options: Options): Promise<number> {
   const seeds = parseSeeds(options.seeds ?? '1..1', undefined);
   const reports: RealReport[] = [];

@@ -14,32 +14,36 @@ import { changeOf, heldChange, prefix, sleep, Worker } from './load.ts';
 import { Member } from './member.ts';
 
 /**
- * Kills real members at random points while clients write, starts them again, and holds them to what they promised.
+ * Kills real members at random times while clients write, restarts them, and checks the store's guarantees.
  *
- * One cycle: load; kill -9 of one member, of a majority or of all, now and then once more while they start; load again; then
- * everyone waits, and history.ts judges. load.ts is the clients, member.ts the processes. Beyond the judge's list:
+ * Each cycle applies load, kills one member, a majority or all (sometimes again during startup), and applies
+ * more load. Then the clients pause and history.ts checks the result. load.ts has the clients and member.ts
+ * the processes. The seed chooses the requests and the kill times, but what a kill interrupts depends on the
+ * machine. A failure keeps the data.
  *
- *   S1  A member serves within a minute of its start, and ends only when it is killed.
- *   S2  The revision that a member tells never falls, not over its deaths either.
- *   S3  Watches that live through all of it, and new ones of each member, tell the same, each event once and in order.
- *   S4  At the end of a cycle all members have the same keys and the same HashKV.
- *
- * The seed chooses what is called and when is killed; the machine decides where that hits. A failure keeps the data.
+ * Invariants
+ *   S1 A member serves within a minute of its start, and exits only when it is killed.
+ *   S2 The revision that a member reports never decreases, even across restarts.
+ *   S3 Long-lived watches and new watches on each member deliver the same events, once and in order.
+ *   S4 At the end of a cycle, all members have the same keys and the same HashKV.
  */
 export interface SoakOptions {
   readonly seed: number | string;
   readonly cycles: number;
   readonly members: 1 | 3;
   readonly workers: number;
-  /** Where data and logs go; must not exist, or be empty. */
+  /** The directory for data and logs. It must be empty or not exist. */
   readonly directory: string;
   readonly command: readonly string[];
-  /** The first of two ports for each member. Below what the system gives to callers, which would take those of the dead. */
+  /**
+   * The first of two ports for each member. It should be below the ephemeral range, or a client could take a
+   * dead member's port.
+   */
   readonly basePort: number;
   readonly onCycle?: (figures: SoakFigures) => void;
   /**
-   * Between a kill and the next start: what a test breaks, to see it found. Clients rest from then to the end of the cycle: else they
-   * race the judge to the damage, and write over it.
+   * Called between a kill and the restart, so that tests can damage the data. Clients then pause until the
+   * end of the cycle, or they could overwrite the damage before it is checked.
    */
   readonly whileDown?: (dataDirectory: string, cycle: number) => void;
 }
@@ -50,13 +54,13 @@ export interface SoakFigures {
   readonly revision: number;
   readonly acknowledged: number;
   readonly unknown: number;
-  /** Of those without an answer, how many had been done. */
+  /** The number of calls with an unknown outcome that were applied. */
   readonly unknownDone: number;
   readonly refused: number;
   readonly watchEvents: number;
   readonly leasesEnded: number;
   readonly compactions: number;
-  /** From a member's start until it served, in milliseconds. */
+  /** The time from a member's start until it served, in milliseconds. */
   readonly startMillisMean: number;
   readonly startMillisMax: number;
   readonly seconds: number;
@@ -71,7 +75,7 @@ const watchesThroughout = 2;
 const catchUpMillisMax = 30_000;
 const pollMillis = 20;
 const requestMillisMax = 4_000;
-/** Quick elections: a cycle is about crashes, not about waiting. */
+/** Use fast elections, so that cycles spend their time on crashes and not on waiting. */
 const flags = ['--heartbeat-interval', '50', '--election-timeout', '500'];
 
 export async function soak(options: SoakOptions): Promise<SoakFigures> {
@@ -93,7 +97,7 @@ class SoakRun {
   readonly #workers: readonly Worker[];
   readonly #watches: LongWatch[] = [];
   readonly #startedAt = performance.now();
-  /** When somebody first heard of a revision. */
+  /** When each revision was first observed. */
   readonly #seenMillis = new Map<number, number>();
   readonly #failed: Promise<never>;
   #fail: (error: unknown) => void = () => {};
@@ -123,7 +127,7 @@ class SoakRun {
     const initialCluster = ports
       .map(({ name, peerPort }) => `${name}=http://127.0.0.1:${peerPort}`)
       .join(',');
-    // Few entries between truncations of the log, and segments of it that come and go.
+    // A low snapshot count makes the log truncate and rotate its segments often.
     const snapshotCount = String(100 + this.#random.integer(5000));
     this.#members = ports.map((port) => {
       const own = [...flags, '--snapshot-count', snapshotCount];
@@ -135,7 +139,7 @@ class SoakRun {
     this.#failed.catch(() => {});
     for (const member of this.#members) member.onFailure = this.#fail;
     const endpoints = this.#members.map(({ address }) => address);
-    // Several, so that they use several members.
+    // Use several clients, so that they connect to different members.
     this.#clients = Array.from({ length: 4 }, () => {
       return new GrpcEtcdClient(this.#platform, { endpoints, requestTimeoutMillis: requestMillisMax });
     });
@@ -201,7 +205,7 @@ class SoakRun {
     for (const member of this.#members) member.abandon();
   };
 
-  /** What happened, in soak.log beside the data: a failure is read there. */
+  /** Appends to soak.log beside the data, for diagnosing a failure. */
   #note(text: string): void {
     appendFileSync(join(this.#options.directory, 'soak.log'), `${new Date().toISOString()} ${text}\n`);
   }
@@ -270,7 +274,7 @@ class SoakRun {
     await this.#revisionOf(member);
   }
 
-  /** Asks a member for its revision for as long as the run lasts. */
+  /** Polls a member's revision until the run ends. */
   async #poll(member: Member): Promise<void> {
     while (!this.#ended) {
       if (member.serves) await this.#revisionOf(member);
@@ -278,7 +282,7 @@ class SoakRun {
     }
   }
 
-  /** undefined: it died meanwhile. */
+  /** Returns undefined if the member has died. */
   async #revisionOf(member: Member): Promise<number | undefined> {
     try {
       return await member.revision();
@@ -288,7 +292,7 @@ class SoakRun {
     }
   }
 
-  /** What is judged may be forgotten by everyone. */
+  /** Compacts revisions that have already been checked. */
   async #compact(): Promise<void> {
     const at = this.#history.judged - this.#random.integer(200);
     if (at <= Math.max(1, this.#compacted)) return;
@@ -297,7 +301,7 @@ class SoakRun {
       this.#compactions++;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      // Done or not: nobody asks for it any more.
+      // Whether or not it succeeded, these revisions are not read again.
     }
     this.#compacted = at;
     this.#note(`compacted at ${at}`);
@@ -306,7 +310,7 @@ class SoakRun {
   async #judge(): Promise<void> {
     const history = this.#history;
     const [first] = this.#members;
-    // A read of the quorum: what it has not got, nobody was told of.
+    // A linearizable read gives a revision at least as high as any that was acknowledged.
     const { header } = await must(this.#clients[0]).range({ key: 'none', countOnly: true });
     const to = header.revision;
     const after = Math.max(this.#compacted, history.rememberedAfter, history.judged - 1000);
@@ -339,7 +343,7 @@ class SoakRun {
     this.#note(`judged to revision ${to}: ${hashes.get('a')}`);
   }
 
-  /** All changes after one revision up to another, by a new watch of one member. */
+  /** Returns the changes in (`after`, `to`] from a new watch on one member. */
   async #toldBy(member: Member, after: number, to: number): Promise<readonly Change[]> {
     await this.#caughtUp(member.name, async () => ((await this.#revisionOf(member)) ?? 0) >= to);
     if (to <= after) return [];
@@ -359,7 +363,7 @@ class SoakRun {
   }
 }
 
-/** A watch of everything, from a revision on. */
+/** Watches all soak keys from a revision. */
 class LongWatch {
   revision: number;
   readonly #changes: Change[] = [];
@@ -390,7 +394,10 @@ class LongWatch {
     );
   }
 
-  /** What it told since it was asked last, up to a revision; a lease may end meanwhile. @throws Violation when it has ended */
+  /**
+   * Returns the changes since the last call, up to `to` only, because a lease may expire meanwhile. Throws
+   * Violation if the watch has ended.
+   */
   take(to: number): readonly Change[] {
     if (this.#closed !== undefined) throw new Violation(`a watch has ended: ${this.#closed}`);
     const later = this.#changes.findIndex(({ modRevision }) => modRevision > to);

@@ -18,7 +18,7 @@ interface Options {
 
 const root = join(import.meta.dirname, '../../../..');
 
-/** `npm run soak -- week`: a cluster of five test hosts and everything that happens to one in a week. */
+/** `npm run soak -- week`: puts a cluster of five test hosts through a week's worth of operations. */
 export function addWeekCommand(program: Command): void {
   program
     .command('week')

@@ -3,16 +3,16 @@ import { join } from 'node:path';
 
 import { must } from '../../../src/base/assert.ts';
 
-/** After a crash a host's cgroups are in use for a moment. */
+/** A host's cgroups stay busy for a short time after a crash. */
 const releaseMillisMax = 30_000;
 
-/** The folders of this machine where cgroups are made, one for each tree. */
+/** Returns the mount point of each cgroup hierarchy on this machine. */
 export function cgroupTrees(): readonly string[] {
   const mounts = readFileSync('/proc/mounts', 'utf8');
   return [...mounts.matchAll(/^\S+ (\S+) cgroup2? /gm)].map(([, tree]) => must(tree));
 }
 
-/** Removes the group `group` and all in it from every tree. */
+/** Removes the cgroup `group` and its descendants from every hierarchy. */
 export async function removeCgroups(group: string): Promise<void> {
   const until = performance.now() + releaseMillisMax;
   for (const folder of cgroupTrees().map((tree) => join(tree, group))) {
@@ -28,7 +28,7 @@ export async function removeCgroups(group: string): Promise<void> {
   }
 }
 
-/** Of a cgroup only the folders can be removed, the innermost first. */
+/** Only a cgroup's directories can be removed, innermost first. */
 function removeFolders(path: string): void {
   if (!existsSync(path)) return;
   for (const entry of readdirSync(path, { withFileTypes: true })) {

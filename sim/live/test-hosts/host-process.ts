@@ -4,12 +4,12 @@ import { readFileSync } from 'node:fs';
 
 import { assert, must } from '../../../src/base/assert.ts';
 
-/** Of what a program prints the end is kept. */
+/** The number of characters kept from the end of a program's output. */
 const outputCharsMax = 100_000;
 
 /** A program that runs on a host. */
 export class HostProcess {
-  /** Resolves with the exit code, or null when a signal or the host's crash ended it. */
+  /** Resolves with the exit code, or with null if a signal or the host's crash ended it. */
   readonly exited: Promise<number | null>;
   readonly #child: ChildProcess;
   #output = '';
@@ -30,23 +30,23 @@ export class HostProcess {
     return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
-  /** The end of what it printed. */
+  /** The end of its output. */
   get output(): string {
     return this.#output;
   }
 
-  /** By its number outside. */
+  /** Its PID as seen from outside the host. */
   get pid(): number {
     return childOf(must(this.#child.pid));
   }
 
-  /** Sends a signal; resolves with its exit code once it has ended. */
+  /** Sends a signal, and resolves with the exit code once the process has exited. */
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
     if (!this.hasEnded) process.kill(this.pid, signal);
     return this.exited;
   }
 
-  /** Resolves once it has printed `text`. @throws with what it printed when it ends before, or takes too long */
+  /** Resolves once the process has printed `text`. Rejects with its output if it exits first or times out. */
   async says(text: string, millisMax = 20_000): Promise<void> {
     const until = performance.now() + millisMax;
     while (!this.#output.includes(text)) {
@@ -60,7 +60,7 @@ export class HostProcess {
   }
 }
 
-/** The one child of a process that runs another in a process namespace of its own. */
+/** Returns the only child of a process that runs another one in a PID namespace. */
 export function childOf(pid: number): number {
   const child = Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'));
   assert(child > 0, `process ${pid} has a child`);

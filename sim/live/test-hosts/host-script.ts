@@ -1,8 +1,9 @@
 /**
- * A test host's life, for `bash -c`: `boot GROUP NAME DISK` is the host, from power on to power off; `run GROUP PID COMMAND…` runs something
- * on the one whose first process is PID. GROUP names its cgroups; DISK is a folder that outlives it.
+ * The script for `bash -c` that implements a test host. `boot GROUP NAME DISK` runs the host from power on to
+ * power off. `run GROUP PID COMMAND...` runs a command on the host whose init process is PID. GROUP names its
+ * cgroups, and DISK is a directory that outlives it.
  *
- * The host lives as long as its standard input: whoever started it need not tidy up after it, nor live to do so.
+ * The host exits when its standard input closes, so it is cleaned up even if its parent dies.
  */
 export const hostScript = `
 set -euo pipefail

@@ -16,26 +16,26 @@ export const apiPort = 6443;
 const startMillisMax = 60_000;
 
 export interface HostedClusterOptions {
-  /** Program and first arguments: what takes drydock's commands. */
+  /** The program and leading arguments of drydock. */
   readonly drydock: readonly string[];
-  /** Will found it. */
+  /** The host that bootstraps the cluster. */
   readonly first: TestHost;
-  /** Default `fast`. */
+  /** Defaults to `fast`. */
   readonly failover?: FailoverProfile;
-  /** For each start of a server. */
+  /** Flags for every start of a server. */
   readonly serverFlags?: readonly string[];
-  /** Told what servers and agents print. */
+  /** Receives the output of servers and agents. */
   readonly onOutput?: (host: TestHost, text: string) => void;
 }
 
-/** A program that was started, and when it does its work. */
+/** A started program and its readiness. */
 export interface Launched {
   readonly process: HostProcess;
-  /** Rejects with what it printed when it ends before, or takes too long. */
+  /** Rejects with the program's output if it exits first or times out. */
   readonly ready: Promise<void>;
 }
 
-/** `drydock server` and `drydock agent` on test hosts, started as people start them. */
+/** Starts `drydock server` and `drydock agent` on test hosts, as an operator would. */
 export class HostedCluster {
   readonly #options: HostedClusterOptions;
   readonly #processes = new Map<TestHost, HostProcess>();
@@ -44,12 +44,15 @@ export class HostedCluster {
     this.#options = options;
   }
 
-  /** Of what was started on a host last. */
+  /** Returns the process that was last started on a host. */
   processOf(host: TestHost): HostProcess {
     return must(this.#processes.get(host), `nothing was started on ${host.name}`);
   }
 
-  /** Starts the first server, or one more; ready when it serves. Again on a host where it was: starts it as after a reboot. */
+  /**
+   * Starts the first server or joins another one. On a host that has run one before, it restarts as after a
+   * reboot.
+   */
   launchServer(host: TestHost): Launched {
     const { first, failover = 'fast', serverFlags = [] } = this.#options;
     const isNew = !this.#processes.has(host);
@@ -62,7 +65,7 @@ export class HostedCluster {
     return { process, ready: ready() };
   }
 
-  /** Ready once its kubelet has started. */
+  /** Starts an agent, which is ready once its kubelet has started. */
   launchAgent(host: TestHost, isNew = !this.#processes.has(host), flags: readonly string[] = []): Launched {
     const process = this.#start(host, [
       'agent',
@@ -72,7 +75,7 @@ export class HostedCluster {
     return { process, ready: process.says('kubelet started', startMillisMax) };
   }
 
-  /** Runs a drydock command to its end. */
+  /** Runs a drydock command to completion. */
   run(host: TestHost, ...args: readonly string[]): Promise<Output> {
     const [program, ...first] = this.#options.drydock;
     return host.run(must(program), [...first, ...args]);
@@ -82,7 +85,7 @@ export class HostedCluster {
     return readFileSync(this.#options.first.pathOf(`${serverData}/${joiner}-token`), 'utf8').trim();
   }
 
-  /** The administrator's, of the API servers that are found at these addresses. */
+  /** Returns an administrator's client for the API servers at these addresses. */
   clientAt(servers: readonly Address[], requestTimeoutMillis = 1000): ApiClient {
     const file = this.#options.first.pathOf(`${serverData}/kubeconfig`);
     const { ca, client } = readKubeconfig('kubeconfig', file);

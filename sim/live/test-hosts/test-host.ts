@@ -19,7 +19,10 @@ createServer((outside) => {
   inside.on('error', () => outside.destroy()).on('close', () => outside.destroy());
 }).listen(path, () => console.log('open'));
 `;
-/** Between looking how much a disk holds and letting it hold no more, somebody may write. */
+/**
+ * A process may write between measuring the disk's usage and shrinking it to that size, so the fill is
+ * retried.
+ */
 const fillAttemptsMax = 20;
 
 export interface Output {
@@ -31,17 +34,20 @@ export interface Output {
 export interface TestHostOptions {
   readonly name: string;
   readonly address: string;
-  /** Below it the host keeps what survives a crash: /var/lib, /var/log, its identity. */
+  /** The directory for what survives a crash: /var/lib, /var/log and the host's identity. */
   readonly disk: string;
-  /** What it holds at most; absent: as much as this machine. */
+  /** The size of the disk. If unset, it shares this machine's. */
   readonly diskMegabytes?: number;
-  /** Names its cgroups, and no other's. */
+  /** The unique name of the host's cgroup. */
   readonly group: string;
-  /** Where its disk is mounted: a process whose mounts it sees when it starts. */
+  /**
+   * The PID of the process whose mount namespace contains the host's disk. The host starts from that
+   * namespace.
+   */
   readonly rack: number;
-  /** Puts the host's end of a cable, eth0, into the network namespace of `pid`. */
+  /** Creates the host's eth0 in the network namespace of `pid` and connects it to the switch. */
   readonly plugIn: (pid: number) => Promise<void>;
-  /** Pulls that cable out, if it is still there. */
+  /** Removes that link, if it still exists. */
   readonly unplug: () => Promise<void>;
 }
 
@@ -51,15 +57,18 @@ interface Door {
   readonly port: number;
 }
 
-/** A machine as far as its programs can tell: own network, processes, mounts, cgroups, name and disk. It shares kernel and clock. */
+/**
+ * A machine as far as its programs can tell, with its own network, PIDs, mounts, cgroups, host name and disk.
+ * It shares the kernel and the clock.
+ */
 export class TestHost {
   readonly name: string;
   readonly address: string;
   readonly #options: TestHostOptions;
-  /** By the socket that joins both sides. */
+  /** Keyed by the Unix socket that joins the two sides. */
   readonly #doors = new Map<string, Door>();
   #power: ChildProcess | undefined;
-  /** The host's first process, by its number outside. */
+  /** The PID of the host's init process, as seen from outside. */
   #init = 0;
 
   constructor(options: TestHostOptions) {
@@ -72,7 +81,10 @@ export class TestHost {
     return this.#power !== undefined;
   }
 
-  /** A path of the host, for whoever looks at its disk from outside. Only what is below /var/lib and /var/log is there. */
+  /**
+   * Translates a path on the host to one that is accessible from outside. It must be below /var/lib or
+   * /var/log.
+   */
   pathOf(path: string): string {
     const [, folder, rest] = must(
       /^\/var\/(lib|log)(\/.*)?$/.exec(path),
@@ -81,12 +93,12 @@ export class TestHost {
     return join(this.#diskFromOutside, must(folder), rest ?? '');
   }
 
-  /** Where its cgroups are for this machine. */
+  /** Returns the host's cgroup directories as seen from this machine. */
   cgroupFolders(): readonly string[] {
     return cgroupTrees().map((tree) => join(tree, this.#options.group));
   }
 
-  /** Switches it on; resolves when its network works. */
+  /** Boots the host, and resolves when its network works. */
   async boot(): Promise<void> {
     assert(!this.isUp, `${this.name} is up`);
     const { group, disk, plugIn, rack } = this.#options;
@@ -112,8 +124,8 @@ export class TestHost {
   }
 
   /**
-   * Cuts the power: every process dies at once, and its network, /run and kernel state with them. What is on the disk stays. The kernel
-   * ends the connections of the dead, and so tells their peers; not `silently`.
+   * Cuts the power. All processes die at once, and the network, /run and kernel state are lost, but the disk
+   * is kept. The kernel closes their connections, which the peers notice unless `silently` is set.
    */
   async crash({ silently = false } = {}): Promise<void> {
     const power = must(this.#power, `${this.name} is down`);
@@ -122,24 +134,24 @@ export class TestHost {
     const ended = once(power, 'exit');
     process.kill(this.#init, 'SIGKILL');
     await ended;
-    // The kernel takes its time to forget the network of the dead.
+    // The kernel removes a dead network namespace only after a delay.
     if (!silently) await this.#options.unplug();
     await removeCgroups(this.#options.group);
   }
 
-  /** SIGSTOP or SIGCONT for everything that runs on it: it loses time. */
+  /** Pauses or resumes every process on the host. */
   signalAll(signal: 'SIGSTOP' | 'SIGCONT'): void {
     for (const pid of processesIn(must(this.cgroupFolders()[0]))) {
       try {
         process.kill(pid, signal);
       } catch (error) {
-        // It has ended since.
+        // The process has already exited.
         if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
       }
     }
   }
 
-  /** From now on not a byte more fits on its disk; or again as much as at first. */
+  /** Makes the disk completely full, or restores its original size. */
   async setDiskFull(full: boolean): Promise<void> {
     const { diskMegabytes, disk, rack } = this.#options;
     assert(diskMegabytes !== undefined, `the disk of ${this.name} has no size of its own`);
@@ -157,32 +169,33 @@ export class TestHost {
     }
   }
 
-  /** Runs a command on the host to its end. */
+  /** Runs a command on the host to completion. */
   async run(command: string, args: readonly string[] = [], { input = '' } = {}): Promise<Output> {
     const child = this.#spawn(command, args, { stdio: 'pipe' });
     let [stdout, stderr] = ['', ''];
     must(child.stdout).on('data', (chunk: Buffer) => (stdout += chunk.toString()));
     must(child.stderr).on('data', (chunk: Buffer) => (stderr += chunk.toString()));
-    // Who ends without reading has not failed for that.
+    // A command may exit without reading its input.
     must(child.stdin).on('error', () => {});
     must(child.stdin).end(input);
     const [code] = (await once(child, 'close')) as [number | null];
     return { code, stdout, stderr };
   }
 
-  /** Starts a program that goes on until it is stopped or the host crashes. `onOutput` is told what it prints. */
+  /** Starts a program that runs until it is stopped or the host crashes. `onOutput` receives its output. */
   start(command: string, args: readonly string[] = [], onOutput?: (text: string) => void): HostProcess {
     return new HostProcess(this.#spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] }), onOutput);
   }
 
   /**
-   * A port of this machine's loopback that leads to a port of the host, as if one sat before it: no fault of the network
-   * between hosts is in the way. With `host` it leads on from there to that address. Open whenever the host is up.
+   * Forwards a loopback port of this machine to a port of the host, and returns it. Network faults do not
+   * affect it, unless `host` names another address to connect to from there. It works whenever the host is
+   * up.
    */
   async door(port: number, host = this.address): Promise<number> {
     const socket = `/var/lib/door-${host}-${port}`;
     const server = createServer((outside) => {
-      // A socket with a path belongs to the disk, not to a network: it joins the two.
+      // A Unix socket lives on the disk and not in a network namespace, so it can join the two.
       const inside = connect(this.pathOf(socket));
       outside.pipe(inside).pipe(outside);
       outside.on('error', () => inside.destroy()).on('close', () => inside.destroy());
@@ -196,7 +209,7 @@ export class TestHost {
     return (server.address() as { port: number }).port;
   }
 
-  /** Ends it for good. */
+  /** Shuts the host down permanently. */
   async close(): Promise<void> {
     for (const { server } of this.#doors.values()) server.close();
     if (this.isUp) await this.crash();
@@ -228,7 +241,7 @@ export class TestHost {
   }
 }
 
-/** Of a cgroup and all that are in it. */
+/** Returns the PIDs in a cgroup and its descendants. */
 function processesIn(folder: string): readonly number[] {
   const own = readFileSync(join(folder, 'cgroup.procs'), 'utf8').split('\n').filter(Boolean).map(Number);
   const below = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isDirectory());

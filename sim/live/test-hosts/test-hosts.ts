@@ -1,10 +1,13 @@
 /**
- * test-hosts/: machines to break. Three to six hosts in namespaces of this one, on a network of their own, for scenarios and tests of what
- * only several machines can show. They run the same programs as real ones; only kernel and clock are shared.
+ * Test hosts: three to six hosts in namespaces of this machine, on a private network, for scenarios and tests
+ * that need several machines. They run the same programs as real hosts, and share only the kernel and the
+ * clock.
  *
- *   1. Nothing here has a name in this machine's own network or mounts: it all belongs to processes that end with whoever started them.
- *   2. Faults sit in the network between hosts, not in the hosts: established connections feel them, and so does everything pods send.
- *   3. Power cuts are real to all but the disk: what was written is there again, synced or not.
+ * - Nothing is created in this machine's own network or mount namespace. Everything belongs to processes that
+ *   exit with their parent.
+ * - Network faults are applied in the switch, not in the hosts, so they affect established connections and
+ *   pod traffic too.
+ * - A power cut is realistic except for the disk, which keeps written data whether or not it was synced.
  */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,7 +19,7 @@ import { must } from '../../../src/base/assert.ts';
 import { removeCgroups } from './cgroups.ts';
 import { TestHost } from './test-host.ts';
 
-/** Why no hosts can be made here, and what would help; undefined where they can. */
+/** Returns why test hosts cannot run on this machine, with a remedy, or undefined if they can. */
 export function missingForHosts(): string | undefined {
   if (process.platform !== 'linux') return 'test hosts need Linux';
   if (process.getuid?.() !== 0) return 'test hosts need root: run this as root';
@@ -43,7 +46,7 @@ export function missingForHosts(): string | undefined {
 
 const folderPrefix = 'drydock-hosts-';
 
-/** Of runs that were killed: their hosts ended with them, and left disks and empty control groups. */
+/** Removes the disks and empty cgroups that killed runs left behind. */
 async function removeLeftovers(): Promise<void> {
   for (const name of readdirSync(tmpdir())) {
     const pid = name.startsWith(folderPrefix) ? Number.parseInt(name.slice(folderPrefix.length), 10) : 0;
@@ -54,20 +57,23 @@ async function removeLeftovers(): Promise<void> {
 }
 
 export interface TestHostsOptions {
-  /** Gives each host a disk of this size, in memory, that can be full. Default: folders of this machine's disk. */
+  /**
+   * Gives each host an in-memory disk of this size, which can be filled. By default, hosts use directories on
+   * this machine's disk.
+   */
   readonly diskMegabytes?: number;
 }
 
 /** Hosts at 10.77.0.11, 10.77.0.12, …, all on one switch. */
 export class TestHosts implements AsyncDisposable {
   readonly all: readonly TestHost[];
-  /** Holds the switch's network and the mounts of the disks. */
+  /** The process that holds the switch's network namespace and the disk mounts. */
   readonly #rack: ChildProcess;
   readonly #folder: string;
   readonly #group: string;
-  /** Of what goes from one host to another, how many of a hundred packets are lost; by `FROM TO`. */
+  /** The packet loss in percent, keyed by `FROM TO`. */
   readonly #lost = new Map<string, number>();
-  /** Faults are applied one after the other. */
+  /** Serializes changes of faults. */
   #applied: Promise<void> = Promise.resolve();
 
   private constructor(
@@ -100,7 +106,7 @@ export class TestHosts implements AsyncDisposable {
     });
   }
 
-  /** Makes them and switches them on: h1, h2, … or by these names. */
+  /** Creates and boots the hosts, with the given names or as h1, h2 and so on. */
   static async create(hosts: number | readonly string[], options: TestHostsOptions = {}): Promise<TestHosts> {
     await removeLeftovers();
     const names = typeof hosts === 'number' ? Array.from({ length: hosts }, (_, i) => `h${i + 1}`) : hosts;
@@ -128,17 +134,17 @@ export class TestHosts implements AsyncDisposable {
     return made;
   }
 
-  /** What `from` sends no longer reaches `to`; the other way is as it was. */
+  /** Drops all packets from `from` to `to`. The other direction is unaffected. */
   async cutOneWay(from: TestHost, to: TestHost): Promise<void> {
     await this.lose([[from, to]], 100);
   }
 
-  /** Nobody in `side` hears anything of the others, nor they of them. */
+  /** Partitions `side` from the other hosts, in both directions. */
   async partition(...side: readonly TestHost[]): Promise<void> {
     await this.lose(this.waysOf(side), 100);
   }
 
-  /** Of the packets on each way, FROM and TO, so many of a hundred are lost. 0: the way is whole. */
+  /** Sets the packet loss, in percent, on each FROM and TO pair. */
   async lose(ways: readonly (readonly [TestHost, TestHost])[], percent: number): Promise<void> {
     for (const [from, to] of ways) {
       const way = `${from.name} ${to.name}`;
@@ -148,13 +154,13 @@ export class TestHosts implements AsyncDisposable {
     await this.#applyFaults();
   }
 
-  /** The network is whole again. */
+  /** Clears all network faults. */
   async heal(): Promise<void> {
     this.#lost.clear();
     await this.#applyFaults();
   }
 
-  /** All ways between a host in `side` and another one, in both directions. */
+  /** Returns all links between `side` and the other hosts, in both directions. */
   waysOf(side: readonly TestHost[]): readonly (readonly [TestHost, TestHost])[] {
     const others = this.all.filter((host) => !side.includes(host));
     return side.flatMap((one) => others.flatMap((other) => [[one, other] as const, [other, one] as const]));
@@ -173,7 +179,7 @@ export class TestHosts implements AsyncDisposable {
     await this.close();
   }
 
-  /** All at once: there is no moment with half of them. */
+  /** Replaces all rules atomically. */
   #applyFaults(): Promise<void> {
     this.#applied = this.#applied.then(async () => {
       const rules = [...this.#lost].map(([way, percent]) => {
