@@ -24,7 +24,7 @@ export class StoreView {
           const status = await member.client.status(statusMillisMax);
           assert(
             status.id === member.id,
-            () => `${member.name} says that it is ${status.id}, not ${member.id}`,
+            () => `${member.name} reports the ID ${status.id}, expected ${member.id}`,
           );
           statuses.set(member, status);
           told(member, status);

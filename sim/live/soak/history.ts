@@ -154,7 +154,7 @@ export class History {
     const { revoking, promisedUntil } = must(this.#leases.get(lease));
     if (!revoking && nowMillis < promisedUntil) {
       throw new Violation(
-        `lease ${lease.toString(16)} is not found ${Math.round(promisedUntil - nowMillis)} ms before its time`,
+        `lease ${lease.toString(16)} was not found ${Math.round(promisedUntil - nowMillis)} ms before its expiry`,
       );
     }
   }
@@ -162,7 +162,7 @@ export class History {
   /** Records that a call used the lease. Throws Violation if its revocation was already acknowledged. */
   leaseAlive(lease: bigint): void {
     if (must(this.#leases.get(lease)).revoked) {
-      throw new Violation(`lease ${lease.toString(16)} was revoked, which was acknowledged, and lives`);
+      throw new Violation(`lease ${lease.toString(16)} still exists after its revocation was acknowledged`);
     }
   }
 
@@ -181,7 +181,7 @@ export class History {
     for (const [answered, [call]] of answers) {
       if (answered < this.#judged) {
         throw new Violation(
-          `answered at revision ${answered}, when ${this.#judged} was known: ${describe(must(call))}`,
+          `response at revision ${answered} after revision ${this.#judged} was known: ${describe(must(call))}`,
         );
       }
     }
@@ -192,7 +192,7 @@ export class History {
       const begin = at;
       while (changes[at]?.modRevision === next) at++;
       const together = changes.slice(begin, at);
-      if (together.length === 0) throw new Violation(`nothing is told of revision ${next}: it is lost`);
+      if (together.length === 0) throw new Violation(`revision ${next} has no events: it is lost`);
       const writer = this.#writer(next, together, answers.get(next) ?? [], seenMillis);
       this.#apply(next, together);
       this.#judged = next;
@@ -223,16 +223,14 @@ export class History {
       const begin = at;
       while (changes[at]?.modRevision === revision) at++;
       const told = fingerprint(changes.slice(begin, at));
-      const expected = must(this.#byRevision.get(revision), `revision ${revision} is forgotten`);
+      const expected = must(this.#byRevision.get(revision), `revision ${revision} is no longer retained`);
       if (told !== expected) {
-        throw new Violation(`${who} tells of revision ${revision} "${told}", but it was "${expected}"`);
+        throw new Violation(`${who} reports revision ${revision} as "${told}", but it was "${expected}"`);
       }
     }
     const extra = changes[at];
     if (extra !== undefined) {
-      throw new Violation(
-        `${who} tells of revision ${extra.modRevision} again, out of order, or of the future`,
-      );
+      throw new Violation(`${who} reports revision ${extra.modRevision} twice, out of order or too early`);
     }
   }
 
@@ -247,7 +245,7 @@ export class History {
     const expected = fingerprint([...this.state.values()].toSorted((a, b) => (a.key < b.key ? -1 : 1)));
     if (told !== expected) {
       throw new Violation(
-        `${who} holds at revision ${this.#judged}\n  ${told}\nand the changes come to\n  ${expected}`,
+        `${who} has at revision ${this.#judged}\n  ${told}\nbut the history gives\n  ${expected}`,
       );
     }
   }
@@ -268,7 +266,7 @@ export class History {
     }
     let writer = claims[0] ?? (put && this.#byValue.get(put.value));
     if (put !== undefined && writer === undefined) {
-      throw new Violation(`nobody wrote ${fingerprint([put])}`);
+      throw new Violation(`no client wrote ${fingerprint([put])}`);
     }
     if (writer === undefined) {
       if (this.#endsLease(revision, changes, seenMillis)) return undefined;
@@ -276,7 +274,9 @@ export class History {
       const doubtful = this.#doubtfulDeletes.get(only!.key) ?? [];
       writer = doubtful.shift();
       if (changes.length > 1 || writer === undefined) {
-        throw new Violation(`nobody deleted what revision ${revision} tells of: ${fingerprint(changes)}`);
+        throw new Violation(
+          `no client requested the deletion at revision ${revision}: ${fingerprint(changes)}`,
+        );
       }
     }
     this.#found(writer, revision);
@@ -286,7 +286,7 @@ export class History {
     const asked = expected.map(effectText).toSorted().join(', ');
     const told = changes.map(effectText).toSorted().join(', ');
     if (asked !== told) {
-      throw new Violation(`revision ${revision} is "${told}", and was asked to be "${asked}"`);
+      throw new Violation(`revision ${revision} is "${told}", but the request was "${asked}"`);
     }
     this.#checkCompare(writer, revision, true);
     return writer;
@@ -295,16 +295,18 @@ export class History {
   #found(writer: BegunCall, revision: number): void {
     const { outcome, foundAt, floor } = writer;
     if (foundAt !== undefined) {
-      throw new Violation(`done twice, at revisions ${foundAt} and ${revision}: ${describe(writer)}`);
+      throw new Violation(`applied twice, at revisions ${foundAt} and ${revision}: ${describe(writer)}`);
     }
     writer.foundAt = revision;
     if (outcome?.type === 'unknown') this.unknownDone++;
     else if (outcome?.type !== 'written' || outcome.revision !== revision || !outcome.succeeded) {
-      throw new Violation(`done at revision ${revision}: ${describe(writer)}`);
+      throw new Violation(
+        `applied at revision ${revision}, which contradicts the response: ${describe(writer)}`,
+      );
     }
     if (revision <= floor) {
       throw new Violation(
-        `done at revision ${revision}, but begun when ${floor} was known: ${describe(writer)}`,
+        `applied at revision ${revision}, but started after ${floor} was known: ${describe(writer)}`,
       );
     }
   }
@@ -321,12 +323,12 @@ export class History {
     const ended = changes.map(({ key }) => key);
     if (attached.toSorted().join() !== ended.toSorted().join()) {
       throw new Violation(
-        `lease ${id.toString(16)} has ${attached.join()}, and revision ${revision} ends ${ended.join()}`,
+        `lease ${id.toString(16)} has the keys ${attached.join()}, but revision ${revision} deletes ${ended.join()}`,
       );
     }
     const early = lease.promisedUntil - seenMillis(revision);
     if (!lease.revoking && early > 0) {
-      throw new Violation(`lease ${id.toString(16)} ended ${Math.round(early)} ms before its time`);
+      throw new Violation(`lease ${id.toString(16)} expired ${Math.round(early)} ms early`);
     }
     this.leasesEnded++;
     return true;
@@ -337,7 +339,7 @@ export class History {
       const before = this.state.get(change.key);
       if (change.type === 'delete') {
         if (before === undefined) {
-          throw new Violation(`revision ${revision} deletes ${change.key}, which is not there`);
+          throw new Violation(`revision ${revision} deletes ${change.key}, which does not exist`);
         }
         this.state.delete(change.key);
         continue;
@@ -360,10 +362,11 @@ export class History {
       const { outcome, floor } = answer;
       if (revision < floor) {
         throw new Violation(
-          `answered at revision ${revision}, but begun when ${floor} was known: ${describe(answer)}`,
+          `response at revision ${revision}, but started after ${floor} was known: ${describe(answer)}`,
         );
       }
-      if (changed(answer)) throw new Violation(`not done at revision ${revision}: ${describe(answer)}`);
+      if (changed(answer))
+        throw new Violation(`acknowledged but not applied at revision ${revision}: ${describe(answer)}`);
       if (outcome?.type === 'read') {
         const held = this.state.get(outcome.key)?.value;
         if (held !== outcome.value) {
@@ -374,7 +377,7 @@ export class History {
       } else if (answer.call.compare === undefined) {
         const there = answer.call.effects.find(({ key }) => this.state.has(key));
         if (there !== undefined) {
-          throw new Violation(`at revision ${revision} ${there.key} is there: ${describe(answer)}`);
+          throw new Violation(`at revision ${revision} ${there.key} exists: ${describe(answer)}`);
         }
       } else this.#checkCompare(answer, revision, false);
     }
@@ -388,7 +391,7 @@ export class History {
     if ((held === modRevision) !== succeeded) {
       throw new Violation(
         `the comparison of ${key} with ${modRevision} ${succeeded ? 'succeeded' : 'failed'} at revision ${revision}, ` +
-          `where it was changed last at ${held}`,
+          `where it was last changed at ${held}`,
       );
     }
   }
@@ -403,7 +406,7 @@ function groupByRevision(calls: readonly BegunCall[]): Map<number, BegunCall[]> 
   const groups = new Map<number, BegunCall[]>();
   for (const call of calls) {
     const { outcome } = call;
-    assert(outcome !== undefined && 'revision' in outcome, 'only answers have revisions');
+    assert(outcome !== undefined && 'revision' in outcome, 'a call with a response must have a revision');
     const group = groups.get(outcome.revision);
     if (group === undefined) groups.set(outcome.revision, [call]);
     else group.push(call);
@@ -432,7 +435,7 @@ function describe({ call, outcome, floor }: BegunCall): string {
   const compare = call.compare === undefined ? '' : ` if ${call.compare.key} @${call.compare.modRevision}`;
   const answer =
     outcome === undefined
-      ? 'no answer'
+      ? 'none'
       : JSON.stringify(outcome, (_, value) => (typeof value === 'bigint' ? value.toString(16) : value));
-  return `${effects}${compare}, begun at ${floor}, answered ${answer}`;
+  return `${effects}${compare}, started at ${floor}, response ${answer}`;
 }

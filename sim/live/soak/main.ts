@@ -7,7 +7,7 @@ import { addWeekCommand } from './week-command.ts';
 
 /** `npm run soak`: long runs that find what the tests have no time for. */
 const program = new Command('soak').description(
-  'look for long: at real members that are killed (the default), at every scenario with many seeds, or at a cluster of five hosts for a week in an hour',
+  'run long fault tests: kill real members (the default), run every scenario with many seeds, or put five hosts through a week of operations in an hour',
 );
 // Usage errors exit with 2. Subcommands inherit this setting when they are created.
 program.exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2));

@@ -57,7 +57,7 @@ export class Member {
 
   /** A client for this member alone, valid until the process exits. */
   get client(): GrpcEtcdClient {
-    return must(this.#client, 'the member does not serve');
+    return must(this.#client, 'the member is not serving');
   }
 
   get serves(): boolean {
@@ -69,7 +69,7 @@ export class Member {
    * itself.
    */
   async start(): Promise<void> {
-    assert(this.#child === undefined, `${this.name} runs already`);
+    assert(this.#child === undefined, `${this.name} is already running`);
     const { command, clientPort, peerPort, initialCluster, flags } = this.#options;
     const clientUrl = `http://127.0.0.1:${clientPort}`;
     const peerUrl = `http://127.0.0.1:${peerPort}`;
@@ -91,7 +91,7 @@ export class Member {
       let begin = '';
       let ready = false;
       const timer = setTimeout(() => {
-        reject(new Violation(`${this.name} does not serve within ${readyMillisMax} ms: see ${this.#log}`));
+        reject(new Violation(`${this.name} was not ready within ${readyMillisMax} ms: see ${this.#log}`));
       }, readyMillisMax);
       const read = (chunk: Buffer): void => {
         const text = chunk.toString();
@@ -113,7 +113,9 @@ export class Member {
         appendFileSync(this.#log, `--- ended: ${signal ?? `exit code ${code}`}\n`);
         if (this.#expected) resolve();
         else {
-          const failure = new Violation(`${this.name} ended by itself (${signal ?? `exit code ${code}`})`);
+          const failure = new Violation(
+            `${this.name} exited unexpectedly (${signal ?? `exit code ${code}`})`,
+          );
           if (ready) this.onFailure(failure);
           else reject(failure);
         }
@@ -159,7 +161,7 @@ export class Member {
   async revision(): Promise<number> {
     const { header } = await this.client.range({ key: 'none', countOnly: true, serializable: true });
     if (header.revision < this.#told) {
-      throw new Violation(`${this.name} was at revision ${this.#told}, and is at ${header.revision}`);
+      throw new Violation(`the revision of ${this.name} went back from ${this.#told} to ${header.revision}`);
     }
     this.#told = header.revision;
     return header.revision;

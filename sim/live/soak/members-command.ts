@@ -28,21 +28,21 @@ export function addMembersCommand(program: Command): void {
   program
     .command('members', { isDefault: true })
     .description(
-      'kill -9 members of a real cluster at random points while clients write, start them again, and check every promise',
+      'kill -9 members of a real cluster at random times while clients write, restart them, and check the store guarantees',
     )
-    .option('--cycles <n>', 'kills and restarts', positive, 200)
+    .option('--cycles <n>', 'number of kill and restart cycles', positive, 200)
     .addOption(new Option('--members <n>', 'size of the cluster').choices(['1', '3']).default('1'))
-    .option('--seed <text>', 'chooses what is called and when is killed (default: another one each time)')
-    .option('--workers <n>', 'clients that call at the same time', positive, 12)
+    .option('--seed <text>', 'seed for the requests and the kill times (default: a new one for each run)')
+    .option('--workers <n>', 'number of concurrent clients', positive, 12)
     .option(
       '--drydock <path>',
-      'the drydock.js to soak, or any program with the flags of etcd',
+      'the drydock.js to test, or any program that accepts the flags of etcd',
       join(import.meta.dirname, '../../../program/cli/drydock.js'),
     )
     .option('--base-port <n>', 'first of two ports per member', positive, 27_100)
     .option(
       '--data-dir <path>',
-      'where data and logs go, and stay (default: a folder that only a failure keeps)',
+      'directory in which to keep data and logs (default: a temporary one that is kept only on failure)',
     )
     .option('--json', 'print the figures as JSON')
     .addHelpText(
@@ -113,7 +113,7 @@ function emptyFolder(named: string | undefined): string {
   if (named === undefined) return mkdtempSync(join(tmpdir(), 'drydock-soak-'));
   const folder = resolve(named);
   if (existsSync(folder) && readdirSync(folder).length > 0) {
-    process.stderr.write(`soak: --data-dir ${named} is not empty: name a new one\n`);
+    process.stderr.write(`soak: --data-dir ${named} is not empty: specify a new directory\n`);
     process.exit(2);
   }
   mkdirSync(folder, { recursive: true });
@@ -155,8 +155,8 @@ function summary(seed: string, members: number, figures: SoakFigures): string {
     ['cycles', figures.cycles],
     ['processes killed', figures.kills],
     ['calls acknowledged', figures.acknowledged],
-    ['calls without an answer', `${figures.unknown}, of which ${figures.unknownDone} had been done`],
-    ['calls refused', figures.refused],
+    ['calls with unknown outcome', `${figures.unknown}, of which ${figures.unknownDone} were applied`],
+    ['calls rejected', figures.refused],
     ['revision', figures.revision],
     ['events watched', figures.watchEvents],
     ['leases that ended with keys', figures.leasesEnded],
@@ -166,5 +166,5 @@ function summary(seed: string, members: number, figures: SoakFigures): string {
   ];
   const width = Math.max(...rows.map(([name]) => name.length));
   const lines = rows.map(([name, value]) => `${name.padEnd(width)}  ${value}`);
-  return `${lines.join('\n')}\nnothing acknowledged was lost, and every other promise was kept\n`;
+  return `${lines.join('\n')}\nno acknowledged write was lost, and all other guarantees held\n`;
 }

@@ -25,14 +25,12 @@ const folder = join(import.meta.dirname, '../../../../scenarios');
 export function addScenariosCommand(program: Command): void {
   program
     .command('scenarios')
-    .description(
-      'play every scenario of scenarios/, or those that are named, with many seeds on the simulator',
-    )
-    .argument('[names...]', 'such as leader-crash (default: all)')
-    .option('--seeds <from..to>', 'the seeds of each (default: 1..50, and 1..1 with --real)')
+    .description('simulate all scenarios in scenarios/, or the named ones, with many seeds')
+    .argument('[names...]', 'scenario names, such as leader-crash (default: all)')
+    .option('--seeds <from..to>', 'seeds for each scenario (default: 1..50, or 1..1 with --real)')
     .option('--jobs <n>', 'threads', positive, 1)
-    .option('--twice', 'play every seed twice, and compare')
-    .option('--real', 'play those that can be on this machine in real time, as `drydock sim --real` does')
+    .option('--twice', 'check determinism by running every seed twice')
+    .option('--real', 'run the scenarios that support it on real processes, as `drydock sim --real` does')
     .option('--json', 'print the reports as JSON')
     .addHelpText(
       'after',
@@ -50,7 +48,9 @@ Examples:
       );
       const unknown = names.filter((name) => !known.includes(name));
       if (unknown.length > 0) {
-        process.stderr.write(`soak: no scenario ${unknown.join(', ')}; there are ${known.join(', ')}\n`);
+        process.stderr.write(
+          `soak: unknown scenario ${unknown.join(', ')}; expected one of ${known.join(', ')}\n`,
+        );
         process.exit(2);
       }
       const chosen = names.length === 0 ? known : names;

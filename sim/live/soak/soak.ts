@@ -260,7 +260,7 @@ class SoakRun {
   async #kill(member: Member): Promise<void> {
     if (!member.running) return;
     this.#kills++;
-    this.#note(`kill ${member.name}${member.serves ? '' : ', which starts'}`);
+    this.#note(`kill ${member.name}${member.serves ? '' : ' during startup'}`);
     await member.kill();
   }
 
@@ -340,7 +340,7 @@ class SoakRun {
         `members differ: ${[...hashes].map(([name, hash]) => `${name} has ${hash}`).join('; ')}`,
       );
     }
-    this.#note(`judged to revision ${to}: ${hashes.get('a')}`);
+    this.#note(`checked up to revision ${to}: ${hashes.get('a')}`);
   }
 
   /** Returns the changes in (`after`, `to`] from a new watch on one member. */
@@ -357,7 +357,7 @@ class SoakRun {
     const until = performance.now() + catchUpMillisMax;
     while (!(await condition())) {
       if (performance.now() > until)
-        throw new Violation(`${who} does not catch up within ${catchUpMillisMax} ms`);
+        throw new Violation(`${who} did not catch up within ${catchUpMillisMax} ms`);
       await sleep(2);
     }
   }

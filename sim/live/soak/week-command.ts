@@ -23,11 +23,11 @@ export function addWeekCommand(program: Command): void {
   program
     .command('week')
     .description(
-      'three servers and two agents on test hosts: upgrades, drains, crashes, full disks and new certificates, while people write',
+      'run upgrades, drains, crashes, full disks and certificate renewals on three servers and two agents while clients write',
     )
-    .option('--minutes <n>', 'how long it lasts', positive, 60)
-    .option('--seed <n>', 'draws what happens, and to whom (default: another one each time)', positive)
-    .option('--print', 'print it as a scenario instead, for `drydock sim`')
+    .option('--minutes <n>', 'duration in minutes', positive, 60)
+    .option('--seed <n>', 'seed for the events and their targets (default: a new one for each run)', positive)
+    .option('--print', 'print the scenario for `drydock sim` instead of running it')
     .option('--json', 'print the report as JSON')
     .addHelpText(
       'after',

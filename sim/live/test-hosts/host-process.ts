@@ -52,7 +52,7 @@ export class HostProcess {
     while (!this.#output.includes(text)) {
       if (this.hasEnded || performance.now() > until) {
         throw new Error(
-          `${this.hasEnded ? 'it ended and' : `after ${millisMax} ms it`} never said "${text}":\n${this.#output}`,
+          `${this.hasEnded ? 'the process exited' : `timed out after ${millisMax} ms`} without the output "${text}":\n${this.#output}`,
         );
       }
       await new Promise((resume) => setTimeout(resume, 10));
@@ -63,6 +63,6 @@ export class HostProcess {
 /** Returns the only child of a process that runs another one in a PID namespace. */
 export function childOf(pid: number): number {
   const child = Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'));
-  assert(child > 0, `process ${pid} has a child`);
+  assert(child > 0, `process ${pid} has no child`);
   return child;
 }

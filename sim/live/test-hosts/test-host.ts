@@ -100,7 +100,7 @@ export class TestHost {
 
   /** Boots the host, and resolves when its network works. */
   async boot(): Promise<void> {
-    assert(!this.isUp, `${this.name} is up`);
+    assert(!this.isUp, `${this.name} is already up`);
     const { group, disk, plugIn, rack } = this.#options;
     const power = spawn(
       'nsenter',
@@ -112,7 +112,7 @@ export class TestHost {
     must(power.stderr).on('data', (chunk: Buffer) => (complaint += chunk.toString()));
     await Promise.race([
       once(must(power.stdout), 'data'),
-      once(power, 'exit').then(() => Promise.reject(new Error(`${this.name} does not start: ${complaint}`))),
+      once(power, 'exit').then(() => Promise.reject(new Error(`${this.name} failed to boot: ${complaint}`))),
     ]);
     this.#init = childOf(must(power.pid));
     await plugIn(must(power.pid));
@@ -154,7 +154,7 @@ export class TestHost {
   /** Makes the disk completely full, or restores its original size. */
   async setDiskFull(full: boolean): Promise<void> {
     const { diskMegabytes, disk, rack } = this.#options;
-    assert(diskMegabytes !== undefined, `the disk of ${this.name} has no size of its own`);
+    assert(diskMegabytes !== undefined, `the disk of ${this.name} has no configured size`);
     for (let attempt = 1; ; attempt++) {
       const { blocks, bfree, bsize } = statfsSync(this.#diskFromOutside);
       const bytes = full ? (blocks - bfree) * bsize : diskMegabytes * 1024 * 1024;
@@ -164,7 +164,7 @@ export class TestHost {
       if (code === 0) return;
       assert(
         attempt < fillAttemptsMax,
-        `the disk of ${this.name} cannot be filled: it is written to all the time`,
+        `failed to fill the disk of ${this.name}: it is being written to continuously`,
       );
     }
   }

@@ -39,7 +39,7 @@ export function missingForHosts(): string | undefined {
       stdio: 'pipe',
     });
   } catch (error) {
-    return `test hosts need namespaces and nftables, and this machine refuses them: ${(error as Error).message}`;
+    return `test hosts need namespaces and nftables, which are unavailable on this machine: ${(error as Error).message}`;
   }
   return undefined;
 }
@@ -209,6 +209,6 @@ table bridge faults {
     must(child.stdin).on('error', () => {});
     must(child.stdin).end(input);
     const [code] = (await once(child, 'close')) as [number | null];
-    if (code !== 0) throw new Error(`${command} at the switch: ${said}`);
+    if (code !== 0) throw new Error(`${command} failed on the switch: ${said}`);
   }
 }
