@@ -13,7 +13,7 @@ import type { RealMember, RealSite } from './live-cluster.ts';
 import { Relay, type Ways } from './relay.ts';
 import { RelayPath } from './relay-path.ts';
 import { StoreView } from './store-view.ts';
-import { TimedGround } from './timed-ground.ts';
+import { TimedGround } from './real-time-target.ts';
 
 const token = 'drydock-sim';
 const loopback = '127.0.0.1';

@@ -19,7 +19,7 @@ import { MemberClient } from './member-client.ts';
 import type { SiteOptions } from './open-live-cluster.ts';
 import type { RealMember, RealSite } from './live-cluster.ts';
 import { StoreView } from './store-view.ts';
-import { TimedGround } from './timed-ground.ts';
+import { TimedGround } from './real-time-target.ts';
 
 /** This socket is on the host's disk, so it can be reached from outside regardless of network faults. */
 const storeSocket = '/var/lib/etcd.sock';
