@@ -2,18 +2,22 @@ import { Heap } from '../base/heap.ts';
 import type { ClusterEvent, QueuedPod, Verdict } from './framework.ts';
 import type { PodShape, PodView } from './state/pod-view.ts';
 
-/** A pod nobody woke is tried again after this (kube: flushed from unschedulablePods after 5 min). */
+/**
+ * An unschedulable pod is retried after this long even without an event (kube: the unschedulablePods flush).
+ */
 const unschedulableMillisMax = 300_000;
-/** What is remembered for a pod whose decision takes long; more, and anything may have helped it. */
+/**
+ * Maximum number of events retained for an in-flight pod. Beyond it, the pod is assumed to have been helped.
+ */
 const eventsHeldMax = 1000;
 
-/** What the profiles say about pods that wait. */
+/** The queueing behavior that the profiles define. */
 export interface QueueRules {
-  /** Whether `a` is tried before `b`. */
+  /** Reports whether `a` is scheduled before `b`. */
   less(a: QueuedPod, b: QueuedPod): boolean;
-  /** Why the pod must not be tried yet. */
+  /** Returns a rejection if the pod must not be scheduled yet. */
   preEnqueue(pod: PodView): Verdict;
-  /** Whether what happened may help pods of this shape, which these plugins rejected. */
+  /** Reports whether the event may help pods of this shape that `rejectors` rejected. */
   helps(event: ClusterEvent, pod: PodShape, rejectors: ReadonlySet<string>): boolean;
 }
 
@@ -24,11 +28,11 @@ export interface BackoffTiming {
 
 const defaultBackoff: BackoffTiming = { initialMillis: 1000, maxMillis: 10_000 };
 
-/** Where pods wait. */
+/** Number of pods in each part of the queue. */
 export type QueueCounts = Readonly<Record<'active' | 'backoff' | 'unschedulable' | 'gated', number>>;
 
 interface Entry extends QueuedPod {
-  /** Orders what the rules find equal. */
+  /** Insertion order, which breaks ties. */
   readonly sequence: number;
 }
 
@@ -37,10 +41,10 @@ interface Waiting extends Entry {
   readonly readyAtMillis: number;
 }
 
-/** Pods of one shape that suit no node. What helps one of them helps all. */
+/** The unschedulable pods of one shape. An event that helps one of them helps all. */
 interface Unschedulable {
   readonly rejectors: Set<string>;
-  /** Nobody in particular rejected one of them. */
+  /** Whether a pod was rejected by no specific plugin, so that any event may help. */
   mayAlwaysBeHelped: boolean;
   readonly pods: Map<string, Waiting>;
 }
@@ -48,9 +52,14 @@ interface Unschedulable {
 const nobody: ReadonlySet<string> = new Set();
 
 /**
- * Pods without a node (kube: PriorityQueue). *Active*: may be tried now. *Back-off*: failed lately, 1 s · 2^attempts up to
- * 10 s; it is cut short when nothing is active, but not after an error. *Unschedulable*: waits for something that
- * may help against the plugins that rejected it. *Gated*: waits for its own change. Pure: the caller says what time it is.
+ * The queue of pending pods (kube: PriorityQueue). It is pure: the caller passes the time. A pod is in one of
+ * four states:
+ *
+ * - Active: ready to be scheduled.
+ * - Backoff: failed recently, and waits 1 s, doubling per attempt up to 10 s. It is popped early if no pod is
+ *   active, unless it failed with an error.
+ * - Unschedulable: waits for an event that may satisfy the plugins that rejected it.
+ * - Gated: waits for an update of the pod itself.
  */
 export class SchedulingQueue {
   readonly #rules: QueueRules;
@@ -59,11 +68,11 @@ export class SchedulingQueue {
   readonly #backoff = new Heap<Waiting>(isReadyBefore);
   readonly #errorBackoff = new Heap<Waiting>(isReadyBefore);
   readonly #unschedulable = new Map<PodShape, Unschedulable>();
-  /** The same pods, in the order in which they failed. */
+  /** The unschedulable pods by uid, in order of failure. */
   readonly #byFailure = new Map<string, Waiting>();
-  /** What happened since each of these was held; undefined: too much. */
+  /** The events since each in-flight pod was held, or undefined if there were too many. */
   readonly #held = new Map<string, ClusterEvent[] | undefined>();
-  /** Where each pod's newest entry is; heap entries that are not it are stale and skipped. */
+  /** Each pod's current entry. Any other heap entry for the pod is stale and is skipped. */
   readonly #current = new Map<string, QueuedPod>();
   #sequence = 0;
 
@@ -73,12 +82,12 @@ export class SchedulingQueue {
     this.#active = new Heap((a, b) => rules.less(a, b) || (a.sequence < b.sequence && !rules.less(b, a)));
   }
 
-  /** Pods in the queue, wherever in it. */
+  /** Number of pods in all parts of the queue. */
   get size(): number {
     return this.#current.size;
   }
 
-  /** Looks at every pod: for who asks now and then. */
+  /** Counts the pods by state. It scans the whole queue, so call it sparingly. */
   counts(): QueueCounts {
     const counts = { active: 0, backoff: 0, unschedulable: this.#byFailure.size, gated: 0 };
     for (const [uid, entry] of this.#current) {
@@ -90,7 +99,7 @@ export class SchedulingQueue {
     return counts;
   }
 
-  /** A pod without a node appeared or changed: it may be tried at once, unless it has a gate. */
+  /** Adds or updates a pending pod. It becomes active immediately, unless it is gated. */
   add(pod: PodView, nowMillis: number): void {
     const known = this.#current.get(pod.uid);
     const entry = { pod, queuedAtMillis: known?.queuedAtMillis ?? nowMillis, attempts: known?.attempts ?? 0 };
@@ -99,26 +108,29 @@ export class SchedulingQueue {
     else this.#current.set(pod.uid, entry);
   }
 
-  /** Whether this pod is in the queue, asking for the same as `pod`. */
+  /** Reports whether the pod is queued with the same shape as `pod`. */
   holds(pod: PodView): boolean {
     const known = this.#current.get(pod.uid);
     return known !== undefined && known.pod.shape === pod.shape;
   }
 
-  /** The pod is gone or has a node. */
+  /** Removes a pod that was deleted or bound. */
   remove(uid: string): void {
     this.#current.delete(uid);
     this.#forgetUnschedulable(uid);
     this.#held.delete(uid);
   }
 
-  /** Takes the next pod to try, or undefined. The pod is out of the queue until it is added or returned. */
+  /**
+   * Removes and returns the next pod to schedule, if any. It stays out of the queue until it is added or
+   * returned.
+   */
   pop(nowMillis: number): QueuedPod | undefined {
     this.#wakeDue(nowMillis);
     return this.#popFrom(this.#active) ?? this.#popFrom(this.#backoff);
   }
 
-  /** Takes this pod, wherever it waits, unless it has a gate. */
+  /** Removes and returns a specific pod, whatever its state, unless it is gated. */
   take(uid: string): QueuedPod | undefined {
     const entry = this.#current.get(uid);
     if (entry === undefined || this.#rules.preEnqueue(entry.pod) !== undefined) return undefined;
@@ -126,12 +138,18 @@ export class SchedulingQueue {
     return this.#taken(entry);
   }
 
-  /** Deciding about a pod that was taken needs time: what happens until it is returned or removed may help it too. */
+  /**
+   * Starts recording events for a popped pod whose decision takes time, so that they can requeue it when it
+   * returns.
+   */
   hold({ pod }: QueuedPod): void {
     this.#held.set(pod.uid, []);
   }
 
-  /** No node suits it: it waits for something that helps against `rejectors`; nobody named: for anything. */
+  /**
+   * Requeues a pod without a feasible node. It waits for an event that satisfies `rejectors`, or any event if
+   * empty.
+   */
   returnUnschedulable(entry: QueuedPod, nowMillis: number, rejectors: ReadonlySet<string> = nobody): void {
     const { uid, shape } = entry.pod;
     const waiting = this.#waiting(entry, nowMillis);
@@ -149,7 +167,7 @@ export class SchedulingQueue {
     for (const name of rejectors) group.rejectors.add(name);
   }
 
-  /** Trying it failed for another reason (binding was refused): it comes again after its back-off. */
+  /** Requeues a pod after an error, such as a failed binding. It is retried after its backoff. */
   returnFailed(entry: QueuedPod, nowMillis: number): void {
     const waiting = this.#waiting(entry, nowMillis);
     this.#current.set(entry.pod.uid, waiting);
@@ -157,7 +175,7 @@ export class SchedulingQueue {
     this.#errorBackoff.push(waiting);
   }
 
-  /** Lets those go on whom this may help. What a pod does itself does not help it. */
+  /** Wakes the pods that the event may help. A pod's own events do not wake it. */
   happened(event: ClusterEvent, nowMillis: number): void {
     const doer = 'pod' in event ? event.pod.uid : undefined;
     for (const [uid, events] of this.#held) {
@@ -175,7 +193,10 @@ export class SchedulingQueue {
     }
   }
 
-  /** When `pop` may next have something, if nothing else happens; undefined when there is nothing to wait for. */
+  /**
+   * Returns the next time at which `pop` may have a pod without further events, or undefined if there is
+   * none.
+   */
   nextWakeMillis(): number | undefined {
     const backoffs = [this.#backoff, this.#errorBackoff].map((heap) => this.#first(heap)?.readyAtMillis);
     const [oldest] = this.#byFailure.values();
@@ -202,7 +223,7 @@ export class SchedulingQueue {
     }
   }
 
-  /** The first entry that is not stale. */
+  /** Returns the heap's first entry that is not stale. */
   #first<E extends Entry>(heap: Heap<E>): E | undefined {
     for (let first = heap.peek(); first !== undefined; first = heap.peek()) {
       if (this.#current.get(first.pod.uid) === first) return first;

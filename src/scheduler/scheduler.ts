@@ -1,23 +1,25 @@
 /**
- * scheduler/: picks a node for each pod, as kube-scheduler does. Informers feed the core (core.ts), a state machine of cache
- * (cache.ts: nodes, and what the pods on them ask for), queue (queue.ts: pods without a node) and scheduling cycles
- * (cycle.ts), which ask the plugins of a profile (plugins/registry.ts); what the core decides goes through the API.
+ * scheduler/ selects a node for each pod, as kube-scheduler does. Informers feed the core (core.ts), a state
+ * machine made of the cache (state/), the queue (queue.ts) and the scheduling cycles (cycle/), which call a
+ * profile's plugins (plugins/registry.ts). This file drives the core and applies its decisions through the
+ * API.
  *
- * Boundary: the core is a pure function of its inputs, told the time; only this file, pod-writer.ts and extenders.ts act.
- * To compare policies `drydock bench` replays workloads through the same core.
+ * The core is a pure function of its inputs, including the time. Only this file, driver/ and extenders/
+ * perform I/O. `drydock bench` compares policies by replaying workloads through the same core.
  *
- * Invariants
- *   S1  One pod is decided at a time, on a snapshot that counts every earlier decision (assumed pods).
- *   S2  A decision is acted on only through the binding subresource, which refuses a pod that has a node:
- *       two schedulers can race, and no pod is ever bound twice.
- *   S3  A pod that was not placed is never lost: it is in the queue until it has a node or is gone. What is
- *       gone leaves queue and cache, also while its binding is on its way.
- *   S4  Who has lost the lease sends no more bindings. One that was sent before may still arrive: S2 covers it.
- *   S5  Whatever makes room (a pod leaves or ends, a node comes or changes, a binding fails) wakes the pods
- *       that wait for room; a node's heartbeat wakes nobody.
- *   S6  At most `requestsOutstandingMax` requests are on their way, and those of one more decision; a full pipe stops
- *       deciding, not the clock.
- *   S7  An exception in a scheduling or binding cycle returns its pods to the queue with backoff.
+ * Invariants:
+ *
+ * - S1: Pods are decided one at a time, on a snapshot that includes all earlier decisions (assumed pods).
+ * - S2: A decision takes effect only through the binding subresource, which rejects a bound pod. Two
+ *   schedulers can therefore race without binding a pod twice.
+ * - S3: An unplaced pod is never lost. It stays queued until it is bound or deleted. A deleted pod leaves the
+ *   queue and the cache, even while its binding is in flight.
+ * - S4: A scheduler that has lost its lease sends no more bindings. S2 covers those already in flight.
+ * - S5: Every event that frees resources (a pod is deleted or terminates, a node is added or changes, a
+ *   binding fails) wakes the pods that wait for them. A node heartbeat wakes none.
+ * - S6: At most `requestsOutstandingMax` requests are in flight, plus those of one more decision. At the
+ *   limit, decisions pause but time keeps advancing.
+ * - S7: An exception in a scheduling or binding cycle returns its pods to the queue with backoff.
  */
 
 import { must } from '../base/assert.ts';
@@ -58,18 +60,21 @@ import type { AttemptResult, SchedulerMetrics } from './driver/scheduler-metrics
 
 export interface SchedulerOptions extends Partial<Pick<CoreOptions, 'profiles' | 'backoff' | 'onDecision'>> {
   readonly client: ApiClient;
-  /** Tells candidates for the lease kube-system/kube-scheduler apart. */
+  /** Identifies this candidate in leader election. */
   readonly identity: string;
   readonly leaderElection?: LeaderElectionTiming;
-  /** The lease; default kube-system/kube-scheduler. `none`: it leads at once, and must be the only one. */
+  /**
+   * Defaults to kube-system/kube-scheduler. `none` disables leader election, so this must be the only
+   * instance.
+   */
   readonly lease?: { readonly namespace: string; readonly name: string } | 'none';
   readonly extenders?: readonly ExtenderConfiguration[];
   readonly metrics?: SchedulerMetrics;
-  /** Told of everything that the core hears and decides, in order: what recording.ts has another one hear. */
+  /** Receives every input and decision of the core in order, for replay with driver/recording.ts. */
   readonly record?: (line: RecordedLine) => void;
 }
 
-/** Bindings and conditions that are still on their way to the API; further decisions wait. */
+/** Maximum number of API requests in flight. Further decisions wait. */
 const requestsOutstandingMax = 64;
 
 const defaultProfiles: CoreOptions['profiles'] = new Map([['default-scheduler', defaultPolicy]]);
@@ -86,7 +91,7 @@ export class Scheduler {
     this.#identity = `${options.identity}_${life}`;
   }
 
-  /** Campaigns and schedules, again and again, until `signal` aborts. */
+  /** Repeatedly campaigns for leadership and schedules while leading, until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const {
       client,
@@ -104,7 +109,10 @@ export class Scheduler {
     }
   }
 
-  /** An exception that no single pod accounts for leaves the core in doubt: scheduling restarts with new caches. */
+  /**
+   * Schedules until `signal` aborts. An exception not tied to one pod may corrupt the core, so it restarts
+   * with new caches.
+   */
   #lead(signal: AbortSignal, turn: FencingToken | undefined): Promise<void> {
     const schedule = async (): Promise<void> => {
       const term = new AbortController();
@@ -122,7 +130,7 @@ export class Scheduler {
   }
 }
 
-/** One term of leadership: caches are made anew, for what was learned while not leading is worth nothing. */
+/** One leadership term. Each term builds new caches, because state from before the term may be stale. */
 class SchedulingTerm {
   readonly #platform: Platform;
   readonly #options: SchedulerOptions;
@@ -130,7 +138,7 @@ class SchedulingTerm {
   readonly #signal: AbortSignal;
   readonly #core: SchedulerCore;
   readonly #recorder: EventRecorder;
-  /** Sends nothing any more when the term is over. */
+  /** A fenced client, which sends nothing after the term ends. */
   readonly #client: ApiClient;
   readonly #pods: Informer<Pod>;
   readonly #nodes: Informer<Node>;
@@ -158,7 +166,7 @@ class SchedulingTerm {
       try {
         onDecision?.(decision);
       } catch (error) {
-        // A decision log that cannot be written must not keep the pod from being scheduled.
+        // A failure to write the decision log must not prevent the pod from being scheduled.
         platform.containment.contain('scheduling-cycle', error, { pod: decision.pod });
       }
       record?.({ type: 'chosen', pod: decision.pod, node: decision.node });
@@ -237,7 +245,7 @@ class SchedulingTerm {
     }
   }
 
-  /** Until something happens, or it is `untilMillis`. */
+  /** Waits for the next input or until `untilMillis`. */
   async #wait(untilMillis: number | undefined): Promise<void> {
     const { clock } = this.#platform;
     await new Promise<void>((resolve) => {
@@ -284,7 +292,7 @@ class SchedulingTerm {
     }
   }
 
-  /** Counts a request until it has ended. */
+  /** Tracks a request as outstanding until it settles. */
   #send(request: Promise<void>): void {
     this.#requestsOutstanding++;
     const ended = (): void => {
@@ -320,7 +328,10 @@ class SchedulingTerm {
     await Promise.all(toGo.map((victim) => this.#writer.evict(victim, preemptor, node)));
   }
 
-  /** The outcome may be unknown: if the pod is bound after all, its watch event confirms it, now or later. */
+  /**
+   * Runs the binding cycle. If a failed binding succeeded after all, the pod's watch event eventually
+   * confirms it.
+   */
   async #bind(pod: PodView, node: string): Promise<void> {
     const { uid, key } = pod;
     const begunAtMillis = this.#decidedAtMillis;
@@ -368,7 +379,7 @@ function effectsOf(
   return plugins.map((plugin) => plugin[point]?.(pod, node)).filter((effect) => effect !== undefined);
 }
 
-/** Whether a change of a node can matter to scheduling: a heartbeat does not. */
+/** Reports whether a node update can affect scheduling. A heartbeat does not. */
 function isNews(before: Node, after: Node): boolean {
   return !(
     equalJson(before.metadata.labels, after.metadata.labels) &&

@@ -5,29 +5,29 @@ import type { PodShape } from '../state/pod-view.ts';
 import { defaultSelectorOf } from './default-selector.ts';
 import { SpreadCounts, spreadOf } from './spread-counts.ts';
 
-/** How the constraints of a pod are counted; undefined: it has none of that kind. */
+/** The indexes for a pod's hard and soft constraints. Each is undefined if the pod has none of that kind. */
 export interface PodRules {
   readonly hard: PodIndexMaker<SpreadCounts> | undefined;
   readonly soft: PodIndexMaker<SpreadCounts> | undefined;
-  /** Nodes that lack one of these score nothing. */
+  /** Nodes that lack one of these labels score 0. */
   readonly labelsNeeded: readonly string[];
 }
 
 interface KnownRules {
   readonly rules: PodRules;
-  /** Of the objects that the default selector is made of, and the selector itself. */
+  /** The cluster objects' generation when the default selector was derived, and that selector as JSON. */
   readonly generation: number;
   readonly selector: string;
 }
 
-/** Finds the constraints of pods, their own or the defaults, once for each shape. */
+/** Resolves a pod's own or default spread constraints, memoized by shape. */
 export class SpreadRules {
   readonly #defaults: readonly TopologySpreadConstraint[];
   readonly #needAllLabels: boolean;
   readonly #own = new WeakMap<PodShape, PodRules>();
   readonly #defaulted = new WeakMap<PodShape, KnownRules>();
 
-  /** `needAllLabels`: whether nodes count that lack a label of one of the defaults. */
+  /** With `needAllLabels`, nodes that lack a topology label of a default constraint are ignored. */
   constructor(
     defaults: readonly TopologySpreadConstraint[],
     { needAllLabels }: { readonly needAllLabels: boolean },
@@ -53,7 +53,7 @@ export class SpreadRules {
     const labelSelector = defaultSelectorOf(shape, objects);
     const selector = JSON.stringify(labelSelector ?? null);
     let rules = known?.rules;
-    // The same rules as before, so that the same pods need not be counted again.
+    // Reuse the rules if the selector is unchanged, so that their index need not be rebuilt.
     if (rules === undefined || known?.selector !== selector) {
       const constraints =
         labelSelector === undefined ? [] : this.#defaults.map((each) => ({ ...each, labelSelector }));

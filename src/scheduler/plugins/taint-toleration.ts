@@ -4,7 +4,9 @@ import { hasUntoleratedTaint, isTolerated } from '../../api/nodes/toleration.ts'
 
 const untolerated = unresolvable('node(s) had untolerated taint(s)');
 
-/** Keeps pods off nodes whose taints they do not tolerate; prefers nodes with fewer soft ones. */
+/**
+ * Rejects nodes with untolerated taints, and prefers nodes with fewer untolerated PreferNoSchedule taints.
+ */
 export const taintToleration: Plugin = {
   name: 'TaintToleration',
   filter: (pod, node) => (hasUntoleratedTaint(pod.tolerations, node.taints) ? untolerated : undefined),

@@ -18,7 +18,7 @@ import type { NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 
 export interface VolumeBindingArgs {
-  /** How long a volume may take that somebody has to make. */
+  /** Time to wait for a volume to be provisioned and bound. */
   readonly bindTimeoutSeconds?: number;
 }
 
@@ -31,22 +31,28 @@ const outOfReach = unresolvable("node(s) didn't match PersistentVolume's node af
 const noVolume = unresolvable("node(s) didn't find available persistent volumes to bind");
 const unboundAtOnce = unresolvable('pod has unbound immediate PersistentVolumeClaims');
 
-/** What has to happen to a pod's claims on one node. */
+/** How a pod's unbound claims would be satisfied on one node. */
 interface Plan {
   readonly toBind: readonly { readonly claim: PersistentVolumeClaim; readonly volume: PersistentVolume }[];
-  /** Somebody is to make their volumes, there. */
+  /** Claims whose volumes must be provisioned for that node. */
   readonly toProvision: readonly PersistentVolumeClaim[];
 }
 
-/** By the pod's uid: volumes that pods with a node in hand will have. */
+/** The reserved plans of assumed pods, by pod uid. */
 type Book = Map<string, Plan>;
 
-/** Pods go where their volumes are, or can be: claims that wait for a pod get theirs together with its node (volume_binding.go). */
+/**
+ * Places pods where their volumes are or can be provisioned. WaitForFirstConsumer claims are bound as part of
+ * scheduling (volume_binding.go).
+ */
 export function volumeBinding({ bindTimeoutSeconds = 600 }: VolumeBindingArgs = {}): Plugin {
-  /** Several schedulers may run in one process: each knows objects, and shapes, of its own. */
+  /**
+   * Several schedulers may share this plugin in one process, so key the reservations by their objects and
+   * shapes.
+   */
   const books = new WeakMap<ClusterObjects, Book>();
   const bookOf = new WeakMap<PodShape, Book>();
-  /** Of the pod that is being decided. */
+  /** Plans the volumes of the pod that is currently being scheduled. */
   let planOn: (node: NodeView) => Plan | Rejection = () => noVolume;
   return {
     name: 'VolumeBinding',
@@ -95,7 +101,7 @@ export function volumeBinding({ bindTimeoutSeconds = 600 }: VolumeBindingArgs = 
   };
 }
 
-/** Those of a pod, or why it can run nowhere. */
+/** Returns the pod's claims, or a rejection that applies to every node. */
 function claimsOf(pod: PodView, objects: ClusterObjects): readonly PersistentVolumeClaim[] | Rejection {
   const claims: PersistentVolumeClaim[] = [];
   for (const name of pod.claims) {
@@ -151,7 +157,7 @@ function canBeMadeOn(
 ): boolean {
   const storageClass = objects.storageClasses.get(spec.storageClassName ?? '');
   if (storageClass === undefined || storageClass.provisioner === noProvisioner) return false;
-  // It may be on its way already.
+  // Provisioning may already have started for another node.
   const selected = metadata.annotations?.[selectedNodeAnnotation] ?? node.name;
   const { allowedTopologies = [] } = storageClass;
   const isAllowed = allowedTopologies.some(({ matchLabelExpressions = [] }) =>
@@ -160,7 +166,9 @@ function canBeMadeOn(
   return selected === node.name && (allowedTopologies.length === 0 || isAllowed);
 }
 
-/** The volume binder does the rest: the pod is bound when all its claims are. */
+/**
+ * Pre-binds the volumes and annotates the claims to provision. The volume controller completes the binding.
+ */
 async function prepare({ toBind, toProvision }: Plan, nodeName: string, client: ApiClient): Promise<void> {
   for (const { claim, volume } of toBind) await keepFor(claim, volume, client);
   const claims = client.resource(persistentVolumeClaims);

@@ -7,7 +7,10 @@ const inUse = unschedulable(
 );
 const noDisk = unschedulable('node(s) had no available disk');
 
-/** A claim that is for one pod has one, and a disk that somebody writes to has one pod on each node (volume_restrictions.go). */
+/**
+ * Enforces ReadWriteOncePod claims, and allows a writable inline disk for one pod per node
+ * (volume_restrictions.go).
+ */
 export const volumeRestrictions: Plugin = {
   name: 'VolumeRestrictions',
   uses: ['claims'],
@@ -37,7 +40,8 @@ export const volumeRestrictions: Plugin = {
     switch (event.type) {
       case 'pod-left': {
         const { shape, claims } = event.pod;
-        // Claims are of one namespace; disks are not, though kube-scheduler wakes nobody in another one, who then waits for minutes.
+        // Claims are namespaced, but disks are not. kube-scheduler wakes no pods in other namespaces, which
+        // then wait for minutes.
         return areInConflict(disks, shape.disks) || (shape.namespace === namespace && claims.length > 0);
       }
       case 'node-changed':

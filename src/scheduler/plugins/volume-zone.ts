@@ -3,7 +3,7 @@ import { unresolvable, type Plugin } from '../framework.ts';
 
 const elsewhere = unresolvable('node(s) had no available volume zone');
 
-/** Labels of places; the older names are still on some volumes. */
+/** Zone and region labels, including the deprecated ones that some volumes still have. */
 const placeLabels = [
   'topology.kubernetes.io/zone',
   'topology.kubernetes.io/region',
@@ -11,7 +11,7 @@ const placeLabels = [
   'failure-domain.beta.kubernetes.io/region',
 ];
 
-/** A volume that is in one zone is of no use in another (volume_zone.go). */
+/** Rejects nodes outside the zones and regions of the pod's bound volumes (volume_zone.go). */
 export const volumeZone: Plugin = {
   name: 'VolumeZone',
   uses: ['claims', 'volumes'],
@@ -22,14 +22,14 @@ export const volumeZone: Plugin = {
       if (claim === undefined || !isBound(claim)) continue;
       const { labels = {} } = objects.volumes.get(claim.spec.volumeName ?? '')?.metadata ?? {};
       for (const label of placeLabels) {
-        // A volume that is in several zones has all their names in one label.
+        // A multi-zone volume lists all its zones in one label.
         if (labels[label] !== undefined) places.push({ label, values: labels[label].split('__') });
       }
     }
     if (places.length === 0) return undefined;
     return {
       filter({ labels }) {
-        // Where nodes are not told apart, every one will do.
+        // A node without any topology label passes.
         if (placeLabels.every((label) => labels[label] === undefined)) return undefined;
         const isThere = places.every(({ label, values }) => values.includes(labels[label] ?? ''));
         return isThere ? undefined : elsewhere;

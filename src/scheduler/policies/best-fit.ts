@@ -14,5 +14,5 @@ const plugin: Plugin = {
   },
 };
 
-/** The node that would have the least CPU and GPU left (ATC'23, section 5: after Protean). */
+/** Prefers the node that would have the least CPU and GPU left (ATC'23, section 5, based on Protean). */
 export const bestFit = scoredBy('best-fit', plugin);

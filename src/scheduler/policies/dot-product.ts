@@ -14,5 +14,8 @@ const plugin: Plugin = {
   },
 };
 
-/** The node whose free resources are least like what the pod asks for (after Tetris, SIGCOMM'14). */
+/**
+ * Prefers the node with the smallest dot product of its free resources and the pod's request (based on
+ * Tetris, SIGCOMM'14).
+ */
 export const dotProduct = scoredBy('dot-product', plugin);

@@ -8,7 +8,10 @@ import { scoredBy } from './policy.ts';
 
 const one = { count: 1, milli: wholeGpuMilli, models: [] };
 
-/** Where nobody says what to expect: the mix of the paper's production cluster (table 1), with its usual CPU. */
+/**
+ * The default expected workload: the mix of the paper's production cluster (table 1), with typical CPU
+ * requests.
+ */
 const productionMix: readonly TypicalPod[] = [
   { share: 0.48, milliCpu: 11_400, gpu: one },
   { share: 0.378, milliCpu: 4000, gpu: { ...one, milli: 470 } },
@@ -19,11 +22,11 @@ const productionMix: readonly TypicalPod[] = [
 ];
 
 /**
- * Fragmentation gradient descent (Weng et al., "Beware of Fragmentation", ATC'23): the node, and on it the GPU,
- * where the pod makes the fewest free GPUs useless for the pods that are expected next.
+ * Fragmentation gradient descent (Weng et al., "Beware of Fragmentation", ATC'23). Selects the node and GPU
+ * on which the pod makes the least free GPU capacity unusable for the expected workload.
  */
 function fragmentationGradientDescent(typicalPods: readonly TypicalPod[]): Plugin {
-  // The same for every shape that asks about the node.
+  // A node's current fragmentation is the same for all shapes, so cache it by generation.
   const known = new WeakMap<NodeView, { readonly generation: number; readonly before: number }>();
   const best = (pod: PodShape, node: NodeView): Placement => {
     const { generation } = node;
@@ -49,7 +52,9 @@ interface Placement {
   readonly devices: readonly number[];
 }
 
-/** A pod that shares a GPU tries each; others get whole ones, and it does not matter which. */
+/**
+ * Returns the best placement on a node. A GPU-sharing pod tries each device. Whole GPUs are interchangeable.
+ */
 function bestOn(
   node: NodeView,
   pod: PodShape,
@@ -72,7 +77,7 @@ function bestOn(
   const { milliLeft } = node.gpus;
   for (let device = 0; device < milliLeft.length; device++) {
     const left = milliLeft[device]!;
-    // Of devices with as much left the first is as good as any.
+    // Devices with equal free capacity are equivalent, so try only the first.
     if (left < gpu.milli || milliLeft.indexOf(left) < device) continue;
     const score = scoreOn([device]);
     if (chosen === undefined || score > chosen.score) chosen = { score, devices: [device] };

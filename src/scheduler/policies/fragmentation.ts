@@ -3,10 +3,11 @@ import type { NodeView } from '../state/node-view.ts';
 import type { TypicalPod } from './typical-pods.ts';
 
 /**
- * How many thousandths of a node's free GPUs the next pod is expected not to be able to use (ATC'23, section 3.2).
+ * Returns the expected free GPU capacity of a node, in thousandths, that the next pod cannot use (ATC'23,
+ * section 3.2).
  *
- * Sums are kept by the reason why not, and added up in the end in the order of the authors' quadrants, because
- * scores made of them are rounded down: in another order one of a million would be another.
+ * The terms are summed by cause and then added in the order of the authors' quadrants. Scores are rounded
+ * down, so another order would change about one score in a million.
  */
 export function fragmentation(
   milliCpuLeft: number,
@@ -40,7 +41,7 @@ export function fragmentation(
       else tooLittle += left;
     }
     if (fitting >= gpu.count) {
-      // It fits, and still has no use for devices with less left than it wants of each.
+      // The pod fits, but cannot use devices with less free capacity than it requests per device.
       if (hasCpu) lacksGpu += share * tooLittle;
       else lacksCpu += share * idle;
     } else if (hasCpu) {
@@ -52,7 +53,7 @@ export function fragmentation(
   return lacksBoth + lacksGpu + lacksCpu + wantsNoGpu + wantsNoGpuAndLacksCpu + wantsOtherModel;
 }
 
-/** Of a node as it is. */
+/** Returns the current fragmentation of a node. */
 export function nodeFragmentation(node: NodeView, typicalPods: readonly TypicalPod[]): number {
   return fragmentation(milliCpuLeft(node), node.gpus, typicalPods);
 }

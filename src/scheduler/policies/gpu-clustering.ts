@@ -15,10 +15,16 @@ const plugin: Plugin = {
   },
 };
 
-/** Nodes that have pods of the same kind: that share a GPU, or want as many (after Gandiva, OSDI'18). */
+/**
+ * Prefers nodes that run pods of the same kind: GPU-sharing, or with the same GPU count (based on Gandiva,
+ * OSDI'18).
+ */
 export const gpuClustering = scoredBy('gpu-clustering', plugin);
 
-/** 3: the node has pods of this kind only; 2: others too; 1: none at all; 0: others only. Without GPUs is no kind. */
+/**
+ * Returns 3 if the node has only pods of this kind, 2 if it also has others, 1 if it has none and 0 if it has
+ * only others. Pods without GPUs are ignored.
+ */
 function rankOf({ pods }: NodeView, kind: string): number {
   let same = false;
   let others = false;

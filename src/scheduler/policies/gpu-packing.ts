@@ -23,5 +23,5 @@ const plugin: Plugin = {
   },
 };
 
-/** GPUs in use first, then free ones of nodes in use, then free nodes (after Gandiva, OSDI'18). */
+/** Prefers partly used GPUs, then free GPUs on used nodes, then idle nodes (based on Gandiva, OSDI'18). */
 export const gpuPacking = scoredBy('gpu-packing', plugin);

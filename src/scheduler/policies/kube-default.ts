@@ -1,5 +1,5 @@
 import { defaultPlugins } from '../plugins/registry.ts';
 import { policy } from './policy.ts';
 
-/** What kube-scheduler does when nobody configures it, but for chance. */
+/** The default profile of kube-scheduler, without its randomness. */
 export const kubeDefault = policy('kube-default', defaultPlugins);

@@ -3,8 +3,10 @@ import { gpuShare } from '../plugins/gpu-share.ts';
 import { defaultPlugins } from '../plugins/registry.ts';
 import type { TypicalPod } from './typical-pods.ts';
 
-/** All nodes are looked at, and of equal ones the first by name is taken: nothing is left to chance.
- * GPUs are given to nobody twice. */
+/**
+ * Returns a deterministic profile that evaluates all nodes and breaks ties by name. It adds the GpuShare
+ * filter, so that GPUs are never overcommitted.
+ */
 export function policy(name: string, plugins: Profile['plugins']): Profile {
   return {
     name,
@@ -15,7 +17,7 @@ export function policy(name: string, plugins: Profile['plugins']): Profile {
   };
 }
 
-/** The same policy, made for a cluster where such pods are expected. */
+/** Returns the profile with its plugins tuned for the expected pods. */
 export function expecting(profile: Profile, pods: readonly TypicalPod[]): Profile {
   const plugins = profile.plugins.map(({ plugin, weight }) => ({
     plugin: plugin.expecting?.(pods) ?? plugin,
@@ -24,7 +26,7 @@ export function expecting(profile: Profile, pods: readonly TypicalPod[]): Profil
   return { ...profile, plugins };
 }
 
-/** Where a pod can run is what kube-scheduler says; which of those nodes is best, `scorer` says alone. */
+/** Returns a profile that uses the filters of kube-scheduler, and only `scorer` for scoring. */
 export function scoredBy(name: string, scorer: Plugin): Profile {
   const others = defaultPlugins.filter(({ plugin }) => plugin.name !== scorer.name);
   return policy(name, [

@@ -9,10 +9,14 @@ const plugin: Plugin = {
   devices: ({ gpu }, node) => (gpu === undefined ? [] : scattered(gpu, node)),
 };
 
-/** Any node that suits, and on it any GPUs: what every other policy should beat. */
+/**
+ * Selects a random feasible node and random GPUs on it. It is the baseline that other policies should beat.
+ */
 export const random = { ...scoredBy('random', plugin), tieBreak: 'random' } as const;
 
-/** Plugins draw no numbers; but the node's generation is never the same twice, and its hash is as good as drawn. */
+/**
+ * Selects pseudo-random devices. Plugins have no random source, so this hashes the node's unique generation.
+ */
 function scattered({ count, milli }: GpuRequest, { gpus, generation }: NodeView): readonly number[] {
   const rank = (device: number): number => hash(generation * 1024 + device);
   return [...gpus.milliLeft.keys()]
@@ -21,7 +25,7 @@ function scattered({ count, milli }: GpuRequest, { gpus, generation }: NodeView)
     .slice(0, count);
 }
 
-/** The last steps of murmur3: every bit of the input moves half the bits of the result. */
+/** The Murmur3 finalizer. Each input bit affects about half of the output bits. */
 function hash(value: number): number {
   let bits = value | 0;
   bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);

@@ -9,7 +9,7 @@ import { leastAllocated } from './least-allocated.ts';
 import { mostAllocated } from './most-allocated.ts';
 import { random } from './random.ts';
 
-/** Every scheduling policy: one file and one line here. */
+/** All scheduling policies. To add one, create its file and list it here. */
 export const policies: readonly Profile[] = [
   kubeDefault,
   leastAllocated,

@@ -2,18 +2,21 @@ import { compareStrings } from '../../base/order.ts';
 import type { GpuRequest } from '../state/gpus.ts';
 import type { PodShape } from '../state/pod-view.ts';
 
-/** One kind of pod that a cluster sees often. */
+/** A kind of pod that is common in a workload. */
 export interface TypicalPod {
-  /** Of all typical pods, as a fraction: they sum to 1. */
+  /** This kind's fraction of all typical pods. The shares sum to 1. */
   readonly share: number;
   readonly milliCpu: number;
   readonly gpu: GpuRequest | undefined;
 }
 
-/** Kinds are typical, the most frequent first, until so many of all pods are covered. */
+/** The most frequent kinds that together cover this fraction of all pods are typical. */
 const covered = 0.95;
 
-/** What a workload mostly asks for, as the FGD paper counts it (ATC'23, section 3.2): by CPU and GPUs, not memory. */
+/**
+ * Returns the typical pods of a workload as in the FGD paper (ATC'23, section 3.2), by CPU and GPUs but not
+ * memory.
+ */
 export function typicalPodsOf(shapes: Iterable<PodShape>): readonly TypicalPod[] {
   const kinds = new Map<string, { milliCpu: number; gpu: GpuRequest | undefined; count: number }>();
   let total = 0;
@@ -24,7 +27,7 @@ export function typicalPodsOf(shapes: Iterable<PodShape>): readonly TypicalPod[]
     kinds.set(key, kind);
     total++;
   }
-  // The order is the authors': shares are summed in it, and scores are rounded sums.
+  // Use the authors' order, because shares are summed in it and scores are rounded sums.
   const byCount = [...kinds.values()].toSorted(
     (a, b) =>
       b.count - a.count ||

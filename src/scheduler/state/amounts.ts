@@ -7,21 +7,21 @@ import {
 } from '../../api/formats/quantity.ts';
 import type { ResourceList } from '../../api/types/node.ts';
 
-/** The two resources that every pod uses, and so the two that scores look at. */
+/** The two resources that every pod uses, and that scoring considers by default. */
 export interface CpuAndMemory {
   readonly milliCpu: number;
   readonly memoryBytes: number;
 }
 
 /**
- * Amounts of resources as whole numbers (kube: framework.Resource). CPU and memory are fields, for they are read for
- * every node in every cycle; all others are by name, in their own units.
+ * Resource amounts as integers (kube: framework.Resource). CPU and memory are fields, because every cycle
+ * reads them for every node. Other resources are keyed by name, in their own units.
  */
 export interface Amounts extends CpuAndMemory {
   readonly others: Readonly<Record<string, number>>;
 }
 
-/** Amounts that a cache adds to and takes from. */
+/** A mutable sum of amounts. */
 export class RunningTotal implements Amounts {
   milliCpu = 0;
   memoryBytes = 0;
@@ -36,7 +36,7 @@ export class RunningTotal implements Amounts {
   }
 }
 
-/** Rounded up: 0.1m of CPU is 1m, 100m of a byte is 1. */
+/** Converts quantities to amounts, rounding up to whole millicores and bytes. */
 export function amountsOf(quantities: Totals): Amounts {
   const others: Record<string, number> = {};
   let milliCpu = 0;
@@ -49,15 +49,15 @@ export function amountsOf(quantities: Totals): Amounts {
   return { milliCpu, memoryBytes, others };
 }
 
-/** As an object of the API lists them. */
+/** Converts a ResourceList from the API. */
 export function listedAmounts(list: ResourceList): Amounts {
   return amountsOf(
     new Map(Object.entries(list).map(([name, text]): [string, Quantity] => [name, mustParseQuantity(text)])),
   );
 }
 
-/** 0 if there is none of that name. */
+/** Returns the amount of a named resource, or 0 if it is absent. */
 export function amountNamed(others: Amounts['others'], name: string): number {
-  // A resource may be called what every object inherits: "constructor".
+  // A resource may have the name of an inherited property, such as "constructor".
   return Object.hasOwn(others, name) ? others[name]! : 0;
 }

@@ -10,33 +10,35 @@ import { Topology } from './topology.ts';
 interface CachedPod {
   readonly pod: PodView;
   readonly nodeName: string;
-  /** Of the node's, by index, those that it has. */
+  /** Indexes of the node's devices that the pod uses. */
   readonly devices: readonly number[];
-  /** Placed by us, not yet seen back from the API. */
+  /** Whether this scheduler placed the pod and the API has not confirmed it yet. */
   readonly assumed: boolean;
 }
 
-/** Labels by which nodes are told apart at a time; there are few, but it is pods that name them. */
+/**
+ * Maximum number of cached topologies. Few keys are normal, but pods choose them, so the cache needs a bound.
+ */
 const topologiesMax = 64;
 
 /**
- * What the scheduler believes of the cluster: the nodes and the pods on them. A pod is *assumed* on its node the
- * moment it is decided, so that the next cycle counts it; it is confirmed when the API shows it bound, or
- * forgotten when binding failed (kube: scheduler cache).
+ * The scheduler's view of the nodes and their pods (kube: scheduler cache). A pod is *assumed* on its node as
+ * soon as it is decided, so that the next cycle counts it. It is confirmed when the API shows it bound, or
+ * forgotten if the binding fails.
  *
- * Nothing is copied for a cycle, for a cycle is synchronous: the snapshot is the cache itself, and each node's
- * generation tells what is new since the last look.
+ * Cycles are synchronous, so the snapshot is the cache itself instead of a copy. Each node's generation shows
+ * whether it has changed.
  */
 export class SchedulerCache {
   readonly #nodes = new Map<string, NodeInfo>();
   readonly #pods = new Map<string, CachedPod>();
   readonly #objects = new KnownObjects();
   readonly #nodesWithImage = new Map<string, number>();
-  /** undefined after a node came, went or moved. */
+  /** Reset to undefined when a node is added or removed, or its labels or taints change. */
   #snapshot: NodeSnapshot | undefined;
-  /** Of the snapshot. */
+  /** The pod indexes of the current snapshot. */
   #indexes = new PodIndexes();
-  /** The node that room is made on, by the pod's uid. */
+  /** Each pod's nominated node, by pod uid. */
   readonly #nominations = new Map<string, NodeInfo>();
   readonly #freeSlots: number[] = [];
   #slotCount = 0;
@@ -63,15 +65,20 @@ export class SchedulerCache {
     this.#dropIfUnused(info);
   }
 
-  /** An object that is neither node nor pod came or changed; `undefined`: it is gone. Tells whether that is news. */
+  /**
+   * Stores an object other than a node or pod, or deletes it if `value` is undefined. Reports whether it
+   * changed.
+   */
   setObject<K extends keyof ObjectKinds>(kind: K, name: string, value: ObjectKinds[K] | undefined): boolean {
     const isNews = this.#objects.set(kind, name, value);
-    // What indexes count may depend on the labels of namespaces.
+    // Pod indexes may depend on namespace labels.
     if (isNews && kind === 'namespaces') this.#snapshot = undefined;
     return isNews;
   }
 
-  /** Room is made for `pod` on the node, until it has one or is nominated elsewhere; undefined: no more. */
+  /**
+   * Sets the pod's nominated node, or clears it if `nodeName` is undefined. Placing the pod also clears it.
+   */
   nominate(pod: PodView, nodeName: string | undefined): void {
     const before = this.#nominations.get(pod.uid);
     if (before !== undefined) {
@@ -84,20 +91,20 @@ export class SchedulerCache {
     this.#nominations.set(pod.uid, info);
   }
 
-  /** The scheduler decided; the API does not know yet. */
+  /** Adds a pod to a node before the API confirms the binding. */
   assume(pod: PodView, nodeName: string, devices: readonly number[] = []): void {
     assert(!this.#pods.has(pod.uid), () => `pod ${pod.key} has a node already`);
     this.#add({ pod: { ...pod, devices }, nodeName, devices, assumed: true });
   }
 
-  /** Takes an assumption back; nothing if the pod has been confirmed or is gone meanwhile. */
+  /** Removes an assumed pod. Does nothing if the pod has since been confirmed or deleted. */
   forget(uid: string): void {
     if (this.#pods.get(uid)?.assumed === true) this.remove(uid);
   }
 
   /**
-   * The API shows `pod` on `pod.nodeName`. It keeps the devices that it was assumed to have there, unless it says which it
-   * has. Tells whether plugins see a difference.
+   * Records that the API shows `pod` on `pod.nodeName`. The pod keeps its assumed devices unless it lists its
+   * own. Reports whether anything that plugins see has changed.
    */
   confirm(pod: PodView): boolean {
     const nodeName = must(pod.nodeName, () => `pod ${pod.key} is on no node`);
@@ -110,11 +117,11 @@ export class SchedulerCache {
       known.pod.terminating === pod.terminating &&
       known.devices.join() === devices.join()
     ) {
-      // Most changes of a pod are of its status: what is remembered of the node stays right.
+      // Most pod updates change only the status, so the node's cached results stay valid.
       this.#pods.set(pod.uid, { ...known, pod, assumed: false });
       const info = this.#infoOf(nodeName);
       info.pods.set(pod.uid, pod);
-      // Whoever has run for longer is not the first to go.
+      // The start time affects the choice of preemption victims.
       if (known.pod.startedAtMillis !== pod.startedAtMillis) this.#changed(info);
       return false;
     }
@@ -123,7 +130,7 @@ export class SchedulerCache {
     return true;
   }
 
-  /** The pod is gone, or has ended. Nothing if it is not known. */
+  /** Removes a deleted or terminated pod. Does nothing if the pod is unknown. */
   remove(uid: string): void {
     const known = this.#pods.get(uid);
     if (known === undefined) return;
@@ -139,7 +146,7 @@ export class SchedulerCache {
     return this.#pods.has(uid);
   }
 
-  /** The node that the pod is on, or is assumed to be on. */
+  /** Returns the node that the pod is bound to or assumed on. */
   nodeOf(uid: string): string | undefined {
     return this.#pods.get(uid)?.nodeName;
   }
@@ -149,12 +156,15 @@ export class SchedulerCache {
     return info?.known === true ? info : undefined;
   }
 
-  /** Another number after every change of a node or its pods. */
+  /** A counter that increases with every change to a node or its pods. */
   get generation(): number {
     return this.#generation;
   }
 
-  /** The nodes that exist, in name order. It follows the cache until a node comes, goes or changes its labels or taints. */
+  /**
+   * Returns the existing nodes in name order. The snapshot is live until a node is added or removed, or its
+   * labels or taints change.
+   */
   snapshot(): NodeSnapshot {
     this.#snapshot ??= this.#makeSnapshot();
     return this.#snapshot;
@@ -204,12 +214,12 @@ export class SchedulerCache {
     this.#changed(info);
   }
 
-  /** Generations count over all nodes, so that a slot's next node is never taken for its last one. */
+  /** Generations are global, so that a new node in a reused slot is never mistaken for the previous one. */
   #changed(info: NodeInfo): void {
     info.generation = ++this.#generation;
   }
 
-  /** A pod may be seen before its node is. */
+  /** Returns the node's entry, creating it if needed, because a pod may be observed before its node. */
   #infoOf(name: string): NodeInfo {
     let info = this.#nodes.get(name);
     if (info === undefined) {

@@ -2,45 +2,45 @@ import type { Labels } from '../../api/meta/selector.ts';
 import type { LabelSelector } from '../../api/types/meta.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/types/storage.ts';
 
-/** Kinds of workloads that say by a selector which pods are theirs. */
+/** Workload kinds that select their pods with a label selector. */
 export type OwnerKind = 'ReplicationController' | 'ReplicaSet' | 'StatefulSet';
 
-/** What plugins ask of objects other than nodes and pods, and by which name. */
+/** The data that plugins read from objects other than nodes and pods, by kind. */
 export interface ObjectKinds {
-  /** Labels of a namespace, by its name. */
+  /** Labels of a namespace, keyed by its name. */
   readonly namespaces: Labels;
-  /** Selector of a service, by `namespace/name`. */
+  /** Selector of a Service, keyed by `namespace/name`. */
   readonly services: Labels;
-  /** Selector of a workload, by `kind/namespace/name`. */
+  /** Selector of a workload, keyed by `kind/namespace/name`. */
   readonly owners: LabelSelector;
-  /** By `namespace/name`. */
+  /** Keyed by `namespace/name`. */
   readonly disruptionBudgets: DisruptionBudget;
-  /** By `namespace/name`. */
+  /** Keyed by `namespace/name`. */
   readonly claims: PersistentVolumeClaim;
   readonly volumes: PersistentVolume;
   readonly storageClasses: StorageClass;
-  /** How many volumes a CSI driver can have on a node, by the node's name. */
+  /** Volume limit per CSI driver, keyed by node name. */
   readonly volumeLimits: Readonly<Record<string, number>>;
 }
 
-/** How many of the pods that a PodDisruptionBudget selects may go now. */
+/** The current allowance of a PodDisruptionBudget. */
 export interface DisruptionBudget {
-  /** Without one, or with an empty one, it is about no pod. */
+  /** An empty selector matches no pods. */
   readonly selector: LabelSelector;
   readonly disruptionsAllowed: number;
-  /** Names of pods that are counted as gone already. */
+  /** Names of pods whose disruption has already been counted. */
   readonly disruptedPods: readonly string[];
 }
 
-/** Objects other than nodes and pods, as far as plugins ask for them. Unchanged while a pod is being scheduled. */
+/** The objects other than nodes and pods that plugins read. They do not change during a cycle. */
 export type ClusterObjects = {
   readonly [K in keyof ObjectKinds]: ReadonlyMap<string, ObjectKinds[K]>;
 } & {
-  /** Another number after every change of the above. */
+  /** A counter that increases with every change to these objects. */
   readonly generation: number;
 };
 
-/** Cluster objects that follow their informers. */
+/** The mutable ClusterObjects, updated from informers. */
 export class KnownObjects implements ClusterObjects {
   readonly namespaces = new Map<string, Labels>();
   readonly services = new Map<string, Labels>();
@@ -52,10 +52,10 @@ export class KnownObjects implements ClusterObjects {
   readonly volumeLimits = new Map<string, Readonly<Record<string, number>>>();
   generation = 0;
 
-  /** `undefined`: it is gone. Tells whether that is news. */
+  /** Stores an object, or deletes it if `value` is undefined. Reports whether it changed. */
   set<K extends keyof ObjectKinds>(kind: K, name: string, value: ObjectKinds[K] | undefined): boolean {
     const known = this[kind] as Map<string, ObjectKinds[K]>;
-    // Most changes are of a status, and none to us.
+    // Most updates change only a status that the scheduler does not read.
     if (JSON.stringify(known.get(name)) === JSON.stringify(value)) return false;
     if (value === undefined) known.delete(name);
     else known.set(name, value);

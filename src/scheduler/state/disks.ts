@@ -1,14 +1,14 @@
 import type { PodSpec } from '../../api/types/pod.ts';
 
-/** A disk that a pod names itself, without a claim. */
+/** A disk that a pod references inline, without a claim. */
 export interface Disk {
-  /** Two disks are the same one when they share one of these. */
+  /** Identifiers of the disk. Two disks are the same if they share one. */
   readonly names: readonly string[];
-  /** Several pods may have it, as long as none of them writes. */
+  /** Pods can share a disk only if all of them mount it read-only. */
   readonly readOnly: boolean;
 }
 
-/** What a volume may say of a disk, whatever kind it is. */
+/** The fields of all supported volume sources. */
 interface DiskSource {
   readonly pdName?: string;
   readonly volumeID?: string;
@@ -19,17 +19,20 @@ interface DiskSource {
   readonly readOnly?: boolean;
 }
 
-/** By the volume's field, how its disk is known. */
+/** Returns a disk's identifiers, by the name of the volume source. */
 const namesBySource: Readonly<Record<string, (source: DiskSource) => readonly string[]>> = {
   gcePersistentDisk: ({ pdName = '' }) => [pdName],
   awsElasticBlockStore: ({ volumeID = '' }) => [volumeID],
   iscsi: ({ iqn = '' }) => [iqn],
-  // A cluster has several monitors: whoever names one of them means it.
+  // A Ceph cluster has several monitors, and any of them identifies it.
   rbd: ({ monitors = [], pool = 'rbd', image = '' }) =>
     monitors.map((monitor) => `${monitor}/${pool}/${image}`),
 };
 
-/** Of disks that can be on one node only; EBS lets nobody share one, not even to read (volume_restrictions.go). */
+/**
+ * Returns the pod's inline disks that can conflict. EBS volumes cannot be shared even read-only
+ * (volume_restrictions.go).
+ */
 export function disksOf({ volumes = [] }: PodSpec): readonly Disk[] {
   return volumes.flatMap((volume) =>
     Object.entries(namesBySource).flatMap(([field, namesOf]) => {
@@ -41,7 +44,7 @@ export function disksOf({ volumes = [] }: PodSpec): readonly Disk[] {
   );
 }
 
-/** Whether two pods with these disks are in each other's way on one node. */
+/** Reports whether two pods with these disks conflict on one node. */
 export function areInConflict(some: readonly Disk[], others: readonly Disk[]): boolean {
   return some.some(({ names, readOnly }) =>
     others.some((other) => !(readOnly && other.readOnly) && other.names.some((name) => names.includes(name))),

@@ -3,9 +3,9 @@ import type { ResourceList } from '../../api/types/node.ts';
 import { amountNamed, type Amounts } from './amounts.ts';
 
 /**
- * GPUs that pods share, as open-simulator and the scheduler extenders of Alibaba Cloud write them down: a node says
- * how many devices it has as a resource, and their model as a label; a pod says in annotations what it wants, and
- * is told in another which devices it has.
+ * Shared GPUs follow the convention of open-simulator and Alibaba Cloud's scheduler extenders. A node reports
+ * its device count as a resource and its model as a label. A pod requests GPUs through annotations, and
+ * another annotation records its assigned devices.
  */
 const countKey = 'alibabacloud.com/gpu-count';
 const milliKey = 'alibabacloud.com/gpu-milli';
@@ -14,28 +14,31 @@ const indexKey = 'alibabacloud.com/gpu-index';
 
 type Labels = Readonly<Record<string, string>>;
 
-/** Thousandths of one device. */
+/** One whole device, in thousandths. */
 export const wholeGpuMilli = 1000;
-/** A node with more is taken to have none: somebody's mistake must not cost the scheduler its memory. */
+/** A node that reports more devices is treated as having none, so that a bad value cannot exhaust memory. */
 const devicesMax = 1024;
 
-/** Devices of one model, which pods may share. */
+/** A node's shareable GPUs, all of one model. */
 export interface Gpus {
-  /** '' if the node does not say. */
+  /** Empty if the node has no model label. */
   readonly model: string;
-  /** For each device, the thousandths that nobody has. */
+  /** The free capacity of each device, in thousandths. */
   readonly milliLeft: readonly number[];
 }
 
-/** `count` devices, `milli` thousandths of each; less than 1000 shares one device with others. */
+/**
+ * A request for `milli` thousandths of each of `count` devices. Below 1000, a device is shared with other
+ * pods.
+ */
 export interface GpuRequest {
   readonly count: number;
   readonly milli: number;
-  /** Models that will do; empty: any. */
+  /** Accepted models. Empty accepts any. */
   readonly models: readonly string[];
 }
 
-/** undefined for a pod that wants none, or says it in a way that nobody can mean. */
+/** Parses a pod's GPU request. Returns undefined if it has none or the annotations are invalid. */
 export function gpuRequestOf({ annotations = {} }: ObjectMeta): GpuRequest | undefined {
   if (annotations[countKey] === undefined && annotations[milliKey] === undefined) return undefined;
   const count = wholeNumber(annotations[countKey] ?? '1');
@@ -45,13 +48,13 @@ export function gpuRequestOf({ annotations = {} }: ObjectMeta): GpuRequest | und
   return { count, milli, models };
 }
 
-/** The devices that the pod was given, by index: `2-3`. */
+/** Parses the indexes of the pod's assigned devices, such as `2-3`. */
 export function assignedDevices({ annotations = {} }: ObjectMeta): readonly number[] {
   const devices = (annotations[indexKey] ?? '').split('-').map(wholeNumber);
   return devices.every((device) => device < devicesMax) ? devices : [];
 }
 
-/** What to write into a pod's annotations so that everybody knows its devices. */
+/** Returns the annotations that record a pod's assigned devices. */
 export function deviceAnnotations(devices: readonly number[]): Labels {
   return devices.length === 0 ? {} : { [indexKey]: devices.join('-') };
 }
@@ -65,18 +68,18 @@ export function gpuCountOf({ others }: Amounts): number {
   return count <= devicesMax ? count : 0;
 }
 
-/** NaN for what is none. */
+/** Parses a non-negative integer. Returns NaN for anything else. */
 function wholeNumber(text: string): number {
   return /^\d+$/.test(text) ? Number(text) : Number.NaN;
 }
 
-/** A node's allocatable resources and labels that say so: how traces and tests describe one. */
+/** Returns the allocatable resources and labels of a node with these GPUs, for traces and tests. */
 export function nodeWithGpus(count: number, model: string): { allocatable: ResourceList; labels: Labels } {
   if (count === 0) return { allocatable: {}, labels: {} };
   return { allocatable: { [countKey]: `${count}` }, labels: model === '' ? {} : { [modelKey]: model } };
 }
 
-/** A pod's annotations that say what it wants. */
+/** Returns the annotations of a pod with this GPU request. */
 export function gpuAnnotations({ count, milli, models }: GpuRequest): Labels {
   return {
     [countKey]: `${count}`,
@@ -85,10 +88,12 @@ export function gpuAnnotations({ count, milli, models }: GpuRequest): Labels {
   };
 }
 
-/** The devices that fit most tightly, the first of those that do as well. Shorter than asked for if there are too few. */
+/**
+ * Returns the devices that fit most tightly, preferring lower indexes. The result is short if too few fit.
+ */
 export function tightestDevices({ count, milli }: GpuRequest, { milliLeft }: Gpus): readonly number[] {
   const chosen: number[] = [];
-  // Those chosen stay sorted; a node has few devices, and it is asked of very many nodes.
+  // Use insertion sort, because a node has few devices and this runs for very many nodes.
   for (let device = 0; device < milliLeft.length; device++) {
     const left = milliLeft[device]!;
     if (left < milli) continue;
@@ -101,7 +106,7 @@ export function tightestDevices({ count, milli }: GpuRequest, { milliLeft }: Gpu
   return chosen;
 }
 
-/** Thousandths of one GPU, over all devices. */
+/** Returns the total free capacity of all devices, in thousandths of a GPU. */
 export function totalMilliLeft({ milliLeft }: Gpus): number {
   let sum = 0;
   for (const left of milliLeft) sum += left;

@@ -6,51 +6,51 @@ import type { PodIndex, PodIndexMaker } from './pod-indexes.ts';
 import type { PodView } from './pod-view.ts';
 import type { Topology } from './topology.ts';
 
-/** A node as plugins see it: what it has, and the pods on it. */
+/** A node as plugins see it: its resources and its pods. */
 export interface NodeView {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   readonly unschedulable: boolean;
-  /** Size in bytes of each image it has, by every name of the image. */
+  /** Size in bytes of each image on the node, keyed by each of its names. */
   readonly images: ReadonlyMap<string, number>;
   readonly allocatable: Amounts;
-  /** How many pods it takes. */
+  /** Maximum number of pods. */
   readonly podCountMax: number;
-  /** By uid: bound and assumed. */
+  /** Bound and assumed pods, by uid. */
   readonly pods: ReadonlyMap<string, PodView>;
   /** Sum of the requests of its pods. */
   readonly requested: Amounts;
-  /** The same with the defaults that scores count. */
+  /** The sum of requests with the scoring defaults applied. */
   readonly scoredRequested: CpuAndMemory;
   readonly gpus: Gpus;
-  /** Pods that room is made for here; they are not among `pods`. */
+  /** Pods nominated for this node. They are not in `pods`. */
   readonly nominated: readonly PodView[];
-  /** Another number after every change of the above; no two nodes ever have the same. */
+  /** Changes whenever a field above changes. No two nodes ever share a generation. */
   readonly generation: number;
-  /** Small, and of no other node that is there: where a table has this node's row. */
+  /** A small index that is unique among the current nodes, for use in arrays. */
   readonly slot: number;
 }
 
-/** All nodes at one moment. Read-only, and unchanged while a pod is being scheduled. */
+/** A read-only view of all nodes. It does not change during a cycle. */
 export interface NodeSnapshot {
-  /** In name order. */
+  /** The nodes in name order. */
   readonly nodes: readonly NodeView[];
   node(name: string): NodeView | undefined;
-  /** Whether there is a node with `nominated` pods. */
+  /** Reports whether any node has `nominated` pods. */
   isRoomMade(): boolean;
   readonly objects: ClusterObjects;
-  /** How many nodes have an image, by each of its names. */
+  /** Number of nodes that have an image, keyed by each of its names. */
   readonly nodesWithImage: ReadonlyMap<string, number>;
-  /** The nodes by their value of the label `key`. */
+  /** Groups the nodes by their value of the label `key`. */
   topology(key: string): Topology;
-  /** What `make` makes, with all the pods in it that are on the nodes. */
+  /** Returns the index that `make` creates, populated with all placed pods. */
   index<T extends PodIndex>(make: PodIndexMaker<T>): T;
 }
 
 const nothing: Amounts = { milliCpu: 0, memoryBytes: 0, others: {} };
 
-/** A node in the cache: a NodeView whose sums follow its pods. */
+/** The cache's mutable NodeView, which maintains its sums as pods are added and removed. */
 export class NodeInfo implements NodeView {
   readonly name: string;
   readonly slot: number;
@@ -63,10 +63,10 @@ export class NodeInfo implements NodeView {
   gpus: { model: string; milliLeft: number[] } = { model: '', milliLeft: [] };
   nominated: readonly PodView[] = [];
   generation = 0;
-  /** False while only pods say that it exists. */
+  /** False if the node is only referenced by pods and its Node object is not known. */
   known = false;
   readonly pods = new Map<string, PodView>();
-  /** By device; a pod may be seen before the node says that it has the device. */
+  /** Usage by device. A pod may be observed before the node reports that device. */
   readonly #gpuMilliUsed: number[] = [];
   readonly requested = new RunningTotal();
   readonly scoredRequested = { milliCpu: 0, memoryBytes: 0 };
@@ -76,7 +76,7 @@ export class NodeInfo implements NodeView {
     this.slot = slot;
   }
 
-  /** A node like `view`, to try out on it what would be. */
+  /** Returns a copy of `view` for simulating changes. */
   static copyOf(view: NodeView): NodeInfo {
     const copy = new NodeInfo(view.name, view.slot);
     copy.labels = view.labels;
@@ -120,7 +120,7 @@ export class NodeInfo implements NodeView {
     this.#count(pod, devices, 1);
   }
 
-  /** `pod` and `devices` as they were added. */
+  /** Removes a pod. `pod` and `devices` must match the values that were added. */
   removePod(pod: PodView, devices: readonly number[]): void {
     this.pods.delete(pod.uid);
     this.#count(pod, devices, -1);

@@ -3,23 +3,23 @@ import type { NodeSnapshot, NodeView } from './node-view.ts';
 import type { PodView } from './pod-view.ts';
 
 /**
- * What a plugin keeps of the pods in the cluster, so that it need not look at all of them for every decision: how
- * many of them match a selector in each zone, say.
+ * A plugin's incremental summary of the placed pods, such as the number that match a selector per zone. It
+ * avoids scanning all pods in every cycle.
  */
 export interface PodIndex {
-  /** `pod` is on `node` now (1), or is no longer (-1). */
+  /** Called when `pod` is added to (1) or removed from (-1) `node`. */
   podMoved(pod: PodView, node: NodeView, by: 1 | -1): void;
 }
 
 /**
- * Makes an index that no pod is in yet. The function itself is what the index is known by: the same function gets the
- * same index, as long as no node comes, goes, or changes its labels or taints.
+ * Creates an empty index. The function's identity is the cache key: it maps to the same index until a node is
+ * added or removed, or its labels or taints change.
  */
 export type PodIndexMaker<T extends PodIndex> = (snapshot: NodeSnapshot) => T;
 
-/** The ones used last. */
+/** Capacity of the LRU cache of indexes. */
 const indexesMax = 512;
-/** Moves that an index can be behind; more, and it is made anew. */
+/** An index that falls further behind than this many moves is rebuilt. */
 const movesMax = 4096;
 
 interface Move {
@@ -30,16 +30,16 @@ interface Move {
 
 interface Kept {
   readonly index: PodIndex;
-  /** Moves that it has been told of, or that were made before it. */
+  /** The number of moves that the index reflects. */
   seen: number;
 }
 
 /**
- * Indexes of the pods on the nodes of one snapshot. A move costs a note in a ring; an index catches up when it is
- * asked for, so one that nobody asks for costs nothing.
+ * The pod indexes of one snapshot. A move is only appended to a ring buffer, and an index catches up when it
+ * is requested, so unused indexes cost nothing.
  */
 export class PodIndexes {
-  /** The ones used last at the end. */
+  /** LRU order, most recently used last. */
   readonly #kept = new Map<PodIndexMaker<PodIndex>, Kept>();
   readonly #moves: Move[] = [];
   #moveCount = 0;
@@ -62,7 +62,7 @@ export class PodIndexes {
     }
     if (this.#kept.size >= indexesMax) this.#kept.delete(must(this.#kept.keys().next().value));
     this.#kept.set(make, kept);
-    // The function that makes a T is the only one whose index this can be.
+    // The cast is safe, because the index is keyed by the function that created it.
     return kept.index as T;
   }
 }

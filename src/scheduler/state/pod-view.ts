@@ -9,72 +9,78 @@ import { amountsOf, type Amounts, type CpuAndMemory } from './amounts.ts';
 import { disksOf, type Disk } from './disks.ts';
 import { assignedDevices, gpuRequestOf, type GpuRequest } from './gpus.ts';
 
-/** What a container without requests counts for in scores, so that such pods spread too (kube: 100m, 200 MiB). */
+/**
+ * The requests that scoring assumes for a container without any, so that such pods spread too (kube: 100m,
+ * 200 MiB).
+ */
 const scoredWhenUnsaid = new Map([
   ['cpu', mustParseQuantity('100m')],
   ['memory', mustParseQuantity('200Mi')],
 ]);
 
-/** Shapes that are told apart; then they are forgotten, which costs time and changes nothing. */
+/** Maximum number of interned shapes. At the limit the table is cleared, which affects only performance. */
 const shapesMax = 10_000;
 
 /**
- * What a pod asks for, whoever it is. Pods of one template share one shape, so that what was found out for one of
- * them counts for all. Never changed.
+ * The immutable scheduling requirements of a pod, without its identity. Pods of one template share a shape,
+ * so that results computed for one apply to all.
  */
 export interface PodShape {
   readonly namespace: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly priority: number;
-  /** Whether room may be made for it at the cost of others. */
+  /** Whether the pod may preempt others. */
   readonly preempts: boolean;
   readonly schedulerName: string;
   readonly nodeSelector: Readonly<Record<string, string>>;
   readonly affinity: Affinity;
   readonly topologySpreadConstraints: readonly TopologySpreadConstraint[];
   readonly tolerations: readonly Toleration[];
-  /** Of every container, init containers first. */
+  /** The images of all containers, init containers first. */
   readonly images: readonly string[];
   readonly hostPorts: readonly HostPort[];
   readonly disks: readonly Disk[];
   readonly schedulingGates: readonly string[];
-  /** The workload that made it. */
+  /** The pod's controller. */
   readonly owner?: { readonly kind: string; readonly name: string };
-  /** What must fit. */
+  /** The requests that must fit on a node. */
   readonly requests: Amounts;
-  /** What counts in scores: the same with defaults for what a container leaves out. */
+  /** The requests for scoring, with defaults for those that a container omits. */
   readonly scoredRequests: CpuAndMemory;
-  /** The same once it has a node. Only then do requests of the pod as a whole count, and with them defaults only for what nobody names. */
+  /**
+   * The requests for scoring once the pod is on a node. Only then do pod-level requests count, and defaults
+   * apply only to resources that neither the pod nor a container requests.
+   */
   readonly scoredOnNode: CpuAndMemory;
   readonly gpu?: GpuRequest;
 }
 
-/** A pod as the scheduler knows it. Made once per pod, never changed. */
+/** An immutable view of a pod, created once per Pod object. */
 export interface PodView {
-  /** namespace/name. */
+  /** The pod, as `namespace/name`. */
   readonly key: string;
   readonly uid: string;
   readonly name: string;
   readonly createdAtMillis: number;
-  /** When its kubelet first saw it; undefined: not yet. */
+  /** The pod's `status.startTime`, or undefined if it has not started. */
   readonly startedAtMillis: number | undefined;
-  /** The node it is on. */
+  /** The node that the pod is bound to. */
   readonly nodeName: string | undefined;
-  /** Of the node's GPUs, by index, those that the API says it has. */
+  /** Indexes of the node's GPUs that are assigned to the pod. */
   readonly devices: readonly number[];
-  /** Where preemption makes room for it. */
+  /** The node on which preemption is making room for the pod. */
   readonly nominatedNode: string | undefined;
-  /** It has been deleted, and is on its way out. */
+  /** Whether the pod has a deletion timestamp. */
   readonly terminating: boolean;
-  /** Names of the claims whose volumes it uses. */
+  /** Names of the pod's PersistentVolumeClaims. */
   readonly claims: readonly string[];
   readonly shape: PodShape;
 }
 
-/** Makes views of pods, and finds those of one shape. */
+/** Creates pod views and interns their shapes. */
 export class PodViews {
   readonly #shapes = new Map<string, PodShape>();
-  /** An object that comes again is not read again. */
+  /** Memoizes views by object identity. */
   readonly #views = new WeakMap<Pod, PodView>();
 
   of(pod: Pod): PodView {
@@ -103,7 +109,7 @@ export class PodViews {
     };
   }
 
-  /** The one shape that stands for all that are equal to `shape`. */
+  /** Returns the interned shape that is equal to `shape`. */
   shared(shape: PodShape): PodShape {
     const text = JSON.stringify(shape);
     const known = this.#shapes.get(text);

@@ -1,12 +1,12 @@
 import type { NodeView } from './node-view.ts';
 
 /**
- * The nodes of a snapshot by their value of one label. Nodes with the same value are a *domain*: a zone, a rack, or
- * one machine. Domains have numbers from 0 to below `size`, so that what is counted for them fits a typed array.
+ * Groups the nodes of a snapshot by one label. Nodes with the same value form a *domain*, such as a zone, a
+ * rack or a host. Domains are numbered from 0 to `size` - 1, so that their counts fit in a typed array.
  */
 export class Topology {
   readonly #domains = new Map<string, number>();
-  /** By the node's slot; -1: it has no such label. */
+  /** Each node's domain by slot, or -1 if the node lacks the label. */
   readonly #domainOfSlot: Int32Array;
 
   constructor(key: string, nodes: readonly NodeView[]) {
@@ -29,12 +29,12 @@ export class Topology {
     return this.#domains.size;
   }
 
-  /** The domain that the node is in; -1 if it has no such label. */
+  /** Returns the node's domain, or -1 if it lacks the label. */
   domainOf({ slot }: NodeView): number {
     return this.#domainOfSlot[slot]!;
   }
 
-  /** The domain of nodes with this value of the label; -1 if there are none. */
+  /** Returns the domain with this label value, or -1 if no node has it. */
   domainNamed(value: string): number {
     return this.#domains.get(value) ?? -1;
   }

@@ -3,13 +3,13 @@ import type { NodeFilter, TrialNode } from '../framework.ts';
 import { NodeInfo, type NodeView } from './node-view.ts';
 import type { PodShape, PodView } from './pod-view.ts';
 
-/** A filter of one cycle, and whose it is. */
+/** A per-cycle filter and the name of its plugin. */
 export interface CycleFilter {
   readonly plugin: string;
   readonly filter: NodeFilter;
 }
 
-/** What the filters of one cycle have against the node; the first that objects is heard. */
+/** Returns the first rejection of the node by the per-cycle filters. */
 export function refusalBy(filters: readonly CycleFilter[], node: NodeView): PluginRejection | undefined {
   for (const { plugin, filter } of filters) {
     const rejection = filter.everywhere ?? filter.filter?.(node);
@@ -18,7 +18,10 @@ export function refusalBy(filters: readonly CycleFilter[], node: NodeView): Plug
   return undefined;
 }
 
-/** A copy of a node on which pods come and go, and the filters that are told of it. `undo` before they are used again. */
+/**
+ * A copy of a node for simulating pod changes. It also notifies the per-cycle filters, so call `undo` before
+ * reusing them.
+ */
 export class NodeTrial implements TrialNode {
   readonly #node: NodeInfo;
   readonly #local: DirectEvaluator;
