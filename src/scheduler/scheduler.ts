@@ -309,7 +309,7 @@ class SchedulingTerm {
   async #askExtenders({ pod, nodes }: Extract<Action, { type: 'ask' }>): Promise<void> {
     const object = this.#pods.lister.get(pod.key);
     const shown = nodes.map((name) => this.#nodes.lister.get(name)).filter((node) => node !== undefined);
-    let answer: ExtenderAnswers = { nodes: [], extenders: [], error: 'the pod is gone' };
+    let answer: ExtenderAnswers = { nodes: [], extenders: [], error: 'the pod was deleted' };
     try {
       if (object !== undefined) answer = await this.#extenders.ask(object, pod.shape, shown);
     } catch (error) {
@@ -340,7 +340,7 @@ class SchedulingTerm {
       for (const effect of effectsOf(plugins, 'preBind', pod, node)) await this.#run(effect);
       if (!(await this.#extenders.bind(pod, node))) {
         const [bind] = effectsOf(plugins, 'bind', pod, node);
-        await this.#run(must(bind, 'a plugin of every profile binds'));
+        await this.#run(must(bind, 'every profile needs a Bind plugin'));
       }
     } catch (error) {
       if (error instanceof ApiError || error instanceof NetworkError)
@@ -355,7 +355,7 @@ class SchedulingTerm {
     for (const effect of effectsOf(plugins, 'postBind', pod, node)) {
       await this.#run(effect).catch((error: unknown) => {
         if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
-        this.#platform.logger.info('after binding', { pod: key, error: error.message });
+        this.#platform.logger.info('PostBind plugin failed', { pod: key, error: error.message });
       });
     }
   }

@@ -187,7 +187,7 @@ async function keepFor(
   const volumes = client.resource(persistentVolumes);
   const volume = await volumes.get(name);
   if (volume.spec.claimRef !== undefined && !isVolumeBoundToClaim(volume, claim))
-    throw conflict({ group: '', resource: 'persistentvolumes' }, name, 'another claim has it by now');
+    throw conflict({ group: '', resource: 'persistentvolumes' }, name, 'it is now bound to another claim');
   const claimed = bindVolumeToClaim(volume, claim);
   if (claimed !== undefined) await volumes.update(claimed);
 }
@@ -213,5 +213,5 @@ async function waitUntilBound(
     if (type === 'DELETED') break;
     if (type !== 'BOOKMARK' && isBound(object as PersistentVolumeClaim)) return;
   }
-  throw timeout(`the claim ${namespace}/${name} has no volume yet`, 0);
+  throw timeout(`timed out waiting for claim ${namespace}/${name} to be bound`, 0);
 }

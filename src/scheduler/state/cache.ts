@@ -93,7 +93,7 @@ export class SchedulerCache {
 
   /** Adds a pod to a node before the API confirms the binding. */
   assume(pod: PodView, nodeName: string, devices: readonly number[] = []): void {
-    assert(!this.#pods.has(pod.uid), () => `pod ${pod.key} has a node already`);
+    assert(!this.#pods.has(pod.uid), () => `pod ${pod.key} is already on a node`);
     this.#add({ pod: { ...pod, devices }, nodeName, devices, assumed: true });
   }
 
@@ -107,7 +107,7 @@ export class SchedulerCache {
    * own. Reports whether anything that plugins see has changed.
    */
   confirm(pod: PodView): boolean {
-    const nodeName = must(pod.nodeName, () => `pod ${pod.key} is on no node`);
+    const nodeName = must(pod.nodeName, () => `pod ${pod.key} is not bound`);
     const known = this.#pods.get(pod.uid);
     const assumed = known?.nodeName === nodeName ? known.devices : [];
     const devices = pod.devices.length > 0 ? pod.devices : assumed;
