@@ -1,13 +1,16 @@
 /**
- * The Backend of the dock: everything in memory, and a journal of all steps on the platform's disk.
+ * The simulator's Backend. It holds all data in memory and journals every step (one commit) to the platform's
+ * disk.
  *
- * Boundary: the twin of platform/os/lmdb-backend.ts, for the simulator and for tests of crashes. The journal is a Wal: its
- * frames, checksums, torn ends and names are the log's, proven there.
+ * It replaces platform/os/lmdb-backend.ts in the simulator and in crash tests. The journal is a Wal, which
+ * provides the framing, checksums, torn-write recovery and file naming.
  *
- * Invariants
- *   J1  One record of the journal is one step, and one sync takes whole records: after a crash a suffix of the steps is gone.
- *   J2  A checkpoint holds all that the steps before it left. Segments before it go only once it is durable.
- *   J3  Everything that happens is in the order of calls and of the platform's clock: one seed, one run.
+ * Invariants:
+ * - J1: Each journal record is one step and a sync covers whole records, so a crash loses only a suffix of
+ *   the steps.
+ * - J2: A checkpoint contains the result of all earlier steps. Older segments are removed only once it is
+ *   durable.
+ * - J3: Behaviour depends only on the order of calls and the platform's clock, so it is deterministic.
  */
 
 import { must } from '../../src/base/assert.ts';
@@ -23,21 +26,24 @@ import type { SharedBytes } from './shared-bytes.ts';
 import { applyStep, decodeStep, encodeStep, type StepOperation } from './step.ts';
 
 export interface JournalBackendOptions {
-  /** What was committed is written this many milliseconds later. Default 100, as LMDB's and etcd's. */
+  /** Delay before committed steps are written to disk. Defaults to 100, as in the LMDB backend and etcd. */
   readonly commitMillis?: number | undefined;
-  /** The journal is written anew when it is larger than this and four times what is alive. Default 1 MiB. */
+  /**
+   * A checkpoint is written when the journal exceeds both this size and four times the live data. Defaults to
+   * 1 MiB.
+   */
   readonly checkpointBytes?: number;
-  /** What the members of one store have in common. Default: this one shares with nobody. */
+  /** Deduplicates records among the members of one cluster. By default nothing is shared. */
   readonly records?: SharedBytes;
 }
 
 const recordTypes = { step: 1, checkpoint: 2 } as const;
 const commitMillisDefault = 100;
 const checkpointBytesDefault = 1024 * 1024;
-/** Written earlier when so much waits. */
+/** Pending steps are written without delay once they reach this size. */
 const commitBytesMax = 2 * 1024 * 1024;
 
-/** Opens journals on the disk of a platform. */
+/** Opens journal backends on a platform's disk. */
 export class JournalBackends implements Backends {
   readonly #world: { readonly disk: Disk; readonly clock: Clock };
   readonly #options: JournalBackendOptions;
@@ -69,7 +75,7 @@ export class JournalBackend implements Backend {
   readonly #records: SharedBytes | undefined;
   readonly #failure = deferred<Error>();
   #error: Error | undefined;
-  /** What the step that is not finished did, with what it undid. */
+  /** The operations of the uncommitted step, with the values that they replaced. */
   #step: StepOperation[] = [];
   #journalIndex = 0;
   #journalBytes = 0;
@@ -160,7 +166,7 @@ export class JournalBackend implements Backend {
     return this.#pendingBytes > commitBytesMax ? this.#write() : settled;
   }
 
-  /** A copy of the table. */
+  /** Returns a copy of the committed data. */
   view(): BackendView {
     if (this.#step.length === 0) return this.#memory.view();
     return withoutStep(this.#memory, this.#step);
@@ -178,7 +184,7 @@ export class JournalBackend implements Backend {
     this.#pendingBytes += payload.length;
   }
 
-  /** After a commit: there is no unfinished step. */
+  /** Writes a checkpoint. It must be called after a commit, when no step is in progress. */
   #checkpoint(): void {
     const state: StepOperation[] = [];
     this.#memory.scan(0, Infinity, (main, sub, record) => {
@@ -210,7 +216,7 @@ export class JournalBackend implements Backend {
   }
 }
 
-/** What `memory` was before the operations. */
+/** Returns a view of `memory` as it was before the operations of `step`. */
 function withoutStep(memory: MemoryBackend, step: readonly StepOperation[]): BackendView {
   const records = new Map<string, readonly [number, number, Uint8Array]>();
   memory.scan(0, Infinity, (main, sub, record) => {

@@ -4,20 +4,26 @@ import { LocalEtcdClient } from '../../src/etcd/client/local-client.ts';
 import type { Member } from '../../src/etcd/member/member.ts';
 import type { Event } from '../../src/mvcc/types.ts';
 
-/** Servers are seldom further apart. Who is keeps bytes of its own. */
+/** Number of recent revisions to deduplicate. A server that lags further behind uses its own copies. */
 const revisionsMax = 4096;
-/** What is as long gets a buffer of its own, so that it keeps nothing else alive; for less that would cost more than it saves. */
+/**
+ * Values of at least this size are copied to their own buffer so that they do not retain a larger one.
+ * Copying smaller values costs more than it saves.
+ */
 const largeBytes = 512;
 
 /**
- * What the servers of one cluster each keep of the latest revisions. At sea everyone has it in a memory of its own; here they all live
- * in one, and share what is the same. Nobody changes such bytes.
+ * Deduplicates the data that a cluster's servers hold for recent revisions. All simulated servers live in one
+ * heap, so they can share identical bytes. Shared bytes must not be modified.
  */
 export class SharedBytes {
-  /** By main revision, then by what the caller tells apart within it. */
+  /** Indexed by main revision, then by a caller-defined part number. */
   readonly #revisions: ({ readonly main: number; readonly parts: Uint8Array[] } | undefined)[] = [];
 
-  /** The same bytes as another server has them, or else these. */
+  /**
+   * Returns another server's identical copy of `bytes` if there is one. Otherwise registers and returns this
+   * copy.
+   */
   share(main: number, part: number, bytes: Uint8Array): Uint8Array {
     const place = main % revisionsMax;
     let revision = this.#revisions[place];
@@ -28,7 +34,7 @@ export class SharedBytes {
   }
 }
 
-/** Who watches gets the values that the watchers of other members got. */
+/** An etcd client whose watch events share their values with the watchers of other members. */
 export class SharingEtcdClient extends LocalEtcdClient {
   readonly #values: SharedBytes;
 

@@ -4,7 +4,7 @@ import { memoized } from '../../src/base/memo.ts';
 import { Slab } from '../../src/base/slab.ts';
 import type { Backend } from '../../src/mvcc/backend.ts';
 
-/** One change within a step. `before` is what it replaced: known to who does it, not written. */
+/** One change within a step. `before` is the replaced value, which is held in memory but not journaled. */
 export type StepOperation =
   | { readonly type: 'put'; readonly main: number; readonly sub: number; readonly record: Uint8Array }
   | { readonly type: 'delete'; readonly main: number; readonly sub: number; readonly before: Uint8Array }
@@ -24,11 +24,11 @@ const header = new Uint8Array(headerBytes);
 const headerView = new DataView(header.buffer);
 
 /**
- * A step as bytes; integers are little-endian.
+ * Encodes a step as a sequence of operations. Integers are little-endian.
  *
- *   operation:  kind u8 | main f64 | sub u32 | length u32 | contents
+ * operation: kind u8 | main f64 | sub u32 | length u32 | contents
  *
- * For a named value, `sub` is the length of its name, with which the contents begin.
+ * For a named value, the contents start with the name, and `sub` is the name's length.
  */
 export function encodeStep(operations: readonly StepOperation[]): Uint8Array {
   let length = 0;
@@ -73,7 +73,7 @@ function contentsOf(operation: StepOperation): Uint8Array {
   }
 }
 
-/** The inverse; `before` is unknown, and empty. */
+/** Decodes a step. `before` is not stored, so it is left empty. */
 export function decodeStep(bytes: Uint8Array): StepOperation[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const operations: StepOperation[] = [];
@@ -82,7 +82,7 @@ export function decodeStep(bytes: Uint8Array): StepOperation[] {
     const main = view.getFloat64(at + 1, true);
     const sub = view.getUint32(at + 9, true);
     const end = at + headerBytes + view.getUint32(at + 13, true);
-    // A copy: a view would keep all of the journal in memory.
+    // Copy, because a view would retain the whole journal in memory.
     const contents = bytes.slice(at + headerBytes, end);
     at = end;
     if (kind === kinds.put) operations.push({ type: 'put', main, sub, record: contents });

@@ -1,19 +1,20 @@
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-/** Oldest first; version undefined: deleted. */
+/** An object's versions, oldest first. An undefined version is a deletion. */
 type Versions = { readonly revision: number; readonly version: number | undefined }[];
 
 /**
- * Whoever lists config maps through an API server sees all of them as the store had them at the revision that he is told, with what was
- * acknowledged to anybody before he asked, or what he asked for at least; and a watch from there misses nothing.
+ * Checks ConfigMap lists and watches served by API servers. A list must match the store at its reported
+ * revision. It must include every write acknowledged before the request, or be at least as new as the
+ * requested resourceVersion. A watch that starts from the list must miss no change.
  */
 export class ApiConsistent implements Checker {
   readonly name = 'api-consistent';
   readonly sees: readonly FactType[] = ['object-changed', 'api-wrote', 'api-asked', 'api-seen'];
-  /** By `namespace/name`. */
+  /** Keyed by `namespace/name`. */
   readonly #maps = new Map<string, Versions>();
   #newestWrite = 0;
-  /** By client: what the next list must not be older than. */
+  /** For each client, the minimum revision of its next list. */
   readonly #bounds = new Map<string, number>();
 
   observe(seen: Observation): Violation | undefined {

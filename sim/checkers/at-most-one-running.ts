@@ -6,13 +6,13 @@ interface Place {
 }
 
 /**
- * A pod's name is its identity, as a StatefulSet's pods have one: processes of pods with one name never run on two nodes at a
- * time, whatever the API says of them. Judged of the processes that hosts have, not of what kubelets report.
+ * Checks that processes of pods with the same name never run on two nodes at once, which StatefulSets rely
+ * on. It observes the hosts' actual processes, not what kubelets or the API report.
  */
 export class AtMostOneRunning implements Checker {
   readonly name = 'at-most-one-running';
   readonly sees: readonly FactType[] = ['process-changed'];
-  /** By pod and then by pid on its node. */
+  /** Keyed by pod, then by node and PID. */
   readonly #running = new Map<string, Map<string, Place>>();
 
   observe(seen: Observation): Violation | undefined {

@@ -9,13 +9,14 @@ interface Grant {
   readonly type: number;
 }
 
-/** etcd's numbers of permissions that let somebody write: WRITE and READWRITE. */
+/** The etcd permission types that allow writes: WRITE and READWRITE. */
 const writing: ReadonlySet<number> = new Set([1, 2]);
 const root = 'root';
 
 /**
- * No write by a user without permission is ever applied, and none that was let in by rules that have changed since. It
- * keeps its own users and roles, from the requests in the log alone, and looks at what each request has changed.
+ * Checks that no write is applied for a user without permission, or for a user authorized at an outdated auth
+ * revision. It derives its own model of users and roles from the log, and inspects the changes of each
+ * request.
  */
 export class AuthRules implements Checker {
   readonly name = 'auth-rules';
@@ -47,7 +48,7 @@ export class AuthRules implements Checker {
     if (events.length === 0) return undefined;
     const what = `the ${request.type} that made revision ${revision}`;
     if (auth === undefined) {
-      // Leases end by themselves, whoever holds them.
+      // Lease expiry revokes leases without a user.
       return request.type === 'lease-revoke'
         ? undefined
         : `${what} was applied, but nobody said who asks for it`;
@@ -75,14 +76,14 @@ export class AuthRules implements Checker {
     return this.#users.get(username)?.has(root) === true;
   }
 
-  /** The rules of change, as far as they matter here: a request that is refused changes nothing. */
+  /** Applies an auth request to the model. A rejected request changes nothing. */
   #apply(request: AuthRequest, auth: RequestAuth | undefined): void {
     if (request.type === 'authenticate') return;
     if (this.#enabled && !this.#isRoot(auth?.username ?? '')) return;
     if (this.#change(request)) this.#revision++;
   }
 
-  /** Returns whether anything has changed that counts. */
+  /** Reports whether the request made a change that increments the auth revision. */
   #change(request: Exclude<AuthRequest, { readonly type: 'authenticate' }>): boolean {
     const protectedName = 'name' in request && this.#enabled && request.name === root;
     switch (request.type) {

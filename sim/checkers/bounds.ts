@@ -9,7 +9,7 @@ interface Bound {
   judge(value: unknown): Checker;
 }
 
-/** What a scenario may bound in numbers: `expect: {bounds: {leader-changes: 2, write-gap: 5s}}`. */
+/** Numeric limits that a scenario can set: `expect: {bounds: {leader-changes: 2, write-gap: 5s}}`. */
 export const bounds = {
   'leader-changes': {
     schema: { type: 'integer', minimum: 0 },

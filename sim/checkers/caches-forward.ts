@@ -1,8 +1,9 @@
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /**
- * What feeds an informer's cache never goes back in time unnoticed: versions of a watch only grow, and begin behind the list
- * or the watch before; a new list may be older, and says so by being one (Kubernetes' "stale reads", Sieve's time travel).
+ * Checks that an informer's cache never goes back in time without a relist. Resource versions from a watch
+ * must not fall below those of the preceding list or watch. Only a new list may be older (Kubernetes' "stale
+ * reads", Sieve's time travel).
  */
 export class CachesForward implements Checker {
   readonly name = 'caches-forward';

@@ -2,11 +2,14 @@ import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { PersistentVolumeClaim } from '../../src/api/types/storage.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-/** Who has a claim keeps his data: its volume is nobody else's, is never another one, and is neither deleted nor emptied before the claim is gone. */
+/**
+ * Checks that a PersistentVolumeClaim retains its data. While the claim exists, its volume is not bound to
+ * another claim, replaced, deleted or scrubbed.
+ */
 export class ClaimsKept implements Checker {
   readonly name = 'claims-kept';
   readonly sees: readonly FactType[] = ['object-changed'];
-  /** The claims that are there, by uid, and the volume of each that has one. */
+  /** Existing claims by UID, each with its volume if it is bound. */
   readonly #claims = new Map<string, { readonly name: string; readonly volume: string }>();
 
   observe(seen: Observation): Violation | undefined {
@@ -43,7 +46,7 @@ export class ClaimsKept implements Checker {
     return other && `${namespace}/${name} was given ${volume}, which ${other[1].name} has`;
   }
 
-  /** A volume has pods of its own only to have removed what is on it. */
+  /** Detects a cleanup pod. A PersistentVolume owns a pod only to have its data removed. */
   #noteCleaner({ metadata }: ApiObject): string | undefined {
     const volume = metadata.ownerReferences?.find(({ kind }) => kind === 'PersistentVolume')?.name;
     return volume === undefined ? undefined : this.#lossOf(volume, `is emptied by ${metadata.name}`);

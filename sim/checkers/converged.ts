@@ -2,7 +2,10 @@ import type { Host } from '../core/host.ts';
 import type { StoreHosts } from '../cluster/store-hosts.ts';
 import { FinalState } from './final-state.ts';
 
-/** In the end every member whose disk was not harmed is up, has applied the same entries, and hashes to the same as the others. */
+/**
+ * Checks that, at the end, all members with undamaged disks are up and have the same applied index and store
+ * hash.
+ */
 export class Converged extends FinalState {
   override readonly name = 'converged';
   readonly #store: () => StoreHosts;

@@ -4,12 +4,11 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 import { MemberLogs } from './member-log.ts';
 
 /**
- * Nothing that a member says may depend on what its own disk can still lose (Raft, figure 2: "respond after flushing
- * to stable storage"):
- *   - it acknowledges entries that are durable on its disk;
- *   - it votes for a member when that vote and its term are durable;
- *   - it applies an entry, which is when a client is answered, when the entry is durable on its disk;
- *   - and only when it is durable on the disks of a majority: that is what "committed" says.
+ * Checks that a member's responses never depend on state that its disk could still lose (Raft, figure 2:
+ * "respond after flushing to stable storage"). A member may:
+ * - acknowledge entries only once they are durable on its disk;
+ * - grant a vote only once the vote and its term are durable;
+ * - apply an entry, and so respond to a client, only once it is durable on its own disk and on a majority.
  */
 export class DurableBeforeAck implements Checker {
   readonly name = 'durable-before-ack';
@@ -22,7 +21,7 @@ export class DurableBeforeAck implements Checker {
   ];
   readonly #logs = new MemberLogs();
   readonly #hardStates = new Map<MemberId, HardState>();
-  /** Who had a say before and after the newest change. */
+  /** The configurations before and after the latest membership change. */
   #before: ConfState | undefined;
   #now: ConfState | undefined;
   #newestApplied = 0;
@@ -78,7 +77,9 @@ export class DurableBeforeAck implements Checker {
     return `${member} gave ${to} its vote in term ${term}, but its disk has ${instead}`;
   }
 
-  /** A client is answered when its entry is applied. */
+  /**
+   * Checks that an entry is locally durable when it is applied, which is when the client gets its response.
+   */
   #judgeApplied(member: MemberId, { index, term }: Entry): string | undefined {
     const log = this.#logs.of(member);
     if (log.holds(index, term)) return undefined;
@@ -86,11 +87,11 @@ export class DurableBeforeAck implements Checker {
     return `${member} applied entry ${index} of term ${term}, and answers for it, but its own disk has ${instead} there`;
   }
 
-  /** Asked of the first member to apply it. */
+  /** Checks that an entry is durable on a majority when the first member applies it. */
   #judgeCommit(member: MemberId, { index, term, type }: Entry, confState?: ConfState): string | undefined {
     if (index <= this.#newestApplied) return undefined;
     this.#newestApplied = index;
-    // What stood before a change of members may still be committed by those who had a say then.
+    // An entry that precedes a membership change may still be committed by the previous configuration.
     const sayers = [this.#now, this.#before].filter((one) => one !== undefined);
     if (type === 'conf-change') {
       this.#before = this.#now;
@@ -107,7 +108,7 @@ export class DurableBeforeAck implements Checker {
   }
 }
 
-/** undefined: a majority has it; of both halves, while the membership is joint. */
+/** Returns undefined if a majority has the entry. A joint configuration needs a majority in both halves. */
 function missingMajority(
   { voters, votersOutgoing = [] }: ConfState,
   has: (member: MemberId) => boolean,

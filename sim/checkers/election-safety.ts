@@ -1,7 +1,7 @@
 import type { MemberId, Term } from '../../src/raft/types.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-/** At most one leader can be elected in a given term (Raft, figure 3). */
+/** Checks that at most one leader is elected in a given term (Raft, figure 3). */
 export class ElectionSafety implements Checker {
   readonly name = 'election-safety';
   readonly sees: readonly FactType[] = ['role-changed'];

@@ -1,9 +1,12 @@
 import type { Checker, FactType, Violation } from '../cluster/observations.ts';
 
-/** What a story must come to: nobody is judged on the way, and the run may end as soon as it holds. */
+/**
+ * Base class for checkers of a scenario's final state. Intermediate states are not checked, and the run may
+ * stop as soon as the condition holds.
+ */
 export abstract class FinalState implements Checker {
   abstract readonly name: string;
-  /** None: it looks for itself when it is asked. */
+  /** Empty, because subclasses inspect the cluster directly. */
   readonly sees: readonly FactType[] = [];
 
   get holds(): boolean {
@@ -19,6 +22,6 @@ export abstract class FinalState implements Checker {
     return message === undefined ? undefined : { checker: this.name, atMillis, message };
   }
 
-  /** What is not yet as it must be; undefined = nothing. */
+  /** Describes how the current state differs from the expected one, or returns undefined if it matches. */
   protected abstract difference(): string | undefined;
 }

@@ -1,7 +1,10 @@
 import type { MemberId } from '../../src/raft/types.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-/** Members that are compacted alike have the same HashKV at the same revision (etcd's corruption check). */
+/**
+ * Checks that members with the same compact revision have the same HashKV at a revision (etcd's corruption
+ * check).
+ */
 export class HashKvEqual implements Checker {
   readonly name = 'hash-kv-equal';
   readonly sees: readonly FactType[] = ['kv-hashed'];

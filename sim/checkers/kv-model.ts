@@ -9,14 +9,14 @@ import type {
   KvWrite,
 } from '../history/kv-history.ts';
 
-/** A state of the keys. */
+/** A read-only view of the keyspace. */
 export interface KvView {
   get(key: string): KvFound | undefined;
-  /** The pairs in [key, rangeEnd), in order; rangeEnd '\0': to the end. */
+  /** Returns the pairs in [key, rangeEnd), in order. A `rangeEnd` of '\0' means the end of the keyspace. */
   range(key: string, rangeEnd: string): readonly KvPair[];
 }
 
-/** What an operation must answer in a state, but for the revision, and what it changes. */
+/** An operation's expected response (without the revision) and its writes, in a given state. */
 export interface KvEffect {
   readonly answer: KvAnswer;
   readonly writes: readonly KvWrite[];
@@ -30,8 +30,8 @@ type KnownOutcome = Exclude<KvOutcome, { readonly type: 'unknown' | 'refused' }>
 const nothing: KvFound = { value: undefined, modRevision: 0 };
 
 /**
- * The store as anybody would write it down: what `operation` answers and changes in `state`. It shares no code
- * with the store that it judges. `revision` is the one that the operation would make.
+ * The reference model of the store: returns the response and writes of `operation` in `state`. It shares no
+ * code with the store under test. `revision` is the revision that the operation would create.
  */
 export function effectOf(state: KvView, operation: KvOperation, revision = 0): KvEffect {
   switch (operation.type) {
@@ -65,7 +65,7 @@ export function effectOf(state: KvView, operation: KvOperation, revision = 0): K
   }
 }
 
-/** The steps of a transaction see what the ones before did. */
+/** Runs the steps of a transaction. Each step sees the effects of the earlier ones. */
 function walk(
   state: KvView,
   steps: readonly KvStep[],
@@ -95,8 +95,8 @@ function walk(
 }
 
 /**
- * How what came back differs from what had to, or undefined. `withRevisions` false: a judge that does not know
- * of revisions compares values alone.
+ * Describes how an outcome differs from the expected response, or returns undefined if it matches. If
+ * `withRevisions` is false, only values are compared.
  */
 export function answerProblem(
   expected: KvAnswer,

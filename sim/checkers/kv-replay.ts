@@ -2,7 +2,10 @@ import { compareStrings } from '../../src/base/order.ts';
 import type { KvFound, KvPair, KvWrite } from '../history/kv-history.ts';
 import type { KvView } from './kv-model.ts';
 
-/** The keys as they are after some revision. Keys once seen keep their place, so that ranges need no sorting. */
+/**
+ * The keyspace after replaying revisions. Keys stay in a sorted list after deletion, so that ranges need no
+ * sorting.
+ */
 export class KvReplay implements KvView {
   readonly #found = new Map<string, KvFound>();
   readonly #order: string[] = [];
@@ -37,7 +40,7 @@ export class KvReplay implements KvView {
     }
   }
 
-  /** Where a key is or would be. */
+  /** Returns the index at which `key` is, or would be inserted. */
   #placeOf(key: string): number {
     let low = 0;
     let high = this.#order.length;

@@ -11,21 +11,25 @@ import {
 import { answerProblem, effectOf, type KvView } from './kv-model.ts';
 import { findLinearization, type Linearization, type SequentialModel, type TimedCall } from './wgl.ts';
 
-/** What a search puts in order: calls, and ends of leases, which nobody calls and which may come at any time. */
+/** An operation that the search orders: a client call, or a lease expiry, which may happen at any time. */
 export type SearchedCall = TimedCall & ({ readonly call: KvCall } | { readonly endOfLease: bigint });
 
-/** Calls whose keys no other call touches: they can be judged alone (porcupine's partitions; Herlihy's locality). */
+/**
+ * A set of calls whose keys no other call touches, so that it can be checked independently (Porcupine's
+ * partitions, Herlihy's locality).
+ */
 export interface KvPartition {
   readonly keys: readonly string[];
   readonly calls: readonly SearchedCall[];
 }
 
-/** Last calls of the longest order that an explanation names. */
+/** Number of trailing calls of the longest linearization that a violation message lists. */
 const shownCallsMax = 4;
 
 /**
- * The second opinion on linearizability: no revision is looked at. Returns why no order of the calls explains what
- * came back, or undefined when there is an order, or none was found or refuted in `stepsMax` steps per partition.
+ * Checks linearizability by search, without using revisions. Returns a violation message if no order of the
+ * calls explains their outcomes. Returns undefined if an order exists, or if the search is undecided after
+ * `stepsMax` steps per partition.
  */
 export function searchKv(calls: readonly KvCall[], stepsMax: number): string | undefined {
   for (const partition of partitionsOf(calls)) {
@@ -35,12 +39,15 @@ export function searchKv(calls: readonly KvCall[], stepsMax: number): string | u
   return undefined;
 }
 
-/** Keys belong together when one call, or one lease, touches both. Reads that may be stale have no place in the order. */
+/**
+ * Partitions the calls by key. Keys are in one partition if a call or a lease touches both. Reads that may be
+ * stale are excluded.
+ */
 export function partitionsOf(calls: readonly KvCall[]): readonly KvPartition[] {
   const judged = calls.filter(
     ({ operation, outcome }) => outcome.type !== 'refused' && !mayBeStale(operation),
   );
-  // A range stands for its first key as well, so that one over keys that nobody wrote is judged, too.
+  // A range also counts as touching its first key, so that ranges over unwritten keys are checked too.
   const keys = [...new Set(judged.flatMap(({ operation }) => keysOf(operation)))].toSorted(compareStrings);
   const groups = new Groups();
   for (const key of keys) groups.join(key, key);
@@ -55,7 +62,7 @@ export function partitionsOf(calls: readonly KvCall[]): readonly KvPartition[] {
   for (const call of judged) {
     const { operation } = call;
     const [first, ...others] = touchedBy(operation);
-    // A range whose end is its beginning, or before it.
+    // The range is empty because its end is not after its start.
     if (first === undefined) continue;
     touched.set(call, first);
     for (const other of others) groups.join(first, other);
@@ -89,7 +96,7 @@ function mayBeStale(operation: KvOperation): boolean {
     : 'revision' in operation && operation.revision !== undefined;
 }
 
-/** Which keys belong together (union-find). */
+/** A union-find structure over keys. */
 class Groups {
   readonly #parent = new Map<string, string>();
 
@@ -111,11 +118,11 @@ interface Held {
   readonly lease: bigint | undefined;
 }
 
-/** The keys of a partition, by their places in it; never changed. */
+/** An immutable state of a partition's keys, indexed by their position in the partition. */
 export class SearchState implements KvView {
   readonly #keys: readonly string[];
   readonly #held: readonly (Held | undefined)[];
-  /** Leases that have ended: nothing can be put with them. */
+  /** Leases that have ended. A put with one of them cannot succeed. */
   readonly #ended: readonly bigint[];
   #name: string | undefined;
 
@@ -129,7 +136,7 @@ export class SearchState implements KvView {
     return this.#ended.includes(lease);
   }
 
-  /** Names the state: equal states have equal names. */
+  /** A canonical string for the state: equal states have equal names. */
   get name(): string {
     this.#name ??= [
       this.#ended.join(),
@@ -176,7 +183,7 @@ export class SearchState implements KvView {
   }
 }
 
-/** The keys of a partition as one object: unknown calls may have any outcome that their state allows. */
+/** Returns the sequential model of a partition. A call with an unknown outcome is accepted in any state. */
 export function modelOf(keys: readonly string[]): SequentialModel<SearchState, SearchedCall> {
   return {
     initial: new SearchState(

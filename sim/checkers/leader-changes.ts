@@ -1,6 +1,9 @@
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-/** A bound: after the first, no more than so many leaders are elected. A cluster that elects again and again serves nobody. */
+/**
+ * Bounds the number of elections after the first, because a cluster that keeps electing leaders is
+ * unavailable.
+ */
 export class LeaderChanges implements Checker {
   readonly name = 'leader-changes';
   readonly sees: readonly FactType[] = ['role-changed'];

@@ -5,21 +5,21 @@ import { MemberLogs } from './member-log.ts';
 interface Committed {
   readonly index: Index;
   readonly term: Term;
-  /** A term not before the one that it was committed in; never less than that of an entry before. */
+  /** An upper bound on the term in which the entry was committed. It never decreases along the log. */
   readonly by: Term;
 }
 
 /**
- * If an entry is committed in a term, it is in the logs of the leaders of all later terms (Raft, figure 3).
- * Asked whenever a member becomes leader, of its durable log.
+ * Checks that an entry committed in a term is in the logs of the leaders of all later terms (Raft, figure 3).
+ * It inspects the durable log of each member that becomes leader.
  */
 export class LeaderCompleteness implements Checker {
   readonly name = 'leader-completeness';
   readonly sees: readonly FactType[] = [...MemberLogs.sees, 'entry-applied', 'role-changed'];
   readonly #logs = new MemberLogs();
-  /** Every entry that was applied, which means committed, in order. */
+  /** All applied, and therefore committed, entries in order. */
   readonly #committed: Committed[] = [];
-  /** The newest term whose leader has shown itself, which it does before it commits anything. */
+  /** The highest term with an observed leader. A leader is always observed before it commits anything. */
   #newestTerm = 0 as Term;
 
   observe(seen: Observation): Violation | undefined {
@@ -46,8 +46,8 @@ export class LeaderCompleteness implements Checker {
 
   #judge(member: MemberId, term: Term, atMillis: number): Violation | undefined {
     const log = this.#logs.of(member);
-    // From the newest back to what the snapshot covers. A leader with a slow disk shows itself late, when later
-    // ones have led and committed already: their entries are not asked for.
+    // Walk back from the newest entry to the snapshot. A leader with a slow disk may be observed only after
+    // later leaders have committed entries, so those entries are skipped.
     for (let i = this.#committed.length - 1; i >= 0; i--) {
       const committed = this.#committed[i]!;
       if (committed.index <= log.snapshot.index) break;

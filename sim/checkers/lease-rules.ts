@@ -1,17 +1,19 @@
 import type { Event, LeaseId } from '../../src/mvcc/types.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-/** How much faster than true time a leader's clock may run before its leases count as ended early. */
+/** How much faster than real time a leader's clock may run before its leases count as expiring early. */
 const clockRateMax = 1.2;
 
 interface Lease {
   readonly id: LeaseId;
-  /** True time before which nobody but a client may end it: of the newest promise that a client has heard. */
+  /**
+   * The simulation time before which the lease must not expire, from the latest TTL that a client received.
+   */
   promisedUntil: number;
-  /** What the promise was, for sentences. */
+  /** Describes the grant or renewal behind that time, for violation messages. */
   promise: string;
   readonly keys: Set<string>;
-  /** Whether a client has asked for its end. */
+  /** Whether a client has requested its revocation. */
   revoking: boolean;
   endedAt: number | undefined;
 }
@@ -23,13 +25,13 @@ interface Call {
 }
 
 /**
- * What a lease promises:
- *   - it does not end before the time that its owner was last promised, counted from when the owner asked;
- *   - with its end all its keys go, in one revision, and none comes back with it;
- *   - once it has ended no renewal succeeds, and none fails before.
+ * Checks the guarantees of leases:
+ * - A lease does not expire before its last acknowledged TTL has elapsed, measured from the owner's request.
+ * - When it ends, all its keys are deleted in one revision, and no key is attached to it afterwards.
+ * - Renewals succeed until it ends and fail afterwards.
  *
- * Where nobody sees leases end (`ends: 'told'`), one has ended when a client is told so; what is left of its keys is
- * judged when all is over.
+ * Where expiry cannot be observed directly (`ends: 'reported'`), a lease has ended once a client is told that
+ * it is gone, and leftover keys are checked at the end of the run.
  */
 export class LeaseRules implements Checker {
   readonly name = 'lease-rules';
@@ -137,7 +139,7 @@ export class LeaseRules implements Checker {
       }
       if (type === 'delete' || kv.lease === 0n) continue;
       const lease = this.#lease(kv.lease);
-      // Who is told of ends only does not know on which side of them a revision is.
+      // If expiry is only reported by clients, its order relative to this revision is unknown.
       if (lease.endedAt !== undefined && this.#ends === 'seen') {
         return `${kv.key} was put with lease ${kv.lease} at revision ${kv.modRevision}, but the lease had ended at ${lease.endedAt.toFixed(0)} ms`;
       }
@@ -147,9 +149,12 @@ export class LeaseRules implements Checker {
     return undefined;
   }
 
-  /** The keys of `events` are detached already: what is left outlives its lease. */
+  /**
+   * Handles a revocation. The keys in `events` are already detached, so any remaining key has outlived its
+   * lease.
+   */
   #ended(id: LeaseId, events: readonly Event[], revision: number, atMillis: number): string | undefined {
-    // One that nobody has heard of yet: its owner may be told of the grant after the lease is over.
+    // The lease may be unknown, because its owner can receive the grant response after it has ended.
     const lease = this.#lease(id);
     if (lease.endedAt !== undefined) return undefined;
     lease.endedAt = atMillis;

@@ -4,13 +4,13 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 import { searchKv } from './kv-search.ts';
 import { checkRevisions } from './revision-order.ts';
 
-/** Objects of the API are judged by others. */
+/** Kubernetes objects are covered by other checkers. */
 const notJudged = '/registry/';
 
 /**
- * The clients' history is linearizable. Two independent judges at the end of the run: by revisions, against what the
- * store really did (revision-order.ts), and by a search per partition that does not look at revisions
- * (kv-search.ts), where it comes to an end in `stepsMax` steps.
+ * Checks at the end of the run that the clients' history is linearizable, in two independent ways: by
+ * comparing revisions with the store's actual history (revision-order.ts), and by a search per partition that
+ * ignores revisions (kv-search.ts). The search gives up after `stepsMax` steps.
  */
 export class Linearizable implements Checker {
   readonly name = 'linearizable';

@@ -13,16 +13,16 @@ const key = '/liveness';
 const retryMillis = 100;
 
 /**
- * A random majority of the members heals, with the ways between them and to everyone who is no member. The rest stays as it is
- * for ever: cut off, down, slow or paused (TigerBeetle's liveness mode). Healing everything would hide what only
- * the sick can do to the healthy.
+ * Clears all faults on a random majority of the members (the core), and on their paths to each other and to
+ * non-members. The other members stay partitioned, down, slow or paused, as in TigerBeetle's liveness mode.
+ * Healing all members would hide bugs in which faulty members disrupt healthy ones.
  */
 export function healCore(world: World, store: StoreHosts): readonly Host[] {
   const { hosts } = store;
   const random = world.random.stream('liveness');
-  // Whose disk was harmed may have to refuse for good: the atlas has seen to it that the others are a majority.
+  // A member with a damaged disk may never recover. The fault atlas ensures that the others are a majority.
   const rest = hosts.filter((host) => !world.atlas.harmed.has(host));
-  // Where members come and go nobody here knows for sure who has a vote: then everyone heals.
+  // With membership changes the set of voters is not known here, so heal all undamaged members.
   const size = store.changes ? rest.length : Math.floor(hosts.length / 2) + 1;
   const core = drawCore(random, rest, size);
   const well = [...core, ...world.hosts.filter((host) => !hosts.includes(host))];
@@ -34,7 +34,7 @@ export function healCore(world: World, store: StoreHosts): readonly Host[] {
   return core;
 }
 
-/** `size` of `hosts`, in the order in which they are drawn. */
+/** Returns `size` random hosts, in the order in which they were picked. */
 export function drawCore<T>(random: RandomStream, hosts: readonly T[], size: number): readonly T[] {
   const rest = [...hosts];
   const core: T[] = [];
@@ -44,7 +44,10 @@ export function drawCore<T>(random: RandomStream, hosts: readonly T[], size: num
 
 const lookAfterMillis = 500;
 
-/** Boots who is down, now and then: what was asked of a disk before it was mended may still fail, and end its member. */
+/**
+ * Periodically restarts hosts that are down, because a disk operation issued before the faults were cleared
+ * can still fail and stop its member.
+ */
 export function lookAfter(world: World, hosts: () => readonly Host[]): void {
   world.schedule(lookAfterMillis, 'look after', () => {
     for (const host of hosts()) if (!host.isUp) host.restart();
@@ -52,7 +55,7 @@ export function lookAfter(world: World, hosts: () => readonly Host[]): void {
   });
 }
 
-/** Heals everyone, and boots who is down. */
+/** Clears all faults and restarts the members that are down. */
 export function healEveryone(world: World, { hosts }: StoreHosts): void {
   world.healAll();
   for (const host of hosts) {
@@ -62,10 +65,11 @@ export function healEveryone(world: World, { hosts }: StoreHosts): void {
 }
 
 /**
- * Writes through the members of the core until one answers, and waits until each that the leader can reach has applied as much.
- * A write that is refused for want of a user was applied as well: it is the log that knows whether users are asked for.
+ * Writes through the core's members until one responds, then waits until each member that the leader can
+ * reach has applied that write. A write rejected for lack of a user also counts as progress, because that
+ * check happens when the entry is applied.
  *
- * @returns what the core fails to do, or undefined when it has made progress within the bound
+ * @returns a violation message, or undefined if the core made progress within `withinMillis`
  */
 export async function awaitProgress(
   platform: Platform,
@@ -88,10 +92,11 @@ export async function awaitProgress(
     if (applied === undefined) await clock.sleep(retryMillis);
   }
   for (const host of core) {
-    // One that finds itself removed has no part in it any more.
+    // A removed member does not need to catch up.
     const caughtUp = (): boolean =>
       !store.hosts.includes(host) || (store.member(host)?.applied ?? 0) >= applied;
-    // A leader outside of the core may be cut off from one inside: nobody can bring that one up to date, and nobody must.
+    // A leader outside the core may be partitioned from a core member, which then cannot and need not catch
+    // up.
     while (core.includes(store.leader() ?? host) && !caughtUp()) {
       if (overdue())
         return `${host.name} is healthy, but does not reach index ${applied} in ${withinMillis} ms`;
@@ -101,7 +106,7 @@ export async function awaitProgress(
   return undefined;
 }
 
-/** Whether the member answers a write. */
+/** Reports whether the member responds to a write. */
 async function writes(platform: Platform, store: StoreHosts, host: Host): Promise<boolean> {
   let etcd: Awaited<ReturnType<typeof connectEtcd>> | undefined;
   try {

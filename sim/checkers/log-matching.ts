@@ -7,18 +7,18 @@ interface Known {
   readonly member: MemberId;
   readonly term: Term;
   readonly dataHash: number;
-  /** The term of the entry before; undefined where no log showed it yet. */
+  /** The term of the preceding entry, or undefined if no log has shown it yet. */
   previousTerm: Term | undefined;
 }
 
 /**
- * If two logs hold an entry with the same index and term, they are identical up to it (Raft, figure 3). By
- * induction it is enough that such entries have the same data and the same term before them.
+ * Checks that two logs with an entry of the same index and term are identical up to that entry (Raft, figure
+ * 3). By induction, it is enough to compare the entries' data and the terms of their predecessors.
  */
 export class LogMatching implements Checker {
   readonly name = 'log-matching';
   readonly sees: readonly FactType[] = MemberLogs.sees;
-  /** By index: one for each term that had an entry there. */
+  /** For each index, one item per term that had an entry there. */
   readonly #known: Known[][] = [];
   readonly #logs = new MemberLogs();
 

@@ -1,9 +1,9 @@
 import type { Entry, Index, MemberId, SnapshotMetadata, Term } from '../../src/raft/types.ts';
 import type { FactType, Observation } from '../cluster/observations.ts';
 
-/** What a member's disk holds of the log, as far as it has told. */
+/** A member's durable log, reconstructed from observations. */
 export class MemberLog {
-  /** Terms of the entries behind the snapshot. */
+  /** Terms of the entries after the snapshot. */
   readonly #terms: Term[] = [];
   readonly snapshot: Pick<SnapshotMetadata, 'index' | 'term'>;
   #lastIndex: Index;
@@ -18,20 +18,23 @@ export class MemberLog {
     return this.#lastIndex;
   }
 
-  /** undefined: nothing is there. What the snapshot covers is `covered`: it had its place in a log once. */
+  /**
+   * Returns the term at `index`, `covered` if the snapshot includes that index, or undefined if there is no
+   * entry.
+   */
   at(index: Index): Term | 'covered' | undefined {
     if (index === this.snapshot.index) return this.snapshot.term;
     if (index < this.snapshot.index) return 'covered';
     return index <= this.#lastIndex ? this.#terms[index - this.snapshot.index - 1] : undefined;
   }
 
-  /** Whether the entry is there, or was when the snapshot was made. */
+  /** Reports whether the entry is in the log or covered by the snapshot. */
   holds(index: Index, term: Term): boolean {
     const held = this.at(index);
     return held === 'covered' || held === term;
   }
 
-  /** Replaces everything from the first one's index on. */
+  /** Appends entries, replacing the log from the first entry's index onwards. */
   append(entries: readonly Entry[]): void {
     for (const { index, term } of entries) this.#terms[index - this.snapshot.index - 1] = term;
     this.#lastIndex = entries.at(-1)?.index ?? this.#lastIndex;

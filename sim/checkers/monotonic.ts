@@ -8,8 +8,9 @@ interface Progress {
 }
 
 /**
- * A member only goes forward: in one life its applied index, the term of what it applied, and its store's revision; and
- * the term and commit index that its disk holds, as long as that disk is the same.
+ * Checks that a member never goes backwards. Within one incarnation, this covers its applied index, applied
+ * term and store revision. As long as its disk is not replaced, it also covers the durable term and commit
+ * index.
  */
 export class Monotonic implements Checker {
   readonly name = 'monotonic';
@@ -26,7 +27,7 @@ export class Monotonic implements Checker {
     switch (seen.type) {
       case 'log-opened':
         this.#progress.delete(seen.member);
-        // A disk may have been taken away, or swapped: what is on it is the beginning.
+        // The disk may have been wiped or swapped, so take its contents as the new baseline.
         if (seen.hardState === undefined) this.#durable.delete(seen.member);
         else this.#durable.set(seen.member, seen.hardState);
         return undefined;

@@ -8,14 +8,15 @@ interface Turn {
 }
 
 /**
- * Locks and elections by etcd's recipe: whoever's key was created first holds the lock, and its creation revision is the
- * fence of its turn. Nobody is told that it holds a lock while an older key stands; and of what a lock guards, no
- * write of an older turn takes effect behind one of a newer, whatever an old holder still believes.
+ * Checks locks and elections built with etcd's recipe: the client with the oldest key holds the lock, and
+ * that key's create revision is its fencing token. No client may acquire a lock while an older key exists. No
+ * write to a guarded key may take effect after one with a newer token, even if the old holder thinks that it
+ * still has the lock.
  */
 export class MutualExclusion implements Checker {
   readonly name = 'mutual-exclusion';
   readonly sees: readonly FactType[] = ['lock-acquired', 'revision-applied'];
-  /** Keys below each lock that stand now, with the revisions that created them. */
+  /** The existing keys under each lock, with their create revisions. */
   readonly #standing = new Map<string, Map<string, number>>();
   readonly #guarded = new Map<
     string,
@@ -42,8 +43,8 @@ export class MutualExclusion implements Checker {
         return `${holder} was told that it holds ${lock} with ${key} of revision ${fence}, but ${other} of revision ${created} comes before it and still stands`;
       }
     }
-    // A newer turn may have been told of before: who hears late, behind a slow member, is an old holder by then, and the fence
-    // keeps it from doing harm.
+    // A newer holder may already have been reported, because a slow member can delay this response. The
+    // fencing token makes such a stale holder harmless.
     return undefined;
   }
 
@@ -69,7 +70,10 @@ export class MutualExclusion implements Checker {
   }
 }
 
-/** Locks are `/lock/NAME/HOLDER`; what they guard is `/guarded/NAME`, with values that begin with the fence. */
+/**
+ * Lock keys are `/lock/NAME/HOLDER`. A lock guards `/guarded/NAME`, whose values start with the fencing
+ * token.
+ */
 export const lockPrefix = '/lock/';
 export const guardedPrefix = '/guarded/';
 

@@ -1,7 +1,7 @@
 import type { Pod } from '../../src/api/types/pod.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-/** A pod is bound once: its spec.nodeName never changes after it was set. */
+/** Checks that a pod's spec.nodeName never changes once it is set. */
 export class NoDoubleBind implements Checker {
   readonly name = 'no-double-bind';
   readonly sees: readonly FactType[] = ['object-changed'];

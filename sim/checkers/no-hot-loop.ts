@@ -2,27 +2,27 @@ import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 const windowMillis = 5000;
-/** Changes in one window: so many for a group, and so many more for each of its objects that exist. */
+/** Changes allowed per window: a base amount per group, plus an amount for each existing object in it. */
 const changesPerGroupMax = 50;
 const changesPerObjectMax = 10;
-/** Heartbeats and reports, which never come to rest. */
+/** Kinds that change continuously because of heartbeats and status reports. */
 const restless: ReadonlySet<string> = new Set(['Lease', 'Node']);
 
 interface Group {
-  /** Of the changes in the window, oldest first. */
+  /** Times of the changes in the window, oldest first. */
   readonly times: number[];
   readonly alive: Set<string>;
 }
 
 /**
- * Controllers come to rest: the objects of one kind and owner do not change again and again faster than any
- * convergence explains. A loop that undoes its own work passes every check of the final state.
+ * Checks that controllers settle: the objects of one kind and owner must not change more often than
+ * convergence can explain. Final-state checks cannot detect a controller that keeps undoing its own work.
  */
 export class NoHotLoop implements Checker {
   readonly name = 'no-hot-loop';
   readonly sees: readonly FactType[] = ['object-changed'];
   readonly #groups = new Map<string, Group>();
-  /** When the objects of an owner changed in the window, by its uid. */
+  /** For each owner UID, the times in the window at which its dependents changed. */
   readonly #below = new Map<string, number[]>();
 
   observe(seen: Observation): Violation | undefined {
@@ -35,7 +35,7 @@ export class NoHotLoop implements Checker {
     const isOver = (atMillis: number): boolean => atMillis < seen.atMillis - windowMillis;
     while (isOver(group.times[0]!)) group.times.shift();
     for (const { uid: owner } of ownerReferences) this.#countBelow(owner, seen.atMillis, isOver);
-    // Whoever owns others tells of them: a change of theirs explains one of its own.
+    // An owner reports on its dependents, so each of their changes explains one change of the owner.
     const explained = (this.#below.get(uid) ?? []).filter((atMillis) => !isOver(atMillis)).length;
     const max = changesPerGroupMax + changesPerObjectMax * group.alive.size + explained;
     if (group.times.length <= max) return undefined;

@@ -3,7 +3,9 @@ import { describeCall, KvHistory, writesTold, type KvWrite } from '../history/kv
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 import { TrueHistory } from './true-history.ts';
 
-/** A write that was acknowledged with a revision is in the store's history at that revision, and stays there. */
+/**
+ * Checks that a write acknowledged with a revision is, and remains, in the store's history at that revision.
+ */
 export class NoLostAck implements Checker {
   readonly name = 'no-lost-ack';
   readonly sees: readonly FactType[] = ['revision-applied', 'client-call', 'client-return'];

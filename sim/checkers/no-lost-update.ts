@@ -1,7 +1,9 @@
 import type { ConfigMap } from '../../src/api/types/core.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-/** What people count in config maps goes up by one each time: nobody overwrites what he has not read (optimistic locking). */
+/**
+ * Checks optimistic concurrency: each update of a counter in a ConfigMap must increment it by exactly one.
+ */
 export class NoLostUpdate implements Checker {
   readonly name = 'no-lost-update';
   readonly sees: readonly FactType[] = ['object-changed'];
