@@ -88,7 +88,7 @@ export function decodeStep(bytes: Uint8Array): StepOperation[] {
     if (kind === kinds.put) operations.push({ type: 'put', main, sub, record: contents });
     else if (kind === kinds.delete) operations.push({ type: 'delete', main, sub, before: nothing });
     else {
-      assert(kind === kinds.set || kind === kinds.unset, () => `no kind of operation: ${kind}`);
+      assert(kind === kinds.set || kind === kinds.unset, () => `unknown operation kind: ${kind}`);
       const name = decodeUtf8(contents.subarray(0, sub));
       const value = kind === kinds.set ? contents.subarray(sub) : undefined;
       operations.push({ type: 'value', name, value, before: undefined });

@@ -58,7 +58,7 @@ export class ApiConsistent implements Checker {
     objects,
   }: Observation & { readonly type: 'api-seen' }): string | undefined {
     const bound = this.#bounds.get(client) ?? 0;
-    if (how === 'list' && revision < bound) return `is older than revision ${bound}, which it had to show`;
+    if (how === 'list' && revision < bound) return `is older than the required revision ${bound}`;
     let found = 0;
     for (const [key, versions] of this.#maps) {
       if (!key.startsWith(`${namespace}/`)) continue;
@@ -69,7 +69,7 @@ export class ApiConsistent implements Checker {
       if (shown === real) continue;
       return `shows ${versionText(shown)} of ${name}, where the store had ${versionText(real)}`;
     }
-    return found === objects.size ? undefined : 'shows what was never written';
+    return found === objects.size ? undefined : 'contains an object that was never written';
   }
 }
 

@@ -27,7 +27,7 @@ export class AtMostOneRunning implements Checker {
     const elsewhere = [...running.values()].find((place) => place.node !== node);
     running.set(`${node} ${pid}`, { node, since: atMillis });
     if (elsewhere === undefined) return undefined;
-    const message = `${pod} began to run on ${node} at ${atMillis.toFixed(0)} ms, but it runs on ${elsewhere.node} since ${elsewhere.since.toFixed(0)} ms, too: there are two of one identity`;
+    const message = `${pod} started on ${node} at ${atMillis.toFixed(0)} ms while still running on ${elsewhere.node} (since ${elsewhere.since.toFixed(0)} ms)`;
     return { checker: this.name, atMillis, message };
   }
 

@@ -46,21 +46,21 @@ export class AuthRules implements Checker {
     revision: number,
   ): string | undefined {
     if (events.length === 0) return undefined;
-    const what = `the ${request.type} that made revision ${revision}`;
+    const what = `the ${request.type} that created revision ${revision}`;
     if (auth === undefined) {
       // Lease expiry revokes leases without a user.
       return request.type === 'lease-revoke'
         ? undefined
-        : `${what} was applied, but nobody said who asks for it`;
+        : `${what} was applied without an authenticated user`;
     }
     const { username, authRevision } = auth;
     if (authRevision < this.#revision && !(request.type === 'lease-revoke' && this.#isRoot(username))) {
-      return `${what} was applied for ${username}, who was let in by the rules of auth revision ${authRevision}, but they are at ${this.#revision}`;
+      return `${what} was applied for ${username}, who was authorized at auth revision ${authRevision}, but the current auth revision is ${this.#revision}`;
     }
     const forbidden = events.find(({ kv }) => !this.#mayWrite(username, kv.key));
     if (forbidden === undefined) return undefined;
     const roles = [...(this.#users.get(username) ?? [])].join(', ') || 'none';
-    return `${what} was applied for ${username}, who may not write ${forbidden.kv.key}: their roles are ${roles}`;
+    return `${what} was applied for ${username}, who has no write permission for ${forbidden.kv.key} (roles: ${roles})`;
   }
 
   #mayWrite(username: string, key: string): boolean {

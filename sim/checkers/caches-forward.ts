@@ -16,7 +16,7 @@ export class CachesForward implements Checker {
     const newest = this.#newest.get(cache);
     this.#newest.set(cache, { version: resourceVersion, atMillis });
     if (relisted || newest === undefined || resourceVersion >= newest.version) return undefined;
-    const message = `the cache of ${cache} was told of version ${resourceVersion}, though it was at ${newest.version} since ${newest.atMillis.toFixed(0)} ms and did not list anew: it went back in time`;
+    const message = `the cache of ${cache} went back in time without a relist: it received version ${resourceVersion}, but had been at ${newest.version} since ${newest.atMillis.toFixed(0)} ms`;
     return { checker: this.name, atMillis, message };
   }
 

@@ -40,20 +40,20 @@ export class ClaimsKept implements Checker {
     }
     this.#claims.set(uid, { name: `${namespace}/${name}`, volume });
     if (before !== '' && before !== volume)
-      return `${namespace}/${name} had ${before}, and has ${volume || 'nothing'} now`;
+      return `${namespace}/${name} was bound to ${before} and is now bound to ${volume || 'nothing'}`;
     if (volume === '' || before === volume) return undefined;
     const other = [...this.#claims].find(([id, claim]) => id !== uid && claim.volume === volume);
-    return other && `${namespace}/${name} was given ${volume}, which ${other[1].name} has`;
+    return other && `${namespace}/${name} was bound to ${volume}, which is already bound to ${other[1].name}`;
   }
 
   /** Detects a cleanup pod. A PersistentVolume owns a pod only to have its data removed. */
   #noteCleaner({ metadata }: ApiObject): string | undefined {
     const volume = metadata.ownerReferences?.find(({ kind }) => kind === 'PersistentVolume')?.name;
-    return volume === undefined ? undefined : this.#lossOf(volume, `is emptied by ${metadata.name}`);
+    return volume === undefined ? undefined : this.#lossOf(volume, `is being scrubbed by ${metadata.name}`);
   }
 
   #lossOf(lost: string, how: string): string | undefined {
     const owner = [...this.#claims.values()].find(({ volume }) => volume === lost);
-    return owner && `${lost} ${how}, but ${owner.name} has it`;
+    return owner && `${lost} ${how} while bound to ${owner.name}`;
   }
 }

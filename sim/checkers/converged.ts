@@ -23,16 +23,16 @@ export class Converged extends FinalState {
     for (const host of store.hosts) {
       if (this.#harmed.has(host)) continue;
       const member = store.member(host);
-      if (member === undefined) return `${host.name} is not up again`;
+      if (member === undefined) return `${host.name} is not running`;
       const { name } = host;
       const { applied } = member;
       if (first !== undefined && applied !== first.applied)
-        return `${name} has applied ${applied} entries, ${first.name} ${first.applied}`;
+        return `${name} has applied ${applied} entries, but ${first.name} has applied ${first.applied}`;
       const hash = member.store.hash();
       const state = hash.ok ? hash.value : 'compacted';
       first ??= { name, state, applied };
       if (state !== first.state)
-        return `${name} and ${first.name} hold different things after ${applied} entries`;
+        return `${name} and ${first.name} have different state after ${applied} entries`;
     }
     return undefined;
   }

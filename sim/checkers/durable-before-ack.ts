@@ -44,7 +44,7 @@ export class DurableBeforeAck implements Checker {
           if (message.index <= lastIndex) return undefined;
           return this.#violation(
             atMillis,
-            `${member} acknowledged entries up to ${message.index} to ${message.to}, but its disk has them only up to ${lastIndex}`,
+            `${member} acknowledged entries up to ${message.index} to ${message.to}, but its durable log ends at ${lastIndex}`,
           );
         }
         if (message.type === 'MsgVoteResp' && !message.reject) {
@@ -72,9 +72,9 @@ export class DurableBeforeAck implements Checker {
     if (durable?.term === term && durable.vote === to) return undefined;
     const instead =
       durable === undefined
-        ? 'no vote at all'
+        ? 'no hard state'
         : `term ${durable.term} with ${durable.vote === noMember ? 'no vote' : `a vote for ${durable.vote}`}`;
-    return `${member} gave ${to} its vote in term ${term}, but its disk has ${instead}`;
+    return `${member} voted for ${to} in term ${term}, but its disk has ${instead}`;
   }
 
   /**
@@ -84,7 +84,7 @@ export class DurableBeforeAck implements Checker {
     const log = this.#logs.of(member);
     if (log.holds(index, term)) return undefined;
     const instead = log.at(index) === undefined ? 'nothing' : `an entry of term ${log.at(index)}`;
-    return `${member} applied entry ${index} of term ${term}, and answers for it, but its own disk has ${instead} there`;
+    return `${member} applied entry ${index} of term ${term}, but its own disk has ${instead} at that index`;
   }
 
   /** Checks that an entry is durable on a majority when the first member applies it. */
@@ -100,7 +100,7 @@ export class DurableBeforeAck implements Checker {
     const ones = sayers.map((one) => missingMajority(one, (each) => this.#logs.of(each).holds(index, term)));
     if (ones.length === 0 || ones.some((one) => one === undefined)) return undefined;
     const { have, of } = ones[0]!;
-    return `${member} applied entry ${index} of term ${term}, but of ${of} members only ${have.join(', ') || 'none'} had it on disk: no majority`;
+    return `${member} applied entry ${index} of term ${term} without a durable majority: of ${of} members, only ${have.join(', ') || 'none'} had it on disk`;
   }
 
   #violation(atMillis: number, message: string | undefined): Violation | undefined {

@@ -115,7 +115,7 @@ export function answerProblem(
       if (expected.type !== 'deleted') return wrongKind;
       return outcome.count === expected.count
         ? undefined
-        : `it deleted ${outcome.count} keys where ${expected.count} existed`;
+        : `it deleted ${outcome.count} keys instead of ${expected.count}`;
     case 'ranged':
       return expected.type === 'ranged' ? rangeProblem(expected, outcome, withRevisions) : wrongKind;
     case 'txn': {
@@ -134,17 +134,17 @@ export function answerProblem(
   }
 }
 
-const wrongKind = 'the answer is to another question';
+const wrongKind = 'the response type does not match the request';
 
 function foundProblem(expected: KvFound, got: KvFound, withRevisions: boolean): string | undefined {
   if (got.value === expected.value && (!withRevisions || got.modRevision === expected.modRevision))
     return undefined;
-  return `it returned ${showFound(got)} where the value is ${showFound(expected)}`;
+  return `it returned ${showFound(got)} instead of ${showFound(expected)}`;
 }
 
 function successProblem(expected: boolean, got: boolean): string | undefined {
   if (expected === got) return undefined;
-  return got ? 'it succeeded where its condition did not hold' : 'it failed where its condition held';
+  return got ? 'it succeeded although its condition did not hold' : 'it failed although its condition held';
 }
 
 function rangeProblem(
@@ -152,7 +152,7 @@ function rangeProblem(
   got: KvOutcome & { readonly type: 'ranged' },
   withRevisions: boolean,
 ): string | undefined {
-  if (got.count !== expected.count) return `it counted ${got.count} keys where there are ${expected.count}`;
+  if (got.count !== expected.count) return `it counted ${got.count} keys instead of ${expected.count}`;
   if (got.more !== expected.more)
     return `it said that there ${got.more ? 'is more' : 'is no more'}, which is wrong`;
   for (let i = 0; i < Math.max(got.pairs.length, expected.pairs.length); i++) {
@@ -164,7 +164,7 @@ function rangeProblem(
       mine.key === theirs.key &&
       mine.value === theirs.value &&
       (!withRevisions || mine.modRevision === theirs.modRevision);
-    if (!same) return `it returned ${showPair(mine)} as pair ${i + 1} where it is ${showPair(theirs)}`;
+    if (!same) return `it returned ${showPair(mine)} as pair ${i + 1} instead of ${showPair(theirs)}`;
   }
   return undefined;
 }
@@ -178,7 +178,7 @@ function stepResultProblem(
   if (got.type === 'deleted' && expected.type === 'deleted') {
     return got.count === expected.count
       ? undefined
-      : `it deleted ${got.count} keys where ${expected.count} existed`;
+      : `it deleted ${got.count} keys instead of ${expected.count}`;
   }
   return got.type === expected.type ? undefined : wrongKind;
 }

@@ -179,7 +179,7 @@ export class SearchState implements KvView {
 
   describe(): string {
     const pairs = this.range('', '\0').map(({ key, value }) => `${key} = "${value}"`);
-    return pairs.length === 0 ? 'there is no key' : pairs.join(', ');
+    return pairs.length === 0 ? 'no key exists' : pairs.join(', ');
   }
 }
 
@@ -213,12 +213,12 @@ function explain({ keys, calls }: KvPartition, found: Linearization<SearchState>
   const order =
     found.longest.length === 0
       ? 'no call can come first'
-      : `the longest order has ${found.longest.length}, the last of them ${last.join(', then ')}; behind it ${found.state.describe()}`;
+      : `the longest order has ${found.longest.length}, ending with ${last.join(', then ')}; after it ${found.state.describe()}`;
   const stuck = found.stuck === undefined ? undefined : calls[found.stuck];
   const why =
     stuck === undefined || !('call' in stuck)
       ? ''
-      : `, but ${describeCall(stuck.call)} ${outcomeText(stuck.call)} and fits neither there nor before`;
+      : `, but ${describeCall(stuck.call)} ${outcomeText(stuck.call)} and cannot be placed there or earlier`;
   return `no order of the ${count} calls on ${names} explains their outcomes: ${order}${why}`;
 }
 

@@ -18,7 +18,7 @@ export class LeaderChanges implements Checker {
     if (seen.type !== 'role-changed' || seen.role !== 'leader') return undefined;
     this.#elected++;
     if (this.#elected <= this.#max) return undefined;
-    const message = `${seen.member} was elected in term ${seen.term}: leader change ${this.#elected}, of which there may be ${this.#max}`;
+    const message = `${seen.member} was elected in term ${seen.term}: leader change ${this.#elected} exceeds the limit of ${this.#max}`;
     return { checker: this.name, atMillis: seen.atMillis, message };
   }
 

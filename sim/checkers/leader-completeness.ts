@@ -54,7 +54,7 @@ export class LeaderCompleteness implements Checker {
       if (committed.by >= term || log.holds(committed.index, committed.term)) continue;
       const held = log.at(committed.index);
       const instead = held === undefined ? 'nothing' : `an entry of term ${held}`;
-      const message = `${member} leads term ${term} with ${instead} at index ${committed.index}, where term ${committed.term} is committed`;
+      const message = `${member} leads term ${term} with ${instead} at index ${committed.index}, where an entry of term ${committed.term} is committed`;
       return { checker: this.name, atMillis, message };
     }
     return undefined;

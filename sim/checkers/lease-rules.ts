@@ -71,7 +71,7 @@ export class LeaseRules implements Checker {
     for (const { id, endedAt, keys } of this.#leases.values()) {
       const [left] = keys;
       if (endedAt === undefined || left === undefined) continue;
-      const message = `lease ${id} had ended at ${endedAt.toFixed(0)} ms, as its owner was told, but ${left}, which hangs on it, is still there`;
+      const message = `lease ${id} was reported gone at ${endedAt.toFixed(0)} ms, but its key ${left} still exists`;
       return this.#violation(atMillis, message);
     }
     return undefined;
@@ -101,10 +101,10 @@ export class LeaseRules implements Checker {
     if (outcome.ttlSeconds === 0) {
       if (lease.endedAt !== undefined || lease.revoking) return undefined;
       if (this.#ends === 'told') return this.#toldGone(lease, client, atMillis);
-      return `${client} was told at ${atMillis.toFixed(0)} ms that lease ${lease.id} is gone, but it stands: no end of it was applied`;
+      return `lease ${lease.id} was reported gone to ${client} at ${atMillis.toFixed(0)} ms, but no revocation was applied`;
     }
     if (lease.endedAt !== undefined && lease.endedAt < called.atMillis) {
-      return `${client} renewed lease ${lease.id} at ${since} ms, but it had ended at ${lease.endedAt.toFixed(0)} ms: an ended lease does not come back`;
+      return `${client} renewed lease ${lease.id} at ${since} ms, but it had already ended at ${lease.endedAt.toFixed(0)} ms`;
     }
     const { ttlSeconds } = outcome;
     this.#promise(
@@ -119,7 +119,7 @@ export class LeaseRules implements Checker {
   #toldGone(lease: Lease, client: string, atMillis: number): string | undefined {
     lease.endedAt = atMillis;
     if (atMillis >= lease.promisedUntil) return undefined;
-    return `${client} was told at ${atMillis.toFixed(0)} ms that lease ${lease.id} is gone though nobody revoked it, but it was ${lease.promise}: it may not end before ${lease.promisedUntil.toFixed(0)} ms`;
+    return `lease ${lease.id} was reported gone to ${client} at ${atMillis.toFixed(0)} ms without being revoked, but it was ${lease.promise} and must not expire before ${lease.promisedUntil.toFixed(0)} ms`;
   }
 
   #promise(id: LeaseId, fromMillis: number, ttlSeconds: number, promise: string): void {
@@ -160,10 +160,10 @@ export class LeaseRules implements Checker {
     lease.endedAt = atMillis;
     const [left] = lease.keys;
     if (left !== undefined) {
-      return `lease ${id} ended at revision ${revision}, which deletes ${events.length} keys, but ${left}, which hangs on it, is still there`;
+      return `lease ${id} ended at revision ${revision}, which deletes ${events.length} keys, but its key ${left} still exists`;
     }
     if (lease.revoking || atMillis >= lease.promisedUntil) return undefined;
-    return `lease ${id} ended at ${atMillis.toFixed(0)} ms though nobody revoked it, but it was ${lease.promise}: it may not end before ${lease.promisedUntil.toFixed(0)} ms`;
+    return `lease ${id} expired at ${atMillis.toFixed(0)} ms, but it was ${lease.promise} and must not expire before ${lease.promisedUntil.toFixed(0)} ms`;
   }
 
   #lease(id: LeaseId): Lease {
@@ -172,7 +172,7 @@ export class LeaseRules implements Checker {
       lease = {
         id,
         promisedUntil: 0,
-        promise: 'promised nothing',
+        promise: 'never granted',
         keys: new Set(),
         revoking: false,
         endedAt: undefined,

@@ -84,7 +84,7 @@ export async function awaitProgress(
   let applied: number | undefined;
   while (applied === undefined) {
     if (overdue())
-      return `${names} are healthy and connected, but acknowledge no write in ${withinMillis} ms`;
+      return `${names} are healthy and connected, but acknowledged no write within ${withinMillis} ms`;
     for (const host of core) {
       if (await writes(platform, store, host)) applied = store.member(host)?.applied;
       if (applied !== undefined) break;
@@ -99,7 +99,7 @@ export async function awaitProgress(
     // up.
     while (core.includes(store.leader() ?? host) && !caughtUp()) {
       if (overdue())
-        return `${host.name} is healthy, but does not reach index ${applied} in ${withinMillis} ms`;
+        return `${host.name} is healthy, but did not reach index ${applied} within ${withinMillis} ms`;
       await clock.sleep(retryMillis);
     }
   }
@@ -116,7 +116,7 @@ async function writes(platform: Platform, store: StoreHosts, host: Host): Promis
   } catch (error) {
     assert(
       error instanceof EtcdError || error instanceof NetworkError,
-      () => `a write failed oddly: ${String(error)}`,
+      () => `unexpected write error: ${String(error)}`,
     );
     return error instanceof EtcdError && error.code === 'invalid-argument';
   } finally {

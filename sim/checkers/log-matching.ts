@@ -58,8 +58,8 @@ export class LogMatching implements Checker {
     if (known.previousTerm === undefined) known.previousTerm = previousTerm;
     else if (previousTerm !== undefined && known.previousTerm !== previousTerm) {
       return (
-        `${known.member} and ${member} hold entry ${index} of term ${term}, ` +
-        `but before it terms ${known.previousTerm} and ${previousTerm}`
+        `${known.member} and ${member} both have entry ${index} of term ${term}, ` +
+        `but the preceding entries have terms ${known.previousTerm} and ${previousTerm}`
       );
     }
     return undefined;

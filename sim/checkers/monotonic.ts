@@ -37,8 +37,8 @@ export class Monotonic implements Checker {
         this.#durable.set(member, hardState);
         if (last === undefined) return undefined;
         return (
-          this.#back(seen, 'the term on its disk', last.term, hardState.term) ??
-          this.#back(seen, 'the commit index on its disk', last.commit, hardState.commit)
+          this.#back(seen, 'its durable term', last.term, hardState.term) ??
+          this.#back(seen, 'its durable commit index', last.commit, hardState.commit)
         );
       }
       case 'entry-applied':
@@ -67,7 +67,7 @@ export class Monotonic implements Checker {
     }
     const violation =
       this.#back(seen, 'its applied index', last.index, index) ??
-      this.#back(seen, 'the term of what it applies', last.term, term) ??
+      this.#back(seen, 'its applied term', last.term, term) ??
       this.#back(seen, "its store's revision", last.revision, revision);
     last.index = index;
     last.term = term;
@@ -82,6 +82,10 @@ export class Monotonic implements Checker {
     to: number,
   ): Violation | undefined {
     if (to >= from) return undefined;
-    return { checker: this.name, atMillis, message: `${member} went back: ${what} was ${from} and is ${to}` };
+    return {
+      checker: this.name,
+      atMillis,
+      message: `${member} went backwards: ${what} fell from ${from} to ${to}`,
+    };
   }
 }

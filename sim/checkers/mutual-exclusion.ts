@@ -40,7 +40,7 @@ export class MutualExclusion implements Checker {
   #acquired(lock: string, { holder, fence, key }: Turn & { readonly key: string }): string | undefined {
     for (const [other, created] of this.#standing.get(lock) ?? []) {
       if (created < fence) {
-        return `${holder} was told that it holds ${lock} with ${key} of revision ${fence}, but ${other} of revision ${created} comes before it and still stands`;
+        return `${holder} acquired ${lock} with ${key} of revision ${fence}, but the older key ${other} of revision ${created} still exists`;
       }
     }
     // A newer holder may already have been reported, because a slow member can delay this response. The
@@ -63,7 +63,7 @@ export class MutualExclusion implements Checker {
       const last = this.#guarded.get(kv.key);
       this.#guarded.set(kv.key, { value, fence, revision: kv.modRevision });
       if (last !== undefined && last.fence > fence) {
-        return `"${value}" was written to ${kv.key} at revision ${kv.modRevision} with fence ${fence}, but "${last.value}" of fence ${last.fence} was there since revision ${last.revision}: the older holder had lost the lock`;
+        return `"${value}" was written to ${kv.key} at revision ${kv.modRevision} with fencing token ${fence}, after "${last.value}" with token ${last.fence} at revision ${last.revision}: the writer had lost the lock`;
       }
     }
     return undefined;

@@ -17,7 +17,7 @@ export class NoLostAck implements Checker {
       case 'revision-applied': {
         const difference = this.#truth.add(seen.revision, seen.events);
         if (difference === undefined) return undefined;
-        const message = `${seen.member} holds ${difference} in revision ${seen.revision}`;
+        const message = `${seen.member} has ${difference} in revision ${seen.revision}`;
         return { checker: this.name, atMillis: seen.atMillis, message };
       }
       case 'client-call':
@@ -31,7 +31,7 @@ export class NoLostAck implements Checker {
         if (lost === undefined) return undefined;
         const what =
           lost.value === undefined ? `no delete of ${lost.key}` : `no "${lost.value}" in ${lost.key}`;
-        const message = `${describeCall(call)} was acknowledged as revision ${revision}, which does not hold it: there is ${what}`;
+        const message = `${describeCall(call)} was acknowledged at revision ${revision}, but that revision has ${what}`;
         return { checker: this.name, atMillis: seen.atMillis, message };
       }
       default:

@@ -21,7 +21,7 @@ export class NoLostUpdate implements Checker {
     const count = Number(data['count']);
     this.#counts.set(metadata.uid, count);
     if (count === before + 1) return undefined;
-    const message = `${metadata.name} went from ${before} to ${count} in revision ${seen.revision}: somebody wrote over what he had not read`;
+    const message = `lost update: ${metadata.name} went from ${before} to ${count} at revision ${seen.revision}; the write was based on a stale read`;
     return { checker: this.name, atMillis: seen.atMillis, message };
   }
 
