@@ -11,7 +11,7 @@ export const mend: Action = {
   roles: (value) => (value === 'all' ? [] : rolesOf(value)),
   perform(value, stage) {
     const hosts = value === 'all' ? stage.world.hosts : hostsOf(value, stage);
-    for (const host of hosts) stage.world.mend(host);
+    for (const host of hosts) stage.world.clearFaults(host);
     return value === 'all' ? [] : hosts;
   },
 };

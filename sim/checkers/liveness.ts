@@ -27,7 +27,7 @@ export function healCore(world: World, store: StoreHosts): readonly Host[] {
   const core = drawCore(random, rest, size);
   const well = [...core, ...world.hosts.filter((host) => !hosts.includes(host))];
   for (const host of core) {
-    world.mend(host);
+    world.clearFaults(host);
     for (const other of well) if (other !== host) world.heal(host, other);
     if (!host.isUp) host.restart();
   }
@@ -59,7 +59,7 @@ export function lookAfter(world: World, hosts: () => readonly Host[]): void {
 export function healEveryone(world: World, { hosts }: StoreHosts): void {
   world.healAll();
   for (const host of hosts) {
-    world.mend(host);
+    world.clearFaults(host);
     if (!host.isUp) host.restart();
   }
 }

@@ -2,7 +2,7 @@ import { assert } from '../../src/base/assert.ts';
 import type { Clock, Timer } from '../../src/platform/clock.ts';
 import type { EventHost, EventLoop } from './event-loop.ts';
 import type { FaultHits } from './fault-hits.ts';
-import type { Life } from './incarnation.ts';
+import type { Incarnation } from './incarnation.ts';
 
 /** The initial error of a host's clock relative to simulation time. */
 export interface ClockSettings {
@@ -119,11 +119,11 @@ export class HostClock {
 
 /** The Clock of one incarnation. Timers follow the host's oscillator, as they do on a real host. */
 export class SimulatedClock implements Clock {
-  readonly #life: Life;
+  readonly #life: Incarnation;
   readonly #host: HostClock;
   readonly #bornMillis: number;
 
-  constructor(life: Life, host: HostClock) {
+  constructor(life: Incarnation, host: HostClock) {
     this.#life = life;
     this.#host = host;
     this.#bornMillis = host.oscillatorMillis();

@@ -5,7 +5,7 @@ import {
   type RareBranch,
 } from '../../src/platform/fault-points.ts';
 import type { FaultHits } from './fault-hits.ts';
-import type { Life } from './incarnation.ts';
+import type { Incarnation } from './incarnation.ts';
 import type { RandomStream, RandomStreams } from './random-streams.ts';
 
 /** Configures a host's rare branches. Each branch is activated with probability `activeProbability`. */
@@ -77,11 +77,11 @@ export class HostFaultPoints {
 
 /** One incarnation's view of its host's fault points. It does nothing after the incarnation ends. */
 export class LifeFaultPoints implements FaultPoints {
-  readonly #life: Life;
+  readonly #life: Incarnation;
   readonly #host: HostFaultPoints;
   readonly #crash: () => void;
 
-  constructor(life: Life, host: HostFaultPoints, crash: () => void) {
+  constructor(life: Incarnation, host: HostFaultPoints, crash: () => void) {
     this.#life = life;
     this.#host = host;
     this.#crash = crash;

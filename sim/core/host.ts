@@ -9,9 +9,9 @@ import { SimulatedFiles } from '../disk/simulated-files.ts';
 import type { EventHost, EventLoop } from './event-loop.ts';
 import type { FaultHits } from './fault-hits.ts';
 import { HostFaultPoints, LifeFaultPoints } from './fault-points.ts';
-import { LifeRandom } from './incarnation-random.ts';
-import { Life } from './incarnation.ts';
-import { SimulatedLogger, type LogBook } from './logger.ts';
+import { IncarnationRandom } from './incarnation-random.ts';
+import { Incarnation } from './incarnation.ts';
+import { SimulatedLogger, type LogBuffer } from './logger.ts';
 import type { Fabric, NetworkHost } from '../network/fabric.ts';
 import { SimulatedHttp } from '../network/simulated-http.ts';
 import { SimulatedNetwork } from '../network/simulated-network.ts';
@@ -32,7 +32,7 @@ export interface HostWorld {
   readonly random: RandomStreams;
   readonly fabric: Fabric;
   readonly hits: FaultHits;
-  readonly logs: LogBook;
+  readonly logs: LogBuffer;
   readonly programs: ReadonlyMap<string, Program>;
 }
 
@@ -59,12 +59,12 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   readonly processes: ProcessTable;
   readonly #world: HostWorld;
   #main: HostMain | undefined;
-  #life: Life | undefined;
+  #incarnation: Incarnation | undefined;
   #platform: Platform | undefined;
   #stopping: AbortController | undefined;
   #hasPower = true;
   #epoch = 0;
-  #lives = 0;
+  #childIncarnations = 0;
   #pausedUntilMillis = 0;
 
   constructor(name: string, world: HostWorld, options: HostOptions) {
@@ -93,7 +93,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
 
   /** Whether the main process is running. */
   get isUp(): boolean {
-    return this.#life?.alive === true;
+    return this.#incarnation?.alive === true;
   }
 
   /** Number of times the host has booted. */
@@ -113,7 +113,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
    */
   platformAs(identity: Identity): Platform {
     const { platform } = this;
-    const http = new SimulatedHttp(must(this.#life), this, this.#world.fabric, identity);
+    const http = new SimulatedHttp(must(this.#incarnation), this, this.#world.fabric, identity);
     return { ...platform, network: { ...platform.network, http } };
   }
 
@@ -125,19 +125,19 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     this.#main = main;
     this.#epoch++;
     this.#hasPower = true;
-    const life = new Life(this.name, this, this.#world.loop);
-    const platform = this.platformOf(life);
+    const incarnation = new Incarnation(this.name, this, this.#world.loop);
+    const platform = this.platformOf(incarnation);
     const stopping = new AbortController();
-    this.#life = life;
+    this.#incarnation = incarnation;
     this.#platform = platform;
     this.#stopping = stopping;
-    life.after(0, 'boot', () => life.guard(main(platform, stopping.signal)));
+    incarnation.after(0, 'boot', () => incarnation.guard(main(platform, stopping.signal)));
   }
 
   /** Requests a graceful shutdown. The main process runs until it finishes, is killed or crashes. */
   stop(): void {
     const stopping = this.#stopping;
-    this.#life?.after(0, 'stop', () => stopping?.abort());
+    this.#incarnation?.after(0, 'stop', () => stopping?.abort());
   }
 
   /**
@@ -146,7 +146,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
    */
   kill(): void {
     if (this.isUp) this.#world.hits.hit('kill');
-    this.#life?.end('kill');
+    this.#incarnation?.end('kill');
     this.#release();
   }
 
@@ -162,7 +162,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     this.#hasPower = false;
     this.#pausedUntilMillis = 0;
     this.fuseEvents = 0;
-    this.#life?.end(end);
+    this.#incarnation?.end(end);
     this.processes.losePower(end);
     this.disk.losePower();
     this.#release();
@@ -205,28 +205,31 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   /** Does nothing, because the simulation does not use TLS. */
   renewCertificates(): void {}
 
-  newLife(name: string): Life {
-    return new Life(name, this, this.#world.loop);
+  newIncarnation(name: string): Incarnation {
+    return new Incarnation(name, this, this.#world.loop);
   }
 
-  platformOf(life: Life): Platform {
-    const purpose = life.name === this.name ? `${this.name}/${this.#epoch}` : `${life.name}/${++this.#lives}`;
+  platformOf(incarnation: Incarnation): Platform {
+    const purpose =
+      incarnation.name === this.name
+        ? `${this.name}/${this.#epoch}`
+        : `${incarnation.name}/${++this.#childIncarnations}`;
     return {
       hostname: this.name,
-      clock: new SimulatedClock(life, this.clock),
-      random: new LifeRandom(life, this.#world.random.stream(`app/${purpose}`)),
-      network: new SimulatedNetwork(life, this, this.#world.fabric),
-      disk: new SimulatedDisk(life, this.disk),
-      files: new SimulatedFiles(life, this.disk),
-      processes: new SimulatedProcesses(life, this.processes),
-      logger: new SimulatedLogger(life, this.#world.logs),
+      clock: new SimulatedClock(incarnation, this.clock),
+      random: new IncarnationRandom(incarnation, this.#world.random.stream(`app/${purpose}`)),
+      network: new SimulatedNetwork(incarnation, this, this.#world.fabric),
+      disk: new SimulatedDisk(incarnation, this.disk),
+      files: new SimulatedFiles(incarnation, this.disk),
+      processes: new SimulatedProcesses(incarnation, this.processes),
+      logger: new SimulatedLogger(incarnation, this.#world.logs),
       containment: noContainment,
-      faults: new LifeFaultPoints(life, this.points, () => this.crash()),
+      faults: new LifeFaultPoints(incarnation, this.points, () => this.crash()),
     };
   }
 
   #release(): void {
-    this.#life = undefined;
+    this.#incarnation = undefined;
     this.#platform = undefined;
     this.#stopping = undefined;
   }

@@ -1,18 +1,18 @@
 import type { Random } from '../../src/platform/random.ts';
-import type { Life } from './incarnation.ts';
+import type { Incarnation } from './incarnation.ts';
 import { RandomStream } from './random-streams.ts';
 
 /**
  * The Random of one incarnation. Code of an ended incarnation can still run until its next await. It then
  * uses a separate stream, so that it affects neither the trace nor any other stream.
  */
-export class LifeRandom implements Random {
-  readonly #life: Life;
+export class IncarnationRandom implements Random {
+  readonly #incarnation: Incarnation;
   readonly #stream: RandomStream;
-  #afterlife: RandomStream | undefined;
+  #detachedStream: RandomStream | undefined;
 
-  constructor(life: Life, stream: RandomStream) {
-    this.#life = life;
+  constructor(incarnation: Incarnation, stream: RandomStream) {
+    this.#incarnation = incarnation;
     this.#stream = stream;
   }
 
@@ -29,8 +29,8 @@ export class LifeRandom implements Random {
   }
 
   #source(): RandomStream {
-    if (this.#life.alive) return this.#stream;
-    this.#afterlife ??= new RandomStream('afterlife');
-    return this.#afterlife;
+    if (this.#incarnation.alive) return this.#stream;
+    this.#detachedStream ??= new RandomStream('afterlife');
+    return this.#detachedStream;
   }
 }

@@ -9,22 +9,22 @@ import type { EventHost, EventLoop, EventOwner } from './event-loop.ts';
  * - `power`: the machine lost power, and its peers' connections are reset.
  * - `silence`: the machine lost power, and its peers are not notified.
  */
-export type LifeEnd = 'exit' | 'kill' | 'power' | 'silence';
+export type EndReason = 'exit' | 'kill' | 'power' | 'silence';
 
 /** A resource that is released when its incarnation ends, such as a connection, listener or lock. */
-export interface LifeResource {
-  lifeEnded(end: LifeEnd): void;
+export interface IncarnationResource {
+  incarnationEnded(reason: EndReason): void;
 }
 
 /**
  * One lifetime of a process on a host. Every timer, callback and promise of simulated code belongs to an
  * incarnation. After it ends, none of them runs or settles, just as SIGKILL runs no catch blocks.
  */
-export class Life implements EventOwner {
+export class Incarnation implements EventOwner {
   readonly name: string;
   readonly host: EventHost;
   readonly loop: EventLoop;
-  readonly #resources = new Set<LifeResource>();
+  readonly #resources = new Set<IncarnationResource>();
   #alive = true;
 
   constructor(name: string, host: EventHost, loop: EventLoop) {
@@ -70,19 +70,19 @@ export class Life implements EventOwner {
     });
   }
 
-  attach(resource: LifeResource): void {
+  attach(resource: IncarnationResource): void {
     this.#resources.add(resource);
   }
 
-  detach(resource: LifeResource): void {
+  detach(resource: IncarnationResource): void {
     this.#resources.delete(resource);
   }
 
   /** Ends the incarnation and releases its resources. It is idempotent. */
-  end(end: LifeEnd): void {
+  end(reason: EndReason): void {
     if (!this.#alive) return;
     this.#alive = false;
-    for (const resource of this.#resources) resource.lifeEnded(end);
+    for (const resource of this.#resources) resource.incarnationEnded(reason);
     this.#resources.clear();
   }
 }

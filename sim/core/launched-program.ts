@@ -7,14 +7,14 @@ import type {
   OutputPosition,
   OutputStream,
 } from '../../src/platform/processes.ts';
-import type { Life } from './incarnation.ts';
+import type { Incarnation } from './incarnation.ts';
 
 /** Latency of reading output and of output notifications. */
 const outputMillis = 0.1;
 const segmentBytes = 16 * 1024;
 
 /** The retained part of an output stream, starting at byte `from`. */
-interface KeptOutput {
+interface RetainedOutput {
   from: number;
   bytes: Uint8Array;
 }
@@ -26,7 +26,7 @@ interface KeptOutput {
 export class LaunchedProgram {
   readonly pid: number;
   readonly startId: string;
-  readonly output: Readonly<Record<OutputStream, KeptOutput>> = {
+  readonly output: Readonly<Record<OutputStream, RetainedOutput>> = {
     stdout: { from: 0, bytes: emptyBytes },
     stderr: { from: 0, bytes: emptyBytes },
   };
@@ -56,24 +56,24 @@ export class SimulatedKeptProcess implements KeptProcess {
   readonly pid: number;
   readonly startId: string;
   readonly exited: Promise<KeptExit | undefined>;
-  readonly #life: Life;
+  readonly #incarnation: Incarnation;
   readonly #program: LaunchedProgram;
   readonly #exit = deferred<KeptExit | undefined>();
   #changed: () => void = () => {};
-  #isNoticing = false;
+  #notifyPending = false;
 
-  constructor(life: Life, program: LaunchedProgram) {
+  constructor(incarnation: Incarnation, program: LaunchedProgram) {
     this.pid = program.pid;
     this.startId = program.startId;
     this.exited = this.#exit.promise;
-    this.#life = life;
+    this.#incarnation = incarnation;
     this.#program = program;
     program.view = this;
     if (program.exit !== undefined) this.ended(program.exit);
   }
 
   read(stream: OutputStream, { segment, offset }: OutputPosition): Promise<OutputChunk> {
-    return this.#life.later(outputMillis, 'output read', () => {
+    return this.#incarnation.later(outputMillis, 'output read', () => {
       const output = this.#program.output[stream];
       const segmentEnd = (segment + 1) * segmentBytes - output.from;
       const bytes = output.bytes.slice(segment * segmentBytes + offset - output.from, segmentEnd);
@@ -87,7 +87,7 @@ export class SimulatedKeptProcess implements KeptProcess {
   }
 
   discard(stream: OutputStream, { segment }: OutputPosition): Promise<void> {
-    return this.#life.later(outputMillis, 'output discarded', () => {
+    return this.#incarnation.later(outputMillis, 'output discarded', () => {
       const output = this.#program.output[stream];
       const from = segment * segmentBytes;
       output.bytes = output.bytes.slice(from - output.from);
@@ -109,15 +109,15 @@ export class SimulatedKeptProcess implements KeptProcess {
   }
 
   outputChanged(): void {
-    if (this.#isNoticing) return;
-    this.#isNoticing = true;
-    this.#life.after(outputMillis, 'output', () => {
-      this.#isNoticing = false;
+    if (this.#notifyPending) return;
+    this.#notifyPending = true;
+    this.#incarnation.after(outputMillis, 'output', () => {
+      this.#notifyPending = false;
       this.#changed();
     });
   }
 
   ended(exit: KeptExit): void {
-    this.#life.after(outputMillis, 'program ended', () => this.#exit.resolve(exit));
+    this.#incarnation.after(outputMillis, 'program ended', () => this.#exit.resolve(exit));
   }
 }

@@ -1,5 +1,5 @@
 import type { LogFields, Logger } from '../../src/platform/logger.ts';
-import type { Life } from './incarnation.ts';
+import type { Incarnation } from './incarnation.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
@@ -17,7 +17,7 @@ export interface LogLine {
  * Collects the logs of all hosts with virtual timestamps. Retains the newest `linesMax` lines at or above
  * `level`.
  */
-export class LogBook {
+export class LogBuffer {
   readonly #level: LogLevel;
   readonly #linesMax: number;
   readonly #onLine: ((line: string) => void) | undefined;
@@ -34,7 +34,7 @@ export class LogBook {
     return this.#lines.slice(-this.#linesMax);
   }
 
-  takes(level: LogLevel): boolean {
+  isEnabled(level: LogLevel): boolean {
     return severity[level] >= severity[this.#level];
   }
 
@@ -53,13 +53,13 @@ export class LogBook {
 }
 
 export class SimulatedLogger implements Logger {
-  readonly #life: Life;
-  readonly #book: LogBook;
+  readonly #incarnation: Incarnation;
+  readonly #buffer: LogBuffer;
   readonly #fields: LogFields;
 
-  constructor(life: Life, book: LogBook, fields: LogFields = {}) {
-    this.#life = life;
-    this.#book = book;
+  constructor(incarnation: Incarnation, buffer: LogBuffer, fields: LogFields = {}) {
+    this.#incarnation = incarnation;
+    this.#buffer = buffer;
     this.#fields = fields;
   }
 
@@ -80,15 +80,15 @@ export class SimulatedLogger implements Logger {
   }
 
   with(fields: LogFields): Logger {
-    return new SimulatedLogger(this.#life, this.#book, { ...this.#fields, ...fields });
+    return new SimulatedLogger(this.#incarnation, this.#buffer, { ...this.#fields, ...fields });
   }
 
   #log(level: LogLevel, message: string, fields: LogFields | undefined): void {
-    if (!this.#life.alive || !this.#book.takes(level)) return;
-    const atMillis = this.#life.loop.nowMillis;
-    this.#book.add({
+    if (!this.#incarnation.alive || !this.#buffer.isEnabled(level)) return;
+    const atMillis = this.#incarnation.loop.nowMillis;
+    this.#buffer.add({
       atMillis,
-      host: this.#life.name,
+      host: this.#incarnation.name,
       level,
       message,
       fields: { ...this.#fields, ...fields },

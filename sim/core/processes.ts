@@ -14,7 +14,7 @@ import type {
   Signal,
 } from '../../src/platform/processes.ts';
 import { LaunchedProgram, SimulatedKeptProcess } from './launched-program.ts';
-import { Life } from './incarnation.ts';
+import { Incarnation } from './incarnation.ts';
 import type { Program, ProgramNeed, ProgramProcess } from '../cluster/programs.ts';
 
 /** Latency of a fork and exec. */
@@ -28,8 +28,8 @@ export interface ProcessHost {
   readonly name: string;
   readonly programs: ReadonlyMap<string, Program>;
   /** Creates an incarnation for a child process. */
-  newLife(name: string): Life;
-  platformOf(life: Life): Platform;
+  newIncarnation(name: string): Incarnation;
+  platformOf(incarnation: Incarnation): Platform;
 }
 
 /** Observes process starts and exits. */
@@ -72,18 +72,18 @@ export class ProcessTable {
     const program = this.host.programs.get(name);
     if (program === undefined) throw new ProcessError('ENOENT', `no such program: ${spec.command[0]}`);
     const pid = ++this.#lastPid;
-    const life = this.host.newLife(`${this.host.name} pid ${pid}`);
-    const child = new SimulatedProcess(pid, life, spec, () => this.#remove(pid));
+    const incarnation = this.host.newIncarnation(`${this.host.name} pid ${pid}`);
+    const child = new SimulatedProcess(pid, incarnation, spec, () => this.#remove(pid));
     this.#processes.set(pid, child);
     this.watcher?.('started', pid, spec);
-    const platform = this.host.platformOf(life);
+    const platform = this.host.platformOf(incarnation);
     child.run(program, platform, listen(child, platform));
     return child;
   }
 
   losePower(end: 'power' | 'silence'): void {
     for (const [pid, child] of this.#processes) {
-      child.life.end(end);
+      child.incarnation.end(end);
       this.#remove(pid);
     }
     this.launched.clear();
@@ -98,7 +98,7 @@ export class ProcessTable {
 class SimulatedProcess {
   readonly pid: number;
   readonly startId: string;
-  readonly life: Life;
+  readonly incarnation: Incarnation;
   readonly spec: ProgramSpec;
   readonly #onExit: () => void;
   readonly #handlers = new Map<Signal, () => void>();
@@ -107,18 +107,18 @@ class SimulatedProcess {
   #needSinceMillis: number;
   #usedNanos = 0;
 
-  constructor(pid: number, life: Life, spec: ProgramSpec, onExit: () => void) {
+  constructor(pid: number, incarnation: Incarnation, spec: ProgramSpec, onExit: () => void) {
     this.pid = pid;
-    this.startId = String(life.loop.nowMillis);
-    this.#needSinceMillis = life.loop.nowMillis;
-    this.life = life;
+    this.startId = String(incarnation.loop.nowMillis);
+    this.#needSinceMillis = incarnation.loop.nowMillis;
+    this.incarnation = incarnation;
     this.spec = spec;
     this.#onExit = onExit;
   }
 
   get usage(): ProcessUsage {
     const { cores, memoryBytes } = this.#need;
-    const sinceMillis = this.life.loop.nowMillis - this.#needSinceMillis;
+    const sinceMillis = this.incarnation.loop.nowMillis - this.#needSinceMillis;
     return {
       cpuNanos: this.#usedNanos + Math.round(sinceMillis * cores * 1e6),
       residentBytes: memoryBytes,
@@ -134,24 +134,24 @@ class SimulatedProcess {
       workingDirectory,
       platform,
       write: (stream, text) => {
-        if (this.life.alive) listener.output(stream, encodeUtf8(text));
+        if (this.incarnation.alive) listener.output(stream, encodeUtf8(text));
       },
       use: (need) => {
         this.#usedNanos = this.usage.cpuNanos;
-        this.#needSinceMillis = this.life.loop.nowMillis;
+        this.#needSinceMillis = this.incarnation.loop.nowMillis;
         this.#need = need;
       },
       onSignal: (signal, handle) => this.#handlers.set(signal, handle),
     };
-    this.life.after(0, 'program starts', () => {
+    this.incarnation.after(0, 'program starts', () => {
       // An error thrown by a program fails the run instead of becoming an exit code.
-      this.life.guard(Promise.resolve(program(view)).then((exitCode) => this.#exit({ exitCode })));
+      this.incarnation.guard(Promise.resolve(program(view)).then((exitCode) => this.#exit({ exitCode })));
     });
   }
 
   /** Delivers a signal. On a paused host, delivery is delayed until the pause ends. */
   signal(signal: Signal): void {
-    this.life.after(signalMillis, signal, () => {
+    this.incarnation.after(signalMillis, signal, () => {
       const handle = this.#handlers.get(signal);
       if (signal !== 'SIGKILL' && handle !== undefined) handle();
       else this.#exit({ exitCode: 128 + signalNumbers[signal], signal });
@@ -159,8 +159,8 @@ class SimulatedProcess {
   }
 
   #exit(status: ExitStatus): void {
-    if (!this.life.alive) return;
-    this.life.end('exit');
+    if (!this.incarnation.alive) return;
+    this.incarnation.end('exit');
     this.#onExit();
     this.#listener?.ended(status);
   }
@@ -168,23 +168,23 @@ class SimulatedProcess {
 
 /** One incarnation's view of its host's processes. */
 export class SimulatedProcesses implements Processes {
-  readonly #life: Life;
+  readonly #incarnation: Incarnation;
   readonly #table: ProcessTable;
 
-  constructor(life: Life, table: ProcessTable) {
-    this.#life = life;
+  constructor(incarnation: Incarnation, table: ProcessTable) {
+    this.#incarnation = incarnation;
     this.#table = table;
   }
 
   spawn(spec: ProcessSpec): Promise<ChildProcess> {
-    return this.#life.later(spawnMillis, 'spawn', () => {
+    return this.#incarnation.later(spawnMillis, 'spawn', () => {
       const exited = deferred<ExitStatus>();
       const child = this.#table.start(spec, () => ({
         output: (stream, bytes) => {
-          this.#life.after(signalMillis, 'output', () => spec.output(stream, bytes));
+          this.#incarnation.after(signalMillis, 'output', () => spec.output(stream, bytes));
         },
         ended: (status) => {
-          this.#life.after(signalMillis, 'program ended', () => exited.resolve(status));
+          this.#incarnation.after(signalMillis, 'program ended', () => exited.resolve(status));
         },
       }));
       const { pid, startId } = child;
@@ -193,7 +193,7 @@ export class SimulatedProcesses implements Processes {
   }
 
   launch(spec: LaunchSpec): Promise<KeptProcess> {
-    return this.#life.later(spawnMillis, 'launch', () => {
+    return this.#incarnation.later(spawnMillis, 'launch', () => {
       let launched!: LaunchedProgram;
       this.#table.start(spec, ({ pid, startId }, { clock }) => {
         launched = new LaunchedProgram(pid, startId);
@@ -203,27 +203,33 @@ export class SimulatedProcesses implements Processes {
         };
       });
       this.#table.launched.set(spec.folder, launched);
-      return new SimulatedKeptProcess(this.#life, launched);
+      return new SimulatedKeptProcess(this.#incarnation, launched);
     });
   }
 
-  find(folder: string): Promise<KeptProcess | undefined> {
-    return this.#life.later(signalMillis, 'process lookup', () => {
-      const launched = this.#table.launched.get(folder);
-      return launched && new SimulatedKeptProcess(this.#life, launched);
+  find(directory: string): Promise<KeptProcess | undefined> {
+    return this.#incarnation.later(signalMillis, 'process lookup', () => {
+      const launched = this.#table.launched.get(directory);
+      return launched && new SimulatedKeptProcess(this.#incarnation, launched);
     });
   }
 
   isAlive(pid: number, startId: string): Promise<boolean> {
-    return this.#life.later(signalMillis, 'process lookup', () => this.#find(pid, startId) !== undefined);
+    return this.#incarnation.later(
+      signalMillis,
+      'process lookup',
+      () => this.#find(pid, startId) !== undefined,
+    );
   }
 
   signal(pid: number, startId: string, signal: Signal): Promise<void> {
-    return this.#life.later(signalMillis, 'process signal', () => this.#find(pid, startId)?.signal(signal));
+    return this.#incarnation.later(signalMillis, 'process signal', () =>
+      this.#find(pid, startId)?.signal(signal),
+    );
   }
 
   usage(pids: readonly number[]): Promise<ReadonlyMap<number, ProcessUsage>> {
-    return this.#life.later(signalMillis, 'process usage', () => {
+    return this.#incarnation.later(signalMillis, 'process usage', () => {
       const found = pids.flatMap((pid) => {
         const child = this.#table.running.get(pid);
         return child === undefined ? [] : [[pid, child.usage] as const];

@@ -5,7 +5,7 @@ import type { PodsRunning } from '../checkers/pods-running.ts';
 import type { Condition, Scenario, Step } from '../scenario/scenario.ts';
 
 /** Interval at which a waiting step polls its condition. */
-const lookMillis = 20;
+const pollMillis = 20;
 
 /** The current roles of a cluster's hosts. */
 export interface Roles<H> {
@@ -23,9 +23,9 @@ export interface TimelineOptions<H extends GroundHost> {
   readonly world: Ground<H>;
   readonly cluster: Roles<H>;
   /** Performs one step on the fault target. */
-  readonly perform: (step: Step, stage: GroundStage<H>) => readonly H[] | Promise<readonly H[]>;
+  readonly perform: (step: Step, context: GroundStage<H>) => readonly H[] | Promise<readonly H[]>;
   /** Called before roles are resolved, for targets that must query which member is the leader. */
-  readonly look?: () => Promise<void>;
+  readonly refreshRoles?: () => Promise<void>;
   /** The checkers that track the steps' `when` conditions during the run. */
   readonly conditions: ReadonlyMap<Condition, PodsRunning>;
   /** Called after each completed step. */
@@ -36,13 +36,13 @@ export interface TimelineOptions<H extends GroundHost> {
 export class Timeline<H extends GroundHost> {
   readonly #options: TimelineOptions<H>;
   readonly #platform: Platform;
-  readonly #stage: GroundStage<H>;
+  readonly #context: GroundStage<H>;
   readonly #named = new Map<string, readonly H[]>();
 
   constructor(platform: Platform, options: TimelineOptions<H>) {
     this.#options = options;
     this.#platform = platform;
-    this.#stage = {
+    this.#context = {
       world: options.world,
       hosts: (role) => this.#hosts(role),
       sleep: async (millis) => {
@@ -51,10 +51,10 @@ export class Timeline<H extends GroundHost> {
     };
   }
 
-  async play(): Promise<void> {
+  async run(): Promise<void> {
     const { world, scenario, done } = this.#options;
     for (const step of scenario.timeline) {
-      await this.#awaitMoment(step);
+      await this.#awaitTrigger(step);
       const hosts = await this.#perform(step);
       if (hosts === undefined) continue;
       const names = hosts.map(({ name }) => name).join(' ');
@@ -63,16 +63,16 @@ export class Timeline<H extends GroundHost> {
       if (step.as !== undefined) this.#named.set(step.as, hosts);
     }
     while (world.now < scenario.durationMillis)
-      await this.#stage.sleep(Math.max(1, scenario.durationMillis - world.now));
+      await this.#context.sleep(Math.max(1, scenario.durationMillis - world.now));
   }
 
   /** Performs a step. Returns undefined if the step is optional and was skipped. */
   async #perform(step: Step): Promise<readonly H[] | undefined> {
     const { action, line, optional } = step;
-    const { look, perform } = this.#options;
+    const { refreshRoles, perform } = this.#options;
     try {
-      await look?.();
-      return await perform(step, this.#stage);
+      await refreshRoles?.();
+      return await perform(step, this.#context);
     } catch (error) {
       if (!(error instanceof ScenarioError)) throw error;
       if (optional) return undefined;
@@ -80,14 +80,14 @@ export class Timeline<H extends GroundHost> {
     }
   }
 
-  async #awaitMoment({ moment, line }: Step): Promise<void> {
+  async #awaitTrigger({ moment, line }: Step): Promise<void> {
     const { world, conditions } = this.#options;
     switch (moment.type) {
       case 'after':
-        await this.#stage.sleep(moment.millis);
+        await this.#context.sleep(moment.millis);
         return;
       case 'at':
-        while (world.now < moment.millis) await this.#stage.sleep(Math.max(1, moment.millis - world.now));
+        while (world.now < moment.millis) await this.#context.sleep(Math.max(1, moment.millis - world.now));
         return;
       case 'when': {
         const deadline = world.now + moment.withinMillis;
@@ -99,18 +99,18 @@ export class Timeline<H extends GroundHost> {
               `the step's condition was not met within ${moment.withinMillis} ms${found === undefined ? '' : ` (${found})`}; increase \`within\`, or change the condition`,
             );
           }
-          await this.#stage.sleep(lookMillis);
+          await this.#context.sleep(pollMillis);
         }
       }
     }
   }
 
-  #errorAt(line: number, sentence: string, cause?: Error): ScenarioError {
-    return new ScenarioError(`${this.#options.scenario.file}:${line}: ${sentence}`, { cause });
+  #errorAt(line: number, message: string, cause?: Error): ScenarioError {
+    return new ScenarioError(`${this.#options.scenario.file}:${line}: ${message}`, { cause });
   }
 
   async #holds(condition: Condition): Promise<boolean> {
-    await this.#options.look?.();
+    await this.#options.refreshRoles?.();
     switch (condition.type) {
       case 'leader':
         return this.#options.cluster.store.leader() !== undefined;

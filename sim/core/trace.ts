@@ -28,11 +28,11 @@ export interface TraceOptions {
 export class Trace {
   readonly #hash = new RollingHash();
   readonly #kinds = new Map<string, number>();
-  readonly #kept: TracedEvent[] | undefined;
+  readonly #recorded: TracedEvent[] | undefined;
   #events = 0;
 
   constructor({ keepEvents = false }: TraceOptions = {}) {
-    if (keepEvents) this.#kept = [];
+    if (keepEvents) this.#recorded = [];
   }
 
   get events(): number {
@@ -43,7 +43,7 @@ export class Trace {
   event(atMillis: number, host: number, kind: string): void {
     this.#mix(atMillis, host, kind);
     this.#events++;
-    this.#kept?.push({ atMillis, host, kind, hash: this.#hash.word() });
+    this.#recorded?.push({ atMillis, host, kind, hash: this.#hash.word() });
   }
 
   /** Records a detail of an event that its time, host and kind do not capture. */
@@ -54,7 +54,7 @@ export class Trace {
   }
 
   /** Records one random value in [0, 1). */
-  draw(value: number): void {
+  sample(value: number): void {
     this.#hash.mix((value * 0x1_0000_0000) | 0);
   }
 
@@ -63,7 +63,7 @@ export class Trace {
   }
 
   record(): RunRecord {
-    return { hash: this.hash(), events: this.#kept ?? [] };
+    return { hash: this.hash(), events: this.#recorded ?? [] };
   }
 
   #mix(atMillis: number, host: number, kind: string): void {

@@ -26,15 +26,15 @@ type Holder = Record<string, unknown>;
 
 let depth = 0;
 let restoreAll: (() => void)[] = [];
-let culprit: () => string = () => 'nobody';
+let runningHost: () => string = () => 'nobody';
 
 /**
  * Installs the traps and returns a function that removes them. With nested calls, they stay installed until
  * the last one is undone. `currentHost` returns the name of the running host.
  */
-export function setTraps(who: () => string): () => void {
-  const outer = culprit;
-  culprit = who;
+export function setTraps(currentHost: () => string): () => void {
+  const outer = runningHost;
+  runningHost = currentHost;
   if (depth++ === 0) {
     restoreAll = [trapDate()];
     for (const [object, member, remedy] of trapped) {
@@ -42,22 +42,22 @@ export function setTraps(who: () => string): () => void {
       const method = member.slice(1);
       if (typeof holder !== 'object' || holder === null) continue;
       if (typeof (holder as Holder)[method] !== 'function') continue;
-      restoreAll.push(replace(holder as Holder, method, () => spring(object + member, remedy)));
+      restoreAll.push(replace(holder as Holder, method, () => throwTrap(object + member, remedy)));
     }
   }
   let set = true;
   return () => {
     if (!set) return;
     set = false;
-    culprit = outer;
+    runningHost = outer;
     if (--depth > 0) return;
     for (const restore of restoreAll) restore();
     restoreAll = [];
   };
 }
 
-function spring(name: string, remedy: string): never {
-  throw new AssertionError(`${culprit()} used ${name} in a simulation: ${remedy}`);
+function throwTrap(name: string, remedy: string): never {
+  throw new AssertionError(`${runningHost()} used ${name} in a simulation: ${remedy}`);
 }
 
 /** Traps reads of the current date. `new Date(millis)` is deterministic and remains allowed. */
@@ -65,12 +65,12 @@ function trapDate(): () => void {
   const Real = Date;
   const trap = function (...args: unknown[]): unknown {
     if (new.target === undefined || args.length === 0)
-      return spring('the current Date', 'use platform.clock');
+      return throwTrap('the current Date', 'use platform.clock');
     return Reflect.construct(Real, args, new.target === trap ? Real : new.target);
   };
   Object.setPrototypeOf(trap, Real);
   trap.prototype = Real.prototype;
-  (trap as unknown as Holder)['now'] = () => spring('the current time of Date', 'use platform.clock');
+  (trap as unknown as Holder)['now'] = () => throwTrap('the current time of Date', 'use platform.clock');
   return replace(globalThis as unknown as Holder, 'Date', trap);
 }
 

@@ -34,7 +34,7 @@ import {
 import { FaultAtlas } from './fault-atlas.ts';
 import { FaultHits } from './fault-hits.ts';
 import { Host } from './host.ts';
-import { LogBook, type LogLevel } from './logger.ts';
+import { LogBuffer, type LogLevel } from './logger.ts';
 import { Fabric } from '../network/fabric.ts';
 import { defaultNetworkOptions, type NetworkOptions, type Path } from '../network/path.ts';
 import { defaultPrograms, type Program } from '../cluster/programs.ts';
@@ -78,7 +78,7 @@ export class World {
   readonly hits = new FaultHits();
   /** Limits which hosts may lose durable data. */
   readonly atlas = new FaultAtlas(this.hits);
-  readonly logs: LogBook;
+  readonly logs: LogBuffer;
   /** Programs that hosts can spawn, by name. Register a program before it is spawned. */
   readonly programs: Map<string, Program> = defaultPrograms();
   readonly #options: WorldOptions;
@@ -89,14 +89,14 @@ export class World {
     this.#options = options;
     const trace = new Trace(options.trace);
     this.#trace = trace;
-    this.random = new RandomStreams(options.seed, (value) => trace.draw(value));
+    this.random = new RandomStreams(options.seed, (value) => trace.sample(value));
     this.loop = new EventLoop(options.seed, options.engine, trace, options.loop);
     this.fabric = new Fabric(this.loop, this.random, this.hits, {
       ...defaultNetworkOptions,
       ...options.network,
     });
-    this.logs = new LogBook(options.logLevel, undefined, options.onLog);
-    this.loop.forgives = (owner, error) => this.#diesOfHarm(owner, error);
+    this.logs = new LogBuffer(options.logLevel, undefined, options.onLog);
+    this.loop.forgives = (owner, error) => this.#exitIfDamaged(owner, error);
   }
 
   /** Virtual milliseconds since the start of the simulation. */
@@ -185,7 +185,7 @@ export class World {
    * Clears a host's disk faults, clock faults and fault points. It does not restore lost or corrupted data,
    * end a pause or boot the host.
    */
-  mend(host: Host): void {
+  clearFaults(host: Host): void {
     host.disk.mend();
     host.clock.mend();
     host.points.mend();
@@ -197,7 +197,7 @@ export class World {
    * Such a host may fail in any way except silently, so its process exits, as it would in production, and the
    * run continues. Returns false for any other error.
    */
-  #diesOfHarm({ host: { index }, name }: EventOwner, error: unknown): boolean {
+  #exitIfDamaged({ host: { index }, name }: EventOwner, error: unknown): boolean {
     const host = must(this.hosts[index]);
     if (!this.atlas.isUnlimited || !this.atlas.harmed.has(host)) return false;
     const message = error instanceof Error ? error.message : String(error);

@@ -2,7 +2,7 @@ import { must } from '../../src/base/assert.ts';
 import { DiskError } from '../../src/platform/errors.ts';
 import type { EventLoop } from '../core/event-loop.ts';
 import type { FaultHits, FaultKind } from '../core/fault-hits.ts';
-import type { Life } from '../core/incarnation.ts';
+import type { Incarnation } from '../core/incarnation.ts';
 import type { RandomStream } from '../core/random-streams.ts';
 import { FileSystem } from './file-system.ts';
 import { sectorBytes, type FileInode } from './inode.ts';
@@ -82,7 +82,7 @@ export class HostDisk {
   readonly options: DiskOptions;
   readonly random: RandomStream;
   readonly faults: DiskFaults = { ...noDiskFaults };
-  readonly locks = new Map<string, Life>();
+  readonly locks = new Map<string, Incarnation>();
   readonly #loop: EventLoop;
   readonly #hits: FaultHits;
   #fileSystem = new FileSystem();

@@ -1,17 +1,17 @@
 import { assert } from '../../src/base/assert.ts';
 import type { Disk, DiskFile, DiskLock } from '../../src/platform/disk.ts';
 import { DiskError } from '../../src/platform/errors.ts';
-import type { Life } from '../core/incarnation.ts';
+import type { Incarnation } from '../core/incarnation.ts';
 import { parts, type FileSystem } from './file-system.ts';
 import type { HostDisk } from './host-disk.ts';
 import type { FileInode } from './inode.ts';
 
 /** The disk as one life of its host sees it. */
 export class SimulatedDisk implements Disk {
-  readonly #life: Life;
+  readonly #life: Incarnation;
   readonly #host: HostDisk;
 
-  constructor(life: Life, host: HostDisk) {
+  constructor(life: Incarnation, host: HostDisk) {
     this.#life = life;
     this.#host = host;
   }
@@ -95,11 +95,11 @@ class SimulatedFile implements DiskFile {
   readonly path: string;
   readonly #inode: FileInode;
   readonly #writable: boolean;
-  readonly #life: Life;
+  readonly #life: Incarnation;
   readonly #host: HostDisk;
   #closed = false;
 
-  constructor(path: string, inode: FileInode, writable: boolean, life: Life, host: HostDisk) {
+  constructor(path: string, inode: FileInode, writable: boolean, life: Incarnation, host: HostDisk) {
     this.path = path;
     this.#inode = inode;
     this.#writable = writable;
@@ -167,6 +167,12 @@ class SimulatedFile implements DiskFile {
 type OperationKind = Parameters<HostDisk['millis']>[0];
 
 /** Does something after the time that the disk takes for it. Of what the dead ask for it hears nothing. */
-function later<T>(life: Life, host: HostDisk, kind: OperationKind, what: string, act: () => T): Promise<T> {
+function later<T>(
+  life: Incarnation,
+  host: HostDisk,
+  kind: OperationKind,
+  what: string,
+  act: () => T,
+): Promise<T> {
   return life.later(life.alive ? host.millis(kind) : 0, what, act);
 }

@@ -1,5 +1,5 @@
 import type { DiskRoom, DiskUsage, FileAccess, FileFacts, Files } from '../../src/platform/files.ts';
-import type { Life } from '../core/incarnation.ts';
+import type { Incarnation } from '../core/incarnation.ts';
 import type { FileSystem } from './file-system.ts';
 import type { HostDisk } from './host-disk.ts';
 
@@ -8,10 +8,10 @@ const filesMax = 1_000_000;
 
 /** Links, owners and room on a host's disk, as one life sees them. */
 export class SimulatedFiles implements Files {
-  readonly #life: Life;
+  readonly #life: Incarnation;
   readonly #host: HostDisk;
 
-  constructor(life: Life, host: HostDisk) {
+  constructor(life: Incarnation, host: HostDisk) {
     this.#life = life;
     this.#host = host;
   }

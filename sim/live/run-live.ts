@@ -184,7 +184,7 @@ class RealRun {
       world: ground,
       cluster: ground,
       perform: (step, stage) => performForReal(step, stage, api),
-      look: () => this.#findLeader(ground),
+      refreshRoles: () => this.#findLeader(ground),
       conditions: this.#live.conditions,
       done: (action, hosts) => {
         this.#steps.set(action, (this.#steps.get(action) ?? 0) + 1);
@@ -194,7 +194,7 @@ class RealRun {
     const played = async (): Promise<void> => {
       const { objects } = scenario;
       if (api !== undefined) await createObjects(objects, { api, sleep: (millis) => clock.sleep(millis) });
-      await timeline.play();
+      await timeline.run();
     };
     try {
       await Promise.race([played(), failed, watching]);

@@ -1,7 +1,7 @@
 import type { Timer } from '../../src/platform/clock.ts';
 import type { NetworkErrorCode } from '../../src/platform/errors.ts';
 import { Fifo } from '../core/fifo.ts';
-import type { Life, LifeEnd, LifeResource } from '../core/incarnation.ts';
+import type { Incarnation, EndReason, IncarnationResource } from '../core/incarnation.ts';
 import type { Breakable, Path, Stalled } from './path.ts';
 import { estimateBytes } from './plain-data.ts';
 
@@ -25,8 +25,8 @@ const resumeMillisMax = 1_000;
  * Items pass by reference. An item's arrival is an event of the receiving life, so a paused receiver takes it
  * later and a dead one never.
  */
-export class ConnectionEnd implements LifeResource, Stalled, Breakable {
-  readonly life: Life;
+export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
+  readonly life: Incarnation;
   /** The way to the other end. */
   readonly path: Path;
   #peer: ConnectionEnd | undefined;
@@ -48,7 +48,7 @@ export class ConnectionEnd implements LifeResource, Stalled, Breakable {
   /** Something is on its way to an end that is no more. */
   #probing = false;
 
-  constructor(life: Life, path: Path) {
+  constructor(life: Incarnation, path: Path) {
     this.life = life;
     this.path = path;
     life.attach(this);
@@ -124,7 +124,7 @@ export class ConnectionEnd implements LifeResource, Stalled, Breakable {
     this.#resetPeer(this.path.delayMillis());
   }
 
-  lifeEnded(end: LifeEnd): void {
+  incarnationEnded(end: EndReason): void {
     if (!this.#open) return;
     this.#open = false;
     this.#abandon();

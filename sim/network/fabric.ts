@@ -3,7 +3,7 @@ import { NetworkError, type NetworkErrorCode } from '../../src/platform/errors.t
 import type { Address, Identity, Listener } from '../../src/platform/network.ts';
 import type { EventLoop } from '../core/event-loop.ts';
 import type { FaultHits } from '../core/fault-hits.ts';
-import type { Life, LifeResource } from '../core/incarnation.ts';
+import type { Incarnation, IncarnationResource } from '../core/incarnation.ts';
 import type { RandomStreams } from '../core/random-streams.ts';
 import { ConnectionEnd, type EndEvents } from './connection.ts';
 import type { PacketTap } from './packet-tap.ts';
@@ -34,9 +34,9 @@ export type Acceptor = (end: ConnectionEnd, caller: Caller) => EndEvents;
 
 const sweepAtLeast = 64;
 
-interface Binding extends LifeResource {
+interface Binding extends IncarnationResource {
   readonly protocols: readonly Protocol[];
-  readonly life: Life;
+  readonly life: Incarnation;
   /** The one name or address it listens on; undefined for all of the host's. */
   readonly boundTo: string | undefined;
   readonly accept: Acceptor;
@@ -106,7 +106,7 @@ export class Fabric {
 
   /** @throws NetworkError EADDRNOTAVAIL, EADDRINUSE */
   listen(
-    life: Life,
+    life: Incarnation,
     host: NetworkHost,
     address: Address,
     protocols: Protocol | readonly Protocol[],
@@ -140,7 +140,7 @@ export class Fabric {
       accept,
       ends: new Set(),
       sweepAt: sweepAtLeast,
-      lifeEnded: unbind,
+      incarnationEnded: unbind,
     };
     ports.set(port, [...bindings, binding]);
     life.attach(binding);
@@ -161,7 +161,7 @@ export class Fabric {
    * when the first item arrives. A failure comes as `closed` of `events`, before `established`.
    */
   connect(
-    life: Life,
+    life: Incarnation,
     from: NetworkHost,
     address: Address,
     protocol: Protocol,

@@ -12,7 +12,7 @@ import type {
 import type { Address, Identity, Listener } from '../../src/platform/network.ts';
 import type { ByteStream, StreamEvents } from '../../src/platform/streams.ts';
 import { Fifo } from '../core/fifo.ts';
-import type { Life } from '../core/incarnation.ts';
+import type { Incarnation } from '../core/incarnation.ts';
 import type { ConnectionEnd, EndEvents } from './connection.ts';
 import type { Caller, Fabric, NetworkHost, Protocol } from './fabric.ts';
 import { acceptStream, SimulatedStream } from './simulated-streams.ts';
@@ -61,13 +61,18 @@ function believed(identity: Identity | undefined, tls: HttpServeOptions['tls']):
  * does on a connection that was kept alive. Bodies pass by reference.
  */
 export class SimulatedHttp implements Http {
-  readonly #life: Life;
+  readonly #life: Incarnation;
   readonly #host: NetworkHost;
   readonly #fabric: Fabric;
   readonly #identity: Identity | undefined;
 
   /** `identity` is what requests show. */
-  constructor(life: Life, host: NetworkHost, fabric: Fabric, identity: Identity | undefined = host.identity) {
+  constructor(
+    life: Incarnation,
+    host: NetworkHost,
+    fabric: Fabric,
+    identity: Identity | undefined = host.identity,
+  ) {
     this.#life = life;
     this.#host = host;
     this.#fabric = fabric;
@@ -148,7 +153,7 @@ export class SimulatedHttp implements Http {
 }
 
 class ServerExchange implements EndEvents {
-  readonly #life: Life;
+  readonly #life: Incarnation;
   readonly #end: ConnectionEnd;
   #creditBytes: number;
   #wake: (() => void) | undefined;
@@ -159,7 +164,7 @@ class ServerExchange implements EndEvents {
   /** Made when somebody asks: few servers want to know. */
   #leaving: AbortController | undefined;
 
-  constructor(life: Life, end: ConnectionEnd, windowBytes: number) {
+  constructor(life: Incarnation, end: ConnectionEnd, windowBytes: number) {
     this.#life = life;
     this.#end = end;
     this.#creditBytes = windowBytes;

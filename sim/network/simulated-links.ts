@@ -1,7 +1,7 @@
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { Link, LinkEvents, Links } from '../../src/platform/links.ts';
 import type { Address, Identity, Listener } from '../../src/platform/network.ts';
-import type { Life } from '../core/incarnation.ts';
+import type { Incarnation } from '../core/incarnation.ts';
 import type { ConnectionEnd, EndEvents } from './connection.ts';
 import type { Fabric, NetworkHost } from './fabric.ts';
 import { sealMessage } from './plain-data.ts';
@@ -14,11 +14,11 @@ interface Accepted {
 
 /** Message links of one life. Messages pass by reference and are never copied. */
 export class SimulatedLinks implements Links {
-  readonly #life: Life;
+  readonly #life: Incarnation;
   readonly #host: NetworkHost;
   readonly #fabric: Fabric;
 
-  constructor(life: Life, host: NetworkHost, fabric: Fabric) {
+  constructor(life: Incarnation, host: NetworkHost, fabric: Fabric) {
     this.#life = life;
     this.#host = host;
     this.#fabric = fabric;

@@ -2,7 +2,7 @@ import { NetworkError } from '../../src/platform/errors.ts';
 import type { Address, Identity, Listener } from '../../src/platform/network.ts';
 import type { ByteStream, StreamConnectOptions, StreamEvents, Streams } from '../../src/platform/streams.ts';
 import { Fifo } from '../core/fifo.ts';
-import type { Life } from '../core/incarnation.ts';
+import type { Incarnation } from '../core/incarnation.ts';
 import type { ConnectionEnd, EndEvents } from './connection.ts';
 import type { Caller, Fabric, NetworkHost } from './fabric.ts';
 
@@ -20,11 +20,11 @@ interface Hello {
 
 /** Byte streams of one life, over connections with a window: a reader that pauses slows its writer. */
 export class SimulatedStreams implements Streams {
-  readonly #life: Life;
+  readonly #life: Incarnation;
   readonly #host: NetworkHost;
   readonly #fabric: Fabric;
 
-  constructor(life: Life, host: NetworkHost, fabric: Fabric) {
+  constructor(life: Incarnation, host: NetworkHost, fabric: Fabric) {
     this.#life = life;
     this.#host = host;
     this.#fabric = fabric;

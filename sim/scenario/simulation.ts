@@ -259,7 +259,9 @@ class Simulation {
       cluster: this.#cluster,
       perform: ({ action, value }, stage) => action.perform(value, { ...stage, world, api, objects }),
       conditions: this.#conditions,
-      ...(scenario.cluster.hasDefaultRaftTiming && { look: firstElectionGate(platform.clock, world, store) }),
+      ...(scenario.cluster.hasDefaultRaftTiming && {
+        refreshRoles: firstElectionGate(platform.clock, world, store),
+      }),
       done: (action, hosts) => {
         world.trace('step', undefined, `${action} ${hosts.map(({ name }) => name).join(' ')}`);
         this.#steps.set(action, (this.#steps.get(action) ?? 0) + 1);
@@ -267,7 +269,7 @@ class Simulation {
       },
     });
     await createObjects(objects, { api, sleep: (millis) => platform.clock.sleep(millis) });
-    await timeline.play();
+    await timeline.run();
     const { livenessMillis } = scenario.expect;
     if (livenessMillis !== undefined) {
       const core = healCore(world, store);

@@ -23,7 +23,7 @@ describe('the clock of a host', () => {
     expect(clock.monotonicMillis()).toBeCloseTo(12_000, 6);
     expect(clock.wallMillis() - wallStart).toBe(12_000);
     expect(world.hits.count('clock-rate')).toBe(1);
-    world.mend(host);
+    world.clearFaults(host);
     await world.run({ forMillis: 1000 });
     expect(clock.monotonicMillis()).toBeCloseTo(13_000, 6);
   });
@@ -92,7 +92,7 @@ describe('the clock of a host', () => {
     expect(world.hits.count('clock-strobe')).toBe(10);
     host.clock.strobe(-200, 100, 60_000);
     expect(await wrongAfter(50)).toBe(-200);
-    world.mend(host);
+    world.clearFaults(host);
     expect(await wrongAfter(100)).toBe(0);
   });
 });

@@ -97,7 +97,7 @@ describe('a crash point', () => {
     const world = new World({ seed: 1, engine });
     const host = world.addHost('a');
     host.points.arm('ready.written', 1);
-    world.mend(host);
+    world.clearFaults(host);
     host.boot(({ faults }) => faults.reach('ready.written'));
     await world.run({ forMillis: 10 });
     expect(host.isUp).toBe(true);

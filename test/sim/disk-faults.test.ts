@@ -73,7 +73,7 @@ describe('errors', () => {
       const file = await durable(platform, '/f', Uint8Array.of(1));
       host.disk.faults.readErrorProbability = 0.5;
       for (let i = 0; i < 100; i++) await codeOf(file.read(0, 1));
-      world.mend(host);
+      world.clearFaults(host);
       for (let i = 0; i < 100; i++) await file.read(0, 1);
     });
     expect(hits.count('read-error')).toBeGreaterThan(30);
@@ -98,7 +98,7 @@ describe('time', () => {
       expect(await millisOf(() => file.read(0, 1))).toBe(300);
       expect(await millisOf(() => file.write(0, Uint8Array.of(1)))).toBe(500);
       expect(await millisOf(() => file.sync())).toBe(700);
-      world.mend(host);
+      world.clearFaults(host);
       faults.stalledUntilMillis = world.now + 950;
       const start = world.now;
       await Promise.all([file.size(), file.sync(), file.read(0, 1)]);
@@ -150,7 +150,7 @@ describe('rot', () => {
       host.disk.faults.harmsTails = true;
       host.disk.faults.readRotProbability = 1;
       expect((await file.read(0, 100)).filter((byte) => byte !== 0)).toHaveLength(1);
-      world.mend(host);
+      world.clearFaults(host);
       expect(await file.read(0, 100)).toEqual(new Uint8Array(100));
     });
     expect(hits.count('read-rot')).toBe(1);
@@ -196,7 +196,7 @@ describe('a misdirected write', () => {
       host.disk.faults.harmsTails = true;
       await file.write(0, sector(2));
       await file.sync();
-      world.mend(host);
+      world.clearFaults(host);
       expect(await file.read(0, sectorBytes)).toEqual(sector(2));
     });
     host.crash();
