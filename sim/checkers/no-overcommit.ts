@@ -3,7 +3,7 @@ import type { Node } from '../../src/api/types/node.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-/** In nanos of their units: exact. */
+/** Resource amounts in nano-units, so that sums are exact. */
 type Amounts = ReadonlyMap<string, bigint>;
 
 interface Bound {
@@ -12,14 +12,14 @@ interface Bound {
 }
 
 /**
- * What pods ask for never adds up to more than their node can give: asked whenever a pod is bound, of all pods on its node
- * that are not over. `pods` counts one each.
+ * Checks, whenever a pod is bound, that the requests of all non-terminal pods on its node do not exceed the
+ * node's allocatable resources. Each pod counts as one of the `pods` resource.
  */
 export class NoOvercommit implements Checker {
   readonly name = 'no-overcommit';
   readonly sees: readonly FactType[] = ['object-changed'];
   readonly #allocatable = new Map<string, Amounts>();
-  /** By node and uid. */
+  /** Bound pods, keyed by node and then by UID. */
   readonly #bound = new Map<string, Map<string, Bound>>();
 
   observe(seen: Observation): Violation | undefined {
@@ -56,7 +56,7 @@ export class NoOvercommit implements Checker {
 
   #problem(added: Bound, node: string, there: readonly Bound[]): string | undefined {
     const allocatable = this.#allocatable.get(node);
-    // Bound by whoever may name a node that is not there.
+    // A client may bind a pod to a node that does not exist.
     if (allocatable === undefined) return undefined;
     for (const [resource, most] of allocatable) {
       if (added.requests.get(resource) === undefined) continue;
@@ -74,7 +74,10 @@ function amountsOf(list: Readonly<Record<string, string>> = {}): Amounts {
   return new Map(Object.entries(list).map(([name, text]) => [name, mustParseQuantity(text).nanos]));
 }
 
-/** Of all containers together; what one container asks for to begin with is no more than that in these clusters. */
+/**
+ * Sums the requests of all containers. Init containers are ignored, because in these clusters they never
+ * request more.
+ */
 function requestsOf({ spec }: Pod): Amounts {
   const sums = new Map<string, bigint>([['pods', nanosPerUnit]]);
   for (const { resources } of spec.containers) {

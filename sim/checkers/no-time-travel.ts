@@ -2,15 +2,16 @@ import { describeCall, KvHistory, revisionOf, type KvCall } from '../history/kv-
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /**
- * On one connection to one member revisions never decrease: a serializable read may be behind the others, but a member
- * does not forget what it has shown. (That its answers are the state at their revision is for `linearizable` to judge.)
+ * Checks that revisions never decrease on one connection to one member. A serializable read may lag behind
+ * other members, but not behind the same member's earlier responses. `linearizable` checks the responses'
+ * contents.
  */
 export class NoTimeTravel implements Checker {
   readonly name = 'no-time-travel';
   readonly sees: readonly FactType[] = ['client-call', 'client-return'];
   readonly #history = new KvHistory();
   readonly #connections = new Map<string, string>();
-  /** The newest that each connection has shown. */
+  /** The highest revision returned on each connection. */
   readonly #newest = new Map<string, { readonly call: KvCall; readonly revision: number }>();
 
   observe(seen: Observation): Violation | undefined {

@@ -7,7 +7,7 @@ interface Write {
   readonly what: string;
 }
 
-/** One candidate's turn as the leader: from when the lease says so. */
+/** One candidate's leadership term, starting at the revision at which the Lease first names it. */
 interface Turn {
   readonly holder: string;
   readonly since: number;
@@ -15,8 +15,9 @@ interface Turn {
 }
 
 /**
- * Once a new leader of an election has written, no write of an earlier one takes effect: else two controllers undo each
- * other's work. Turns are read off the Lease objects, by the store's revisions.
+ * Checks that once an election's new leader has written, no write of an earlier leader takes effect.
+ * Otherwise two controllers could undo each other's work. Terms are derived from the Lease objects and their
+ * store revisions.
  */
 export class NoZombieWrites implements Checker {
   readonly name = 'no-zombie-writes';
@@ -47,9 +48,11 @@ export class NoZombieWrites implements Checker {
     turns.push({ holder, since: revision, first: undefined });
   }
 
-  /** Answers come late and in any order, so both sides are looked at. */
+  /**
+   * Compares a write with both earlier and later terms, because responses can arrive late and out of order.
+   */
   #wrote(election: string, identity: string, write: Write): string | undefined {
-    // A write that changes nothing is answered with the object's old revision, which may be of another's turn.
+    // A no-op write returns the object's old revision, which may belong to another leader's term.
     if (write.revision < write.leaseRevision) return undefined;
     const turns = this.#turnsOf(election);
     const place = turns.findLastIndex(
@@ -82,7 +85,10 @@ export class NoZombieWrites implements Checker {
   }
 }
 
-/** A candidate's identity is its host's name and a mark of its life. */
+/**
+ * Reports whether `holder` ran on `host`. An identity is the host name plus a suffix unique to the
+ * incarnation.
+ */
 function isOf(holder: string, host: string): boolean {
   return holder.startsWith(`${host}_`) || holder === host;
 }

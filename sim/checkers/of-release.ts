@@ -3,7 +3,7 @@ import { releases, type Release } from '../cluster/releases.ts';
 import type { StoreHosts } from '../cluster/store-hosts.ts';
 import { FinalState } from './final-state.ts';
 
-/** In the end every member knows that the cluster has gone on to a release, or that it has not. */
+/** Checks that, at the end, every member reports the cluster version of the given release. */
 export class OfRelease extends FinalState {
   override readonly name = 'release';
   readonly #store: () => StoreHosts;

@@ -4,26 +4,29 @@ import { isPodReady } from '../../src/api/pods/state.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 export interface PodsRunningOptions {
-  /** How many pods must run, and no more. Absent: any number, but all of them. */
+  /** The exact number of pods that must be running. If unset, all existing pods must be running. */
   readonly count?: number;
-  /** Counts pods with these labels alone. */
+  /** Counts only pods with these labels. */
   readonly labels?: Readonly<Record<string, string>>;
 }
 
-/** At the end, the pods that exist and are not going away run and are ready. */
+/** Checks that, at the end, all pods that are not being deleted are running and ready. */
 export class PodsRunning implements Checker {
   readonly name = 'pods-running';
   readonly sees: readonly FactType[] = ['object-changed'];
   readonly #options: PodsRunningOptions;
   readonly #running = new Set<string>();
-  /** What is wrong with each of the others. */
+  /** A status description of each pod that is not running and ready. */
   readonly #others = new Map<string, string>();
 
   constructor(options: PodsRunningOptions = {}) {
     this.#options = options;
   }
 
-  /** Whether it would be content now. Asked after every event, of thousands of pods. */
+  /**
+   * Whether the condition currently holds. It must be cheap, because it is evaluated after every event with
+   * thousands of pods.
+   */
   get holds(): boolean {
     const { count } = this.#options;
     return this.#others.size === 0 && (count === undefined || this.#running.size === count);
@@ -53,7 +56,7 @@ export class PodsRunning implements Checker {
 
   #counts({ metadata: { deletionTimestamp, labels }, status }: Pod): boolean {
     if (deletionTimestamp !== undefined) return false;
-    // A pod that its node has evicted stays in the API for people to see. The count tells whether it was replaced.
+    // An evicted pod remains in the API for inspection. The count shows whether it was replaced.
     if (status?.reason === 'Evicted' && this.#options.count !== undefined) return false;
     return Object.entries(this.#options.labels ?? {}).every(([label, value]) => labels?.[label] === value);
   }

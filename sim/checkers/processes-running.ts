@@ -1,6 +1,9 @@
 import { FinalState } from './final-state.ts';
 
-/** At the end, so many container processes run on the agents: none that its pod has left behind. */
+/**
+ * Checks the number of container processes on the agents at the end, which detects processes that outlive
+ * their pods.
+ */
 export class ProcessesRunning extends FinalState {
   override readonly name = 'processes-running';
   readonly #wanted: number;

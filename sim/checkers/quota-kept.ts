@@ -14,16 +14,18 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 
 const zero = mustParseQuantity('0');
 const resources = new Map(builtinResources.map((resource) => [resource.kind, resource]));
-/** A server may not have heard yet of a quota that is so young. */
+/** Time after a quota's creation during which an API server may not have observed it yet. */
 const youngMillis = 5000;
 
 interface Namespace {
   readonly used: Map<string, Quantity>;
-  /** By name: what it limits, and from when on. */
+  /** Each quota's limits and the time from which they are checked, by name. */
   readonly quotas: Map<string, { readonly hard: JsonMap; readonly fromMillis: number }>;
 }
 
-/** Nothing comes into a namespace that its quotas have no room for, however many API servers let things in at once. */
+/**
+ * Checks that no admitted object exceeds a ResourceQuota of its namespace, even with concurrent API servers.
+ */
 export class QuotaKept implements Checker {
   readonly name = 'quota-kept';
   readonly sees: readonly FactType[] = ['object-changed'];

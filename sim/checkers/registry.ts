@@ -26,7 +26,7 @@ import { StateMachineSafety } from './state-machine-safety.ts';
 import { VersionRules } from './version-rules.ts';
 import { WatchGuarantees } from './watch-guarantees.ts';
 
-/** Checkers that hold at all times, by the name that scenarios use. */
+/** Checkers of invariants that must hold throughout a run, keyed by the name that scenarios use. */
 export const checkers = {
   'election-safety': () => new ElectionSafety(),
   'log-matching': () => new LogMatching(),
@@ -39,7 +39,7 @@ export const checkers = {
   linearizable: () => new Linearizable(),
   'no-time-travel': () => new NoTimeTravel(),
   'watch-guarantees': () => new WatchGuarantees(),
-  /** The name that scenarios used before there were nine. */
+  /** An older name, kept as an alias. */
   'watch-gap-free': () => new WatchGuarantees('watch-gap-free'),
   'lease-rules': () => new LeaseRules(),
   'auth-rules': () => new AuthRules(),
@@ -60,7 +60,7 @@ export const checkers = {
 
 export type CheckerName = keyof typeof checkers;
 
-/** Everything that looks at a store. */
+/** All checkers that apply to the store. */
 export const storeJudges: readonly CheckerName[] = [
   'election-safety',
   'log-matching',

@@ -10,21 +10,26 @@ import {
 import { answerProblem, effectOf } from './kv-model.ts';
 import { KvReplay } from './kv-replay.ts';
 
-/** The store's own history: what each revision changed. */
+/** The store's actual history: the writes of each revision. */
 export type Truth = ReadonlyMap<number, readonly KvWrite[]>;
 
 /**
- * Linearizability where answers carry revisions: header revisions are the order, so nothing is searched for and a
- * million calls take seconds. Each answer must be what a replay gives at its revision, no two writes are one
- * revision, and no call has a revision below one that was returned before it began (a write: at or below).
+ * Checks linearizability using the revisions in response headers. They define the order, so no search is
+ * needed and a million calls take seconds. Each response must match a replay at its revision, and no two
+ * writes may share a revision. No call may have a revision below one that was returned before it began (for a
+ * write, at or below).
  *
- * Without `truth` the writes that clients know of stand in for it, and unknown ones count only where a read saw them.
+ * Without `history`, the clients' acknowledged writes are replayed instead, and a write with an unknown
+ * outcome counts only if a read observed it.
  */
 export function checkRevisions(calls: readonly KvCall[], truth?: Truth): string | undefined {
   return checkRealTime(calls) ?? checkReplay(calls, truth);
 }
 
-/** Sweep in order of calls: nothing that began later may have an earlier place in the order of revisions. */
+/**
+ * Checks that revisions respect real time: a call must not be ordered before one that returned before it
+ * began.
+ */
 function checkRealTime(calls: readonly KvCall[]): string | undefined {
   const begun = calls
     .filter((call) => revisionOf(call) !== undefined && !isSerializable(call))
@@ -58,12 +63,12 @@ function checkRealTime(calls: readonly KvCall[]): string | undefined {
 
 interface Placed {
   readonly call: KvCall;
-  /** The revision whose state the call saw. */
+  /** The revision of the state that the call observed. */
   readonly place: number;
   readonly writes: boolean;
 }
 
-/** Plays all revisions in their order, and asks of each call whether its answer is what the state there gives. */
+/** Replays all revisions in order, and checks each call's response against the state at its revision. */
 function checkReplay(calls: readonly KvCall[], truth: Truth | undefined): string | undefined {
   const placed: Placed[] = [];
   for (const call of calls) {
@@ -106,7 +111,7 @@ function checkReplay(calls: readonly KvCall[], truth: Truth | undefined): string
   return undefined;
 }
 
-/** A read of the past saw that; everything else saw the newest. */
+/** Returns the requested revision for a historical read, and the header revision for any other call. */
 function placeOf({ operation }: KvCall, revision: number): number {
   return ('revision' in operation ? operation.revision : undefined) ?? revision;
 }
@@ -119,7 +124,10 @@ function wrote(call: KvCall): boolean {
   return call.outcome.type === 'put' || writesTold(call).length > 0;
 }
 
-/** The order of changes within a revision is the order of a transaction's steps. */
+/**
+ * Compares two lists of writes in order, because a revision's changes follow the order of the transaction's
+ * steps.
+ */
 function differenceOfWrites(
   expected: readonly KvWrite[],
   made: readonly KvWrite[] | undefined,
@@ -140,8 +148,8 @@ function showWrite(write: KvWrite | undefined): string {
 }
 
 /**
- * A read shows that an unknown write took effect, and when; a value that nobody tried to write shows nothing. Writes that
- * were acknowledged tell it themselves.
+ * Infers from reads which writes with unknown outcomes took effect, and at which revision. Values that no
+ * client tried to write are ignored. Acknowledged writes already carry their revision.
  */
 function seenByReads(calls: readonly KvCall[]): Truth {
   const attempted = new Set<string>();

@@ -2,10 +2,13 @@ import { decodeUtf8 } from '../../src/base/bytes.ts';
 import type { KeyValue } from '../../src/mvcc/types.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-/** Oldest first; kv undefined: deleted. */
+/** A key's versions, oldest first. An undefined `kv` is a deletion. */
 type Versions = { readonly revision: number; readonly kv: KeyValue | undefined }[];
 
-/** A snapshot that a client took is the whole store at the snapshot's revision: every key, and nothing else. */
+/**
+ * Checks that a snapshot taken by a client contains exactly the store's keys and values at the snapshot's
+ * revision.
+ */
 export class SnapshotsTrue implements Checker {
   readonly name = 'snapshots-true';
   readonly sees: readonly FactType[] = ['revision-applied', 'snapshot-taken'];
@@ -16,7 +19,8 @@ export class SnapshotsTrue implements Checker {
       for (const { type, kv } of seen.events) {
         const versions = this.#keys.get(kv.key) ?? [];
         this.#keys.set(kv.key, versions);
-        // As bytes, which others keep too: of a large cluster's writes few are ever in a snapshot.
+        // Store the shared bytes without decoding them, because few of a large cluster's writes end up in a
+        // snapshot.
         versions.push({ revision: kv.modRevision, kv: type === 'delete' ? undefined : kv });
       }
       return undefined;

@@ -2,9 +2,9 @@ import type { Entry, Index, MemberId, Term } from '../../src/raft/types.ts';
 import { hashBytes, RollingHash } from '../core/hash.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-/** A link of the cluster's one chain. */
+/** One applied entry in the cluster's hash chain. */
 interface Link {
-  /** Who applied the index first. */
+  /** The first member that applied this index. */
   readonly member: MemberId;
   readonly term: Term;
   readonly dataHash: number;
@@ -18,21 +18,21 @@ interface State {
 }
 
 /**
- * No two members ever apply different entries at an index (Raft, figure 3): all applied entries of a cluster are one
- * hash chain, and each member's next entry must be the chain's next link. Now and then, and at each installed
- * snapshot, the stores are compared as well: same revision, same hash of all keys.
+ * Checks that no two members apply different entries at the same index (Raft, figure 3). A cluster's applied
+ * entries form one hash chain, and each member's next entry must be the chain's next link. The stores'
+ * revisions and hashes are also compared, periodically and after each installed snapshot.
  */
 export class StateMachineSafety implements Checker {
   readonly name = 'state-machine-safety';
   readonly sees: readonly FactType[] = ['entry-applied', 'state-hashed', 'snapshot-installed', 'log-opened'];
   readonly #chain = new Map<Index, Link>();
   readonly #states = new Map<Index, State>();
-  /** The last index that each member applied in this life; absent before its first. */
+  /** The last index that each member applied in its current incarnation, if any. */
   readonly #applied = new Map<MemberId, Index>();
   readonly #hash = new RollingHash();
   #newest = 0 as Index;
 
-  /** The chain's hash and where it ends: equal for two runs that applied the same. */
+  /** The chain's last index and hash, which are equal for two runs that applied the same entries. */
   get head(): { readonly index: Index; readonly chain: string } {
     return { index: this.#newest, chain: this.#newest === 0 ? '' : this.#hash.digest() };
   }
@@ -100,7 +100,7 @@ export class StateMachineSafety implements Checker {
     );
   }
 
-  /** Compares a member's store with that of the first member that was hashed there. */
+  /** Compares a member's store with that of the first member that was hashed at this index. */
   #compare(member: MemberId, index: Index, { hash, revision }: Omit<State, 'member'>): string | undefined {
     const first = this.#states.get(index);
     if (first === undefined) {

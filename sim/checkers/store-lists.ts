@@ -1,8 +1,8 @@
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /**
- * A bound: so many lists of API servers reach the store within ten seconds. However many watch and list again at once, they are
- * served from memory.
+ * Bounds the number of list requests that API servers send to the store in any ten seconds. Even when many
+ * clients relist at once, they should be served from the watch cache.
  */
 export class StoreLists implements Checker {
   readonly name = 'store-lists';

@@ -2,8 +2,8 @@ import { equalBytes } from '../../src/base/bytes.ts';
 import type { Event, KeyRange } from '../../src/mvcc/types.ts';
 
 /**
- * What the store really did, by revision: the first member to apply a revision tells. Members of one cluster
- * must agree on it, which `add` checks for each that comes later.
+ * The store's actual history, as reported by the first member to apply each revision. `add` checks that the
+ * other members agree.
  */
 export class TrueHistory {
   readonly #revisions = new Map<number, readonly Event[]>();
@@ -17,7 +17,10 @@ export class TrueHistory {
     return this.#revisions.get(revision);
   }
 
-  /** Returns how a later member's version of a revision differs, if it does. */
+  /**
+   * Records a revision. If it was already recorded with different events, returns a description of the
+   * difference.
+   */
   add(revision: number, events: readonly Event[]): string | undefined {
     const first = this.#revisions.get(revision);
     if (first === undefined) {
@@ -28,7 +31,7 @@ export class TrueHistory {
     return differenceOf(first, events);
   }
 
-  /** Changes with revisions in (after, upTo] that `wanted` accepts, in order. */
+  /** Returns the changes with revisions in (after, upTo] that match `filter`, in order. */
   changes(after: number, upTo: number, wanted: (event: Event) => boolean): Event[] {
     const found: Event[] = [];
     for (let revision = after + 1; revision <= upTo; revision++) {
@@ -38,7 +41,7 @@ export class TrueHistory {
   }
 }
 
-/** The first difference of two lists of events; undefined when they are the same. */
+/** Describes the first difference between two lists of events, or returns undefined if they are equal. */
 export function differenceOf(expected: readonly Event[], got: readonly Event[]): string | undefined {
   for (let i = 0; i < Math.max(expected.length, got.length); i++) {
     const a = expected[i];
@@ -50,7 +53,7 @@ export function differenceOf(expected: readonly Event[], got: readonly Event[]):
   return undefined;
 }
 
-/** The same change of the same key, and not a word about what was there before. */
+/** Reports whether two events are the same change of the same key, ignoring `prevKv`. */
 export function sameChange(a: Event, b: Event): boolean {
   return (
     a.type === b.type &&

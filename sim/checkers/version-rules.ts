@@ -4,16 +4,19 @@ import type { ConfState, Index, MemberId } from '../../src/raft/types.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /**
- * What members of mixed releases promise each other:
- *   - the cluster's version is never newer than the release of a member;
- *   - it falls only when a downgrade was asked for;
- *   - nothing is in the log that it does not allow yet.
+ * Checks the rules for clusters with mixed releases:
+ * - The cluster version is never newer than any member's release.
+ * - It decreases only if a downgrade was requested.
+ * - The log contains no request that the cluster version does not support yet.
  */
 export class VersionRules implements Checker {
   readonly name = 'version-rules';
   readonly sees: readonly FactType[] = ['log-opened', 'entry-applied', 'request-applied'];
   readonly #releases = new Map<MemberId, string>();
-  /** Who is in the cluster since a change at that index; before the first one, all that have started. */
+  /**
+   * The members as of the change at `#changedAt`. Before the first change, every member that has started
+   * counts.
+   */
   #members: readonly MemberId[] | undefined;
   #changedAt = 0;
   #version: string | undefined;
@@ -42,7 +45,7 @@ export class VersionRules implements Checker {
     return undefined;
   }
 
-  /** The first member to apply a change tells it. */
+  /** Records a membership change when the first member applies it. */
   #membersChanged(index: Index, confState: ConfState | undefined): void {
     if (index <= this.#changedAt || confState === undefined) return;
     this.#changedAt = index;

@@ -7,15 +7,18 @@ interface Watch {
   readonly range: KeyRange;
   readonly prevKv: boolean;
   readonly filters: readonly ('no-put' | 'no-delete')[];
-  /** Everything of the range up to here was delivered. */
+  /** All changes in the range up to this revision have been delivered. */
   revision: number;
-  /** Up to here nothing more may come. */
+  /** The latest progress notification. No change at or below this revision may follow. */
   bookmark: number;
-  /** Whether anything was delivered. */
+  /** Whether any event has been delivered. */
   begun: boolean;
 }
 
-/** What a watch promises (etcd's "KV API guarantees", and the nine checks of its robustness tests), in words. */
+/**
+ * Descriptions of the watch guarantees (etcd's "KV API guarantees" and the nine checks of its robustness
+ * tests).
+ */
 const promises = {
   filter: 'a watch delivers only what it asked for',
   ordered: 'a watch delivers changes in the order of their revisions',
@@ -31,8 +34,8 @@ const promises = {
 type Promise = keyof typeof promises;
 
 /**
- * The nine guarantees of watches, judged at every delivery against what the store really did: Filter, Ordered, Unique,
- * Atomic, Bookmarkable, Resumable, IsCreate, Reliable and PrevKV.
+ * Checks every watch response against the store's actual history for the nine watch guarantees: Filter,
+ * Ordered, Unique, Atomic, Bookmarkable, Resumable, IsCreate, Reliable and PrevKV.
  */
 export class WatchGuarantees implements Checker {
   readonly name: string;
@@ -131,7 +134,7 @@ export class WatchGuarantees implements Checker {
     return this.#truth.changes(revision, upTo, (event) => wants({ range, filters }, event));
   }
 
-  /** The change is the right one: is what it tells besides? */
+  /** Checks the version, create revision and previous value of an event that is otherwise correct. */
   #judgeDetails(watch: Watch, got: Event, want: Event): ((name: string) => string) | undefined {
     const { createRevision, modRevision, version } = got.kv;
     if (got.type === 'put' && (createRevision !== want.kv.createRevision || version !== want.kv.version)) {
@@ -140,7 +143,7 @@ export class WatchGuarantees implements Checker {
       return (name) => broken('isCreate', `${name} delivered ${tells}`, truth);
     }
     if (!watch.prevKv || sameValue(got.prevKv, want.prevKv)) return undefined;
-    // What was there before may be gone for good.
+    // The previous value may have been compacted.
     if (got.prevKv === undefined && modRevision - 1 <= this.#compacted) return undefined;
     return (name) =>
       broken(
@@ -160,7 +163,7 @@ export class WatchGuarantees implements Checker {
     );
   }
 
-  /** `got` is not what comes next: which promise does that break? */
+  /** Determines which guarantee is violated when `got` is not the expected next event. */
   #unexpected(
     name: string,
     watch: Watch,

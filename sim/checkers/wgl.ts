@@ -1,41 +1,44 @@
 import { finish } from '../core/hash.ts';
 
 /**
- * The linearizability search of Wing and Gong with Lowe's cache ("Testing for linearizability", 2017), as in porcupine:
- * try the calls that may come first, one after the other, and go back when a return shows that its call did not
- * fit. It knows nothing of revisions, so it is a second opinion on a store that might lie about them.
+ * Wing and Gong's linearizability search with Lowe's cache ("Testing for linearizability", 2017), as in
+ * Porcupine. It tries each call that may come next, and backtracks when it reaches the return of a call that
+ * is not linearized yet. It ignores revisions, so it also works on a store that reports them incorrectly.
  */
 
-/** A sequential object. States are compared by `key`. */
+/** The sequential specification of an object. States are compared by `key`. */
 export interface SequentialModel<State, Call> {
   readonly initial: State;
-  /** The state after `call`, or undefined if the call could not have had its outcome in `state`. */
+  /** Returns the state after `call`, or undefined if the call's outcome is impossible in `state`. */
   step(state: State, call: Call): State | undefined;
   key(state: State): string;
 }
 
 export interface TimedCall {
   readonly callTime: number;
-  /** Infinity for a call whose outcome is unknown: it may take effect at any time, even after all else. */
+  /** Infinity if the outcome is unknown, because the call may then take effect at any later time. */
   readonly returnTime: number;
 }
 
 export interface Linearization<State> {
-  /** `undecided`: the search was given up; the history may be either. */
+  /** `undecided` means that the search reached its step limit. */
   readonly verdict: 'linearizable' | 'not-linearizable' | 'undecided';
-  /** The longest order that was found, of indexes of calls: of all of them when the history is linearizable. */
+  /**
+   * The longest valid order found, as call indexes. It is a full linearization if the history is
+   * linearizable.
+   */
   readonly longest: readonly number[];
-  /** The state behind it. */
+  /** The state after `longest`. */
   readonly state: State;
-  /** The call whose return could not be passed there. */
+  /** The call that could not be linearized after `longest`. */
   readonly stuck: number | undefined;
   readonly steps: number;
 }
 
-/** A call or a return, in a doubly linked list in order of time. */
+/** A call or a return, in a doubly linked list ordered by time. */
 interface Node {
   readonly call: number;
-  /** The return that belongs to this call; absent on returns. */
+  /** The matching return of a call. Undefined for a return. */
   readonly match: Node | undefined;
   previous: Node | undefined;
   next: Node | undefined;
@@ -58,7 +61,10 @@ export function findLinearization<State, Call extends TimedCall>(
   let stuck: number | undefined;
   let node = head.next;
   let steps = 0;
-  /** Calls that returned and have no place yet. The others may just as well take effect after everything, or never. */
+  /**
+   * Number of returned calls that are not linearized yet. Calls with unknown outcomes may take effect last,
+   * or never.
+   */
   let waiting = calls.filter(({ returnTime }) => returnTime !== Infinity).length;
   const returned = (call: number): number => (calls[call]!.returnTime === Infinity ? 0 : 1);
   const orderSoFar = (): number[] => done.map((one) => one.node.call);
@@ -83,7 +89,7 @@ export function findLinearization<State, Call extends TimedCall>(
       node = node.next;
       continue;
     }
-    // A return whose call is not linearized yet (or the end): some earlier choice was wrong.
+    // Reached the end of the list or the return of a call that is not linearized, so backtrack.
     if (done.length > longest.length || stuck === undefined) {
       longest = orderSoFar();
       longestState = state;
@@ -101,7 +107,7 @@ export function findLinearization<State, Call extends TimedCall>(
   return { verdict: 'linearizable', longest: orderSoFar(), state, stuck: undefined, steps };
 }
 
-/** A set of calls by two hashes that change with each member: 96 bits, so that no two sets are ever taken for one. */
+/** A set of calls, represented by an incremental 96-bit hash so that collisions are negligible. */
 class CallSet {
   low = 0;
   middle = 0;
@@ -116,19 +122,19 @@ class CallSet {
   }
 }
 
-/** Which sets of calls have led to which states. */
+/** The (set of calls, state) pairs that the search has visited. */
 class SeenStates {
   readonly #states = new Map<string, number>();
   readonly #seen = new Map<number, number[]>();
 
-  /** Returns false if the pair is known. */
+  /** Adds a pair. Returns false if it was already present. */
   add({ low, middle, high }: CallSet, stateKey: string): boolean {
     let state = this.#states.get(stateKey);
     if (state === undefined) {
       state = this.#states.size;
       this.#states.set(stateKey, state);
     }
-    // 53 bits name the bucket; the rest and the state are compared.
+    // 53 bits select the bucket. The remaining bits and the state are compared within it.
     const bucket = (low >>> 0) * 2 ** 21 + (middle >>> 11);
     const entries = this.#seen.get(bucket);
     if (entries === undefined) {
@@ -148,7 +154,7 @@ function link(head: Node, calls: readonly TimedCall[]): void {
     { time: callTime, isReturn: false, call },
     { time: returnTime, isReturn: true, call },
   ]);
-  // At equal times calls come first: they overlap, which allows more.
+  // At equal times, calls sort before returns, so that the operations count as concurrent.
   events.sort((a, b) =>
     a.time === b.time ? Number(a.isReturn) - Number(b.isReturn) || a.call - b.call : a.time - b.time,
   );
@@ -169,7 +175,7 @@ function link(head: Node, calls: readonly TimedCall[]): void {
   }
 }
 
-/** Takes a call and its return out of the list. */
+/** Removes a call and its return from the list. */
 function lift(call: Node): void {
   call.previous!.next = call.next;
   if (call.next !== undefined) call.next.previous = call.previous;
@@ -178,7 +184,7 @@ function lift(call: Node): void {
   if (end.next !== undefined) end.next.previous = end.previous;
 }
 
-/** Puts them back, in the opposite order. */
+/** Undoes `lift`, in reverse order. */
 function unlift(call: Node): void {
   const end = call.match!;
   end.previous!.next = end;

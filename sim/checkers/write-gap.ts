@@ -1,6 +1,9 @@
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-/** A bound: while clients write, some write is acknowledged at least so often. Counts from the first that was. */
+/**
+ * Bounds the time between acknowledged writes while clients are writing, starting at the first
+ * acknowledgement.
+ */
 export class WriteGap implements Checker {
   readonly name = 'write-gap';
   readonly sees: readonly FactType[] = ['client-call', 'client-return'];
@@ -12,7 +15,7 @@ export class WriteGap implements Checker {
   }
 
   observe(seen: Observation): Violation | undefined {
-    // Calls are looked at too: they tell that time goes on while nobody is answered.
+    // Calls are observed too, so that a gap is detected even if no response ever arrives.
     const gap = seen.atMillis - (this.#lastMillis ?? seen.atMillis);
     if (gap > this.#millisMax) {
       const since = (this.#lastMillis! / 1000).toFixed(3);

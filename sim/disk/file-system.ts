@@ -7,7 +7,7 @@ import { FileInode, firstAccess } from './inode.ts';
 export interface DirectoryInode {
   readonly type: 'directory';
   readonly entries: Map<string, Inode>;
-  /** Paths are for messages only; a rename may make them stale. */
+  /** Used only in messages, because a rename can make it stale. */
   readonly path: string;
   access: FileAccess;
 }
@@ -21,13 +21,13 @@ interface LinkInode {
 
 export type Inode = FileInode | DirectoryInode | LinkInode;
 
-/** Of folders. */
+/** Default access of a new directory. */
 const directoryAccess: FileAccess = { ...firstAccess, mode: 0o700 };
 const linkAccess: FileAccess = { ...firstAccess, mode: 0o777 };
-/** As many links may one path lead through. */
+/** Maximum number of symbolic links followed while resolving one path. */
 const linksMax = 40;
 
-/** A change of names that no directory sync has made durable. A rename touches two places and is atomic. */
+/** An atomic change of directory entries that is not durable yet. A rename changes two entries. */
 interface PendingNames {
   readonly changes: readonly NameChange[];
 }
@@ -39,8 +39,9 @@ interface NameChange {
 }
 
 /**
- * Names and inodes of one host's disk, synchronous. A name is pending until its folder is synced; when power is
- * lost the newest pending changes are undone and a random older part of them survives, as a journal would leave it.
+ * The directory tree and inodes of one host's disk, with a synchronous interface. A directory entry is
+ * pending until its directory is synced. On power loss, a random prefix of the pending changes survives and
+ * the rest is undone, as in a journaling file system.
  */
 export class FileSystem {
   readonly #root: DirectoryInode = {
@@ -143,20 +144,20 @@ export class FileSystem {
     this.#change([{ directory, name, inode: { type: 'link', target, access: linkAccess } }]);
   }
 
-  /** The path without links in it. @throws DiskError ENOENT */
+  /** Returns the path with all symbolic links resolved. @throws DiskError ENOENT */
   resolve(path: string): string {
     const { inode, names } = this.#walk(path, 'followed');
     if (inode === undefined) throw new DiskError('ENOENT', path, `no such file or folder: ${path}`);
     return `/${names.join('/')}`;
   }
 
-  /** Durable at once. @throws DiskError ENOENT */
+  /** Changes a file's owner or mode. The change is durable immediately. @throws DiskError ENOENT */
   setAccess(path: string, access: Partial<FileAccess>): void {
     const inode = this.#find(path, 'shown');
     if (inode.type !== 'link') inode.access = { ...inode.access, ...access };
   }
 
-  /** Of all below a path. */
+  /** Returns the bytes and files used by a path and everything under it. */
   usage(path: string): DiskUsage {
     const inode = this.#find(path, 'shown');
     if (inode.type !== 'directory') return { bytes: inode.type === 'file' ? inode.sizeBytes : 0, files: 1 };
@@ -179,7 +180,7 @@ export class FileSystem {
     this.#change([{ ...this.#place(path), inode: undefined }]);
   }
 
-  /** Every change of names in this folder so far is durable. */
+  /** Makes all pending changes to this directory's entries durable. */
   syncDirectory(path: string): void {
     const directory = this.directory(path);
     this.#pending = this.#pending.filter((pending) =>
@@ -187,25 +188,25 @@ export class FileSystem {
     );
   }
 
-  /** Of a file; 0 for a folder, or when there is nothing. */
+  /** Returns a file's size, or 0 for a directory or a missing path. */
   sizeOf(path: string): number {
     const inode = this.lookUp(path, 'shown');
     return inode?.type === 'file' ? inode.sizeBytes : 0;
   }
 
-  /** The sum of all files' sizes. */
+  /** Returns the total size of all files. */
   usedBytes(): number {
     let sum = 0;
     for (const { inode } of this.files()) sum += inode.sizeBytes;
     return sum;
   }
 
-  /** All files, folder by folder in the order in which they were named. */
+  /** Returns all files, depth first, in the order in which their entries were created. */
   files(): Iterable<{ readonly path: string; readonly inode: FileInode }> {
     return filesIn(this.#root, '');
   }
 
-  /** One of its own with what is durable of this one: the names too. */
+  /** Returns an independent copy of the durable contents and directory entries. */
   copy(): FileSystem {
     const copy = new FileSystem();
     const undone = new Map<DirectoryInode, Map<string, Inode | undefined>>();
@@ -220,7 +221,10 @@ export class FileSystem {
     return copy;
   }
 
-  /** Power is lost. `keptProbability` as for sectors: 0 undoes everything that was pending. */
+  /**
+   * Simulates power loss. `keptProbability` applies to directory entries and sectors; 0 undoes all pending
+   * changes.
+   */
   losePower(
     random: RandomStream,
     faults: { readonly keptProbability: number; readonly tornProbability: number },
@@ -237,7 +241,7 @@ export class FileSystem {
     }
     const names = this.#pending.length - kept;
     this.#pending = [];
-    // A file that came back by an undone removal has its unsynced contents too.
+    // A file restored by an undone removal can lose its unsynced contents too.
     for (const { inode } of this.files()) files.add(inode);
     let lost = 0;
     let torn = 0;
@@ -262,7 +266,10 @@ export class FileSystem {
     this.#pending.push({ changes: undo });
   }
 
-  /** A link at the end of the path is followed unless it is to be `shown`. @throws DiskError ENOTDIR */
+  /**
+   * Returns the inode at `path`, if any. A final symbolic link is followed unless `links` is `shown`. @throws
+   * DiskError ENOTDIR
+   */
   lookUp(path: string, links: 'followed' | 'shown' = 'followed'): Inode | undefined {
     return this.#walk(path, links).inode;
   }
@@ -304,7 +311,7 @@ export class FileSystem {
   }
 }
 
-/** Names on the way from the root; `.` and `..` resolved. Relative paths start at the root too. */
+/** Splits a path into components, resolving `.` and `..`. Relative paths also start at the root. */
 export function parts(path: string): string[] {
   const names: string[] = [];
   for (const name of path.split('/')) {
@@ -339,7 +346,7 @@ function usageOf(directory: DirectoryInode): DiskUsage {
   return { bytes, files };
 }
 
-/** `undone`: what stands durably in the place of a name. */
+/** Copies a directory tree. `undone` maps each pending entry to its durable inode. */
 function copyDirectory(
   from: DirectoryInode,
   to: DirectoryInode,

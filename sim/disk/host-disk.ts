@@ -7,18 +7,18 @@ import type { RandomStream } from '../core/random-streams.ts';
 import { FileSystem } from './file-system.ts';
 import { sectorBytes, type FileInode } from './inode.ts';
 
-/** How a disk behaves. Times in virtual milliseconds; each has an exponential tail of the same mean. */
+/** A disk's normal behaviour. Latencies are means in virtual milliseconds, with an exponential tail. */
 export interface DiskOptions {
   readonly readMillis: number;
   readonly writeMillis: number;
   readonly syncMillis: number;
-  /** For names: open, list, rename and their like. */
+  /** Latency of metadata operations such as open, list and rename. */
   readonly metadataMillis: number;
-  /** Chance that a sector or name that was not synced survives a power loss. */
+  /** Probability that an unsynced sector or directory entry survives a power loss. */
   readonly keptProbability: number;
-  /** Chance that a sector that was not synced holds garbage after a power loss. */
+  /** Probability that an unsynced sector contains garbage after a power loss. */
   readonly tornProbability: number;
-  /** Files may hold so many bytes in all; more is ENOSPC. */
+  /** Maximum total size of all files. Writes beyond it fail with ENOSPC. */
   readonly capacityBytes: number;
 }
 
@@ -32,29 +32,31 @@ export const defaultDiskOptions: DiskOptions = {
   capacityBytes: 1024 * 1024 * 1024,
 };
 
-/** Faults of the moment; a scenario sets and clears them while the host runs. */
+/** A disk's current faults, which a scenario sets and clears while the host runs. */
 export interface DiskFaults {
-  /** Chances of EIO. */
+  /** Probabilities of EIO. */
   readErrorProbability: number;
   writeErrorProbability: number;
   syncErrorProbability: number;
-  /** So many of the next ones fail with EIO, and those after them succeed (fsyncgate, 2018). */
+  /** Number of upcoming operations that fail with EIO, after which they succeed again (fsyncgate, 2018). */
   failReads: number;
   failWrites: number;
   failSyncs: number;
-  /** Added to every read, write or sync. */
+  /** Extra latency of every read, write or sync. */
   slowReadMillis: number;
   slowWriteMillis: number;
   slowSyncMillis: number;
-  /** What is asked of the disk before this moment is answered then. */
+  /** Operations do not complete before this time. */
   stalledUntilMillis: number;
-  /** Chance that a read shows one wrong bit; the next read may be right. */
+  /** Probability that a read returns one flipped bit. The stored data is not changed. */
   readRotProbability: number;
-  /** Chance that a sync puts one of its sectors in the place of another, anywhere on the disk. */
+  /** Probability that a sync writes one of its sectors over another sector, anywhere on the disk. */
   misdirectProbability: number;
-  /** Misdirecting may hit what looks like a torn write: what was acknowledged last. */
+  /**
+   * Whether corruption may hit a file's most recent write, where it is indistinguishable from a torn write.
+   */
   harmsTails: boolean;
-  /** Replaces the options' capacity while set. */
+  /** Overrides `DiskOptions.capacityBytes` while set. */
   capacityBytes: number | undefined;
 }
 
@@ -77,7 +79,7 @@ const noDiskFaults: Readonly<DiskFaults> = {
 
 type ErrorKind = 'read' | 'write' | 'sync';
 
-/** The disk of a host: it outlives the host's lives. */
+/** A host's disk. It persists across restarts. */
 export class HostDisk {
   readonly options: DiskOptions;
   readonly random: RandomStream;
@@ -108,12 +110,12 @@ export class HostDisk {
     this.usedBytes = this.#fileSystem.usedBytes();
   }
 
-  /** Takes away every fault of the moment. What is lost or rotten stays so. */
+  /** Clears all current faults. Lost or corrupted data is not restored. */
   mend(): void {
     Object.assign(this.faults, noDiskFaults);
   }
 
-  /** How long an operation takes from now. */
+  /** Samples the latency of an operation that starts now. */
   millis(kind: ErrorKind | 'metadata'): number {
     const { options, faults } = this;
     switch (kind) {
@@ -128,7 +130,7 @@ export class HostDisk {
     }
   }
 
-  /** @throws DiskError EIO when it is time for one */
+  /** @throws DiskError EIO if the current faults call for an error */
   failMaybe(kind: ErrorKind, path: string): void {
     const { faults } = this;
     switch (kind) {
@@ -149,7 +151,7 @@ export class HostDisk {
     throw new DiskError('EIO', path, `an injected error of a ${kind} of ${path}`);
   }
 
-  /** @throws DiskError ENOSPC when there is no room for so many bytes more */
+  /** Allocates space. @throws DiskError ENOSPC if `bytes` more do not fit */
   claim(bytes: number, path: string): void {
     const capacityBytes = this.faults.capacityBytes ?? this.options.capacityBytes;
     if (bytes > 0 && this.usedBytes + bytes > capacityBytes) {
@@ -159,7 +161,7 @@ export class HostDisk {
     this.usedBytes += bytes;
   }
 
-  /** What a reader is shown of a file from `offset` on. */
+  /** Reads from a file, flipping a bit if read rot is injected. */
   read(inode: FileInode, offset: number, length: number): Uint8Array {
     const bytes = inode.read(offset, length);
     if (bytes.length === 0 || !this.random.chance(this.faults.readRotProbability)) return bytes;
@@ -177,10 +179,10 @@ export class HostDisk {
   }
 
   /**
-   * One bit at rest turns, in a file whose path contains `part`. With `sparesTails` not in what was written to a file
-   * last, for there rot cannot be told from a torn write.
+   * Flips one stored bit in a file whose path contains `part`. With `sparesTails`, it avoids each file's most
+   * recent write, where corruption is indistinguishable from a torn write.
    *
-   * @returns where it was; undefined when there is nothing to rot
+   * @returns the location of the bit, or undefined if no file qualifies
    */
   rot(part: string, sparesTails: boolean): { readonly path: string; readonly offset: number } | undefined {
     const candidates = [...this.#fileSystem.files()]
@@ -198,13 +200,13 @@ export class HostDisk {
     return { path, offset };
   }
 
-  /** Everything is gone. The host must be off. */
+  /** Erases the disk. The host must be powered off. */
   wipe(): void {
     this.#replace(new FileSystem());
     this.#hits.hit('disk-wiped');
   }
 
-  /** The contents of the two disks change places. Both hosts must be off. */
+  /** Exchanges the contents of two disks. Both hosts must be powered off. */
   swap(other: HostDisk): void {
     const mine = this.#fileSystem;
     this.#replace(other.#fileSystem);
@@ -212,7 +214,10 @@ export class HostDisk {
     this.#hits.hit('disk-swapped');
   }
 
-  /** Remembers what is durable now, as a snapshot of the volume does. Costs as much as it holds (S6's one exception). */
+  /**
+   * Saves the durable contents, like a volume snapshot. Its cost is proportional to the stored data, which
+   * makes it the only exception to invariant S6 in sim/core/world.ts.
+   */
   copy(): void {
     this.#copy = this.#fileSystem.copy();
   }
@@ -221,7 +226,7 @@ export class HostDisk {
     return this.#copy !== undefined;
   }
 
-  /** Goes back to the last copy, which there must be. The host must be off. */
+  /** Restores the last copy, which must exist. The host must be powered off. */
   restore(): void {
     this.#replace(must(this.#copy, 'nothing was copied').copy());
     this.#hits.hit('disk-restored');
@@ -242,7 +247,10 @@ export class HostDisk {
     return stalledMillis;
   }
 
-  /** A sector of this sync takes the place of another, and is itself missing: seen when the page cache is gone. */
+  /**
+   * Writes one sector of this sync over another sector instead of to its own place. The damage becomes
+   * visible once the page cache is lost.
+   */
   #misdirect(inode: FileInode): void {
     const sectors = inode.dirtySectors();
     const files = [...this.#fileSystem.files()].filter(({ inode: { sizeBytes } }) => sizeBytes > 0);

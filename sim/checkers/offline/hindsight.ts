@@ -12,16 +12,17 @@ import {
 import { Standing } from './standing.ts';
 
 /**
- * sim/real/: the judges of the dock over real processes, which show no more than what their clients see.
+ * Runs the simulator's checkers against real processes, where only client-visible behaviour can be observed.
  *
- * Boundary: pure; who starts processes, breaks connections and listens is src/cli/sim/real. What the store really did is read
- * by a watch from the first revision on, and comes later than what clients were told of it: so everything is written
- * down, and the judges see it behind the run, in an order in which it can have happened.
+ * This directory does no I/O; sim/live starts processes and injects faults. The store's actual history is
+ * read by a watch from the first revision, and may arrive after the clients' responses. All facts are
+ * therefore recorded, and replayed to the checkers after the run in an order in which they could have
+ * happened.
  *
- * Invariants
- *   H1  A fact is judged behind every revision that anybody had been told of when it was written down.
- *   H2  Revisions are judged in their order, each once, with what was there before each change.
- *   H3  A revision that nobody could read is said to be missing: it is never taken for one without changes.
+ * Invariants:
+ * - H1: A fact is checked after every revision that any client had seen when the fact was recorded.
+ * - H2: Revisions are checked in order, once each, with the previous value of each changed key.
+ * - H3: A revision that could not be read is reported as missing, and never treated as empty.
  */
 export class Hindsight implements FactSink {
   readonly #now: () => number;
@@ -29,12 +30,12 @@ export class Hindsight implements FactSink {
   #known = 0;
   #over = false;
 
-  /** `now`: milliseconds since the run began. */
+  /** `now` returns the milliseconds since the start of the run. */
   constructor(now: () => number) {
     this.#now = now;
   }
 
-  /** The facts so far. */
+  /** Number of facts recorded so far. */
   get count(): number {
     return this.#facts.length;
   }
@@ -45,24 +46,29 @@ export class Hindsight implements FactSink {
     this.#facts.push({ fact, atMillis: this.#now(), known: this.#known });
   }
 
-  /** Somebody was told of this revision. */
+  /** Records that a client has seen this revision. */
   know(revision: number): void {
     if (revision > this.#known) this.#known = revision;
   }
 
-  /** This revision has just been read: it is not judged as if it came later. */
+  /**
+   * Records that the history watch has just read this revision, so that it is not given a later timestamp.
+   */
   read(revision: number): void {
     if (this.#over) return;
     this.know(revision);
     this.#facts.push({ fact: undefined, atMillis: this.#now(), known: this.#known });
   }
 
-  /** What is told from now on is not judged. */
+  /** Stops recording. Later facts are not checked. */
   close(): void {
     this.#over = true;
   }
 
-  /** Shows all to the judges. `truth`: what the store really did, by revision. */
+  /**
+   * Replays all facts to the checkers and returns the violations. `history` holds the store's changes by
+   * revision.
+   */
   judge(checkers: readonly Checker[], truth: ReadonlyMap<number, readonly Event[]>): readonly Violation[] {
     let atMillis = 0;
     const bus = new ObservationBus(() => atMillis, checkers);
@@ -90,7 +96,7 @@ export class Hindsight implements FactSink {
     return bus.finish();
   }
 
-  /** The first revision up to the last one known that `truth` lacks. */
+  /** Returns the first revision, up to the highest one seen, that `history` lacks. */
   missing(truth: ReadonlyMap<number, readonly Event[]>): number | undefined {
     for (let revision = 2; revision <= this.#known; revision++) if (!truth.has(revision)) return revision;
     return undefined;
@@ -98,14 +104,17 @@ export class Hindsight implements FactSink {
 }
 
 interface Written {
-  /** Absent: a revision was read. */
+  /** Undefined for an entry that only marks the reading of a revision. */
   readonly fact: Fact | undefined;
   readonly atMillis: number;
-  /** The newest revision that anybody had been told of. */
+  /** The highest revision that any client had seen. */
   readonly known: number;
 }
 
-/** A client asked for it: what watches are forgiven begins then, for when it was applied nobody sees. */
+/**
+ * Returns the fact for a compaction request. The time at which it is applied is not observable, so checkers
+ * treat the revision as compacted from the time of the request.
+ */
 export function compactionAsked(revision: number): Fact {
   return {
     type: 'request-applied',

@@ -3,7 +3,7 @@ import { checkers } from '../registry.ts';
 import { LeaseRules } from '../lease-rules.ts';
 import type { Checker } from '../../cluster/observations.ts';
 
-/** The judges for which it is enough to see what members tell their clients. */
+/** The checkers that need only client-visible behaviour. */
 const seeEnough: ReadonlySet<CheckerName> = new Set<CheckerName>([
   'election-safety',
   'hash-kv-equal',
@@ -28,7 +28,10 @@ function judgeFor(name: CheckerName): Checker | undefined {
   return seeEnough.has(name) ? checkers[name]() : undefined;
 }
 
-/** Of those that a scenario asks for: who judges, and which would have to look inside members. */
+/**
+ * Creates those of the named checkers that work on real processes. `notJudged` lists the rest, which need
+ * access to members' internals.
+ */
 export function judgesForReal(names: readonly CheckerName[]): {
   readonly judges: readonly Checker[];
   readonly notJudged: readonly CheckerName[];

@@ -5,9 +5,9 @@ import { ObservationBus } from '../../cluster/observations.ts';
 import type { Condition, Scenario } from '../../scenario/scenario.ts';
 import { Standing } from './standing.ts';
 
-/** What steps and the end of a scenario wait for, looked at while the run goes on. */
+/** Tracks, during the run, the pod conditions that steps and final expectations wait for. */
 export class LiveObjects {
-  /** By the condition of the step. */
+  /** Keyed by the step's condition. */
   readonly conditions: ReadonlyMap<Condition, PodsRunning>;
   readonly finals: readonly PodsRunning[];
   readonly #bus: ObservationBus;
@@ -27,7 +27,7 @@ export class LiveObjects {
     this.#bus = new ObservationBus(() => 0, [...this.conditions.values(), ...this.finals]);
   }
 
-  /** The next revision, as the store has it. */
+  /** Processes the changes of the store's next revision. */
   read(revision: number, changes: readonly Event[]): void {
     if (!this.#bus.wants('object-changed')) return;
     for (const event of this.#standing.completed(changes)) {

@@ -1,10 +1,13 @@
 import type { Event, KeyValue } from '../../../src/mvcc/types.ts';
 
-/** What stands in the store, kept by its changes. */
+/** The store's current key-value pairs, maintained from its events. */
 export class Standing {
   readonly #pairs = new Map<string, KeyValue>();
 
-  /** The next revision's changes, each with what was there before: a watch is told that only while it is not compacted. */
+  /**
+   * Applies the next revision's events and returns them with `prevKv` set. A watch omits `prevKv` after
+   * compaction.
+   */
   completed(events: readonly Event[]): readonly Event[] {
     return events.map(({ type, kv }): Event => {
       const before = this.#pairs.get(kv.key);

@@ -7,8 +7,9 @@ const everything = { key: '\0', rangeEnd: '\0' };
 const againMillis = 200;
 
 /**
- * What a real store did: a watch of every member from the first revision on, from before anybody compacts. What one has lost
- * to a compaction another has read; and what two have read must be the same.
+ * Collects a real store's history by watching every member from the first revision, starting before any
+ * compaction. A revision that one member has compacted is read from another, and revisions read from several
+ * must be identical.
  */
 export class TrueRevisions {
   readonly revisions = new Map<number, readonly Event[]>();
@@ -18,7 +19,10 @@ export class TrueRevisions {
   readonly #watches = new Map<string, Watch>();
   #closed = false;
 
-  /** `differs`: two members tell the same revision differently. `first` is told each revision as soon as anybody shows it. */
+  /**
+   * `onMismatch` is called if two members report a revision differently. `onRevision` is called when each
+   * revision is first read.
+   */
   constructor(
     clock: Clock,
     differs: (message: string) => void,
