@@ -62,7 +62,7 @@ export class NoOvercommit implements Checker {
       if (added.requests.get(resource) === undefined) continue;
       const asked = there.reduce((sum, { requests }) => sum + (requests.get(resource) ?? 0n), 0n);
       if (asked <= most) continue;
-      return `${added.name} was bound to ${node}, whose ${there.length} pods then ask for ${units(asked)} of ${resource}, but it has ${units(most)}`;
+      return `${added.name} was bound to ${node}, whose ${there.length} pods then request ${units(asked)} of ${resource}, but only ${units(most)} is allocatable`;
     }
     return undefined;
   }

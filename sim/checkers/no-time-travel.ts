@@ -32,8 +32,8 @@ export class NoTimeTravel implements Checker {
       return undefined;
     }
     const message =
-      `${describeCall(call!)} shows revision ${revision}, though ${describeCall(newest.call)} ` +
-      `had shown revision ${newest.revision} on the same connection`;
+      `${describeCall(call!)} returned revision ${revision}, although ${describeCall(newest.call)} ` +
+      `had returned revision ${newest.revision} on the same connection`;
     return { checker: this.name, atMillis: seen.atMillis, message };
   }
 

@@ -20,10 +20,10 @@ export class OfRelease extends FinalState {
     const wanted = releases[this.#release].etcd;
     for (const host of store.hosts) {
       const member = store.member(host);
-      if (member === undefined) return `${host.name} is not up again`;
+      if (member === undefined) return `${host.name} is not running`;
       const { clusterVersion: version } = member;
       if (version === undefined || isOlder(version, wanted) || isOlder(wanted, version))
-        return `for ${host.name} the cluster has ${version === undefined ? 'no version' : `version ${version}`}, not that of release ${wanted}`;
+        return `${host.name} reports that the cluster has ${version === undefined ? 'no version' : `version ${version}`}, expected that of release ${wanted}`;
     }
     return undefined;
   }

@@ -50,7 +50,7 @@ export class PodsRunning implements Checker {
     const { count } = this.#options;
     const others = [...this.#others.values()].toSorted(compareStrings).slice(0, 5);
     const found = others.length === 0 ? '' : `: ${others.join('; ')}`;
-    const message = `${this.#running.size} pods run${count === undefined ? '' : ` of ${count} wanted`}${found}`;
+    const message = `${this.#running.size}${count === undefined ? '' : ` of ${count}`} pods are running${found}`;
     return { checker: this.name, atMillis, message };
   }
 

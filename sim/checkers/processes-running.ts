@@ -18,6 +18,6 @@ export class ProcessesRunning extends FinalState {
   protected override difference(): string | undefined {
     const running = this.#running();
     if (running === this.#wanted) return undefined;
-    return `${running} processes of containers run on the agents, of ${this.#wanted} wanted`;
+    return `${running} container processes are running on the agents, expected ${this.#wanted}`;
   }
 }

@@ -59,7 +59,7 @@ export class QuotaKept implements Checker {
         const limit = hard[one];
         if (typeof limit !== 'string' || atMillis < fromMillis) continue;
         if (compareQuantities(total, mustParseQuantity(limit)) <= 0) continue;
-        const message = `${object.kind} ${namespace}/${name} came in revision ${seen.revision} and makes ${one} ${formatQuantity(total)}, where the quota ${quota} allows ${limit}`;
+        const message = `${object.kind} ${namespace}/${name} at revision ${seen.revision} raises ${one} to ${formatQuantity(total)}, but quota ${quota} allows ${limit}`;
         return { checker: this.name, atMillis, message };
       }
     }

@@ -53,7 +53,7 @@ function checkRealTime(calls: readonly KvCall[]): string | undefined {
     const revision = revisionOf(call)!;
     if (revision < newestRevision || (revision === newestRevision && wrote(call))) {
       return (
-        `${describeCall(call)} has revision ${revision}, though ${describeCall(newest)} ` +
+        `${describeCall(call)} has revision ${revision}, although ${describeCall(newest)} ` +
         `had returned with revision ${newestRevision} before it began`
       );
     }
@@ -91,21 +91,21 @@ function checkReplay(calls: readonly KvCall[], truth: Truth | undefined): string
     if (!writes) {
       playUpTo(place);
       const problem = answerProblem(effectOf(state, call.operation).answer, call, true);
-      if (problem !== undefined) return `${describeCall(call)} is of revision ${place}, but ${problem}`;
+      if (problem !== undefined) return `${describeCall(call)} read revision ${place}, but ${problem}`;
       continue;
     }
     if (writer?.place === place) {
-      return `${describeCall(writer.call)} and ${describeCall(call)} are both revision ${place}`;
+      return `${describeCall(writer.call)} and ${describeCall(call)} both created revision ${place}`;
     }
     writer = one;
     playUpTo(place - 1);
     const effect = effectOf(state, call.operation, place);
     const problem = answerProblem(effect.answer, call, true);
-    if (problem !== undefined) return `${describeCall(call)} made revision ${place}, but ${problem}`;
+    if (problem !== undefined) return `${describeCall(call)} created revision ${place}, but ${problem}`;
     if (truth === undefined) state.apply(effect.writes, place);
     else {
       const unlike = differenceOfWrites(effect.writes, truth.get(place));
-      if (unlike !== undefined) return `${describeCall(call)} was told revision ${place}, which ${unlike}`;
+      if (unlike !== undefined) return `${describeCall(call)} returned revision ${place}, which ${unlike}`;
     }
   }
   return undefined;
@@ -136,8 +136,7 @@ function differenceOfWrites(
   for (let i = 0; i < Math.max(expected.length, made.length); i++) {
     const a = expected[i];
     const b = made[i];
-    if (a?.key !== b?.key || a?.value !== b?.value)
-      return `holds ${showWrite(b)} in place of ${showWrite(a)}`;
+    if (a?.key !== b?.key || a?.value !== b?.value) return `has ${showWrite(b)} instead of ${showWrite(a)}`;
   }
   return undefined;
 }

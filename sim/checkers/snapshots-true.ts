@@ -50,10 +50,10 @@ export class SnapshotsTrue implements Checker {
       if (held?.value === value && (held === undefined || held.modRevision === real?.revision)) continue;
       const there = value === undefined ? 'nothing' : `"${value}" of revision ${real?.revision}`;
       const here = held === undefined ? 'nothing' : `"${held.value}" of revision ${held.modRevision}`;
-      return `holds ${here} in ${key}, where the store had ${there}`;
+      return `has ${here} in ${key}, where the store had ${there}`;
     }
     if (found === pairs.size) return undefined;
     const stranger = [...pairs.keys()].find((key) => !this.#keys.has(key));
-    return `holds ${stranger}, which was never written`;
+    return `contains ${stranger}, which was never written`;
   }
 }

@@ -66,7 +66,7 @@ export class StateMachineSafety implements Checker {
     const last = this.#applied.get(member);
     this.#applied.set(member, index);
     if (last !== undefined && index !== last + 1) {
-      return `${member} applied entry ${index} right after entry ${last}: each entry is applied once, in order`;
+      return `${member} applied entry ${index} directly after entry ${last}; entries must be applied once, in order`;
     }
     const link = this.#chain.get(index);
     if (link === undefined) {
@@ -95,8 +95,8 @@ export class StateMachineSafety implements Checker {
     const link = this.#chain.get(index);
     if (link === undefined || link.revision === revision) return undefined;
     return (
-      `the snapshot that ${member} installed at index ${index} is revision ${revision}, ` +
-      `where ${link.member} was at revision ${link.revision}`
+      `the snapshot that ${member} installed at index ${index} has revision ${revision}, ` +
+      `but ${link.member} was at revision ${link.revision}`
     );
   }
 
@@ -109,7 +109,7 @@ export class StateMachineSafety implements Checker {
     }
     if (first.hash === hash && first.revision === revision) return undefined;
     return (
-      `${first.member} and ${member} hold different things after the same ${index} entries: ` +
+      `${first.member} and ${member} have different state after the same ${index} entries: ` +
       `${first.hash} of revision ${first.revision} and ${hash} of revision ${revision}`
     );
   }

@@ -19,7 +19,7 @@ export class StoreLists implements Checker {
     this.#recent = this.#recent.filter((at) => at > atMillis - windowMillis);
     this.#recent.push(atMillis);
     if (this.#recent.length <= this.#max) return undefined;
-    const message = `API servers listed ${this.#recent.length} times from the store within ${windowMillis / 1000} s; there may be ${this.#max} lists`;
+    const message = `API servers listed from the store ${this.#recent.length} times within ${windowMillis / 1000} s; the limit is ${this.#max}`;
     return { checker: this.name, atMillis, message };
   }
 

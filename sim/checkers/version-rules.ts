@@ -62,18 +62,18 @@ export class VersionRules implements Checker {
         const { version } = request;
         this.#version = version;
         if (before !== undefined && isOlder(version, before) && !this.#downgrading)
-          return `takes the cluster back from version ${before} to ${version}, which nobody asked for`;
+          return `lowers the cluster version from ${before} to ${version} without a downgrade request`;
         for (const [member, release] of this.#releases) {
           const isMember = this.#members?.includes(member) ?? true;
           if (isMember && isOlder(release, version))
-            return `takes the cluster to version ${version}, which ${member} of release ${release} does not understand`;
+            return `sets the cluster version to ${version}, which ${member} of release ${release} does not support`;
         }
         return undefined;
       }
       case 'lease-checkpoint': {
         const tells = request.checkpoints.some(({ remainingTtlSeconds }) => remainingTtlSeconds > 0);
         return tells && (this.#version === undefined || isOlder(this.#version, leaseCheckpointsSince))
-          ? `tells what remains of leases, which a cluster of version ${this.#version ?? 'none'} does not do`
+          ? `checkpoints remaining lease TTLs, which cluster version ${this.#version ?? 'none'} does not support`
           : undefined;
       }
       default:

@@ -20,15 +20,15 @@ interface Watch {
  * tests).
  */
 const promises = {
-  filter: 'a watch delivers only what it asked for',
-  ordered: 'a watch delivers changes in the order of their revisions',
+  filter: 'a watch delivers only changes that match its range and filters',
+  ordered: 'a watch delivers changes in revision order',
   unique: 'a watch delivers no change twice',
-  atomic: 'a watch delivers all changes of a revision in one piece',
-  bookmarkable: 'a watch that tells of progress has delivered everything up to there',
-  resumable: 'a watch begins with the first change behind the revision that it starts after',
-  isCreate: 'a change tells rightly whether it created its key',
-  reliable: 'a watch leaves no change out',
-  prevKv: 'a change comes with what was there before it, when that was asked for',
+  atomic: 'a watch delivers all changes of a revision in one response',
+  bookmarkable: 'a progress notification follows all changes up to its revision',
+  resumable: 'a watch starts with the first change at or after its start revision',
+  isCreate: 'an event correctly reports whether it created its key',
+  reliable: 'a watch skips no change',
+  prevKv: 'an event includes the previous value if it was requested',
 } as const;
 
 type Promise = keyof typeof promises;
@@ -79,7 +79,7 @@ export class WatchGuarantees implements Checker {
         const watch = this.#watches.get(seen.watch);
         const message =
           watch === undefined
-            ? `watch ${seen.watch} speaks after its end`
+            ? `watch ${seen.watch} delivered a response after it ended`
             : seen.type === 'watch-events'
               ? this.#judge(seen.watch, watch, seen.events, seen.revision)
               : this.#judgeProgress(seen.watch, watch, seen.revision);
@@ -96,7 +96,7 @@ export class WatchGuarantees implements Checker {
 
   #judge(name: string, watch: Watch, events: readonly Event[], upTo: number): string | undefined {
     if (upTo > this.#truth.newest) {
-      return `watch ${name} tells of revision ${upTo}, which nobody has applied`;
+      return `watch ${name} reported revision ${upTo}, which no member has applied`;
     }
     const expected = this.#expected(watch, upTo);
     for (let i = 0; i < Math.max(expected.length, events.length); i++) {
@@ -121,7 +121,7 @@ export class WatchGuarantees implements Checker {
     if (left !== undefined) {
       return broken(
         'bookmarkable',
-        `${name} says that it is at revision ${upTo}`,
+        `${name} reported progress to revision ${upTo}`,
         `${describeEvent(left)} was not delivered`,
       );
     }
@@ -148,8 +148,8 @@ export class WatchGuarantees implements Checker {
     return (name) =>
       broken(
         'prevKv',
-        `${name} delivered ${describeEvent(got)} with ${showKv(got.prevKv)} before it`,
-        `that was ${showKv(want.prevKv)}`,
+        `${name} delivered ${describeEvent(got)} with the previous value ${showKv(got.prevKv)}`,
+        `it was ${showKv(want.prevKv)}`,
       );
   }
 
@@ -158,7 +158,7 @@ export class WatchGuarantees implements Checker {
     const promise = !whole ? 'atomic' : watch.begun || delivered.length > 0 ? 'reliable' : 'resumable';
     return broken(
       promise,
-      `${name}, which stood at revision ${watch.revision}, went on`,
+      `${name} advanced past revision ${watch.revision}`,
       `${describeEvent(want)} was not delivered`,
     );
   }
@@ -190,21 +190,21 @@ export class WatchGuarantees implements Checker {
       return broken(
         'filter',
         `${name} delivered ${withValue(got)}`,
-        `revision ${kv.modRevision} is ${there || 'no change at all'}`,
+        `revision ${kv.modRevision} contains ${there || 'no change'}`,
       );
     }
     if (kv.modRevision <= watch.bookmark) {
-      return broken('bookmarkable', delivered, `it had said before that it is at revision ${watch.bookmark}`);
+      return broken(
+        'bookmarkable',
+        delivered,
+        `it had already reported progress to revision ${watch.bookmark}`,
+      );
     }
     if (kv.modRevision <= watch.revision || before.some((event) => sameChange(event, got))) {
-      return broken('unique', delivered, `it had delivered everything up to ${watch.revision} before`);
+      return broken('unique', delivered, `it had already delivered all changes up to ${watch.revision}`);
     }
     if (events.slice(at + 1).some((event) => sameChange(event, want!))) {
-      return broken(
-        'ordered',
-        delivered,
-        `${describeEvent(want)} comes before it and was delivered behind it`,
-      );
+      return broken('ordered', delivered, `${describeEvent(want)} precedes it and was delivered after it`);
     }
     return this.#missing(name, watch, want!, before);
   }

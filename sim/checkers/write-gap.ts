@@ -19,7 +19,7 @@ export class WriteGap implements Checker {
     const gap = seen.atMillis - (this.#lastMillis ?? seen.atMillis);
     if (gap > this.#millisMax) {
       const since = (this.#lastMillis! / 1000).toFixed(3);
-      const message = `no write was acknowledged for ${gap.toFixed(0)} ms, since ${since} s; there may be ${this.#millisMax} ms without`;
+      const message = `no write was acknowledged for ${gap.toFixed(0)} ms, since ${since} s; the limit is ${this.#millisMax} ms`;
       return { checker: this.name, atMillis: seen.atMillis, message };
     }
     if (seen.type !== 'client-return') return undefined;

@@ -64,21 +64,21 @@ export class FileSystem {
   /** @throws DiskError ENOENT, EISDIR */
   file(path: string): FileInode {
     const inode = this.find(path);
-    if (inode.type !== 'file') throw new DiskError('EISDIR', path, `a folder, not a file: ${path}`);
+    if (inode.type !== 'file') throw new DiskError('EISDIR', path, `is a directory: ${path}`);
     return inode;
   }
 
   /** @throws DiskError ENOENT, ENOTDIR */
   directory(path: string): DirectoryInode {
     const inode = this.find(path);
-    if (inode.type !== 'directory') throw new DiskError('ENOTDIR', path, `a file, not a folder: ${path}`);
+    if (inode.type !== 'directory') throw new DiskError('ENOTDIR', path, `not a directory: ${path}`);
     return inode;
   }
 
   /** @throws DiskError EEXIST, ENOENT */
   create(path: string): FileInode {
     const { directory, name } = this.#place(path);
-    if (directory.entries.has(name)) throw new DiskError('EEXIST', path, `exists already: ${path}`);
+    if (directory.entries.has(name)) throw new DiskError('EEXIST', path, `file exists: ${path}`);
     const inode = new FileInode();
     this.#change([{ directory, name, inode }]);
     return inode;
@@ -101,7 +101,7 @@ export class FileSystem {
         this.#change([{ directory, name, inode: next }]);
       }
       if (next.type !== 'directory')
-        throw new DiskError('ENOTDIR', path, `${join(directory.path, name)} is a file`);
+        throw new DiskError('ENOTDIR', path, `not a directory: ${join(directory.path, name)}`);
       directory = next;
     }
   }
@@ -117,13 +117,13 @@ export class FileSystem {
     const replaced = target.directory.entries.get(target.name);
     if (replaced === inode) return;
     if (replaced?.type === 'directory' && inode.type !== 'directory') {
-      throw new DiskError('EISDIR', to, `a folder stands at ${to}`);
+      throw new DiskError('EISDIR', to, `is a directory: ${to}`);
     }
     if (replaced !== undefined && replaced.type !== 'directory' && inode.type === 'directory') {
-      throw new DiskError('ENOTDIR', to, `a file stands at ${to}`);
+      throw new DiskError('ENOTDIR', to, `not a directory: ${to}`);
     }
     if (replaced?.type === 'directory' && replaced.entries.size > 0) {
-      throw new DiskError('EEXIST', to, `a folder that is not empty stands at ${to}`);
+      throw new DiskError('EEXIST', to, `directory not empty: ${to}`);
     }
     this.#change([
       { ...source, inode: undefined },
@@ -133,21 +133,21 @@ export class FileSystem {
 
   remove(path: string): void {
     if (this.#find(path, 'shown').type === 'directory')
-      throw new DiskError('EISDIR', path, `a folder, not a file: ${path}`);
+      throw new DiskError('EISDIR', path, `is a directory: ${path}`);
     this.#change([{ ...this.#place(path), inode: undefined }]);
   }
 
   /** @throws DiskError EEXIST, ENOENT */
   makeLink(path: string, target: string): void {
     const { directory, name } = this.#place(path);
-    if (directory.entries.has(name)) throw new DiskError('EEXIST', path, `exists already: ${path}`);
+    if (directory.entries.has(name)) throw new DiskError('EEXIST', path, `file exists: ${path}`);
     this.#change([{ directory, name, inode: { type: 'link', target, access: linkAccess } }]);
   }
 
   /** Returns the path with all symbolic links resolved. @throws DiskError ENOENT */
   resolve(path: string): string {
     const { inode, names } = this.#walk(path, 'followed');
-    if (inode === undefined) throw new DiskError('ENOENT', path, `no such file or folder: ${path}`);
+    if (inode === undefined) throw new DiskError('ENOENT', path, `no such file or directory: ${path}`);
     return `/${names.join('/')}`;
   }
 
@@ -167,7 +167,7 @@ export class FileSystem {
   /** @throws DiskError ENOENT, ENOTDIR, EEXIST */
   removeDirectory(path: string): void {
     if (this.directory(path).entries.size > 0)
-      throw new DiskError('EEXIST', path, `a folder that is not empty: ${path}`);
+      throw new DiskError('EEXIST', path, `directory not empty: ${path}`);
     this.#change([{ ...this.#place(path), inode: undefined }]);
   }
 
@@ -276,7 +276,7 @@ export class FileSystem {
 
   #find(path: string, links: 'followed' | 'shown'): Inode {
     const inode = this.lookUp(path, links);
-    if (inode === undefined) throw new DiskError('ENOENT', path, `no such file or folder: ${path}`);
+    if (inode === undefined) throw new DiskError('ENOENT', path, `no such file or directory: ${path}`);
     return inode;
   }
 
@@ -288,12 +288,14 @@ export class FileSystem {
     let inode: Inode = this.#root;
     let linksLeft = linksMax;
     for (let i = 0; i < names.length; i++) {
-      if (inode.type !== 'directory') throw new DiskError('ENOTDIR', path, `a file is on the way to ${path}`);
+      if (inode.type !== 'directory')
+        throw new DiskError('ENOTDIR', path, `a component of ${path} is not a directory`);
       const next = inode.entries.get(names[i]!);
       if (next === undefined) return { inode: undefined, names };
       inode = next;
       if (next.type !== 'link' || (links === 'shown' && i === names.length - 1)) continue;
-      if (linksLeft-- === 0) throw new DiskError('EOTHER', path, `too many links on the way to ${path}`);
+      if (linksLeft-- === 0)
+        throw new DiskError('EOTHER', path, `too many levels of symbolic links: ${path}`);
       const folder = next.target.startsWith('/') ? '' : names.slice(0, i).join('/');
       names = parts([folder, next.target, ...names.slice(i + 1)].join('/'));
       inode = this.#root;

@@ -148,7 +148,7 @@ export class HostDisk {
         break;
     }
     this.#hits.hit(`${kind}-error`);
-    throw new DiskError('EIO', path, `an injected error of a ${kind} of ${path}`);
+    throw new DiskError('EIO', path, `injected ${kind} error on ${path}`);
   }
 
   /** Allocates space. @throws DiskError ENOSPC if `bytes` more do not fit */
@@ -228,7 +228,7 @@ export class HostDisk {
 
   /** Restores the last copy, which must exist. The host must be powered off. */
   restore(): void {
-    this.#replace(must(this.#copy, 'nothing was copied').copy());
+    this.#replace(must(this.#copy, 'the disk has no copy to restore').copy());
     this.#hits.hit('disk-restored');
   }
 

@@ -70,7 +70,7 @@ export class TrueRevisions {
       return;
     }
     const difference = differenceOf(first, events);
-    if (difference !== undefined) this.#differs(`${member} holds ${difference} in revision ${revision}`);
+    if (difference !== undefined) this.#differs(`${member} has ${difference} in revision ${revision}`);
   }
 }
 
