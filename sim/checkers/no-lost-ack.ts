@@ -1,7 +1,7 @@
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import { describeCall, KvHistory, writesTold, type KvWrite } from '../history/kv-history.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
-import { TrueHistory } from './true-history.ts';
+import { TrueHistory } from './store-history.ts';
 
 /**
  * Checks that a write acknowledged with a revision is, and remains, in the store's history at that revision.

@@ -1,7 +1,7 @@
 import { decodeUtf8, equalBytes } from '../../src/base/bytes.ts';
 import type { Event, KeyRange, KeyValue } from '../../src/mvcc/types.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
-import { covers, describeEvent, sameChange, TrueHistory } from './true-history.ts';
+import { covers, describeEvent, sameChange, TrueHistory } from './store-history.ts';
 
 interface Watch {
   readonly range: KeyRange;

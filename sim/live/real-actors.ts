@@ -1,5 +1,5 @@
-import type { Hindsight } from '../checkers/offline/hindsight.ts';
-import { compactionAsked } from '../checkers/offline/hindsight.ts';
+import type { Hindsight } from '../checkers/offline/offline-checker.ts';
+import { compactionAsked } from '../checkers/offline/offline-checker.ts';
 import { connectForWorkload } from '../workloads/boot-workloads.ts';
 import { workloads, type Workloads } from '../workloads/registry.ts';
 import type { Actor, StoreConnection, WorkloadStage } from '../workloads/workload.ts';

@@ -4,7 +4,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { ScenarioError } from '../actions/action.ts';
 import { judgesOf } from '../checkers/bounds.ts';
 import { Converged } from '../checkers/converged.ts';
-import { OfRelease } from '../checkers/of-release.ts';
+import { OfRelease } from '../checkers/cluster-release.ts';
 import { PodsRunning } from '../checkers/pods-running.ts';
 import { ProcessesRunning } from '../checkers/processes-running.ts';
 import { checkers } from '../checkers/registry.ts';

@@ -6,9 +6,9 @@ import { LeaseRules } from '../../sim/checkers/lease-rules.ts';
 import { MutualExclusion } from '../../sim/checkers/mutual-exclusion.ts';
 import { NoLostAck } from '../../sim/checkers/no-lost-ack.ts';
 import type { Checker, Fact, Observation } from '../../sim/cluster/observations.ts';
-import { Hindsight } from '../../sim/checkers/offline/hindsight.ts';
-import { judgesForReal } from '../../sim/checkers/offline/judges.ts';
-import { TrueRevisions } from '../../sim/checkers/offline/true-revisions.ts';
+import { Hindsight } from '../../sim/checkers/offline/offline-checker.ts';
+import { judgesForReal } from '../../sim/checkers/offline/supported-checkers.ts';
+import { TrueRevisions } from '../../sim/checkers/offline/history-collector.ts';
 import { applied, put, remove } from './checkers-stories.ts';
 
 const puts = (client: string, value: string): Fact => ({

@@ -3,7 +3,7 @@ import { PodsRunning } from '../pods-running.ts';
 import { objectChange } from '../../cluster/member-observations.ts';
 import { ObservationBus } from '../../cluster/observations.ts';
 import type { Condition, Scenario } from '../../scenario/scenario.ts';
-import { Standing } from './standing.ts';
+import { Standing } from './keyspace.ts';
 
 /** Tracks, during the run, the pod conditions that steps and final expectations wait for. */
 export class LiveObjects {

@@ -9,7 +9,7 @@ import {
   type FactSink,
   type Violation,
 } from '../../cluster/observations.ts';
-import { Standing } from './standing.ts';
+import { Standing } from './keyspace.ts';
 
 /**
  * Runs the simulator's checkers against real processes, where only client-visible behaviour can be observed.

@@ -1,7 +1,7 @@
 import type { EtcdClient, Watch } from '../../../src/etcd/client/client.ts';
 import type { Event } from '../../../src/mvcc/types.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
-import { differenceOf } from '../true-history.ts';
+import { differenceOf } from '../store-history.ts';
 
 const everything = { key: '\0', rangeEnd: '\0' };
 const againMillis = 200;
