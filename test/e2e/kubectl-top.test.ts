@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { simulatedKeyRing } from '../../sim/core/simulated-key-ring.ts';
-import { embeddedAdmission } from '../../src/apiserver/admission/admission.ts';
 import { ApiServer } from '../../src/apiserver/api-server.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { pod, pods } from '../apiserver/harness.ts';
@@ -44,7 +43,7 @@ describe('kubectl top', requires('kubectl'), () => {
       tls: 'none',
       serviceCidrs: ['10.96.0.0/16'],
       serviceAccounts: { keys: simulatedKeyRing, issuers: ['https://kubernetes.default.svc'] },
-      admission: embeddedAdmission,
+      admission: { enable: ['NodeRestriction'], disable: ['ServiceAccount'] },
       announces: false,
     });
     const { host, port } = (await server.start()).address;

@@ -96,13 +96,13 @@ describe('drydock sim', () => {
     expect(code).toBe(0);
     expect(JSON.parse(stdout)).toMatchObject({ seeds: 2, passed: 2 });
     expect((await sim('--swarm', '--seeds', '1..7', '--shard', '3/3')).stderr).toMatch(
-      /--shard 3\/3 is not a part/,
+      /invalid --shard "3\/3": expected INDEX\/COUNT/,
     );
   });
 
   it('reports a failing seed during a sweep', { timeout: 120_000 }, async () => {
     expect((await sim(file, '--seeds', '1..2', '--jobs', '1')).stderr).toMatch(
-      /^seed 1 breaks leader-changes$/m,
+      /^seed 1 violates leader-changes$/m,
     );
   });
 
@@ -114,7 +114,7 @@ describe('drydock sim', () => {
       expect(code).toBe(0);
       expect(stdout).toMatch(/1 of 4 steps are left/);
       const small = join(directory, 'hopeless-1-min.yaml');
-      expect(readFileSync(small, 'utf8')).toMatch(/^# Seed 1 breaks leader-changes/);
+      expect(readFileSync(small, 'utf8')).toMatch(/^# Seed 1 violates leader-changes/);
       const again = await sim(small, '--seed', '1');
       expect(again.code).toBe(1);
       expect(again.stdout).toContain('leader-changes');

@@ -77,7 +77,9 @@ describe('drydock sim', () => {
     expect(stdout).toContain('0 of 2 seeds passed');
     expect(stdout).toMatch(/violated {3}pods-running at 2\.\d{3} s: 0 pods run of 1 wanted/);
     for (const seed of [4, 5]) {
-      expect(stdout).toMatch(new RegExp(`reproduce: drydock sim \\S*failing\\.yaml --seed ${seed};`));
+      expect(stdout).toMatch(
+        new RegExp(`reproduce: node \\S*drydock\\.js sim \\S*failing\\.yaml --seed ${seed};`),
+      );
     }
   });
 
@@ -87,9 +89,12 @@ describe('drydock sim', () => {
         [file('typo.yaml')],
         /typo\.yaml:3: unknown key agnets in cluster; allowed are store, servers, spares, agents/,
       ],
-      [[file('gone.yaml')], /gone\.yaml does not exist: name a scenario file/],
+      [
+        [file('gone.yaml')],
+        /scenario "\S*gone\.yaml" not found: it is neither a file nor a shipped scenario/,
+      ],
       [[file('short.yaml'), '--seed', 'x'], /invalid --seed "x": expected an integer/],
-      [[file('short.yaml'), '--seeds', '5..1'], /--seeds 5\.\.1 is not/],
+      [[file('short.yaml'), '--seeds', '5..1'], /invalid --seeds "5\.\.1"/],
     ] as const) {
       const { stderr, stdout, code } = await run(args);
       expect([code, stdout]).toEqual([2, '']);

@@ -224,7 +224,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     writeFileSync(`${own}.key`, key);
     writeFileSync(`${own}.crt.next`, old);
     await cluster.startAgent(a1, false);
-    await cluster.processOf(a1).says('has a new certificate');
+    await cluster.processOf(a1).says('renewed a node certificate');
     expect(readFileSync(`${own}.crt`, 'utf8')).not.toBe(old);
   });
 
@@ -248,10 +248,10 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
       join(`${id}.${secret}.${pin}`, 'server', '--join', url),
     ]);
     expect(failures.map(({ code, stderr }) => [code, stderr.split('\n').at(-2)])).toEqual([
-      [2, expect.stringContaining('lacks its third part')],
-      [1, expect.stringContaining('is not of the cluster that the token is for')],
-      [1, expect.stringContaining('does not know the token')],
-      [1, expect.stringContaining('lets agents join, not servers')],
+      [2, expect.stringContaining('the CA pin that authenticates the cluster, is missing')],
+      [1, expect.stringContaining('belongs to a different cluster than the token')],
+      [1, expect.stringContaining('which is unknown or has expired')],
+      [1, expect.stringContaining('is valid for agents only')],
     ]);
   }, 30_000);
 
