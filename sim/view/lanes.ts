@@ -2,7 +2,7 @@ import type { Recording } from '../recording/recording.ts';
 import type { Colors } from './colors.ts';
 import { lowerBound, memberAt, secondsText } from './moments.ts';
 
-/** The part of time that is shown. */
+/** The time range that is shown. */
 export interface Span {
   readonly from: number;
   readonly to: number;
@@ -12,17 +12,17 @@ const laneHeight = 46;
 const callHeight = 15;
 const labelWidth = 110;
 const barHeight = 8;
-/** More packets than this in the span would be a grey field. */
+/** With more packets than this in the span, the arrows would merge into a grey area. */
 const arrowsMax = 4000;
 
-/** What is under the pointer, as a sentence. */
+/** A point of the canvas and the text to show when the pointer is near it. */
 interface Spot {
   readonly x: number;
   readonly y: number;
   readonly text: string;
 }
 
-/** Members and clients over time: a lane for each, with the packets between them. */
+/** Draws members and clients over time, one lane each, with the packets between them. */
 export class Lanes {
   readonly canvas = document.createElement('canvas');
   #spots: Spot[] = [];
@@ -33,7 +33,7 @@ export class Lanes {
     this.canvas.tabIndex = 0;
   }
 
-  /** The time at a point of the canvas. */
+  /** Returns the time at a horizontal position of the canvas. */
   timeAt(clientX: number, { from, to }: Span): number {
     const { left, width } = this.canvas.getBoundingClientRect();
     const share = (clientX - left - labelWidth) / (width - labelWidth);
@@ -111,7 +111,7 @@ export class Lanes {
     }
   }
 
-  /** What was done to the world, and when. */
+  /** Draws the timeline's steps. */
   #drawSteps(
     context: CanvasRenderingContext2D,
     { steps, hosts }: Recording,
@@ -259,7 +259,10 @@ export class Lanes {
   }
 }
 
-/** Clients by name; a client that never heard of a call goes on under another number. */
+/**
+ * Returns the client names without their numbers. A client continues under a new number after a call with an
+ * unknown outcome.
+ */
 function clientsOf({ calls }: Recording): readonly string[] {
   const names = new Set(calls.map(({ client }) => client.replace(/\.\d+$/, '')));
   return [...names].toSorted((a, b) => a.length - b.length || (a < b ? -1 : 1));
@@ -272,7 +275,7 @@ function line(context: CanvasRenderingContext2D, x1: number, y1: number, x2: num
   context.stroke();
 }
 
-/** 1, 2 or 5 times a power of ten, at least `least`. */
+/** Returns 1, 2 or 5 times a power of ten, and at least `least`. */
 function niceStep(least: number): number {
   let power = 0.001;
   for (;;) {

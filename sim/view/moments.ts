@@ -1,6 +1,6 @@
 import type { RecordedProgress, RecordedRole, Recording } from '../recording/recording.ts';
 
-/** What a member is like at a moment. */
+/** The state of a member at one time. */
 export interface MemberMoment {
   readonly up: boolean;
   readonly paused: boolean;
@@ -8,7 +8,7 @@ export interface MemberMoment {
   readonly progress: RecordedProgress | undefined;
 }
 
-/** The last of records in order of time that is not after `at`, of those of one host. */
+/** Returns a host's last record at or before `at`. The records must be sorted by time. */
 function lastOf<T extends { readonly at: number; readonly host: number }>(
   records: readonly T[],
   host: number,
@@ -19,7 +19,7 @@ function lastOf<T extends { readonly at: number; readonly host: number }>(
   return undefined;
 }
 
-/** How many records are before `at`; with `inclusive`, not after it. */
+/** Returns the number of records before `at`, including those at `at` if `inclusive` is set. */
 export function lowerBound(
   records: readonly { readonly at: number }[],
   at: number,
@@ -46,7 +46,7 @@ export function memberAt(recording: Recording, host: number, at: number): Member
   };
 }
 
-/** A member's durable log at a moment: where it begins, and the term of each entry. */
+/** Returns a member's durable log at a time: its first index and the term of each entry. */
 export function logAt(
   recording: Recording,
   host: number,
@@ -62,7 +62,7 @@ export function logAt(
       terms = [...change.terms];
       continue;
     }
-    // A gap is one that the recorder has left out.
+    // A gap means that the recorder omitted entries.
     if (change.first > first + terms.length) {
       first = change.first;
       terms = [];
@@ -73,7 +73,7 @@ export function logAt(
   return { first, terms };
 }
 
-/** Every moment at which something happened, ascending. */
+/** Returns the times of all events in ascending order. */
 export function momentsOf(recording: Recording): readonly number[] {
   const moments = new Set<number>();
   for (const { at } of recording.roles) moments.add(at);
@@ -91,7 +91,7 @@ export function momentsOf(recording: Recording): readonly number[] {
   return [...moments].toSorted((a, b) => a - b);
 }
 
-/** When two histories part: the first packet or change of role that is not the same in both. */
+/** Returns when two runs diverge: the time of the first packet, role change or step that differs. */
 export function firstDifference(a: Recording, b: Recording): number | undefined {
   const differs = [
     partsAt(a.messages, b.messages, (one) => `${one.at} ${one.from} ${one.to} ${one.arrived}`),
@@ -115,7 +115,7 @@ function partsAt<T extends { readonly at: number }>(
   return undefined;
 }
 
-/** `12.345 s`. */
+/** Formats a time as `12.345 s`. */
 export function secondsText(millis: number): string {
   return `${(millis / 1000).toFixed(3)} s`;
 }

@@ -4,7 +4,7 @@ import type { Span } from './lanes.ts';
 
 const height = 44;
 
-/** The whole run at a glance: leaders, steps of the timeline, what was broken, and which part the lanes show. */
+/** Draws the whole run: leaders, timeline steps, violations, and the span that the lanes show. */
 export class Overview {
   readonly canvas = document.createElement('canvas');
 
@@ -34,7 +34,7 @@ export class Overview {
     const x = (at: number): number => (at / endMillis) * width;
     context.fillStyle = colors.line;
     context.fillRect(0, 18, width, 8);
-    // Who leads, by which member.
+    // Draw one segment per leadership term.
     const leaders = roles.filter(({ role }) => role === 'leader');
     for (const [i, { at }] of leaders.entries()) {
       context.fillStyle = colors.roles['leader']!;

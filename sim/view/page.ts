@@ -1,8 +1,9 @@
 /**
- * sim/view/: a run to be looked at. One page without a network: time to scrub through, a lane for each member, packets, logs,
- * clients, pods; and the simulator itself in a worker, for other seeds, other futures, and the same without a fault.
+ * The viewer for a recorded run: one self-contained page with a time slider, a lane for each member, packets,
+ * logs, clients and pods. It includes the simulator in a Web Worker, to run other seeds, reseeded
+ * continuations, or the same seed without some faults.
  *
- * Boundary: sees sim/ and the browser, nothing of Node. What it shows comes from a Recording, what it runs is recordSimulation.
+ * It uses only sim/ and the browser, never Node. It displays a Recording and runs recordSimulation.
  */
 
 import type { PageData, Recording } from '../recording/recording.ts';
@@ -243,7 +244,7 @@ class Page {
     if (moment !== undefined) this.#moveTo(moment.at, false);
   }
 
-  /** `center`: the lanes show the part around it. Otherwise they follow when the cursor leaves them. */
+  /** Moves the cursor. The lanes are centred on it if `center` is set or if it leaves them. */
   #moveTo(at: number, center: boolean): void {
     const end = this.#recording.endMillis;
     this.#cursor = Math.min(end, Math.max(0, at));

@@ -3,10 +3,10 @@ import { termColor, type Colors } from './colors.ts';
 import { element, table, type Child } from '../../src/page/element.ts';
 import { logAt, lowerBound, memberAt, secondsText } from './moments.ts';
 
-/** Entries of a log that fit into its row. */
+/** The number of log entries that fit in a row. */
 const entriesShown = 13;
 
-/** What each member is like now. */
+/** Shows the state of each member at the cursor. */
 export function membersPanel(recording: Recording, at: number, colors: Colors): HTMLElement {
   const rows = servers(recording).map((host): readonly Child[] => {
     const { up, paused, role, progress } = memberAt(recording, host, at);
@@ -33,7 +33,7 @@ export function membersPanel(recording: Recording, at: number, colors: Colors): 
   );
 }
 
-/** The ends of all logs, side by side; entries of one index that differ are marked. */
+/** Shows the tails of all logs side by side, and marks entries that differ at the same index. */
 export function logsPanel(recording: Recording, at: number): HTMLElement {
   const logs = servers(recording).map((host) => ({
     host,
@@ -87,7 +87,7 @@ export function violationsPanel({ violations }: Recording): HTMLElement {
   );
 }
 
-/** The timeline's steps, each with a box: without a tick it is left out of the next history. */
+/** Shows the timeline's steps with checkboxes. An unticked step is omitted from the next run. */
 export function stepsPanel(
   lines: readonly string[],
   recording: Recording,
@@ -112,7 +112,7 @@ export function stepsPanel(
   return section('Timeline', element('ol', { className: 'steps' }, ...items));
 }
 
-/** How stale each component's view of the API is. */
+/** Shows how stale each component's informer cache is. */
 export function cachesPanel({ caches }: Recording, at: number): HTMLElement | undefined {
   const now = new Map<string, { readonly version: number; readonly at: number }>();
   let newest = 0;
@@ -130,7 +130,7 @@ export function cachesPanel({ caches }: Recording, at: number): HTMLElement | un
   return section('Views of the API', table('Informers', ['', 'version', '', 'moved'], rows));
 }
 
-/** Which pods are on which node, and which wait. */
+/** Shows the pods on each node, and those that are unscheduled. */
 export function podsPanel({ pods }: Recording, at: number): HTMLElement | undefined {
   const now = new Map<string, { readonly node: string; readonly phase: string }>();
   for (const pod of pods.slice(0, lowerBound(pods, at, true))) {

@@ -5,14 +5,14 @@ import { recordSimulation } from '../scenario/simulation.ts';
 import type { Recording } from '../recording/recording.ts';
 import { workerEngine } from './engine.ts';
 
-/** What the page asks for: a scenario, a seed, and perhaps another future from a moment on. */
+/** A request to run a scenario with a seed, optionally reseeded from some time on. */
 export interface RunRequest {
   readonly id: number;
   readonly scenario: string;
-  /** Manifests that the scenario names, by path. */
+  /** The manifests that the scenario references, by path. */
   readonly files: Readonly<Record<string, string>>;
   readonly seed: number;
-  /** Steps of the timeline that are left out. */
+  /** The indexes of the timeline steps to omit. */
   readonly without: readonly number[];
   readonly fork?: { readonly atMillis: number; readonly seed: number };
 }
@@ -21,13 +21,16 @@ export type RunAnswer =
   | { readonly id: number; readonly recording: Recording }
   | { readonly id: number; readonly error: string };
 
-/** As much of a worker's scope as is used: the page is compiled for documents, not for workers. */
+/**
+ * The part of the worker scope that is used here. This code is compiled with the DOM types, not the worker
+ * types.
+ */
 const scope = globalThis as unknown as {
   onmessage: ((event: { readonly data: RunRequest }) => void) | null;
   postMessage(answer: RunAnswer): void;
 };
 
-/** The steps go by their places in the file. */
+/** Removes steps from a scenario by their index in the timeline. */
 function withoutSteps(text: string, without: readonly number[]): string {
   if (without.length === 0) return text;
   const document = parseDocument(text);

@@ -7,11 +7,11 @@ import type { Body, Envelope } from '../../../sim/live/maelstrom/node.ts';
 
 const drydock = resolve(import.meta.dirname, '../../../dist/program/cli/drydock.js');
 
-/** Maelstrom's network in small: lines from one process to another, and clients of it. */
+/** A minimal Maelstrom network that routes lines between node processes and acts as their clients. */
 class Network {
   readonly #nodes = new Map<string, ChildProcess>();
   readonly #waiting = new Map<string, (body: Body) => void>();
-  /** Whose messages to other nodes are lost, and theirs to it. */
+  /** The node whose messages to and from other nodes are dropped. */
   isolated: string | undefined;
   #next = 1;
 
@@ -34,11 +34,11 @@ class Network {
     }
     if (src === this.isolated || dest === this.isolated) return;
     const stdin = this.#nodes.get(dest)?.stdin;
-    // In the end the nodes end one after the other.
+    // At shutdown, the nodes exit one after another.
     if (stdin?.writable === true) stdin.write(`${JSON.stringify(message)}\n`);
   }
 
-  /** The answer to a request of a new client; a timeout is none. */
+  /** Sends a request as a new client and returns the response, or a timeout error. */
   async ask(dest: string, body: Body, timeoutMillis = 6000): Promise<Body> {
     const id = this.#next++;
     const client = `c${id}`;
@@ -53,7 +53,10 @@ class Network {
     });
   }
 
-  /** Again until it is no refusal of the moment. What must not happen twice is asked again only where nothing has happened: `[11]`. */
+  /**
+   * Retries while the response has one of the error codes in `again`. For requests that must not be applied
+   * twice, pass `[11]`, which guarantees that nothing happened.
+   */
   async insist(dest: string, body: Body, again: readonly number[] = [0, 11, 13]): Promise<Body> {
     for (;;) {
       const answer = await this.ask(dest, body);
@@ -149,7 +152,7 @@ describe('drydock maelstrom', () => {
     expect(await network.insist('n2', { type: 'write', key: 1, value: 'after' })).toMatchObject({
       type: 'write_ok',
     });
-    // Cut off, it must not answer from what it remembers.
+    // An isolated node must not serve stale reads.
     expect(await network.ask('n1', { type: 'read', key: 1 }, 8000)).toMatchObject({ type: 'error' });
     network.isolated = undefined;
     expect(await network.insist('n1', { type: 'read', key: 1 })).toMatchObject({ value: 'after' });

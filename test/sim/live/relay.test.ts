@@ -9,7 +9,7 @@ import { Relay, type Ways } from '../../../sim/live/relay.ts';
 import { RelayPath } from '../../../sim/live/relay-path.ts';
 
 const shortMillis = 60;
-/** Resolves when its end, good or bad, is there; `once` would reject. */
+/** Resolves when the socket ends or closes. `once` would reject on an error. */
 const over = (socket: Socket): Promise<void> =>
   new Promise((resolve) => {
     socket.once('end', () => resolve());
@@ -23,7 +23,7 @@ let back: RelayPath;
 let server: Server;
 let relay: Relay;
 let near: Socket;
-/** The other end. */
+/** The server's end of the connection. */
 let far: Socket;
 let heardNear: string;
 let heardFar: string;
@@ -118,7 +118,7 @@ describe('a relay', () => {
     const bytes = 8 * 1024 * 1024;
     near.write('x'.repeat(bytes));
     await sleep(shortMillis);
-    // What did not fit into the relay and the kernels is still with the sender.
+    // What does not fit in the relay and the kernel buffers stays with the sender.
     expect(near.writableLength).toBeGreaterThan(0);
     there.unclog();
     await expect.poll(() => heardFar.length, { timeout: 5000 }).toBe(bytes);
@@ -129,7 +129,7 @@ describe('a relay', () => {
     there.resetConnections();
     await closed;
     expect(hits.count('connection-reset')).toBe(1);
-    // The way is gone with the connection.
+    // A closed connection is detached from the path.
     there.resetConnections();
     expect(hits.count('connection-reset')).toBe(1);
   });

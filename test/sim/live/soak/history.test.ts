@@ -21,7 +21,7 @@ const reading: Call = { effects: [] };
 const written = (revision: number, succeeded = true): Outcome => ({ type: 'written', revision, succeeded });
 const unknown: Outcome = { type: 'unknown' };
 
-/** Calls one after another, each with its outcome. */
+/** Returns a history of sequential calls with their outcomes. */
 function historyOf(...calls: readonly (readonly [Call, Outcome])[]): History {
   const history = new History();
   for (const [call, outcome] of calls) history.begin(call)(outcome);
@@ -49,7 +49,7 @@ describe('the judge of a soak', () => {
     );
     expect(history.state.size).toBe(0);
     expect(history.unknownDone).toBe(2);
-    // Of a cycle before: nobody may tell it otherwise.
+    // Revisions from an earlier cycle must be reported unchanged.
     history.compare('a member', [gone('a', 4), put('c', 'maybe', 5), gone('c', 6)], 3);
     expect(() => history.compare('a member', [gone('a', 4), put('c', 'maybe', 5)], 3)).toThrow(/revision 6/);
     expect(() => history.compare('a watch', [gone('c', 6), gone('c', 6)], 5)).toThrow(/tells of revision 6/);

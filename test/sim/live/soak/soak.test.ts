@@ -11,7 +11,7 @@ const command = [
   'etcd',
 ];
 
-/** `npm run soak` in short: it takes hundreds of cycles to meet what is rare. */
+/** A short version of `npm run soak`. Finding rare bugs takes hundreds of cycles. */
 describe('members that are killed while clients write', () => {
   let directory: string;
 
@@ -45,7 +45,8 @@ describe('members that are killed while clients write', () => {
     expect(figures.acknowledged).toBeGreaterThan(50);
   }, 120_000);
 
-  // It refuses to start where its backend knows more than its log, or what is missing is missed.
+  // Either the member refuses to start because its backend is ahead of its log, or the checker finds the lost
+  // writes.
   it('are seen to break one when the end of their log is lost', async () => {
     const loseTail = (data: string): void => {
       const folder = join(data, 'wal');
@@ -55,7 +56,7 @@ describe('members that are killed while clients write', () => {
         .at(-1);
       const file = join(folder, newest!);
       const bytes = readFileSync(file);
-      // Whatever was written, and not the zeros that are kept ready behind it.
+      // Find the end of the written data, before the preallocated zeros.
       let end = bytes.length;
       while (end > 0 && bytes[end - 1] === 0) end--;
       writeFileSync(file, bytes.fill(0, Math.max(Math.floor(end * 0.6), 500)));
