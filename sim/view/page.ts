@@ -31,8 +31,8 @@ class Page {
   #removed = new Set<number>();
   #dirty = true;
   readonly #overview = new Overview();
-  readonly #lanes = new Lanes('what each member did, and the packets between them');
-  readonly #otherLanes = new Lanes('the other history');
+  readonly #lanes = new Lanes('the activity of each member and the packets between them');
+  readonly #otherLanes = new Lanes('the comparison run');
   readonly #otherTitle = element('h2');
   readonly #otherSection = element('section', { hidden: true }, this.#otherTitle, this.#otherLanes.canvas);
   readonly #side = element('div');
@@ -89,9 +89,9 @@ class Page {
         element(
           'div',
           { className: 'controls' },
-          button('back', '◀', () => this.#step(-1), 'the event before (←)'),
+          button('back', '◀', () => this.#step(-1), 'previous event (←)'),
           this.#play,
-          button('forward', '▶', () => this.#step(1), 'the next event (→)'),
+          button('forward', '▶', () => this.#step(1), 'next event (→)'),
           speed,
           this.#clock,
           button('in', '+', () => this.#zoom(1 / zoomFactor), 'zoom in (+)'),
@@ -102,9 +102,9 @@ class Page {
             'run',
             'run',
             () => this.#run(Number(seed.value)),
-            'the same scenario with this seed, beside this history',
+            'run this scenario with this seed, for comparison',
           ),
-          button('fork', 'fork here', () => this.#fork(), 'the same past, and another future from here'),
+          button('fork', 'fork here', () => this.#fork(), 'replay up to here, then continue with a new seed'),
           button(
             'without',
             'run without unticked steps',
@@ -133,7 +133,7 @@ class Page {
             'p',
             { className: 'note' },
             ...['space', '←', '→', '+', '−'].flatMap((key) => [element('kbd', {}, key), ' ']),
-            'play, step through events, zoom; drag the lanes to move, the bar above to jump.',
+            'play, step through events, zoom; drag the lanes to pan, or the bar above to jump.',
             ...this.#recording.left.map((text) => ` ${text}.`),
           ),
         ),

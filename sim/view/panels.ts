@@ -29,7 +29,7 @@ export function membersPanel(recording: Recording, at: number, colors: Colors): 
   });
   return section(
     'Members',
-    table('Members at this moment', ['', 'is', 'term', 'last', 'commit', 'applied', 'rev'], rows),
+    table('Members at this time', ['', 'is', 'term', 'last', 'commit', 'applied', 'rev'], rows),
   );
 }
 

@@ -42,7 +42,7 @@ async function run({ scenario, files, seed, without, fork }: RunRequest): Promis
   const text = withoutSteps(scenario, without);
   const parsed = parseScenario(text, 'scenario.yaml', (path) => {
     const found = files[path];
-    if (found === undefined) throw new Error(`${path} did not come with the page`);
+    if (found === undefined) throw new Error(`${path} is not embedded in the page`);
     return found;
   });
   if (!parsed.ok) throw new Error(parsed.error.join('\n'));

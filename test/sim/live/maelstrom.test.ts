@@ -95,7 +95,7 @@ describe('drydock maelstrom', () => {
     expect(await network.stop()).toEqual([0, 0, 0]);
   });
 
-  it('answers lin-kv with its codes', { timeout: 30_000 }, async () => {
+  it('serves lin-kv with the error codes of Maelstrom', { timeout: 30_000 }, async () => {
     expect(await network.insist('n1', { type: 'read', key: 7 })).toMatchObject({ type: 'error', code: 20 });
     expect(await network.insist('n1', { type: 'cas', key: 7, from: 1, to: 2 })).toMatchObject({ code: 20 });
     expect(await network.insist('n1', { type: 'write', key: 7, value: 1 })).toMatchObject({
@@ -110,7 +110,7 @@ describe('drydock maelstrom', () => {
     expect(await network.insist('n1', { type: 'dance' })).toMatchObject({ type: 'error', code: 10 });
   });
 
-  it('runs transactions that nobody sees in part', { timeout: 60_000 }, async () => {
+  it('runs transactions atomically', { timeout: 60_000 }, async () => {
     const appends = Array.from({ length: 30 }, (_, i) =>
       network.insist(
         names[i % 3]!,
@@ -146,15 +146,19 @@ describe('drydock maelstrom', () => {
     }
   });
 
-  it('serves on through the loss of a node, and brings it up to date', { timeout: 60_000 }, async () => {
-    await network.insist('n1', { type: 'write', key: 1, value: 'before' });
-    network.isolated = 'n1';
-    expect(await network.insist('n2', { type: 'write', key: 1, value: 'after' })).toMatchObject({
-      type: 'write_ok',
-    });
-    // An isolated node must not serve stale reads.
-    expect(await network.ask('n1', { type: 'read', key: 1 }, 8000)).toMatchObject({ type: 'error' });
-    network.isolated = undefined;
-    expect(await network.insist('n1', { type: 'read', key: 1 })).toMatchObject({ value: 'after' });
-  });
+  it(
+    'keeps serving while a node is isolated, and then brings it up to date',
+    { timeout: 60_000 },
+    async () => {
+      await network.insist('n1', { type: 'write', key: 1, value: 'before' });
+      network.isolated = 'n1';
+      expect(await network.insist('n2', { type: 'write', key: 1, value: 'after' })).toMatchObject({
+        type: 'write_ok',
+      });
+      // An isolated node must not serve stale reads.
+      expect(await network.ask('n1', { type: 'read', key: 1 }, 8000)).toMatchObject({ type: 'error' });
+      network.isolated = undefined;
+      expect(await network.insist('n1', { type: 'read', key: 1 })).toMatchObject({ value: 'after' });
+    },
+  );
 });

@@ -56,7 +56,7 @@ afterEach(() => {
 });
 
 describe('a relay', () => {
-  it('hands on what is said, both ways, and its end', async () => {
+  it('forwards data and end of stream in both directions', async () => {
     near.write('hello');
     far.write('world');
     await expect.poll(() => [heardNear, heardFar]).toEqual(['world', 'hello']);
@@ -68,7 +68,7 @@ describe('a relay', () => {
     expect(heardNear).toBe('world?');
   });
 
-  it('holds what goes a way that is cut, and nothing that comes back', async () => {
+  it('holds data only in the direction that is cut', async () => {
     there.cut();
     near.write('a');
     far.write('b');
@@ -81,7 +81,7 @@ describe('a relay', () => {
     await expect.poll(() => heardFar).toBe('ac');
   });
 
-  it('tells the other end of a loss only when the way is open', async () => {
+  it('delivers a reset only once the path is open', async () => {
     there.clog();
     near.write('last words');
     near.resetAndDestroy();
@@ -94,7 +94,7 @@ describe('a relay', () => {
     expect(heardFar).toBe('last words');
   });
 
-  it('takes its time where it is slow, and lets nothing overtake', async () => {
+  it('adds latency without reordering', async () => {
     there.faults.latencyMillis = [100, 101];
     const startedAt = performance.now();
     near.write('slow ');
@@ -105,7 +105,7 @@ describe('a relay', () => {
     expect(performance.now() - startedAt).toBeGreaterThanOrEqual(99);
   });
 
-  it('queues where it is narrow', async () => {
+  it('limits bandwidth', async () => {
     there.faults.bytesPerSecond = 100_000;
     const startedAt = performance.now();
     near.write('x'.repeat(20_000));
@@ -113,7 +113,7 @@ describe('a relay', () => {
     expect(performance.now() - startedAt).toBeGreaterThanOrEqual(190);
   });
 
-  it('does not read on while too much waits', async () => {
+  it('applies backpressure while too much is buffered', async () => {
     there.clog();
     const bytes = 8 * 1024 * 1024;
     near.write('x'.repeat(bytes));
@@ -124,7 +124,7 @@ describe('a relay', () => {
     await expect.poll(() => heardFar.length, { timeout: 5000 }).toBe(bytes);
   });
 
-  it('breaks connections at both ends when it is told to', async () => {
+  it('resets connections at both ends on request', async () => {
     const closed = Promise.all([over(near), over(far)]);
     there.resetConnections();
     await closed;
@@ -134,7 +134,7 @@ describe('a relay', () => {
     expect(hits.count('connection-reset')).toBe(1);
   });
 
-  it('refuses whom nobody listens to', async () => {
+  it('closes a connection whose target is not listening', async () => {
     server.close();
     far.destroy();
     const late = connect(relay.address);
@@ -143,7 +143,7 @@ describe('a relay', () => {
   });
 
   it(
-    'breaks a connection whose bytes nobody takes for five seconds, at their sender',
+    'breaks a connection at the sender if its data is held for five seconds',
     { timeout: 10_000 },
     async () => {
       there.cut();
@@ -178,7 +178,7 @@ describe('the greeting of a link', () => {
     return Buffer.concat([Buffer.from([0x82]), size, mask, payload]);
   }
 
-  it('names its sender, in whatever pieces it comes', () => {
+  it('identifies its sender, however it is fragmented', () => {
     for (const padding of ['', 'x'.repeat(200)]) {
       const bytes = Buffer.concat([head, frame(`hello ${padding} 3de1c607f6dacd2c`)]);
       expect(recognizePeer(members)(bytes)).toBe(other);
@@ -188,7 +188,7 @@ describe('the greeting of a link', () => {
     }
   });
 
-  it('may be somebody else’s', () => {
+  it('is not recognized if it is not from a member', () => {
     expect(recognizePeer(members)(Buffer.concat([head, frame('hello 12345')]))).toBeUndefined();
     expect(recognizePeer(members)(Buffer.from('GET / HTTP/1.1\r\n'))).toBeUndefined();
   });

@@ -28,8 +28,8 @@ function historyOf(...calls: readonly (readonly [Call, Outcome])[]): History {
   return history;
 }
 
-describe('the judge of a soak', () => {
-  it('is content with what clients were told and the store did', () => {
+describe('the soak history checker', () => {
+  it('accepts a history that matches the responses', () => {
     const history = historyOf(
       [writing('a', '1'), written(2)],
       [{ ...writing('a', '2'), compare: { key: 'a', modRevision: 2 } }, written(3)],
@@ -55,7 +55,7 @@ describe('the judge of a soak', () => {
     expect(() => history.compare('a watch', [gone('c', 6), gone('c', 6)], 5)).toThrow(/tells of revision 6/);
   });
 
-  it('misses an acknowledged write, at the end or in between', () => {
+  it('detects a lost acknowledged write, at the end or in the middle', () => {
     const calls = [
       [writing('a', '1'), written(2)],
       [writing('a', '2'), written(3)],
@@ -70,7 +70,7 @@ describe('the judge of a soak', () => {
     expect(() => other.extend([put('a', 'other', 2)], 2, never)).toThrow(/is "put a other"/);
   });
 
-  it('finds what was done twice, refused, or asked for by nobody', () => {
+  it('detects changes that were applied twice, rejected or never requested', () => {
     const twice = historyOf([writing('a', '1'), unknown]);
     const again = put('a', '1', 3, { createRevision: 2, version: 2 });
     expect(() => twice.extend([put('a', '1', 2), again], 3, never)).toThrow(/done twice/);
@@ -81,13 +81,13 @@ describe('the judge of a soak', () => {
     expect(() => deleted.extend([put('a', '1', 2), gone('a', 3)], 3, never)).toThrow(/nobody deleted/);
   });
 
-  it('finds half a transaction', () => {
+  it('detects a partial transaction', () => {
     const call: Call = { effects: [...writing('a', '1').effects, ...writing('b', '2').effects] };
     expect(() => historyOf([call, unknown]).extend([put('a', '1', 2)], 2, never)).toThrow(/asked to be/);
     historyOf([call, unknown]).extend([put('a', '1', 2), put('b', '2', 2)], 2, never);
   });
 
-  it('finds reads and comparisons of another time', () => {
+  it('detects stale reads and wrong comparisons', () => {
     const first = [writing('a', '1'), written(2)] as const;
     const stale = historyOf(first, [reading, { type: 'read', revision: 1, key: 'a' }]);
     expect(() => stale.extend([put('a', '1', 2)], 2, never)).toThrow(/begun when 2 was known/);
@@ -100,7 +100,7 @@ describe('the judge of a soak', () => {
     late.extend([put('a', '1', 2)], 2, never);
   });
 
-  it('lets leases end after their time or when they are revoked, with all that is attached', () => {
+  it('allows a lease to end only after expiry or revocation, together with all its keys', () => {
     const leased = (): History => {
       const history = new History();
       history.promise(7n, 1000);

@@ -32,14 +32,14 @@ describe('members that are killed while clients write', () => {
     ...more,
   });
 
-  it('keep every promise, alone', async () => {
+  it('keep all guarantees with one member', async () => {
     const figures = await soak(options({}));
     expect(figures.kills).toBeGreaterThanOrEqual(3);
     expect(figures.acknowledged).toBeGreaterThan(50);
     expect(figures.watchEvents).toBeGreaterThan(50);
   }, 120_000);
 
-  it('keep every promise, as three', async () => {
+  it('keep all guarantees with three members', async () => {
     const figures = await soak(options({ cycles: 2, members: 3, basePort: 27_310 }));
     expect(figures.kills).toBeGreaterThanOrEqual(2);
     expect(figures.acknowledged).toBeGreaterThan(50);
@@ -47,7 +47,7 @@ describe('members that are killed while clients write', () => {
 
   // Either the member refuses to start because its backend is ahead of its log, or the checker finds the lost
   // writes.
-  it('are seen to break one when the end of their log is lost', async () => {
+  it('are caught violating a guarantee if the end of their log is lost', async () => {
     const loseTail = (data: string): void => {
       const folder = join(data, 'wal');
       const newest = readdirSync(folder)
