@@ -1,6 +1,6 @@
 import type { Recording } from '../recording/recording.ts';
 import type { Colors } from './colors.ts';
-import { lowerBound, memberAt, secondsText } from './moments.ts';
+import { lowerBound, memberAt, secondsText } from './recording-queries.ts';
 
 /** The time range that is shown. */
 export interface Span {

@@ -10,7 +10,7 @@ import type { PageData, Recording } from '../recording/recording.ts';
 import { colorsOf } from './colors.ts';
 import { element } from '../../src/page/element.ts';
 import { Lanes, type Span } from './lanes.ts';
-import { firstDifference, lowerBound, momentsOf, secondsText } from './moments.ts';
+import { firstDifference, lowerBound, momentsOf, secondsText } from './recording-queries.ts';
 import { Overview } from './overview.ts';
 import { cachesPanel, logsPanel, membersPanel, podsPanel, stepsPanel, violationsPanel } from './panels.ts';
 import type { RunAnswer, RunRequest } from './worker.ts';

@@ -1,7 +1,7 @@
 import type { Recording } from '../recording/recording.ts';
 import { termColor, type Colors } from './colors.ts';
 import { element, table, type Child } from '../../src/page/element.ts';
-import { logAt, lowerBound, memberAt, secondsText } from './moments.ts';
+import { logAt, lowerBound, memberAt, secondsText } from './recording-queries.ts';
 
 /** The number of log entries that fit in a row. */
 const entriesShown = 13;
