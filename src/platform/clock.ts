@@ -1,16 +1,25 @@
 /** A host's clocks and timers. Every duration is in milliseconds and may have a fraction. */
 export interface Clock {
-  /** Milliseconds since the Unix epoch. May jump either way, and differs between hosts. */
+  /**
+   * Returns the milliseconds since the Unix epoch. The value may jump in either direction, and differs
+   * between hosts.
+   */
   wallMillis(): number;
-  /** Milliseconds since an arbitrary start. Never goes back. For durations and timeouts. */
+  /**
+   * Returns the milliseconds since an arbitrary start. The value never decreases, so use it for durations and
+   * timeouts.
+   */
   monotonicMillis(): number;
-  /** Calls `fire` once, not before `delayMillis` (>= 0) have passed. Equal deadlines fire in the order set. */
+  /**
+   * Calls `fire` once, after at least `delayMillis` (>= 0). Timers with equal deadlines fire in the order
+   * they were set.
+   */
   setTimer(delayMillis: number, fire: () => void): Timer;
   /** Resolves `true` when the time has passed, or `false` as soon as `signal` aborts. Never rejects. */
   sleep(delayMillis: number, signal?: AbortSignal): Promise<boolean>;
 }
 
 export interface Timer {
-  /** After this the callback does not run. Idempotent. */
+  /** Prevents the callback from running. Idempotent. */
   cancel(): void;
 }

@@ -1,23 +1,25 @@
 /**
- * Expensive or keyed cryptography that a host does for a component: bcrypt, which must not hold up the event loop, and signed
- * tokens. Not part of the Platform: who needs one is given it.
+ * Interfaces for expensive or keyed cryptography: bcrypt, which must not block the event loop, signed tokens
+ * and certificates. They are not part of the Platform, and are passed to the components that need them.
  */
 
 /**
- * bcrypt's text form (`$2a$10$` + 22 characters of salt + 31 of hash) of `password`'s UTF-8 with the cost and the salt that
- * `salt` (its first 29 characters) says. Rejects when `salt` is none.
+ * Returns the bcrypt hash of the UTF-8 `password` in text form: `$2a$10$`, 22 characters of salt and 31 of
+ * hash. The first 29 characters of `salt` give the cost and the salt. Rejects if `salt` is invalid.
  */
 export type Bcrypt = (password: string, salt: string) => Promise<string>;
 
 /** Signs and verifies JSON Web Tokens (RFC 7519) with one key and one algorithm. */
 export interface TokenSigner {
-  /** Rejects when it has only a public key. */
+  /** Signs the claims. Rejects if the signer has only a public key. */
   sign(claims: Readonly<Record<string, string | number>>): Promise<string>;
-  /** The claims of a token with a good signature of this algorithm that has not expired; else undefined. */
+  /**
+   * Returns the token's claims, or undefined if it has expired or has no valid signature with this algorithm.
+   */
   verify(token: string): Promise<Readonly<Record<string, unknown>> | undefined>;
 }
 
-/** PEM texts; for the algorithms HS… the private key is any text. */
+/** Keys in PEM format. For the HS algorithms, the private key is an arbitrary secret string. */
 export interface TokenKeys {
   /** RS, PS, ES or HS with 256, 384 or 512, or EdDSA. */
   readonly signMethod: string;
@@ -25,24 +27,25 @@ export interface TokenKeys {
   readonly privateKey: string | undefined;
 }
 
-/** Rejects with a sentence that says which key is missing or does not fit. */
+/** Creates a TokenSigner. Rejects with an error that names the missing or mismatched key. */
 export type OpenTokenSigner = (keys: TokenKeys) => Promise<TokenSigner>;
 
 /**
- * Keys of which one signs and all are believed (RFC 7515). What a token says, and until when it holds, its reader judges.
+ * A set of verification keys, one of which also signs (RFC 7515). The caller validates a token's claims and
+ * expiry.
  */
 export interface KeyRing {
-  /** Rejects when there is no private key. */
+  /** Signs the claims. Rejects if there is no private key. */
   sign(claims: Readonly<Record<string, unknown>>): Promise<string>;
-  /** The claims of a token that one of the keys signed; else undefined. */
+  /** Returns the token's claims, or undefined if none of the keys signed it. */
   verify(token: string): Promise<Readonly<Record<string, unknown>> | undefined>;
   /** The public keys, as JSON Web Keys (RFC 7517). */
   readonly publicKeys: readonly Readonly<Record<string, string>>[];
 }
 
 /**
- * The claims of a token (RFC 7515, compact) that one of `keys` signed with one of `algorithms`; else undefined. `keys` are public ones as
- * their owner publishes them (JSON Web Keys, RFC 7517); what is no key among them is passed over.
+ * Returns the claims of a compact JWS token (RFC 7515), or undefined unless one of `keys` signed it with one
+ * of `algorithms`. `keys` are public JSON Web Keys (RFC 7517). Invalid keys are ignored.
  */
 export type VerifyToken = (
   token: string,
@@ -51,25 +54,26 @@ export type VerifyToken = (
 ) => Promise<Readonly<Record<string, unknown>> | undefined>;
 
 /**
- * What is wrong with a certificate request (PKCS #10, RFC 2986, as DER) whose signature must be that of the key which it is for;
- * undefined = nothing.
+ * Checks that a DER certificate request (PKCS #10, RFC 2986) is signed with its own key. Returns an error
+ * message, or undefined if the request is valid.
  */
 export type CheckCertificateRequest = (request: Uint8Array) => string | undefined;
 
-/** What an authority writes into a certificate besides whom it was asked for. */
+/** The certificate fields that the CA sets, as opposed to those taken from the request. */
 export interface CertificateTerms {
   /** The requested signer, such as `kubernetes.io/kubelet-serving`. Signers may have different CAs. */
   readonly signerName?: string;
-  /** In the words of certificates.k8s.io: `digital signature`, `client auth`. */
+  /** Usages as named by certificates.k8s.io, such as `digital signature` and `client auth`. */
   readonly usages: readonly string[];
-  /** By the wall clock. */
+  /** The start of the validity period, in wall-clock time. */
   readonly notBeforeMillis: number;
-  /** At most: no certificate outlives the one that its authority has. */
+  /** The end of the validity period. It is capped at the expiry of the CA's certificate. */
   readonly notAfterMillis: number;
 }
 
 /**
- * A certificate, as PEM, for whom the request (PKCS #10, as DER) names and for its key; of what else it asks for only names and
- * addresses are taken over. Never an authority's. Rejects with a sentence when the request's key is of a kind that cannot be certified.
+ * Issues a PEM certificate for the subject and key of a DER request (PKCS #10). Of the requested extensions,
+ * only subject alternative names are copied, so the result is never a CA certificate. Rejects if the key type
+ * is unsupported.
  */
 export type SignCertificate = (request: Uint8Array, terms: CertificateTerms) => Promise<string>;

@@ -1,14 +1,20 @@
 import type { Address } from './network.ts';
 
-/** UDP. Not part of the Platform, for the simulator has none: who needs it is given it. */
+/**
+ * UDP sockets. The simulator has no UDP, so this is not part of the Platform and is passed to the components
+ * that need it.
+ */
 export interface Datagrams {
-  /** Port 0: any. Rejects with a NetworkError that names the address. What cannot be delivered is lost without a word. */
+  /**
+   * Binds a socket; port 0 selects a free port. Rejects with a NetworkError that names the address.
+   * Undeliverable datagrams are dropped silently.
+   */
   open(address: Address, receive: (bytes: Uint8Array, from: Address) => void): Promise<DatagramSocket>;
 }
 
 export interface DatagramSocket {
   readonly address: Address;
   send(bytes: Uint8Array, to: Address): void;
-  /** Idempotent. */
+  /** Closes the socket. Idempotent. */
   close(): Promise<void>;
 }

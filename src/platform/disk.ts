@@ -1,40 +1,46 @@
 /**
- * A host's file system, as much of it as a log needs. Paths use `/`, and are absolute or relative to
- * the host's root. Every failure rejects with a DiskError.
+ * The subset of a host's file system that a log needs. Paths use `/`, and are absolute or relative to the
+ * host's root. Every failure rejects with a DiskError.
  *
- * Durability: contents are durable after `DiskFile.sync`; a created, renamed or removed *name* is
- * durable after `syncDirectory` of its folder.
+ * File contents are durable after `DiskFile.sync`. Creating, renaming or removing a file is durable after
+ * `syncDirectory` on its parent.
  */
 export interface Disk {
   /**
-   * `read` and `update` need an existing file; `create` makes a new one and fails with EEXIST when there
-   * is one already. `mode` (default 0o600) is the permission of a created file.
+   * Opens a file. `read` and `update` require it to exist, and `create` fails with EEXIST if it does. `mode`
+   * sets the permissions of a new file and defaults to 0o600.
    */
   open(path: string, access: 'read' | 'update' | 'create', mode?: number): Promise<DiskFile>;
-  /** Names in a folder, in code-unit order. ENOENT if it is missing. */
+  /** Returns the names in a directory, in code-unit order. Fails with ENOENT if the directory is missing. */
   list(directory: string): Promise<readonly string[]>;
   exists(path: string): Promise<boolean>;
-  /** Makes the folder and its parents (0o700); nothing if it is there. */
+  /** Creates the directory and its parents with mode 0o700, unless it exists. */
   makeDirectory(directory: string): Promise<void>;
   /** Atomically replaces `to`. */
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
-  /** Removes a folder and all below it; nothing if it is missing. */
+  /** Removes a directory recursively. A missing directory is not an error. */
   removeTree(directory: string): Promise<void>;
   syncDirectory(directory: string): Promise<void>;
-  /** Takes the folder for this process alone, until `release` or the process ends. ELOCKED if taken. */
+  /**
+   * Locks the directory exclusively until `release` is called or the process exits. Fails with ELOCKED if it
+   * is already locked.
+   */
   lock(directory: string): Promise<DiskLock>;
 }
 
 export interface DiskFile {
   readonly path: string;
   size(): Promise<number>;
-  /** Up to `length` bytes from `offset`; fewer only at the end of the file. */
+  /** Reads `length` bytes at `offset`. Returns fewer only at the end of the file. */
   read(offset: number, length: number): Promise<Uint8Array>;
-  /** Writes all of `bytes` at `offset`, extending the file with zeros if there is a hole. */
+  /** Writes all of `bytes` at `offset`. Any gap before it is filled with zeros. */
   write(offset: number, bytes: Uint8Array): Promise<void>;
   truncate(length: number): Promise<void>;
-  /** fdatasync. A failure is final: the caller must stop, never retry (the kernel may have dropped the pages). */
+  /**
+   * Calls fdatasync. After a failure the caller must stop and never retry, because the kernel may have
+   * dropped the dirty pages.
+   */
   sync(): Promise<void>;
   close(): Promise<void>;
 }

@@ -1,4 +1,7 @@
-/** Failures of the environment: typed, expected at the rim, never bugs. `code` is the system's own name. */
+/**
+ * Errors caused by the environment. Unlike bugs, they are expected wherever I/O happens. `code` is the
+ * system's error name.
+ */
 
 export type DiskErrorCode =
   | 'ENOENT'

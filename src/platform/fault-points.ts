@@ -1,18 +1,19 @@
 /**
- * Named places in the code where a simulator may step in: FoundationDB's BUGGIFY, etcd's gofail. At sea they are calls of
- * empty functions. The lists are the registry: a sweep tells which of them it came by.
+ * Named points at which the simulator can inject faults, like FoundationDB's BUGGIFY and etcd's gofail. In
+ * production the calls do nothing. The lists below are the registry, and a sweep reports which points it
+ * reached.
  */
 export interface FaultPoints {
   /**
-   * The host may lose its power here. The call returns all the same, and its stack runs on to the next await; but nothing
-   * that it still does reaches disk, network or anybody else (P2).
+   * Marks a point at which the host may lose power. The call still returns and the code runs until its next
+   * await, but has no further effect on the disk, the network or other hosts (P2 in platform.ts).
    */
   reach(point: CrashPoint): void;
-  /** Whether to go a way now that is rarely gone and legal at any time. */
+  /** Reports whether to take a code path that is always legal but rarely taken. */
   rare(branch: RareBranch): boolean;
 }
 
-/** Around each write to a disk, each message, and what must become true together. */
+/** Crash points surround disk writes, message sends, and groups of changes that must be atomic. */
 export const crashPoints = [
   'wal.append.before-write',
   'wal.append.before-sync',
@@ -53,47 +54,47 @@ export const crashPoints = [
 export type CrashPoint = (typeof crashPoints)[number];
 
 /**
- * Rare branches, and the chance that one which is active is taken when code comes by. What is asked at every message or
- * tick is taken seldom, lest nothing else happens.
+ * The rare branches, each with the probability that it is taken when enabled. Branches that are checked on
+ * every message or tick have low probabilities, so that the run still makes progress.
  */
 export const rareBranches = {
-  /** The next segment begins although this one has room. */
+  /** Cuts a new segment before the current one is full. */
   'wal.segment-early': 0.25,
-  /** The next segment is not made ahead. */
+  /** Skips preallocating the next segment. */
   'wal.no-spare': 0.25,
-  /** The log is truncated although it is short. */
+  /** Truncates the log while it is still short. */
   'log.truncate-early': 0.05,
-  /** Truncating leaves nothing to slow followers: they need a snapshot. */
+  /** Retains no entries for slow followers when truncating, so that they need a snapshot. */
   'log.keep-nothing': 0.25,
-  /** One proposal is handed to Raft where several wait. */
+  /** Passes one proposal to Raft instead of the whole batch. */
   'proposal.one-at-a-time': 0.25,
-  /** Raft has no room for a proposal now: it waits for another turn. */
+  /** Acts as if Raft dropped a proposal, which then waits for a retry. */
   'proposal.dropped': 0.25,
-  /** Too many requests wait: one more is refused. */
+  /** Rejects a request as if too many were pending. */
   'proposal.refused': 0.01,
-  /** A message to a member gets lost, as when too much waits for it. */
+  /** Drops a peer message as if the send queue were full. */
   'peers.drop': 0.02,
-  /** A message to a member is sent twice. */
+  /** Sends a peer message twice. */
   'peers.twice': 0.05,
-  /** The link to a member is closed and dialled anew. */
+  /** Closes and redials the link to a peer. */
   'peers.reconnect': 0.001,
-  /** A snapshot travels in many parts. */
+  /** Sends a snapshot in many small chunks. */
   'snapshot.tiny-chunks': 0.25,
-  /** A snapshot that comes is refused. */
+  /** Rejects an incoming snapshot. */
   'snapshot.refuse': 0.05,
-  /** A watch falls behind, and reads from the store what it missed. */
+  /** Makes a watch fall behind, so that it must catch up from the store. */
   'watch.behind': 0.05,
-  /** What remains of every lease is put into the log. */
+  /** Checkpoints the remaining TTL of every lease. */
   'lease.checkpoint': 0.25,
-  /** The leader hands its office to another voter. */
+  /** Transfers leadership to another voter. */
   'leader.transfer': 0.002,
-  /** A client of the API leaves its server for another, and its watches break. */
+  /** Switches an API client to another server, which breaks its watches. */
   'client.reconnect': 0.005,
 } as const satisfies Readonly<Record<string, number>>;
 
 export type RareBranch = keyof typeof rareBranches;
 
-/** At sea nothing steps in. */
+/** The production implementation, which injects nothing. */
 export const noFaultPoints: FaultPoints = {
   reach() {},
   rare: () => false,

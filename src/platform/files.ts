@@ -1,21 +1,33 @@
 /**
- * What other programs see of a host's files besides their contents: links, modes, owners, and how much room there is. Paths as for
- * `Disk`, and the same files. Every failure rejects with a DiskError.
+ * File metadata and links: modes, owners, symbolic links and disk space. It uses the same paths and files as
+ * `Disk`. Every failure rejects with a DiskError.
  */
 export interface Files {
-  /** What is at a path, or undefined. Of a link at its end what it leads to, unless links are `shown`. */
+  /**
+   * Returns the metadata of a path, or undefined if it does not exist. Follows a final symbolic link unless
+   * `links` is `shown`.
+   */
   describe(path: string, links?: 'followed' | 'shown'): Promise<FileFacts | undefined>;
-  /** Makes a symbolic link. `target` is relative to the link's folder, or absolute, and need not be there. EEXIST. */
+  /**
+   * Creates a symbolic link. `target` is absolute or relative to the link's directory, and need not exist.
+   * Fails with EEXIST if `path` exists.
+   */
   makeLink(path: string, target: string): Promise<void>;
-  /** The absolute path of the same without links in it. ENOENT. */
+  /** Returns the absolute path with all symbolic links resolved. Fails with ENOENT if it does not exist. */
   resolve(path: string): Promise<string>;
-  /** What is not named stays as it is. Nothing happens to links. EACCES: only root gives files away. */
+  /**
+   * Sets the given parts of the mode and ownership. Symbolic links are left unchanged. Only root may change
+   * the owner (EACCES).
+   */
   setAccess(path: string, access: Partial<FileAccess>): Promise<void>;
-  /** Removes a folder that has nothing in it. */
+  /** Removes an empty directory. */
   removeDirectory(path: string): Promise<void>;
-  /** What a folder and all below it take, links not followed; what vanishes meanwhile is not counted. */
+  /**
+   * Returns the disk usage of a directory tree, without following links. Files that disappear during the walk
+   * are skipped.
+   */
   usage(directory: string): Promise<DiskUsage>;
-  /** Of the file system that a folder is on. */
+  /** Returns the capacity and free space of the file system that contains the directory. */
   room(directory: string): Promise<DiskRoom>;
 }
 
@@ -41,15 +53,15 @@ export type FileType =
 
 export interface DiskUsage {
   readonly bytes: number;
-  /** Folders too. */
+  /** The number of files, including directories. */
   readonly files: number;
 }
 
 export interface DiskRoom {
   readonly totalBytes: number;
-  /** For users that are not root. */
+  /** The space available to non-root users. */
   readonly freeBytes: number;
-  /** How many files there can be; 0 where the file system has no limit. */
+  /** The number of inodes, or 0 if the file system has no limit. */
   readonly totalFiles: number;
   readonly freeFiles: number;
 }

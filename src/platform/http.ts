@@ -3,18 +3,21 @@ import type { Address, Identity, Listener, TlsMaterial } from './network.ts';
 import type { ByteStream, Dial, StreamEvents } from './streams.ts';
 
 /**
- * HTTP as both worlds know it: a request with its whole body, a response with a body that may stream.
- * Bodies are not to be changed once handed over.
+ * HTTP for real and simulated hosts. A request has a complete body, and a response body may stream. A body
+ * must not be modified after it is passed in.
  */
 export interface Http {
-  /** EADDRINUSE, EADDRNOTAVAIL and EACCES reject with a NetworkError that names the address. */
+  /**
+   * Starts a server. Rejects with a NetworkError (EADDRINUSE, EADDRNOTAVAIL or EACCES) that names the
+   * address.
+   */
   serve(address: Address, handle: HttpHandler, options: HttpServeOptions): Promise<Listener>;
   /**
-   * Resolves when the response head is there. Rejects with a NetworkError if the connection fails;
-   * `aborted` when `signal` aborts. A body that breaks later throws from its iterator.
+   * Sends a request and resolves when the response head arrives. Rejects with a NetworkError if the
+   * connection fails, or with `ABORTED` if `signal` aborts. If the body fails later, its iterator throws.
    *
-   * `accept` is for a request with an `upgrade` header. When the server agrees (101), it is given the connection before this
-   * resolves; otherwise the answer is like any other.
+   * `accept` is for requests with an `upgrade` header. On a 101 response, it receives the connection before
+   * the promise resolves. Any other response is returned as usual.
    */
   request(
     address: Address,
@@ -26,23 +29,24 @@ export interface Http {
 
 export interface HttpServeOptions {
   /**
-   * `mutual`: TLS with this host's certificate; clients may show one of the cluster's CA. `none`: plain HTTP.
-   * ServerTls: TLS with a certificate of this listener's own.
+   * `mutual` serves TLS with this host's certificate, and clients may present one from the cluster's CA.
+   * `none` serves plain HTTP. A ServerTls gives the listener its own certificate.
    */
   readonly tls: 'mutual' | 'none' | ServerTls;
   /**
-   * Takes the connections that speak HTTP/2: by ALPN `h2` over TLS, by its preface (RFC 9113 §3.3) otherwise. The
-   * first `data` starts with the preface. Without it everything is HTTP/1.1.
+   * Receives HTTP/2 connections, which are detected by ALPN `h2` over TLS and otherwise by the preface (RFC
+   * 9113 §3.3). The first `data` event starts with the preface. If unset, only HTTP/1.1 is served.
    */
   readonly http2?: (stream: ByteStream) => StreamEvents;
   /**
-   * Whether answers may take connections over (HttpResponse.upgrade). Without it a wish to upgrade is ignored, and the request answered like any
-   * other; with it such requests have no body, and a connection that is not taken over ends with the answer.
+   * Allows responses to take over the connection (`HttpResponse.upgrade`). Upgrade requests then have no
+   * body, and a connection that is not taken over closes after the response. If unset, upgrade requests are
+   * served as ordinary requests.
    */
   readonly upgrades?: boolean;
   /**
-   * Whether more is told of clients' certificates: their `fingerprint`, and by an `identity` whose `signedBy` is empty that one was shown
-   * that nobody vouches for. The simulator has none of either.
+   * Reports more about client certificates: their `fingerprint`, and untrusted certificates as an `identity`
+   * with an empty `signedBy`. The simulator supports neither.
    */
   readonly examinesCertificates?: boolean;
   /**
@@ -53,39 +57,44 @@ export interface HttpServeOptions {
 }
 
 export interface ServerTls extends TlsMaterial {
-  /** Whether clients show a certificate signed by `ca`: never, if they have one, or they are turned away. */
+  /** Whether a client certificate signed by `ca` is not requested, optional or required. */
   readonly clientCertificates: 'none' | 'asked' | 'required';
-  /** Who signs certificates of clients besides `ca`, as PEM, by the names that `Identity.signedBy` tells them apart by. */
+  /** Additional client CAs in PEM format, keyed by the names that `Identity.signedBy` reports. */
   readonly otherAuthorities?: Readonly<Record<string, string>>;
 }
 
-/** TLS to a server of others. */
+/** TLS settings for a server outside the cluster. */
 export interface ForeignTls {
-  /** Who signs the server's certificate, as PEM; empty: those whom the system trusts. */
+  /** The CA of the server's certificate, in PEM format. If empty, the system's trusted roots are used. */
   readonly ca: string;
-  /** The name that the certificate must be for. */
+  /** The name that the server's certificate must match. */
   readonly serverName: string;
-  /** Any certificate will do. */
+  /** Skips verification of the server's certificate. */
   readonly isUnchecked?: boolean;
-  /** What this side shows, as PEM; absent = it says nothing of itself. */
+  /** The client certificate and key in PEM format, if any. */
   readonly client?: { readonly cert: string; readonly key: string };
 }
 
 export interface HttpRequestOptions {
-  /** `mutual`: TLS to a server of the cluster, with this host's certificate. `unnamed`: the same, without showing one. */
+  /**
+   * `mutual` connects to a cluster server over TLS and presents this host's certificate. `unnamed` does so
+   * without a client certificate.
+   */
   readonly tls: 'mutual' | 'unnamed' | 'none' | ForeignTls;
-  /** Breaks the connection when aborted, also while the body is read. */
+  /** Aborts the request and closes its connection, even while the body is being read. */
   readonly signal?: AbortSignal;
   /**
-   * Whether it goes over one connection with the others to this server of the cluster, where that speaks HTTP/2: for whoever asks one server much.
-   * Then `signal` and a timeout break this request alone. Not with `dial`, nor for an upgrade.
+   * Multiplexes the request over a shared HTTP/2 connection if the cluster server supports it. Use it for
+   * many requests to one server. `signal` and timeouts then cancel only this request. Cannot be combined with
+   * `dial` or an upgrade.
    */
   readonly isShared?: boolean;
-  /** Fails the request if no response head came in this time. Default 30 000. */
+  /** Timeout for receiving the response head. Defaults to 30 seconds. */
   readonly timeoutMillis?: number;
   /**
-   * Another way to the address than a connection of this host's own, for servers of the cluster (`tls` none or mutual). What it opens is kept
-   * for later requests with the same function. The simulator, whose requests are no bytes, takes none.
+   * A custom dialer, such as a tunnel, for cluster servers (`tls` must be `none` or `mutual`). Its
+   * connections are reused by later requests with the same function. The simulator does not support it,
+   * because it does not serialize requests.
    */
   readonly dial?: Dial;
 }
@@ -116,11 +125,11 @@ export type HttpHandler = (request: HttpServerRequest) => Promise<HttpResponse>;
 
 export interface HttpRequest {
   readonly method: string;
-  /** Path and query: `/api/v1/pods?watch=true`. */
+  /** The path and query, such as `/api/v1/pods?watch=true`. */
   readonly path: string;
-  /** Names in lower case. */
+  /** Headers, keyed by lower-case name. */
   readonly headers: Readonly<Record<string, string>>;
-  /** The values of headers that come more than once. In `headers` they are joined by `, `, which may be part of one. */
+  /** The separate values of repeated headers. `headers` joins them with `, `, which is ambiguous. */
   readonly repeated?: Readonly<Record<string, readonly string[]>>;
   readonly body: Uint8Array;
 }
@@ -130,7 +139,10 @@ export interface HttpServerRequest extends HttpRequest {
   readonly identity?: Identity | undefined;
   /** The client's address. */
   readonly remoteHost: string;
-  /** Aborted when the client leaves before the whole response has gone out. Made when asked for: few want to know. Absent: nobody can leave. */
+  /**
+   * Returns a signal that aborts if the client disconnects before the response is complete. It is created
+   * lazily because few handlers need it. Undefined if the client cannot disconnect.
+   */
   readonly left?: () => AbortSignal;
   /** The body was discarded, and `body` is empty. Set only with `reportsLargeBodies`. */
   readonly isBodyTooLarge?: boolean;
@@ -139,10 +151,10 @@ export interface HttpServerRequest extends HttpRequest {
 export interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  /** The values of `Set-Cookie`, which is not among `headers`: they cannot be joined (RFC 9110 §5.3). */
+  /** The `Set-Cookie` values. They are not in `headers` because they cannot be joined (RFC 9110 §5.3). */
   readonly cookies?: readonly string[] | undefined;
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
-  /** With status 101, to a request that asked for it: takes the connection over once the head is out. */
+  /** Takes over the connection after the head of a 101 response to an upgrade request is sent. */
   readonly upgrade?: (stream: ByteStream) => StreamEvents;
 }
 
@@ -151,7 +163,7 @@ export function withoutQuery(path: string): string {
   return path.split('?', 1)[0]!;
 }
 
-/** The values of a header, one for each time that it was sent. `name` in lower case. */
+/** Returns one value for each occurrence of a header. `name` must be lower case. */
 export function headerValues({ headers, repeated }: HttpServerRequest, name: string): readonly string[] {
   const value = headers[name];
   return repeated?.[name] ?? (value === undefined ? [] : [value]);

@@ -1,41 +1,44 @@
 import type { Address, Identity, Listener } from './network.ts';
 
 /**
- * Message links: whole messages, in order, or the link breaks. They carry Raft between members and
- * etcd calls between an API server and its store. On a real host they are WebSocket frames or a
- * MessagePort, so a message is plain data: null, booleans, numbers, bigints, strings, Uint8Array,
- * arrays and plain objects. Nobody changes a message once it is sent or received.
+ * Message links, which deliver whole messages in order or else break. They carry Raft messages between
+ * members, and etcd calls between an API server and its store. A real host uses WebSocket frames or a
+ * MessagePort, so a message must be plain data: null, booleans, numbers, bigints, strings, Uint8Array, arrays
+ * and plain objects. A message must not be modified after it is sent or received.
  */
 export interface Links {
-  /** Calls `accept` for each new link; it returns the receiver of that link. */
+  /** Listens for links. `accept` is called for each new link and returns its event handlers. */
   listen(address: Address, accept: (link: Link) => LinkEvents): Promise<Listener>;
-  /** Resolves once the other side has accepted; rejects with a NetworkError. */
+  /** Opens a link and resolves once the peer accepts it. Rejects with a NetworkError. */
   connect(address: Address, events: LinkEvents): Promise<Link>;
 }
 
 export interface Link {
-  /** Who the other end is. */
+  /** The peer's identity. */
   readonly identity?: Identity;
-  /** Queues a message; it may still be lost when the link breaks. Nothing after close. */
+  /** Queues a message, which may still be lost if the link breaks. Has no effect after the link is closed. */
   send(message: unknown): void;
-  /** Bytes (or an estimate) sent and not yet taken by the network: the caller's back pressure. */
+  /**
+   * Returns the size, possibly estimated, of the messages that are still queued. Callers use it for
+   * backpressure.
+   */
   bufferedBytes(): number;
-  /** Closes at once; `closed` is still called. Idempotent. */
+  /** Closes the link immediately. `closed` is still called. Idempotent. */
   close(): void;
 }
 
 export interface LinkEvents {
   message(message: unknown): void;
-  /** Told what the link carries, where the world can tell. */
+  /** Receives traffic measurements, if the platform provides them. */
   readonly meter?: LinkMeter;
   /** Called exactly once, after the last message. */
   closed(reason: string): void;
 }
 
 export interface LinkMeter {
-  /** A message left as so many bytes. */
+  /** Records the size of a sent message. */
   sent(bytes: number): void;
   received(bytes: number): void;
-  /** A ping was answered after so long. */
+  /** Records the round-trip time of a ping. */
   roundTrip?(millis: number): void;
 }

@@ -10,8 +10,8 @@ export interface Network {
 }
 
 /**
- * Where something listens. `host` is an address or a name that resolves to one. Byte streams are also connected to Unix sockets, and
- * HTTP is served on them: then it is the absolute path, and `port` 0.
+ * A network address. `host` is an IP address or a host name. For a Unix socket, `host` is the absolute path
+ * and `port` is 0. Unix sockets can be used to connect byte streams and to serve HTTP.
  */
 export interface Address {
   readonly host: string;
@@ -22,51 +22,59 @@ export function isUnixSocket(address: Address): boolean {
   return address.host.startsWith('/');
 }
 
-/** Something that listens. */
+/** A listening socket. */
 export interface Listener {
-  /** The bound address; its port is the chosen one when port 0 was asked for. */
+  /** The bound address. If port 0 was requested, this has the assigned port. */
   readonly address: Address;
-  /** Stops listening and breaks what was accepted. Idempotent. */
+  /** Stops listening and closes all accepted connections. Idempotent. */
   close(): Promise<void>;
 }
 
-/** Who is at the other end, as its certificate says: CN and O. Absent where no certificate was shown. */
+/**
+ * The identity in a peer's certificate: the user (CN) and groups (O). A peer without a certificate has no
+ * identity.
+ */
 export interface Identity {
   readonly user: string;
   readonly groups: readonly string[];
-  /** Which of the listener's authorities signed it: `ca`, and names in its `otherAuthorities`. Absent: `ca` alone. */
+  /**
+   * The CAs that signed the certificate: `ca`, or names from the listener's `otherAuthorities`. Undefined
+   * means only `ca`.
+   */
   readonly signedBy?: readonly string[];
-  /** SHA-256 of the certificate in lower-case hex, where the listener examines certificates. */
+  /** The certificate's SHA-256 in lower-case hex. Set only if the listener has `examinesCertificates`. */
   readonly fingerprint?: string;
 }
 
-/** What one side proves itself with and judges the other by, as PEM texts. */
+/** The PEM certificates and keys with which one side authenticates itself and verifies its peers. */
 export interface TlsMaterial {
-  /** The authority that signs the others' certificates. Empty: those that the system trusts. */
+  /** The CA of the peers' certificates. If empty, the system's trusted roots are used. */
   readonly ca: string;
-  /** This side's certificate. A client may have none: empty. */
+  /** This side's certificate. A client may leave it empty. */
   readonly cert: string;
-  /** Its private key. */
+  /** The private key of `cert`. */
   readonly key: string;
-  /** What it shows to who connects to it, where that is another certificate. */
+  /** A separate certificate for incoming connections. */
   readonly serving?: { readonly cert: string; readonly key: string };
   readonly policy?: TlsPolicy;
 }
 
-/** What else is asked of a connection and of its other side. The simulator, which encrypts nothing, knows none of it. */
+/**
+ * Additional requirements for a connection and its peer. The simulator does not encrypt, and ignores them.
+ */
 export interface TlsPolicy {
   readonly minVersion?: 'TLSv1.2' | 'TLSv1.3';
   readonly maxVersion?: 'TLSv1.2' | 'TLSv1.3';
-  /** OpenSSL's names, joined by colons. */
+  /** OpenSSL cipher names, separated by colons. */
   readonly ciphers?: string;
-  /** Certificates of the authority that count no more, as a PEM text. */
+  /** The CA's certificate revocation list, in PEM format. */
   readonly crl?: string;
-  /** Whoever connects shows a certificate for one of these hosts, or is cut off. */
+  /** Clients must present a certificate for one of these hosts. */
   readonly allowedHosts?: readonly string[];
-  /** Whoever connects shows a certificate with one of these common names, or is cut off. */
+  /** Clients must present a certificate with one of these common names. */
   readonly allowedNames?: readonly string[];
   /** A client rejects a server whose certificate has this group (subject O). */
   readonly rejectedServerGroup?: string;
-  /** Nobody's certificate is checked: encryption alone. */
+  /** Encrypts without verifying any certificate. */
   readonly unchecked?: boolean;
 }

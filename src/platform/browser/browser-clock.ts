@@ -2,10 +2,10 @@ import { assert } from '../../base/assert.ts';
 import { deferred } from '../../base/deferred.ts';
 import type { Clock, Timer } from '../clock.ts';
 
-/** The longest wait that engines' timers take; above it they fire at once. */
+/** The longest delay that `setTimeout` accepts. A longer one fires immediately. */
 const delayMillisMax = 2 ** 31 - 1;
 
-/** The clocks and timers that every JavaScript engine has. */
+/** A Clock built on the APIs that every JavaScript runtime has. */
 export class BrowserClock implements Clock {
   wallMillis(): number {
     return Date.now();
@@ -17,7 +17,7 @@ export class BrowserClock implements Clock {
 
   setTimer(delayMillis: number, fire: () => void): Timer {
     assert(delayMillis >= 0, () => `not a delay: ${delayMillis}`);
-    // Engines cut fractions off and count from a rounded-down start, which may be almost 1 ms early.
+    // Runtimes truncate fractions and round the start time down, so a timer can fire almost 1 ms early.
     let remainingMillis = Math.ceil(delayMillis) + 1;
     let timeout: ReturnType<typeof setTimeout>;
     const arm = (): void => {

@@ -2,7 +2,10 @@ import { assert, AssertionError } from '../../base/assert.ts';
 import { NetworkError } from '../errors.ts';
 import type { Http } from '../http.ts';
 
-/** Requests to the server that the page came from, whatever address is named: a page may speak to no other. */
+/**
+ * An HTTP client that sends every request to the page's origin and ignores the address, because a page may
+ * not contact other servers.
+ */
 export const browserHttp: Http = {
   serve() {
     throw new AssertionError('a browser serves nobody');
@@ -18,7 +21,7 @@ export const browserHttp: Http = {
         headers,
         body: body.length === 0 ? null : new Uint8Array(body),
         signal: AbortSignal.any(signals),
-        // Who asks is in the token, and nowhere else.
+        // Authenticate with the bearer token only.
         credentials: 'omit',
         cache: 'no-store',
         redirect: 'error',
@@ -53,12 +56,12 @@ async function* chunksOf(
   } catch (error) {
     throw failureOf(error, signal);
   } finally {
-    // Whoever stops reading wants no more of it.
+    // Cancel the rest of the body when the consumer stops reading.
     reader.cancel().catch(() => {});
   }
 }
 
-/** A page is told no more than that it failed. */
+/** Converts a fetch error. Browsers do not reveal why a request failed. */
 function failureOf(error: unknown, signal: AbortSignal | undefined): NetworkError {
   return signal?.aborted === true
     ? new NetworkError('ABORTED', 'the request was aborted', { cause: error })

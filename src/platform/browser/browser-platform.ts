@@ -8,11 +8,11 @@ import { browserHttp } from './browser-http.ts';
 import { browserRandom } from './browser-random.ts';
 
 /**
- * platform/browser/: a page as a host. It has clocks, randomness and HTTP to the server that it came from, and so whatever needs no more
- * than an ApiClient runs in it unchanged: informers, the scheduling cycle.
+ * Creates the Platform of a web page. It provides clocks, randomness and HTTP to the page's origin, so code
+ * that needs only an ApiClient, such as informers and the scheduling cycle, runs in it unchanged.
  *
- * Boundary: like platform/os it touches the real world, and nothing above imports it but a page's entry. What a page does not have
- * throws AssertionError when it is used.
+ * Like platform/os, this directory performs real I/O, and only a page's entry point imports it. Using a
+ * facility that browsers lack throws an AssertionError.
  */
 export function createBrowserPlatform(logger: Logger): Platform {
   return {

@@ -3,17 +3,20 @@ import type { LogFields, Logger } from '../logger.ts';
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 export interface ConsoleLoggerOptions {
-  /** Lines below it are dropped. Default `info`. */
+  /** The minimum level to log. Defaults to `info`. */
   readonly level?: LogLevel;
-  /** `text`: `2026-01-31T12:00:00.000Z info  message key=value`. `json`: one object per line. Default `text`. */
+  /**
+   * `text`, the default, writes `2026-01-31T12:00:00.000Z info message key=value`. `json` writes one object
+   * per line.
+   */
   readonly format?: 'text' | 'json';
-  /** Takes each whole line. Default: standard error. */
+  /** Receives each complete line. Defaults to writing to standard error. */
   readonly write?: (line: string) => void;
 }
 
 const rank: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3 };
 
-/** A logger that writes lines, to standard error unless told otherwise. */
+/** A logger that writes one line per entry, by default to standard error. */
 export class ConsoleLogger implements Logger {
   readonly #options: Required<ConsoleLoggerOptions>;
   readonly #fields: LogFields;
@@ -64,7 +67,7 @@ function textOf(fields: LogFields): string {
   let text = '';
   for (const [key, value] of Object.entries(fields)) {
     if (value === undefined) continue;
-    // Quoted unless it is one plain word, so that a line can be split at its spaces.
+    // Quote anything but a single plain word, so that the line can be split on spaces.
     const plain = typeof value !== 'string' || /^[^\s"=]+$/.test(value);
     text += ` ${key}=${plain ? String(value) : JSON.stringify(value)}`;
   }

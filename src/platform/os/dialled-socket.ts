@@ -3,7 +3,7 @@ import { Duplex } from 'node:stream';
 import { NetworkError } from '../errors.ts';
 import type { ByteStream, Dial } from '../streams.ts';
 
-/** A ByteStream as Node's own code wants to have it, for TLS and HTTP over what is connected already. */
+/** Adapts a ByteStream to a Node Duplex, so that Node's TLS and HTTP can run over an existing tunnel. */
 export class DialledSocket extends Duplex {
   readonly #stream: ByteStream;
   #written: (() => void) | undefined;
@@ -22,7 +22,7 @@ export class DialledSocket extends Duplex {
       },
       closed: (reason) => {
         this.#settle();
-        // After an orderly end there may be something that is not read yet.
+        // After a clean close, buffered data may still be unread, so do not destroy the socket.
         if (reason !== undefined || !this.#isOver)
           this.destroy(new NetworkError('ECONNRESET', `the tunnel broke: ${reason ?? 'it was closed'}`));
       },

@@ -3,12 +3,15 @@ import { constants, crc32, deflateRaw } from 'node:zlib';
 
 import type { HttpRequest, HttpResponse } from '../http.ts';
 
-/** kube-apiserver's bound: less is sent sooner than it is compressed. */
+/** kube-apiserver's threshold. Smaller responses are faster to send than to compress. */
 const plainBytesMax = 128 * 1024;
-/** As kube-apiserver reads the header: `gzip;q=1` is something else. */
+/** Parses the header as kube-apiserver does, so `gzip;q=1` does not match. */
 const acceptsGzip = /(^|,)\s*gzip\s*(,|$)/;
 
-/** A long answer compressed, if the client takes that. One that does not say its length may last, as a watch does, and stays as it is. */
+/**
+ * Compresses a large response if the client accepts gzip. A response of unknown length may be long-running,
+ * like a watch, and is left unchanged.
+ */
 export function gzipIfLong(request: HttpRequest, response: HttpResponse): HttpResponse {
   const { headers, body } = response;
   const length = body instanceof Uint8Array ? body.length : Number(headers['content-length'] ?? 0);
@@ -26,24 +29,24 @@ export function gzipIfLong(request: HttpRequest, response: HttpResponse): HttpRe
   };
 }
 
-/** RFC 1952 §2.3: deflate, no name, no time, the fastest level, any system. */
+/** The gzip header (RFC 1952 §2.3): deflate, no file name, no timestamp, fastest level, unknown OS. */
 const gzipHeader = new Uint8Array([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 4, 0xff]);
-/** RFC 1951 §3.2.3: the last block, and empty. */
+/** An empty final deflate block (RFC 1951 §3.2.3). */
 const lastBlock = [3, 0];
-/** Blocks that refer to nothing before them and end on a byte: any others may follow. */
+/** Produces self-contained, byte-aligned deflate blocks, which can be concatenated. */
 const alone = { level: constants.Z_BEST_SPEED, finishFlush: constants.Z_SYNC_FLUSH };
 const deflate = promisify(deflateRaw);
 
-/** Lists share their chunks, so each is compressed once. It is kept as long as the chunk is. */
+/** Caches the compressed form of each chunk for the chunk's lifetime, because list responses share chunks. */
 const deflated = new WeakMap<Uint8Array, Promise<Uint8Array>>();
 
-/** zlib works in other threads, on one chunk at a time. Chunks must never change. */
+/** Compresses one chunk at a time on zlib's thread pool. Chunks must be immutable. */
 async function* gzipped(body: HttpResponse['body']): AsyncGenerator<Uint8Array, void> {
   let checksum = 0;
   let length = 0;
   let hasBegun = false;
   for await (const chunk of body instanceof Uint8Array ? [body] : body) {
-    // Within the loop, which lets go of the body when the client leaves.
+    // Yield the header inside the loop, so that the body's iterator is closed if the client disconnects.
     if (!hasBegun) yield gzipHeader;
     hasBegun = true;
     checksum = crc32(chunk, checksum);
@@ -59,7 +62,7 @@ async function* gzipped(body: HttpResponse['body']): AsyncGenerator<Uint8Array, 
   yield end;
 }
 
-/** zlib's answer is a part of a larger buffer. */
+/** Copies zlib's result, which is a view of a larger buffer. */
 function ownBytes(buffer: Buffer): Uint8Array {
   return new Uint8Array(buffer);
 }

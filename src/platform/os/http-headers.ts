@@ -4,16 +4,16 @@ import { must } from '../../base/assert.ts';
 import { appended } from '../../base/lists.ts';
 import type { HttpResponse } from '../http.ts';
 
-/** Headers as one string per name. */
+/** Returns the headers with one string per name. */
 export function flatHeaders(headers: IncomingHttpHeaders): Readonly<Record<string, string>> {
-  // Node has joined all others already.
+  // Node has already joined all other headers.
   const cookies = headers['set-cookie'];
   return (cookies === undefined ? headers : { ...headers, 'set-cookie': cookies.join(', ') }) as Readonly<
     Record<string, string>
   >;
 }
 
-/** An answer's head. */
+/** Returns the status and headers of a response. */
 export function headOf(message: Pick<IncomingMessage, 'statusCode' | 'headers'>): Omit<HttpResponse, 'body'> {
   const { 'set-cookie': cookies, ...headers } = message.headers;
   return {
@@ -23,14 +23,14 @@ export function headOf(message: Pick<IncomingMessage, 'statusCode' | 'headers'>)
   };
 }
 
-/** The values of the headers that came more than once; undefined = none did. */
+/** Returns the values of the repeated headers, or undefined if there are none. */
 export function repeatedHeaders(
   message: IncomingMessage,
 ): Readonly<Record<string, readonly string[]>> | undefined {
   const { rawHeaders, headers } = message;
-  // Names and values take turns.
+  // `rawHeaders` alternates names and values.
   if (rawHeaders.length === 2 * Object.keys(headers).length) return undefined;
-  // Not `headersDistinct`: in Node 20.19 it throws for a header called `constructor`.
+  // Avoid `headersDistinct`, which in Node 20.19 throws for a header named `constructor`.
   const all = new Map<string, string[]>();
   for (let i = 0; i < rawHeaders.length; i += 2) {
     const name = rawHeaders[i]!.toLowerCase();

@@ -13,35 +13,44 @@ import { headOf } from './http-headers.ts';
 import { bodyOf, patienceWith } from './outgoing-request.ts';
 import { addressText, connectError, dialling } from './system-errors.ts';
 
-/** Requests on one connection until its server has said how many it takes (RFC 9113 §6.5.2). */
+/** The stream limit to assume until the server's SETTINGS arrive (RFC 9113 §6.5.2). */
 const streamsMaxAtFirst = 100;
-/** What a server may send ahead of the reader, as with client-go: for each answer, and for all. */
+/** The flow-control windows per stream and per connection, as in client-go. */
 const streamWindowBytes = 4 * 1024 * 1024;
 const connectionWindowBytes = 1024 * 1024 * 1024;
-/** Of requests that are not sent yet. Beyond Node's own 10 it breaks answers. */
+/**
+ * The session's memory limit, which includes unsent requests. Above its default of 10 MB, Node resets
+ * responses.
+ */
 const unsentMegabytesMax = 1024;
-/** Of a request's path and headers. Names in a pod's spec get there, and one that is too long would cost all others their connection. */
+/**
+ * Limits the size of a request's path and headers. They can contain names from a pod spec, and one oversized
+ * request would close the connection for all others.
+ */
 const headLengthMax = 16_384;
 const idleMillisMax = 60_000;
 
 /**
- * Requests that share a connection to their server, and a second one when that is full.
+ * Multiplexes requests over one HTTP/2 connection per server, and opens another when that one is full.
  *
- * Over HTTP/1.1 each request of a burst needs a connection, and Node accepts one in each turn of its event loop: a busy server would let the
- * renewal of a lease wait behind dozens of handshakes.
+ * With HTTP/1.1, each request of a burst needs its own connection, and Node accepts only one per event loop
+ * iteration. On a busy server, a lease renewal would wait behind dozens of handshakes.
  */
 export class Http2Client {
   readonly #tlsOptions: () => ConnectionOptions;
-  /** By address: those that take requests. */
+  /** The connections that accept new requests, by address. */
   readonly #connections = new Map<string, readonly Connection[]>();
-  /** Addresses of servers that know HTTP/1.1 alone. */
+  /** The addresses of servers that support only HTTP/1.1. */
   readonly #oldServers = new Set<string>();
 
   constructor(tlsOptions: () => ConnectionOptions) {
     this.#tlsOptions = tlsOptions;
   }
 
-  /** As `Http.request`. undefined: nothing was sent, for the server speaks no HTTP/2 or the request's head is too long. */
+  /**
+   * Like `Http.request`, but returns undefined without sending anything if the server lacks HTTP/2 or the
+   * request head is too long.
+   */
   async request(
     address: Address,
     request: HttpRequest,
@@ -54,7 +63,7 @@ export class Http2Client {
     return response;
   }
 
-  /** Later requests get new connections; those under way go on. */
+  /** Makes later requests use new connections. In-flight requests continue. */
   retireAll(): void {
     for (const connection of [...this.#connections.values()].flat()) connection.retire();
   }
@@ -70,12 +79,12 @@ export class Http2Client {
 }
 
 class Connection {
-  /** It takes no more requests, and ends with the last one. */
+  /** A retired connection accepts no new requests, and closes after its last one. */
   isRetired = false;
   readonly #address: Address;
   readonly #socket: TLSSocket;
   readonly #connected = deferred<void>();
-  /** None where the server speaks no HTTP/2. */
+  /** Undefined if the server does not support HTTP/2. */
   #session: ClientHttp2Session | undefined;
   #requests = 0;
   #streamsMax = streamsMaxAtFirst;
@@ -95,7 +104,7 @@ class Connection {
   }
 
   get hasRoom(): boolean {
-    // Node closes a session by itself when a frame cannot be sent, and says so only after its last stream.
+    // Node closes a session when a frame cannot be sent, but emits the event only after the last stream ends.
     return !this.isRetired && this.#session?.closed !== true && this.#requests < this.#streamsMax;
   }
 
@@ -110,7 +119,7 @@ class Connection {
     const head = deferred<IncomingHttpHeaders>();
     let stream: ClientHttp2Stream | undefined;
     const patience = patienceWith(address, options, (why) => {
-      // Nothing at all was heard: the way may be cut, and TCP would try it again only after minutes.
+      // Nothing was received, so the network may be partitioned. TCP could take minutes to retransmit.
       if (this.#socket.bytesRead === bytesRead) this.retire();
       head.reject(why);
       stream?.close(constants.NGHTTP2_CANCEL);
@@ -145,7 +154,7 @@ class Connection {
     return { ...headOf({ statusCode: Number(status), headers }), body };
   }
 
-  /** A connection without requests keeps no process alive. */
+  /** Adjusts the request count. An idle connection does not keep the process alive. */
   #count(more: number): void {
     this.#requests += more;
     if (this.#requests > 0) this.#socket.ref();
@@ -163,7 +172,7 @@ class Connection {
     session.on('remoteSettings', ({ maxConcurrentStreams = Infinity }) => {
       this.#streamsMax = Math.max(1, maxConcurrentStreams);
     });
-    // Its streams hear why.
+    // The session's streams receive the error themselves.
     for (const event of ['error', 'goaway', 'close']) session.on(event, () => this.retire());
     session.on('timeout', () => {
       if (this.#requests === 0) this.retire();
@@ -191,7 +200,10 @@ function send(
   return body.length === 0 ? stream : stream.end(body);
 }
 
-/** Node ends the streams of a connection that is lost as if they were whole. */
+/**
+ * Reads a stream and throws if it was cut short. Node ends the streams of a lost connection as if they were
+ * complete.
+ */
 async function* wholeStream(stream: ClientHttp2Stream, address: Address): AsyncGenerator<Buffer> {
   yield* stream;
   if (stream.rstCode !== constants.NGHTTP2_NO_ERROR) throw brokenError(address);

@@ -4,16 +4,16 @@ import { must } from '../../base/assert.ts';
 import type { ByteStream, StreamEvents } from '../streams.ts';
 import { SocketStream, begin } from './socket-stream.ts';
 
-/** The beginning of the HTTP/2 preface (RFC 9113 §3.4) that no request of HTTP/1.1 has. */
+/** A prefix of the HTTP/2 preface (RFC 9113 §3.4) that no HTTP/1.1 request shares. */
 const prefaceStart = 'PRI * HTTP/2';
-/** How every request of HTTP/1.1 begins: with a method. */
+/** Every HTTP/1.1 request starts with a method. */
 const methodStart = /^[A-Z]/;
-/** How long a connection may take to say what it speaks. */
+/** Timeout for receiving the bytes that identify the protocol. */
 const firstBytesMillisMax = 60_000;
 
 /**
- * Lets `server`, one of node:http or node:https, hand the connections that speak HTTP/2 to `accept` and keep the others:
- * over TLS by what ALPN chose, otherwise by their first bytes.
+ * Diverts the HTTP/2 connections of a node:http or node:https server to `accept`. Detects them by ALPN over
+ * TLS, and otherwise by their first bytes.
  */
 export function divertHttp2(
   server: Server,
@@ -41,9 +41,9 @@ function sniff(socket: Socket, serveHttp2: (socket: Socket) => void, serveHttp1:
     if (chunk === null) return;
     first = first.length === 0 ? chunk : Buffer.concat([first, chunk]);
     const start = first.toString('latin1', 0, prefaceStart.length);
-    // Too little to tell: `readable` comes again with more. Not put back before, or it would come at once.
+    // Wait for more bytes. Unshifting these now would fire `readable` again immediately.
     if (start.length < prefaceStart.length && prefaceStart.startsWith(start)) return;
-    // TLS, mostly. Its client wants no sentence in HTTP; etcd's multiplexer hangs up too.
+    // This is usually a TLS client, which cannot use an HTTP error. etcd's multiplexer also disconnects.
     if (!methodStart.test(start)) return drop();
     socket.setTimeout(0);
     socket.unshift(first);

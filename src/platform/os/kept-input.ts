@@ -6,13 +6,13 @@ import { promisify } from 'node:util';
 import type { KeptInput } from '../processes.ts';
 import { systemCode } from './system-errors.ts';
 
-/** Writes to the pipe from which a launched program reads (shim.ts); undefined when nobody reads there. */
+/** Opens the stdin pipe of a launched program (see shim.ts). Returns undefined if the pipe has no reader. */
 export async function openKeptInput(folder: string, drained: () => void): Promise<KeptInput | undefined> {
   const descriptor = await openPipe(join(folder, 'stdin'));
   if (descriptor === undefined) return undefined;
   const pipe = new Socket({ fd: descriptor, readable: false, writable: true });
   pipe.on('drain', drained);
-  // EPIPE: the program has closed its input, and needs no more of it.
+  // On EPIPE the program has closed its input, so discard further writes.
   pipe.on('error', () => drained());
   return {
     write: (bytes) => !pipe.writable || pipe.write(bytes),
@@ -24,14 +24,14 @@ export async function openKeptInput(folder: string, drained: () => void): Promis
   };
 }
 
-/** The program reads to the end of what was written, and no more. */
+/** Closes the program's stdin. The program reads EOF after the data already written. */
 export async function endKeptInput(folder: string): Promise<void> {
   const descriptor = await openPipe(join(folder, 'stdin.end'));
-  // Whoever kept it open was waiting for this alone.
+  // The process that holds stdin open exits when it reads this line.
   if (descriptor !== undefined) new Socket({ fd: descriptor, readable: false, writable: true }).end('\n');
 }
 
-/** Without a reader it would wait for one; so it fails (ENXIO). */
+/** Opens a FIFO for writing. O_NONBLOCK makes this fail with ENXIO instead of waiting for a reader. */
 async function openPipe(path: string): Promise<number | undefined> {
   try {
     return await promisify(open)(path, constants.O_WRONLY | constants.O_NONBLOCK);

@@ -1,21 +1,21 @@
 import { Packr, Unpackr } from 'msgpackr';
 
 /**
- * Messages as bytes: MessagePack. Plain objects only (no records, whose definitions would have to outlive
- * a connection). A bigint always travels as int64 or uint64 and comes back as a bigint; integers beyond 32
- * bits travel as float64 and come back as numbers, so neither is ever taken for the other.
+ * Encodes link messages as MessagePack. Records are disabled because their definitions would have to outlive
+ * a connection. A bigint is always encoded as int64 or uint64, and a number beyond 32 bits as float64, so
+ * each decodes to its original type.
  */
 const options = { useRecords: false, int64AsType: 'bigint' } as const;
 const packr = new Packr(options);
 const unpackr = new Unpackr(options);
 
-/** The bytes share a buffer with others: hand them on, or copy them, before the turn ends. */
+/** Encodes a message into a shared buffer. Send or copy the result in the same event loop iteration. */
 export function encodeFrame(message: unknown): Uint8Array {
   return packr.pack(message);
 }
 
-/** Byte strings inside the message are views of `bytes`. Throws when `bytes` are no message. */
+/** Decodes a message, whose byte strings are views of `bytes`. Throws if `bytes` is malformed. */
 export function decodeFrame(bytes: Uint8Array): unknown {
-  // A plain view, for otherwise the byte strings inside come out as Node's Buffers.
+  // Use a plain Uint8Array, or the decoded byte strings would be Node Buffers.
   return unpackr.unpack(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
 }

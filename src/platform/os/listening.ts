@@ -4,12 +4,14 @@ import { isUnixSocket, type Address, type Listener } from '../network.ts';
 import { breakSocket, isShuttingDown } from './socket-stream.ts';
 import { listenError } from './system-errors.ts';
 
-/** Connections one listener keeps; further ones are dropped at once rather than exhausting the process. */
+/**
+ * Maximum connections per listener. Further connections are dropped so that they cannot exhaust the process.
+ */
 const connectionsMax = 8_192;
 
 /**
- * Binds `server` and makes a Listener of it whose close also breaks every connection it accepted.
- * Rejects with a NetworkError that names the address and the remedy.
+ * Binds `server` and returns a Listener whose `close` also closes every accepted connection. Rejects with a
+ * NetworkError that names the address and the remedy.
  */
 export async function listenOn(server: Server, address: Address): Promise<Listener> {
   server.maxConnections = connectionsMax;
@@ -38,7 +40,8 @@ export async function listenOn(server: Server, address: Address): Promise<Listen
     close: () => {
       closed ??= new Promise<void>((resolve) => {
         server.close(() => resolve());
-        // The reset of what lies below TLS while that shuts down would keep the handle for ever: only TLS knows that it does.
+        // Resetting a TCP socket during its TLS shutdown leaks the handle, and only the TLS socket knows
+        // about the shutdown.
         const ending = new Set<string>();
         for (const socket of secured) {
           if (!isShuttingDown(socket)) continue;

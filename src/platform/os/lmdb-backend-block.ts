@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 
 import { assert } from '../../base/assert.ts';
 
-/** A record under its revision, as a block takes it. */
+/** A record and its revision, as stored in a block. */
 export interface RevisionRecord {
   readonly main: number;
   readonly sub: number;
@@ -10,23 +10,23 @@ export interface RevisionRecord {
 }
 
 /**
- * What a block aims at. With LMDB's own header of 24 bytes it fills two of its pages of 4096; docs/storage.md has the
- * measurement of other sizes. A longer record has a block of its own.
+ * The target block size. With LMDB's 24-byte header it fills two 4096-byte pages; docs/design/storage.md
+ * discusses the choice. A larger record gets its own block.
  */
 const blockBytes = 8160;
 
-/** Of a record in a block, besides its contents. */
+/** The per-record overhead in a block. */
 const entryBytes = 16;
 const headerBytes = 8;
 
 /**
- * Consecutive records in one LMDB value: LMDB's work per value is then shared by some two dozen records. All integers
- * are little-endian.
+ * Packs consecutive records into blocks. Each block is one LMDB value, so about two dozen records share
+ * LMDB's per-value cost. All integers are little-endian.
  *
- *   block:  crc u32 | count u32 | count entries | contents
- *   entry:  main f64 | sub u32 | end u32, where the contents of the record end in the block
+ *   block: crc u32 | count u32 | count entries | contents
+ *   entry: main f64 | sub u32 | end u32 (the offset at which the record's contents end)
  *
- * `crc` (CRC-32) covers the rest: LMDB has no checksums of its own.
+ * `crc` is the CRC-32 of the rest of the block, because LMDB has no checksums.
  */
 export function encodeBlocks(records: readonly RevisionRecord[]): Uint8Array[] {
   const blocks: Uint8Array[] = [];
@@ -51,7 +51,7 @@ function encodeBlock(
   end: number,
   length: number,
 ): Uint8Array {
-  // A buffer of its own: a slice of a pool would keep the pool alive.
+  // Allocate a separate buffer, because a slice of a pool would retain the whole pool.
   const bytes = new Uint8Array(length);
   const view = new DataView(bytes.buffer);
   view.setUint32(4, end - start, true);
@@ -71,7 +71,7 @@ function encodeBlock(
   return bytes;
 }
 
-/** As much as one record that somebody keeps can keep alive. */
+/** The slab size, which is the most memory that one retained record can pin. */
 const slabBytes = 8192;
 let slab = new ArrayBuffer(slabBytes);
 let slabUsed = 0;
@@ -82,7 +82,7 @@ export class BlockReader {
   readonly #view: DataView;
 
   constructor(bytes: Uint8Array) {
-    // Never a Buffer, whose `slice` is no copy.
+    // Avoid Buffer, whose `slice` does not copy.
     this.bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
@@ -91,7 +91,7 @@ export class BlockReader {
     return this.#view.getUint32(4, true);
   }
 
-  /** Whether it is what was written. Costs a pass over the bytes. */
+  /** Verifies the checksum, which reads the whole block. */
   intact(): boolean {
     return (
       this.bytes.length >= headerBytes && crc32(this.bytes.subarray(4)) === this.#view.getUint32(0, true)
@@ -106,12 +106,15 @@ export class BlockReader {
     return this.#view.getUint32(headerBytes + i * entryBytes + 8, true);
   }
 
-  /** A view of the contents of record `i`. */
+  /** Returns a view of record `i`. */
   record(i: number): Uint8Array {
     return this.bytes.subarray(this.#start(i), this.#end(i));
   }
 
-  /** A copy, in a slab shared with the copies next to it: an ArrayBuffer of its own costs as much as the rest of a read. */
+  /**
+   * Copies record `i` into a shared slab. Allocating an ArrayBuffer per record would double the cost of a
+   * read.
+   */
   copy(i: number): Uint8Array {
     const start = this.#start(i);
     const end = this.#end(i);
@@ -131,7 +134,7 @@ export class BlockReader {
     return this.#end(i) - this.#start(i);
   }
 
-  /** The place of the first record at or after the revision; `count` when there is none. */
+  /** Returns the position of the first record at or after the revision, or `count` if there is none. */
   search(main: number, sub: number): number {
     let low = 0;
     let high = this.count;
@@ -144,9 +147,9 @@ export class BlockReader {
     return low;
   }
 
-  /** The place of the record; undefined when there is none. */
+  /** Returns the position of the record, or undefined if it is not in the block. */
   find(main: number, sub: number): number | undefined {
-    // Where it is when every change is a revision of its own, and none was deleted.
+    // This guess is right if every revision has one change and no record was deleted.
     const guess = main - this.main(0);
     if (guess < this.count && this.main(guess) === main && this.sub(guess) === sub) return guess;
     const i = this.search(main, sub);
