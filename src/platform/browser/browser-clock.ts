@@ -16,7 +16,7 @@ export class BrowserClock implements Clock {
   }
 
   setTimer(delayMillis: number, fire: () => void): Timer {
-    assert(delayMillis >= 0, () => `not a delay: ${delayMillis}`);
+    assert(delayMillis >= 0, () => `invalid delay: ${delayMillis}`);
     // Runtimes truncate fractions and round the start time down, so a timer can fire almost 1 ms early.
     let remainingMillis = Math.ceil(delayMillis) + 1;
     let timeout: ReturnType<typeof setTimeout>;

@@ -8,10 +8,10 @@ import type { Http } from '../http.ts';
  */
 export const browserHttp: Http = {
   serve() {
-    throw new AssertionError('a browser serves nobody');
+    throw new AssertionError('a browser cannot serve HTTP');
   },
   async request(_address, { method, path, headers, body }, { signal, timeoutMillis = 30_000 }, accept) {
-    assert(accept === undefined, 'a browser does not change the protocol of a connection');
+    assert(accept === undefined, 'a browser cannot upgrade a connection');
     const late = new AbortController();
     const timer = setTimeout(() => late.abort(), timeoutMillis);
     const signals = signal === undefined ? [late.signal] : [late.signal, signal];
@@ -33,7 +33,7 @@ export const browserHttp: Http = {
       };
     } catch (error) {
       if (late.signal.aborted)
-        throw new NetworkError('ETIMEDOUT', `no answer in ${timeoutMillis} ms`, { cause: error });
+        throw new NetworkError('ETIMEDOUT', `no response within ${timeoutMillis} ms`, { cause: error });
       throw failureOf(error, signal);
     } finally {
       clearTimeout(timer);
@@ -65,5 +65,5 @@ async function* chunksOf(
 function failureOf(error: unknown, signal: AbortSignal | undefined): NetworkError {
   return signal?.aborted === true
     ? new NetworkError('ABORTED', 'the request was aborted', { cause: error })
-    : new NetworkError('EOTHER', 'the server does not answer', { cause: error });
+    : new NetworkError('EOTHER', 'the server did not respond', { cause: error });
 }

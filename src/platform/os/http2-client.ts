@@ -210,5 +210,5 @@ async function* wholeStream(stream: ClientHttp2Stream, address: Address): AsyncG
 }
 
 function brokenError(address: Address): NetworkError {
-  return new NetworkError('ECONNRESET', `cannot talk to ${addressText(address)}: the other side broke off`);
+  return new NetworkError('ECONNRESET', `connection to ${addressText(address)} failed: stream reset by peer`);
 }

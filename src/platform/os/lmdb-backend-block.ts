@@ -66,7 +66,7 @@ function encodeBlock(
     view.setUint32(entry + 12, at, true);
     entry += entryBytes;
   }
-  assert(at === length, 'a block is as long as what is in it');
+  assert(at === length, 'block length must match its contents');
   view.setUint32(0, crc32(bytes.subarray(4)), true);
   return bytes;
 }
