@@ -104,8 +104,8 @@ export class RawNode {
   }
 
   /** Like `propose`, for a batch that is accepted or dropped as a whole. */
-  proposeAll(datas: readonly Uint8Array[]): 'accepted' | 'dropped' {
-    return this.#raft.proposeAll(datas);
+  proposeAll(payloads: readonly Uint8Array[]): 'accepted' | 'dropped' {
+    return this.#raft.proposeAll(payloads);
   }
 
   /**
@@ -190,13 +190,13 @@ export class RawNode {
       this.#outstanding = ready;
       return ready;
     }
-    const append = this.#append(ready, output.messages);
+    const append = this.#newStorageAppend(ready, output.messages);
     if (append !== undefined) ready.append = append;
-    if (committedEntries.length > 0) ready.apply = this.#apply(committedEntries);
+    if (committedEntries.length > 0) ready.apply = this.#newStorageApply(committedEntries);
     return ready;
   }
 
-  #append(
+  #newStorageAppend(
     { entries, hardState, snapshot, mustSync }: Ready,
     messages: readonly Message[],
   ): MsgStorageAppend | undefined {
@@ -211,9 +211,9 @@ export class RawNode {
       const index = log.hasUnstableEntries ? log.lastIndex : (0 as Index);
       const logTerm = log.hasUnstableEntries ? log.lastTerm : (0 as Term);
       const type = 'MsgStorageAppendResp';
-      const answer: Draft<MsgStorageAppendResp> = { type, from: 'append', to: id, term, index, logTerm };
-      if (snapshot !== undefined) answer.snapshot = snapshot;
-      responses = messages.length === 0 ? [answer] : [...messages, answer];
+      const appendResp: Draft<MsgStorageAppendResp> = { type, from: 'append', to: id, term, index, logTerm };
+      if (snapshot !== undefined) appendResp.snapshot = snapshot;
+      responses = messages.length === 0 ? [appendResp] : [...messages, appendResp];
     }
     const type = 'MsgStorageAppend';
     const append: Draft<MsgStorageAppend> = {
@@ -230,7 +230,7 @@ export class RawNode {
     return append;
   }
 
-  #apply(entries: readonly Entry[]): MsgStorageApply {
+  #newStorageApply(entries: readonly Entry[]): MsgStorageApply {
     const { id } = this.#state;
     const response = { type: 'MsgStorageApplyResp', from: 'apply', to: id, entries } as const;
     return { type: 'MsgStorageApply', from: id, to: 'apply', entries, responses: [response] };
