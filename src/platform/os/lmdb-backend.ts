@@ -1,20 +1,20 @@
 /**
- * The multi-version data in LMDB: mvcc's Backend at sea. docs/storage.md says why LMDB, and what was measured.
+ * The production implementation of mvcc's Backend, on LMDB. docs/design/storage.md explains the choice.
  *
- * Records are packed into blocks, one LMDB value each (lmdb-backend-block.ts). Of a block the heap keeps its first
- * revision; contents are read from LMDB's pages. What is not durable yet is held in memory and read from there: the
- * step that no `commit` has ended, the tail of records that are in no block yet, and blocks on their way to the disk.
- * A transaction of LMDB is written by its own thread.
+ * Records are packed into blocks, each of which is one LMDB value (see lmdb-backend-block.ts). The heap holds
+ * only each block's first revision, and contents are read from LMDB's pages. Data that is not durable yet is
+ * held in memory and read from there: the uncommitted step, the tail of records that are not in a block yet,
+ * and the blocks that are being written. LMDB writes transactions on its own thread.
  *
- * Boundary: only LmdbBackends knows that there is LMDB. One backend per folder and per process.
+ * LmdbBackends is the only entry point. A directory is open in at most one backend and one process.
  *
- * Invariants
- *   L1  One LMDB transaction holds whole steps, in order, and is on its way alone: hence B2.
- *   L2  A block is never changed. Deleting makes another one under the same or a later first revision, so that views
- *       keep what they saw: hence B3.
- *   L3  The bytes of a block leave the heap only when a transaction with it is durable (synced, not just visible), and
- *       the read transaction was renewed after that.
- *   L4  Blocks are ordered, and do not overlap.
+ * Invariants (B2 and B3 are those of the Backend interface in mvcc):
+ * - L1: an LMDB transaction contains whole steps, in order, and only one is in flight. This gives B2.
+ * - L2: blocks are immutable. A deletion creates a new block with the same or a later first revision, so open
+ *   views are unaffected. This gives B3.
+ * - L3: a block's bytes leave the heap only after its transaction is durable (synced, not just visible) and
+ *   the read transaction has been renewed.
+ * - L4: blocks are ordered and do not overlap.
  */
 
 import { statSync } from 'node:fs';
@@ -36,42 +36,42 @@ import type { RevisionRecord } from './lmdb-backend-block.ts';
 import { OsDisk } from './os-disk.ts';
 
 export interface LmdbBackendOptions {
-  /** What was committed is on its way to the disk this many milliseconds later at the latest. etcd's is 100. */
+  /** The longest delay before committed data is written to disk. etcd uses 100 ms. */
   readonly commitMillis?: number;
 }
 
 const commitMillisDefault = 100;
-/** And as soon as this many operations wait, as in etcd, or as many bytes. */
+/** A write also starts once this many operations (as in etcd) or bytes are pending. */
 const commitOperationsMax = 10_000;
 const commitBytesMax = 2 * 1024 * 1024;
-/** Blocks with deleted records are packed anew when there are this many: some 1 ms of work. */
+/** Blocks with deleted records are repacked once there are this many, which takes about 1 ms. */
 const editedBlocksMax = 256;
-/** And records into new blocks: while they are young, the collector of the heap has nothing to do for them. */
+/** The tail is packed into blocks at this size, so that its records die young and are cheap to collect. */
 const tailRecordsMax = 1024;
-/** More than this on its way to the disk, and `drained` makes the owner wait. */
+/** Above this many pending bytes, `drained` makes the caller wait. */
 const pendingBytesMax = 32 * 1024 * 1024;
-/** Blocks kept in the heap after they are durable, newest first: most reads ask for what was just written. */
+/** Size of the cache of recently written blocks. Most reads are for recent writes. */
 const cachedBytesMax = 4 * 1024 * 1024;
-/** Address space, not disk: the file grows as it is written. */
+/** The size of the memory map. It reserves address space only; the file grows as needed. */
 const mapBytes = 64 * 1024 ** 3;
 const formatVersion = 1;
 const dataFile = 'data.mdb';
 
-/** The state that is written with every transaction, and that counting at each start would be too slow for. */
+/** Totals that are stored with every transaction, because recomputing them at startup would be too slow. */
 interface Counts {
   readonly format: number;
   readonly records: number;
   readonly liveBytes: number;
 }
 
-/** Some consecutive records: see L2. */
+/** An immutable run of consecutive records (L2). */
 class Block {
-  /** Its first revision, which is its key. */
+  /** The block's first revision, which is its key. */
   readonly main: number;
   readonly sub: number;
-  /** Its contents while they are in the heap. */
+  /** The block's contents, while they are in the heap. */
   bytes: Uint8Array | undefined;
-  /** One byte per record, 1 when it was deleted since the last sealing. */
+  /** One byte per record, set to 1 if the record was deleted since the last seal. */
   dead: Uint8Array | undefined;
   deadCount = 0;
 
@@ -82,18 +82,18 @@ class Block {
   }
 }
 
-/** A record that is in no block yet. */
+/** A record that is not in a block yet. */
 interface TailRecord extends RevisionRecord {
   deleted: boolean;
 }
 
-/** What one block becomes in the next transaction: its bytes, or nothing. */
+/** A block to write in the next transaction, or to delete if `bytes` is undefined. */
 interface BlockWrite {
   readonly block: Block;
   readonly bytes: Uint8Array | undefined;
 }
 
-/** Opens LMDB environments, each in a folder of its own. */
+/** Opens LMDB environments, each in its own directory. */
 export class LmdbBackends implements Backends {
   readonly #options: LmdbBackendOptions;
 
@@ -110,7 +110,7 @@ export class LmdbBackends implements Backends {
       const root = openEnvironment(directory);
       try {
         const backend = new LmdbBackend(directory, root, lock, this.#options);
-        // LMDB syncs its file, not the names of new files.
+        // LMDB syncs its file, but not the directory entries of new files.
         await disk.syncDirectory(directory);
         await disk.syncDirectory(`${directory}/..`);
         return backend;
@@ -137,31 +137,31 @@ export class LmdbBackend implements Backend {
   readonly #failure = deferred<Error>();
   #error: Error | undefined;
 
-  /** All blocks, by their first revision. Views have a copy. */
+  /** All blocks, sorted by first revision. Each view has a copy. */
   #blocks: Block[] = [];
-  /** Records later than all blocks; the first `#tailCommitted` belong to finished steps. */
+  /** The records after the last block. The first `#tailCommitted` belong to committed steps. */
   #tail: TailRecord[] = [];
   #tailCommitted = 0;
   /** All values as of the last commit. */
   readonly #values = new Map<string, Uint8Array>();
-  /** Of the step that is not finished. */
+  /** The changes of the current, uncommitted step. */
   readonly #stepDeletes = new Map<number, Set<number>>();
   readonly #stepValues = new Map<string, Uint8Array | undefined>();
   #stepOperations = 0;
 
-  /** Finished, and not yet packed into blocks. */
+  /** Changes that are committed but not yet packed into blocks. */
   #openOperations = 0;
   #openBytes = 0;
   readonly #edited = new Set<Block>();
-  /** Sealed or finished, and not yet handed to LMDB. */
+  /** Writes that are ready but not yet submitted to LMDB. */
   #blockWrites: BlockWrite[] = [];
   #valueWrites = new Map<string, Uint8Array | undefined>();
   #waitingBytes = 0;
-  /** Handed to LMDB, and not yet durable. */
+  /** Writes that were submitted to LMDB and are not durable yet. */
   #writing: readonly BlockWrite[] = [];
   #writingBytes = 0;
   #isWriting = false;
-  /** Steps finished, steps handed to LMDB, and steps durable, counted. */
+  /** The number of committed steps and of durable steps. */
   #finished = 0;
   #durable = 0;
   #flushes: { readonly step: number; readonly done: Deferred<void> }[] = [];
@@ -171,10 +171,10 @@ export class LmdbBackend implements Backend {
   /** Durable blocks whose bytes are still in the heap, oldest first. */
   readonly #cached: Block[] = [];
   #cachedBytes = 0;
-  /** The block read last, for scans and deletions go along. */
+  /** The most recently read block, cached because scans and deletions are sequential. */
   #last: { readonly block: Block; readonly reader: BlockReader } | undefined;
 
-  /** As of the last commit. */
+  /** The totals as of the last commit. */
   #counts: Counts = { format: formatVersion, records: 0, liveBytes: 0 };
   #short: { readonly from: Uint8Array; readonly reader: BlockReader } | undefined;
   #liveBytes = 0;
@@ -213,12 +213,15 @@ export class LmdbBackend implements Backend {
     return this.#recordCount;
   }
 
-  /** Bytes put and not yet durable. */
+  /** The size of the data that is not durable yet. */
   get pendingBytes(): number {
     return this.#openBytes + this.#waitingBytes + this.#writingBytes;
   }
 
-  /** Resolves when at most `pendingBytesMax` are pending: at once, mostly. An owner that outruns the disk waits here. */
+  /**
+   * Resolves once at most `pendingBytesMax` bytes are pending, usually immediately. This applies backpressure
+   * to a caller that outruns the disk.
+   */
   drained(): Promise<void> {
     if (this.pendingBytes <= pendingBytesMax || this.#error !== undefined) return Promise.resolve();
     this.#drained ??= deferred<void>();
@@ -232,7 +235,7 @@ export class LmdbBackend implements Backend {
     if (found !== undefined && found.main === main && found.sub === sub) {
       return found.deleted ? undefined : found.record;
     }
-    // Blocks are older than all of the tail.
+    // All blocks precede the tail.
     if (inTail > 0) return undefined;
     const block = this.#blocks[blockPlace(this.#blocks, main, sub)];
     if (block === undefined) return undefined;
@@ -337,7 +340,7 @@ export class LmdbBackend implements Backend {
     for (const { block, bytes } of [...this.#writing, ...this.#blockWrites]) {
       if (bytes !== undefined) pending.set(block, bytes);
     }
-    // The newest durable state: all blocks that are not pending are in it.
+    // Move to the latest durable state, which contains every block that is not pending.
     this.#root.resetReadTxn();
     const view: LmdbView = new LmdbView(
       this.#blocks.slice(),
@@ -360,16 +363,16 @@ export class LmdbBackend implements Backend {
     try {
       await this.flush();
     } catch {
-      // `failed` has said it.
+      // The error was already reported through `failed`.
     }
     clearTimeout(this.#timer);
-    // LMDB must not unmap what somebody reads.
+    // Close the views first, so that LMDB does not unmap pages that are being read.
     for (const view of this.#views) view.close();
     await this.#root.close();
     await this.#lock.release();
   }
 
-  /** Reads keys and values; the contents of blocks stay where they are. @throws DiskError */
+  /** Loads the block keys and the named values, but not the block contents. @throws DiskError */
   #load(): void {
     const counts = this.#root.get('counts');
     if (counts !== undefined && counts.format !== formatVersion) {
@@ -394,7 +397,7 @@ export class LmdbBackend implements Backend {
     return this.#stepDeletes.size > 0 && this.#stepDeletes.get(main)?.has(sub) === true;
   }
 
-  /** The place of the first record of the tail at or after the revision. */
+  /** Returns the position of the first tail record at or after the revision. */
   #tailPlace(main: number, sub: number): number {
     const tail = this.#tail;
     let low = 0;
@@ -431,7 +434,7 @@ export class LmdbBackend implements Backend {
     let block = must(this.#blocks[place]);
     const reader = this.#reader(block);
     if (block.dead === undefined) {
-      // Another object: views keep the old one as it was.
+      // Copy on write, so that open views keep the old block.
       block = new Block(block.main, block.sub, block.bytes);
       block.dead = new Uint8Array(reader.count);
       this.#blocks[place] = block;
@@ -442,7 +445,7 @@ export class LmdbBackend implements Backend {
     block.deadCount++;
   }
 
-  /** Packs what finished steps left into blocks. */
+  /** Packs the changes of committed steps into blocks. */
   #seal(): void {
     if (this.#edited.size > 0) this.#sealEdited();
     if (this.#tailCommitted > 0) {
@@ -456,7 +459,10 @@ export class LmdbBackend implements Backend {
     this.#openOperations = 0;
   }
 
-  /** Leaves the dead out. Neighbours that were all edited share blocks again: the sparse past closes ranks. */
+  /**
+   * Repacks edited blocks without their deleted records. Adjacent edited blocks are merged, which keeps
+   * compacted history dense.
+   */
   #sealEdited(): void {
     const blocks: Block[] = [];
     let survivors: RevisionRecord[] = [];
@@ -504,7 +510,9 @@ export class LmdbBackend implements Backend {
     this.#write();
   }
 
-  /** Hands all finished steps to LMDB's thread, when the transaction before is durable; else when it will be. */
+  /**
+   * Submits all committed steps to LMDB's thread. If a transaction is in flight, `#written` calls this again.
+   */
   #write(): void {
     if (this.#isWriting || this.#error !== undefined || this.#durable === this.#finished) return;
     clearTimeout(this.#timer);
@@ -520,7 +528,7 @@ export class LmdbBackend implements Backend {
     this.#waitingBytes = 0;
     this.#isWriting = true;
     const begunMillis = performance.now();
-    // The operations' own promises fail with the batch's; who fails is said once.
+    // Each operation rejects along with the batch, so handle only the batch's error.
     const done = (operation: Promise<boolean>): void => void operation.catch(() => {});
     const written = this.#root.batch(() => {
       for (const { block, bytes } of blockWrites) {
@@ -552,7 +560,7 @@ export class LmdbBackend implements Backend {
     }
     this.#root.resetReadTxn();
     for (const { block, bytes } of this.#writing) {
-      // A block that was replaced meanwhile is nobody's but the views', which have its bytes.
+      // If the block was replaced in the meantime, only views use it, and they hold its bytes.
       if (bytes !== undefined) this.#cache(block, bytes);
     }
     this.#isWriting = false;
@@ -566,7 +574,7 @@ export class LmdbBackend implements Backend {
       this.#drained?.resolve();
       this.#drained = undefined;
     }
-    // Whoever came too early while this was on its way.
+    // Start any write that became due while this one was in flight.
     if (this.#flushes.length > 0 || this.#isDue() || this.#timer === undefined) this.#write();
   }
 
@@ -604,16 +612,19 @@ export class LmdbBackend implements Backend {
     return reader;
   }
 
-  /** A reader until the next read only, and unchecked: one that LMDB copied to where it copies the next one to. */
+  /**
+   * Returns a reader that skips the checksum and is valid only until the next read, because LMDB reuses its
+   * buffer.
+   */
   #shortReader(block: Block): BlockReader {
     if (block.bytes !== undefined || this.#last?.block === block) return this.#reader(block);
     const bytes = must(this.#blockTable.getBinaryFast(blockKey(block, scratchKey)));
-    // LMDB's copies go to the same place, mostly.
+    // LMDB usually returns the same buffer, so the reader can be reused.
     if (this.#short?.from !== bytes) this.#short = { from: bytes, reader: new BlockReader(bytes) };
     return this.#short.reader;
   }
 
-  /** @throws DiskError when it is not what was written */
+  /** Reads a block from LMDB. @throws DiskError if it is missing or corrupt */
   #readBlock(block: Block, transaction?: Transaction): Uint8Array {
     const options = transaction === undefined ? undefined : { transaction };
     const bytes = this.#blockTable.get(blockKey(block), options);
@@ -627,7 +638,9 @@ export class LmdbBackend implements Backend {
   }
 }
 
-/** See L2: the blocks of its moment, those of them that were not durable in memory, the others in a read transaction. */
+/**
+ * A point-in-time view (L2). It reads pending blocks from memory and the others through a read transaction.
+ */
 class LmdbView implements BackendView {
   readonly #blocks: readonly Block[];
   readonly #pending: ReadonlyMap<Block, Uint8Array>;
@@ -689,12 +702,16 @@ class LmdbView implements BackendView {
 const guessedBlocksMin = 64;
 const guessError = 8;
 
-/** The place of the last block that starts at or before the revision: it is there or nowhere. -1: there is none. */
+/**
+ * Returns the position of the last block that starts at or before the revision, or -1. No other block can
+ * contain the revision.
+ */
 function blockPlace(blocks: readonly Block[], main: number, sub: number): number {
   let low = 0;
   let high = blocks.length;
   if (high > guessedBlocksMin) {
-    // Revisions are spread evenly, nearly: most searches end within a few blocks of the guess, and in the cache.
+    // Revisions are almost evenly distributed, so interpolation usually narrows the search to a few blocks
+    // and avoids cache misses.
     const first = blocks[0]!.main;
     const guess = Math.floor(((main - first) / (blocks[high - 1]!.main - first)) * (high - 1));
     const below = guess - guessError;
@@ -711,7 +728,7 @@ function blockPlace(blocks: readonly Block[], main: number, sub: number): number
   return low - 1;
 }
 
-/** False when `visit` ended it. */
+/** Visits the records in a range. Returns false if `visit` stopped the scan. */
 function scanBlocks(
   blocks: readonly Block[],
   readerOf: (block: Block) => BlockReader,
@@ -751,7 +768,7 @@ function setOrDelete(
 
 const scratchKey = Buffer.alloc(12);
 
-/** Ordered as revisions are. */
+/** Encodes a block's key so that keys sort in revision order. */
 function blockKey({ main, sub }: Block, key = Buffer.allocUnsafe(12)): Buffer {
   key.writeUInt32BE(Math.floor(main / 2 ** 32), 0);
   key.writeUInt32BE(main % 2 ** 32, 4);
@@ -763,7 +780,9 @@ function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** LMDB's error of a transaction does not say why, but promises to. */
+/**
+ * Returns the cause of a failed transaction, which lmdb delivers through the error's `commitError` promise.
+ */
 async function commitReason(failure: unknown): Promise<unknown> {
   const details = (failure as { commitError?: Promise<unknown> }).commitError;
   if (details === undefined) return failure;
@@ -779,22 +798,22 @@ function openEnvironment(directory: string): RootDatabase<Counts, string> {
   try {
     const root = open<Counts, string>({
       path: directory,
-      // Else a name with a dot in it is taken for a file's.
+      // Otherwise lmdb treats a path that contains a dot as a file.
       noSubdir: false,
       encoding: 'json',
       maxDbs: 4,
       mapSize: mapBytes,
-      // A commit resolves when it is synced, and never before (L3).
+      // Resolve a commit only after it is synced (L3).
       overlappingSync: false,
-      // Only a batch of ours is a transaction (L1).
+      // Start transactions only for our explicit batches (L1).
       eventTurnBatching: false,
-      // Buffers are written whole, so there is nothing of the heap to leak into the file.
+      // Buffers are fully written, so no uninitialized memory can leak into the file.
       noMemInit: true,
     });
     const { pageSize, lastPageNumber } = root.getStats() as { pageSize: number; lastPageNumber: number };
     const needed = (lastPageNumber + 1) * pageSize;
     const { size } = statSync(`${directory}/${dataFile}`);
-    // A page behind the end of the file would kill the process when it is read (SIGBUS).
+    // Reading a page beyond the end of the file would kill the process with SIGBUS.
     if (size > 0 && size < needed) {
       void root.close();
       throw damaged(directory, `is cut short: ${size} bytes of at least ${needed} are there`);
@@ -807,19 +826,22 @@ function openEnvironment(directory: string): RootDatabase<Counts, string> {
   }
 }
 
-/** Where LMDB's two meta pages have their magic number, version and page size; the second follows the first page. */
+/**
+ * Offsets of the magic number, version and page size in an LMDB meta page. The file starts with two such
+ * pages.
+ */
 const metaLayout = { magic: 24, version: 28, pageSize: 48, bytes: 64 };
 const lmdbMagic = 0xbeef_c0de;
 const lmdbVersion = 2;
 
-/** LMDB takes a file for its own and dies of one that is not (SIGSEGV): looks at its meta pages first. */
+/** Validates the meta pages, because LMDB trusts its file and crashes with SIGSEGV on an invalid one. */
 async function checkMetaPages(directory: string): Promise<void> {
   const disk = new OsDisk();
   const path = `${directory}/${dataFile}`;
   if (!(await disk.exists(path))) return;
   const file = await disk.open(path, 'read');
   try {
-    // A first start that was cut short.
+    // An empty file is left by an interrupted first start.
     if ((await file.size()) === 0) return;
     const pageSize = await checkMetaPage(directory, file, 0);
     await checkMetaPage(directory, file, pageSize);
@@ -828,7 +850,7 @@ async function checkMetaPages(directory: string): Promise<void> {
   }
 }
 
-/** Returns the page size it tells. @throws DiskError */
+/** Validates one meta page and returns its page size. @throws DiskError */
 async function checkMetaPage(directory: string, file: DiskFile, offset: number): Promise<number> {
   const meta = await file.read(offset, metaLayout.bytes);
   if (meta.length < metaLayout.bytes) {

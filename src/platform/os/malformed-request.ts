@@ -1,7 +1,7 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 
-/** How long a client may go on sending what nobody reads any more. */
+/** How long to keep discarding a client's data after the error response. */
 const patienceMillis = 1_000;
 
 const statuses: Readonly<Record<string, string>> = {
@@ -11,14 +11,14 @@ const statuses: Readonly<Record<string, string>> = {
 };
 
 /**
- * Answers what is no HTTP, and takes what still comes for a moment: Node's own handler cuts the connection at once, and a client that
- * is cut off while it sends may never see why.
+ * Responds to malformed HTTP requests, then briefly drains the connection. Node's default handler closes it
+ * immediately, so a client that is still sending may never see the response.
  */
 export function answerMalformed(server: Server): void {
   const answered = new WeakSet<Socket>();
   server.on('clientError', (error: NodeJS.ErrnoException, stream) => {
     const socket = stream as Socket & { readonly _httpMessage?: { readonly headersSent: boolean } | null };
-    // What follows the mistake is one, too.
+    // Any further data causes more parse errors.
     if (answered.has(socket)) return;
     answered.add(socket);
     if (error.code === 'ECONNRESET' || !socket.writable || socket._httpMessage?.headersSent === true) {

@@ -5,8 +5,8 @@ import { type Deferred, deferred } from '../../base/deferred.ts';
 import type { Bcrypt } from '../credentials.ts';
 
 /**
- * bcrypt on a thread of its own: one hash of the usual cost takes a tenth of a second, in which a leader should have sent a
- * heartbeat. The thread starts with the first password and does not keep the process alive.
+ * Returns a Bcrypt that runs on a worker thread. A hash at the usual cost takes about 100 ms, long enough to
+ * delay a leader's heartbeat. The thread starts on first use and does not keep the process alive.
  */
 export function createBcrypt(): Bcrypt {
   let thread: BcryptThread | undefined;
@@ -16,7 +16,7 @@ export function createBcrypt(): Bcrypt {
   };
 }
 
-// The worker's code is here and not in a file: it is the same for sources and for what is built from them.
+// The worker's code is inline so that it works both from source and from the bundled build.
 const code = `
   const { parentPort, workerData } = require('node:worker_threads');
   const bcrypt = import(workerData);

@@ -6,7 +6,10 @@ import type { CheckCertificateRequest } from '../credentials.ts';
 
 const malformed = 'x509: malformed certificate request';
 
-/** Hashes by the algorithms' object identifiers; Ed25519 has its own. Older ones than these prove nothing. */
+/**
+ * Hash functions by signature algorithm OID. Ed25519 has a built-in hash. Older algorithms are insecure and
+ * unsupported.
+ */
 const hashes: Readonly<Record<string, string | null>> = {
   '2a864886f70d01010b': 'sha256',
   '2a864886f70d01010c': 'sha384',
@@ -17,7 +20,10 @@ const hashes: Readonly<Record<string, string | null>> = {
   '2b6570': null,
 };
 
-/** By Node's crypto, which knows certificates and not what they are asked for with. */
+/**
+ * Verifies a certificate request. It parses the DER itself, because Node's crypto module does not support
+ * PKCS #10.
+ */
 export const checkCertificateRequest: CheckCertificateRequest = (request) => {
   const [info, algorithm, signature] = derValues(derValues(request)[0]?.content);
   const [, , publicKey] = derValues(info?.content);
@@ -29,7 +35,7 @@ export const checkCertificateRequest: CheckCertificateRequest = (request) => {
   if (hash === undefined) return 'x509: cannot verify signature: algorithm unimplemented';
   try {
     const key = createPublicKey({ key: Buffer.from(publicKey.whole), format: 'der', type: 'spki' });
-    // A bit string begins with the number of bits that are not used: none.
+    // Skip the first byte of the BIT STRING, which is the number of unused bits (zero).
     if (verify(hash, info.whole, key, signature.content.subarray(1))) return undefined;
     return key.asymmetricKeyType === 'rsa'
       ? 'crypto/rsa: verification error'

@@ -15,7 +15,7 @@ import {
 import type { SignCertificate } from '../credentials.ts';
 import { certificatePemOf, randomSerialNumber, signingAlgorithm, type Authority } from './pki.ts';
 
-/** The usages of certificates.k8s.io that are bits of a certificate's KeyUsage (RFC 5280 §4.2.1.3). */
+/** Maps certificates.k8s.io usages to KeyUsage bits (RFC 5280 §4.2.1.3). */
 const keyUsages: Readonly<Record<string, KeyUsageFlags>> = {
   signing: KeyUsageFlags.digitalSignature,
   'digital signature': KeyUsageFlags.digitalSignature,
@@ -29,7 +29,7 @@ const keyUsages: Readonly<Record<string, KeyUsageFlags>> = {
   'decipher only': KeyUsageFlags.decipherOnly,
 };
 
-/** Those that are purposes with object identifiers (§4.2.1.12). */
+/** Maps certificates.k8s.io usages to ExtendedKeyUsage OIDs (RFC 5280 §4.2.1.12). */
 const purposes: Readonly<Record<string, string>> = {
   any: '2.5.29.37.0',
   'server auth': '1.3.6.1.5.5.7.3.1',
@@ -47,10 +47,12 @@ const purposes: Readonly<Record<string, string>> = {
 };
 
 const alternativeNames = '2.5.29.17';
-/** Of alternative names others are dropped: nobody here has rules for them. */
+/**
+ * The supported types of subject alternative name. Others are dropped because no approval rule checks them.
+ */
 const namesKept: ReadonlySet<string> = new Set(['dns', 'email', 'ip', 'url']);
 
-/** Signs with the authority's key. */
+/** Returns a signer that uses the CA's key. */
 export function certificateSignerOf(authority: Authority): SignCertificate {
   return async (bytes, { usages, notBeforeMillis, notAfterMillis }) => {
     const request = new Pkcs10CertificateRequest(new Uint8Array(bytes));

@@ -5,7 +5,7 @@ import type { Datagrams, DatagramSocket } from '../datagrams.ts';
 import type { Address } from '../network.ts';
 import { listenError } from './system-errors.ts';
 
-/** UDP sockets. */
+/** Datagrams over Node's UDP sockets. */
 export class OsDatagrams implements Datagrams {
   async open(address: Address, receive: (bytes: Uint8Array, from: Address) => void): Promise<DatagramSocket> {
     const socket = createSocket(isIP(address.host) === 6 ? 'udp6' : 'udp4');
@@ -20,13 +20,13 @@ export class OsDatagrams implements Datagrams {
         resolve();
       });
     });
-    // An ICMP error for something that was sent: lost, like everything else that does not arrive.
+    // Ignore ICMP errors for sent datagrams, and treat them as packet loss.
     socket.on('error', () => {});
     let closed: Promise<void> | undefined;
     return {
       address: { host: address.host, port: socket.address().port },
       send: (bytes, to) => {
-        // A question may claim to come from port 0, and Node throws for that.
+        // A request may claim source port 0, for which Node's `send` throws.
         if (closed === undefined && to.port > 0 && to.port <= 0xffff)
           socket.send(bytes, to.port, to.host, () => {});
       },

@@ -12,13 +12,13 @@ import type { Disk, DiskFile, DiskLock } from '../disk.ts';
 import { lockDirectory } from './os-lock.ts';
 import { diskError, systemCode } from './system-errors.ts';
 
-// A FileHandle's own take 6 µs longer, together: a put that is alone waits for both.
+// FileHandle's `write` and `datasync` take 6 µs longer in total, which adds to the latency of a single put.
 const writeAt = promisify(write);
 const datasync = promisify(fdatasync);
 
 const openFlags = { read: 'r', update: 'r+', create: 'wx+' } as const;
 
-/** Runs a file operation; what the system refuses becomes a DiskError that says what was tried. */
+/** Runs a file operation and converts a system error to a DiskError that names the operation. */
 async function attempt<T>(action: string, path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
@@ -93,9 +93,9 @@ export class OsDisk implements Disk {
 class OsDiskFile implements DiskFile {
   readonly path: string;
   readonly #handle: FileHandle;
-  /** Under way. */
+  /** The number of operations in progress on the raw file descriptor. */
   #operations = 0;
-  /** Resolves when none is, for who closes. */
+  /** Resolves when no operation is in progress. `close` waits for it. */
   #quiet: Deferred<void> | undefined;
 
   constructor(path: string, handle: FileHandle) {
@@ -140,7 +140,8 @@ class OsDiskFile implements DiskFile {
 
   close(): Promise<void> {
     return attempt('close', this.path, async () => {
-      // The number of a closed file may be another file's at once: a write that is done in two halves would go on in there.
+      // A closed descriptor can be reused immediately, so the rest of a partial write could go to another
+      // file.
       if (this.#operations > 0) {
         this.#quiet ??= deferred<void>();
         await this.#quiet.promise;
@@ -149,7 +150,7 @@ class OsDiskFile implements DiskFile {
     });
   }
 
-  /** For what the FileHandle knows nothing of. */
+  /** Runs an operation on the raw descriptor and tracks it, because the FileHandle cannot. */
   async #attemptOnFd(action: string, work: (fd: number) => Promise<void>): Promise<void> {
     this.#operations++;
     try {
@@ -163,7 +164,7 @@ class OsDiskFile implements DiskFile {
   }
 }
 
-/** `disk`, on which nothing is waited for: what was written last may be gone after a power loss. */
+/** Wraps `disk` so that syncs do nothing. Recent writes may be lost on power failure. */
 export function withoutSync(disk: Disk): Disk {
   const unsynced = (file: DiskFile): DiskFile => ({
     path: file.path,

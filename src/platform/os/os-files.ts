@@ -4,11 +4,11 @@ import type { Stats } from 'node:fs';
 import type { DiskRoom, DiskUsage, FileAccess, FileFacts, Files, FileType } from '../files.ts';
 import { diskError, systemCode } from './system-errors.ts';
 
-/** What `st_blocks` counts, whatever the file system's own blocks are. */
+/** The unit of `st_blocks`, regardless of the file system's block size. */
 const blockBytes = 512;
 const modeBits = 0o7777;
 
-/** Links, owners and room on this host. */
+/** File metadata, links and disk space on this host. */
 export class OsFiles implements Files {
   async describe(path: string, links: 'followed' | 'shown' = 'followed'): Promise<FileFacts | undefined> {
     try {
@@ -31,7 +31,7 @@ export class OsFiles implements Files {
   setAccess(path: string, { mode, user, group }: Partial<FileAccess>): Promise<void> {
     return attempt('change the access to', path, async () => {
       if ((await lstat(path)).isSymbolicLink()) return;
-      // First the owner: that clears setuid and setgid.
+      // Change the owner first, because that clears setuid and setgid.
       if (user !== undefined || group !== undefined) await lchown(path, user ?? -1, group ?? -1);
       if (mode !== undefined) await chmod(path, mode);
     });

@@ -46,10 +46,10 @@ import {
 } from './tls.ts';
 import type { TlsMaterial } from './tls.ts';
 
-/** Connections one host opens to one address; each watch keeps one. */
+/** Maximum connections to one address. Each watch occupies one. */
 const socketsPerAddressMax = 512;
 const idleSocketsPerAddressMax = 32;
-/** How long a server keeps an idle connection. Clients are told, and close theirs earlier. */
+/** The server's keep-alive timeout. It is advertised to clients, which close idle connections earlier. */
 const serverIdleMillisMax = 75_000;
 
 const pool = {
@@ -58,12 +58,14 @@ const pool = {
   maxFreeSockets: idleSocketsPerAddressMax,
 };
 
-/** HTTP/1.1 over Node's http and https; HTTP/2 for requests that share a connection. */
+/**
+ * Implements Http with Node's http and https modules, and with HTTP/2 for requests that share a connection.
+ */
 export class OsHttp implements Http {
   #tls: TlsMaterial | undefined;
   readonly #plainAgent: HttpAgent;
   readonly #tlsAgent: HttpsAgent;
-  /** Keeps connections apart by authority and name. */
+  /** The agent for external servers. It pools connections separately by CA and server name. */
   readonly #foreignAgent: HttpsAgent;
   readonly #unnamedAgent: HttpsAgent;
   readonly #dialled = new WeakMap<Dial, HttpsAgent>();
@@ -71,7 +73,7 @@ export class OsHttp implements Http {
     mutual: new Http2Client(() => ownOptions(this.#material())),
     unnamed: new Http2Client(() => ({ ca: this.#material().ca, ...serverCheck(this.#material().policy) })),
   };
-  /** Of the listeners that show this host's certificate. */
+  /** Callbacks that update the listeners that present this host's certificate. */
   readonly #renewals = new Set<(tls: TlsMaterial) => void>();
 
   readonly #containment: Containment;
@@ -85,7 +87,9 @@ export class OsHttp implements Http {
     this.#tlsAgent = new HttpsAgent(tls === undefined ? pool : { ...pool, ...ownOptions(tls) });
   }
 
-  /** Shows another certificate from now on, as client and as server. Connections that stand go on. */
+  /**
+   * Uses a new certificate for future client and server connections. Established connections are unaffected.
+   */
   renewTls(tls: TlsMaterial): void {
     this.#tls = tls;
     Object.assign(this.#tlsAgent.options, tlsOptions(tls));
@@ -172,11 +176,13 @@ export class OsHttp implements Http {
     const patience = patienceWith(address, options, (why) => outgoing.destroy(why));
     outgoing.once('response', (incoming) => {
       patience.answered();
-      // Nobody reads a body that cannot be there, and the connection is not free before its end.
+      // Callers do not read the body of a HEAD response, but the connection is reused only after the body
+      // ends.
       if (request.method === 'HEAD') incoming.resume();
       head.resolve({ ...headOf(incoming), body: bodyOf(incoming, address, signal) });
     });
-    // Also where none was asked for: Node would hang up, and tell neither of an answer nor of an error.
+    // Also handle unrequested upgrades. Otherwise Node closes the connection without emitting a response or
+    // an error.
     outgoing.once('upgrade', (incoming: IncomingMessage, socket: Socket, rest: Buffer) => {
       patience.answered();
       if (accept === undefined) socket.destroy();
@@ -188,7 +194,7 @@ export class OsHttp implements Http {
     try {
       outgoing.end(request.body);
     } catch (error) {
-      // Only now does Node look whether the headers go together.
+      // Node validates the combination of headers only at this point.
       outgoing.destroy(connectError(error, address));
     }
     return head.promise;
@@ -206,14 +212,14 @@ export class OsHttp implements Http {
       : httpsRequest({ ...request, ...this.#tlsOf(tls) });
   }
 
-  /** Connections by another way are kept for the next request like all others. */
+  /** Returns the agent that pools the connections of a custom dialer. */
   #agentOver(dial: Dial): HttpsAgent {
     this.#material();
     const known = this.#dialled.get(dial);
     if (known !== undefined) return known;
     const agent = new HttpsAgent(pool);
     agent.createConnection = (options) =>
-      // In this order: the certificate may have been renewed, but each request has its own host.
+      // The order matters: use the current certificate, but the request's own host.
       connectTls({
         ...this.#tlsAgent.options,
         ...options,
@@ -233,7 +239,8 @@ export class OsHttp implements Http {
     if (tls !== 'mutual') {
       return {
         agent: this.#foreignAgent,
-        // An address cannot be asked for by name: it is that of the connection, which is compared with the certificate.
+        // SNI does not allow IP addresses. Without SNI, the certificate is checked against the connection's
+        // address.
         servername: isIP(tls.serverName) === 0 ? tls.serverName : '',
         rejectUnauthorized: tls.isUnchecked !== true,
         ...(tls.ca !== '' && { ca: tls.ca }),

@@ -18,24 +18,27 @@ import { endKeptInput, openKeptInput } from './kept-input.ts';
 import { isProcessAlive } from './process-stat.ts';
 import { diskError, systemCode } from './system-errors.ts';
 
-/** How long output is awaited after the program's end: a daemon that has left its group may hold the pipe for ever. */
+/**
+ * How long to wait for output after the program exits. A daemon that left the process group may hold the pipe
+ * open forever.
+ */
 const outputGraceMillis = 500;
-/** How often the folder is looked at although the system told of no change: somebody may have killed the shim. */
+/** The poll interval in the absence of file events, which detects a killed shim. */
 const lookMillis = 5000;
-/** The same where the system tells of no changes (too many watches). */
+/** The poll interval if the directory cannot be watched, for example because there are too many watches. */
 const lookWithoutWatchMillis = 100;
 const chunkBytes = 64 * 1024;
 
-/** Tells of changes in one folder; at the latest after `lookMillis`. */
+/** Reports changes in a directory, and also fires periodically as a fallback. */
 export class FolderWatch {
   readonly #watcher: FSWatcher | undefined;
   readonly #timer: NodeJS.Timeout;
 
-  /** `changed` gets the name of the file, or undefined for "anything". */
+  /** `changed` receives the file name, or undefined if any file may have changed. */
   constructor(folder: string, changed: (name: string | undefined) => void) {
     try {
       this.#watcher = watch(folder, (_event, name) => changed(name ?? undefined));
-      // The folder was removed: whoever did that releases this, too.
+      // The directory was removed. The code that removed it also closes this watch.
       this.#watcher.on('error', () => {});
     } catch (error) {
       if (!['ENOSPC', 'EMFILE', 'ENOSYS'].includes(systemCode(error))) throw error;
@@ -50,7 +53,7 @@ export class FolderWatch {
   }
 }
 
-/** A launched program, seen through the folder that its shim fills (shim.ts). */
+/** A launched program, observed through the files that its shim writes (see shim.ts). */
 export class OsKeptProcess implements KeptProcess {
   readonly pid: number;
   readonly startId: string;
@@ -116,7 +119,8 @@ export class OsKeptProcess implements KeptProcess {
     let isAlive = true;
     while (this.#mustLook && exit === undefined && isAlive) {
       this.#mustLook = false;
-      // Asked first: a program that is gone has had its end written down, or will have within a moment, or never.
+      // Check liveness first. If the program is gone, its exit file exists already, appears shortly, or never
+      // will.
       isAlive = await isProcessAlive(this.pid, this.startId);
       exit = await readExit(this.#folder);
     }
@@ -127,7 +131,7 @@ export class OsKeptProcess implements KeptProcess {
     this.#looking = false;
     if (exit === undefined && isAlive) return;
     this.#ended = true;
-    // Its shim was killed, and could not do it.
+    // The shim was killed before it could close stdin.
     if (exit === undefined) await endKeptInput(this.#folder);
     const grace = setTimeout(() => this.#complete.resolve(), outputGraceMillis);
     void this.#lookForLastOutput();
@@ -142,7 +146,7 @@ export class OsKeptProcess implements KeptProcess {
       await Promise.all([stat(join(this.#folder, 'stdout.end')), stat(join(this.#folder, 'stderr.end'))]);
       this.#complete.resolve();
     } catch {
-      // Not yet.
+      // The output is not complete yet.
     }
   }
 }
@@ -151,7 +155,7 @@ async function readExit(folder: string): Promise<KeptExit | undefined> {
   try {
     const path = join(folder, 'exit');
     const text = await readFile(path, 'latin1');
-    // Without the line's end it is being written.
+    // Without a trailing newline, the file is still being written.
     if (!text.endsWith('\n')) return undefined;
     return { exitCode: Number(text), atMillis: (await stat(path)).mtimeMs };
   } catch {
@@ -159,7 +163,7 @@ async function readExit(folder: string): Promise<KeptExit | undefined> {
   }
 }
 
-/** One stream's output, read in order. */
+/** Reads the segments of one output stream in order. */
 class Segments {
   readonly #stream: OutputStream;
   #open: { readonly segment: number; readonly file: FileHandle; isWhole: boolean } | undefined;
@@ -201,7 +205,7 @@ class Segments {
       if (bytesRead === 0 && current.isWhole) {
         return { bytes, next: { segment: segment + 1, offset: 0 }, hasMore: true };
       }
-      // Nothing is written to a segment once the next one has something: what is read after this is its last.
+      // A segment is final once the next one has data, so the following read reaches its end.
       current.isWhole ||= bytesRead < chunkBytes && (await sizeOf(pathOf(segment + 1))) > 0;
       const hasMore = bytesRead === chunkBytes || current.isWhole;
       return { bytes, next: { segment, offset: offset + bytesRead }, hasMore };
@@ -218,7 +222,7 @@ class Segments {
   }
 }
 
-/** 0 when there is no such file. */
+/** Returns the file's size, or 0 if it does not exist. */
 async function sizeOf(path: string): Promise<number> {
   try {
     return (await stat(path)).size;

@@ -15,9 +15,10 @@ interface VerifyingKey {
 }
 
 /**
- * RSA and elliptic keys as PEM texts; one text may hold several public keys, or a private one, whose public key is then meant.
+ * Creates a KeyRing from RSA and ECDSA keys in PEM format. Each of `publicPems` may contain several public
+ * keys, or a private key whose public half is used.
  *
- * @throws Error that says what is no key
+ * @throws Error if a key is invalid
  */
 export async function openKeyRing(publicPems: readonly string[], privatePem?: string): Promise<KeyRing> {
   const { CompactSign, compactVerify } = await import('jose');

@@ -10,22 +10,22 @@ import { FolderWatch, OsKeptProcess } from './os-kept-process.ts';
 import { shimScript, stageScript } from './shim.ts';
 import { diskError, spawning, systemCode } from './system-errors.ts';
 
-/** Where the shim's own tools are when this process has no PATH. */
+/** The shim's PATH if this process has none. */
 const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-/** How long a shim that has claimed its program may take to say who it is. */
+/** How long to wait for a shim to fill in `report` after creating it. */
 const claimMillisMax = 1000;
 const claimPollMillis = 5;
 
-/** What the shim's `report` says. */
+/** The contents of the shim's `report` file. */
 interface Report {
   readonly pid: number;
   readonly bootId: string;
   readonly startId: string;
-  /** How the preparation of its place went: `ready`, or `failed` and why. */
+  /** The result of the sandbox setup: `ready`, or `failed` followed by the reason. */
   readonly outcome?: string;
 }
 
-/** Starts a program under a shim of its own (shim.ts). */
+/** Starts a program under its own shim (see shim.ts). */
 export async function launch(spec: LaunchSpec): Promise<KeptProcess> {
   const { folder, command, prepares = false } = spec;
   await requireProgram(spec);
@@ -56,7 +56,10 @@ export async function launch(spec: LaunchSpec): Promise<KeptProcess> {
   }
 }
 
-/** What was launched in `folder`; with undefined, nothing ever will be (S2). */
+/**
+ * Returns the program launched in `directory`. If it returns undefined, no program will ever start there (S2
+ * in shim.ts).
+ */
 export async function findLaunched(folder: string): Promise<KeptProcess | undefined> {
   const path = join(folder, 'report');
   try {
@@ -72,7 +75,7 @@ export async function findLaunched(folder: string): Promise<KeptProcess | undefi
     report = await readReport(folder);
   }
   if (report === undefined) return undefined;
-  // Another boot counts its pids and its ticks anew.
+  // PIDs and start times are meaningful only within one boot.
   const isOfThisBoot = report.bootId === (await currentBootId());
   return new OsKeptProcess(folder, isOfThisBoot ? report : { pid: report.pid, startId: 'of another boot' });
 }
@@ -93,12 +96,12 @@ function startShim(spec: LaunchSpec, prepares: boolean) {
     detached: true,
     stdio: 'ignore',
   });
-  // Nobody waits for it: this process may end first.
+  // Do not wait for the shim, which may outlive this process.
   shim.unref();
   return shim;
 }
 
-/** The shell would only say 127. */
+/** Checks that the program can be run, because the shell would only report exit code 127. */
 async function requireProgram({ command, environment, workingDirectory }: LaunchSpec): Promise<void> {
   const [program] = command;
   const path = environment['PATH'] ?? '';
@@ -133,10 +136,10 @@ async function readReport(folder: string): Promise<Report | undefined> {
     return undefined;
   }
   const [identity, outcome, rest] = text.split('\n');
-  // What has no line's end is being written.
+  // A line without a newline is still being written.
   if (identity === undefined || outcome === undefined) return undefined;
   const [pid, bootId = ''] = identity.split(' ', 2);
-  // The fields of proc(5) after the program's name, which may hold anything.
+  // Parse the proc(5) fields after the program name, which may contain any character.
   const startId = identity.slice(identity.lastIndexOf(')') + 2).split(' ')[19] ?? '';
   return { pid: Number(pid), bootId, startId, ...(rest !== undefined && { outcome }) };
 }

@@ -14,34 +14,34 @@ import { addressText, connectError } from './system-errors.ts';
 import { peerIdentity, tlsOptions, turnAwayOthers } from './tls.ts';
 import type { TlsMaterial } from './tls.ts';
 
-/** The longest message; a Raft snapshot travels as one. */
+/** Maximum message size. A Raft snapshot is sent as one message. */
 export const linkMessageBytesMax = 512 * 1024 * 1024;
-/** A link whose peer takes nothing is broken when this much waits. One message may exceed it. */
+/** A link is closed once this many bytes are queued for its peer. A single message may exceed the limit. */
 export const linkBufferedBytesMax = 64 * 1024 * 1024;
 const linkPingMillis = 1_500;
 const linkSilentPingsMax = 3;
-/** A link on which the peer was silent, pings unanswered, for this long is broken. */
+/** A link is closed after receiving nothing, not even a pong, for this long. */
 export const linkSilenceMillisMax = linkPingMillis * (linkSilentPingsMax + 1);
 const linkConnectMillisMax = 5_000;
 
-/** Links as WebSocket frames over mutual TLS. */
+/** Implements Links with WebSocket frames over mutual TLS. */
 export class OsLinks implements Links {
   #tls: TlsMaterial | 'plain' | undefined;
   readonly #renewals = new Set<(tls: TlsMaterial) => void>();
 
-  /** `plain`: without TLS, where the network is the lock or the operator said so. */
+  /** `plain` disables TLS, for a trusted network or at the operator's request. */
   constructor(tls: TlsMaterial | 'plain' | undefined) {
     this.#tls = tls;
   }
 
-  /** Shows another certificate from now on. Links that stand go on. */
+  /** Uses a new certificate for future links. Established links are unaffected. */
   renewTls(tls: TlsMaterial): void {
     this.#tls = tls;
     for (const renew of this.#renewals) renew(tls);
   }
 
   async listen(address: Address, accept: (link: Link) => LinkEvents): Promise<Listener> {
-    // Only hosts of the cluster may speak here: without a certificate of our authority, no handshake.
+    // Only cluster hosts may connect, so the handshake requires a certificate from our CA.
     const material = this.#material();
     const checked = material === 'plain' || material.policy?.unchecked !== true;
     const server =
@@ -128,13 +128,16 @@ class WebSocketLink implements Link {
     if (identity !== undefined) this.identity = identity;
   }
 
-  /** Wires the receiver. Must run before the turn ends in which the link opened, so that nothing is missed. */
+  /**
+   * Attaches the event handlers. Call it in the event loop iteration in which the link opened, so that no
+   * event is missed.
+   */
   begin(events: LinkEvents): void {
     const webSocket = this.#webSocket;
     const { meter } = events;
     this.#meter = meter;
     let pingedMillis = 0;
-    // Pings are counted, not milliseconds: a stall of this process must not look like silence of the other.
+    // Count pings instead of elapsed time, so that a stall of this process is not mistaken for a silent peer.
     let silentPings = 0;
     let wasPinged = false;
     const liveness = setInterval(() => {
@@ -142,7 +145,8 @@ class WebSocketLink implements Link {
         this.#break(`the other side was silent for ${linkSilenceMillisMax} ms`);
       } else {
         silentPings++;
-        // One ping and its pong tell both sides; who measures the way there and back needs his own.
+        // One ping and its pong prove liveness to both sides, but measuring round-trip time requires our own
+        // ping.
         if (!wasPinged || meter?.roundTrip !== undefined) {
           pingedMillis = performance.now();
           webSocket.ping();
@@ -153,7 +157,7 @@ class WebSocketLink implements Link {
     webSocket.on('ping', () => {
       wasPinged = true;
     });
-    // A long message counts as life while it arrives, not only when it is whole.
+    // Any received data proves liveness, even part of a long message.
     must(socketOf(webSocket)).on('data', () => {
       silentPings = 0;
     });
@@ -188,7 +192,7 @@ class WebSocketLink implements Link {
     }
     const frame = encodeFrame(message);
     this.#meter?.sent(frame.length);
-    // Errors are told by the socket's `error` and `close` events.
+    // Errors are reported by the socket's `error` and `close` events.
     this.#webSocket.send(frame, { binary: true }, () => {});
   }
 
@@ -208,7 +212,7 @@ class WebSocketLink implements Link {
   }
 }
 
-/** The socket under a WebSocket; `ws` keeps it in an undocumented field. */
+/** Returns a WebSocket's underlying socket, which `ws` stores in an undocumented field. */
 function socketOf(webSocket: WebSocket): Socket | undefined {
   const socket: unknown = '_socket' in webSocket ? webSocket._socket : undefined;
   return socket instanceof Socket ? socket : undefined;

@@ -6,15 +6,16 @@ import type { DiskLock } from '../disk.ts';
 import { isProcessAlive, readProcessStat } from './process-stat.ts';
 import { diskError, systemCode } from './system-errors.ts';
 
-/** What a lock file holds after its holder gave it back. */
+/** The contents of a released lock file. */
 const free = 'free\n';
 
 /**
- * Takes a folder for this process.
+ * Locks a directory for this process.
  *
- * Lock files come in generations, LOCK.1, LOCK.2, …: who made the newest holds the lock, until it writes
- * `free` into it or dies. A generation is made exclusively, and the newest one is never removed. So of many
- * who find the holder dead at once, exactly one makes the next, however slow the others are.
+ * Lock files are numbered LOCK.1, LOCK.2 and so on. The creator of the newest file holds the lock until it
+ * writes `free` to the file or dies. Each generation is created exclusively, and the newest is never removed.
+ * If several processes find the holder dead at the same time, exactly one therefore creates the next
+ * generation, however slow the others are.
  */
 export async function lockDirectory(directory: string): Promise<DiskLock> {
   try {
@@ -33,7 +34,8 @@ async function takeLock(directory: string): Promise<DiskLock> {
   if (!(await createWhole(path, `${process.pid} ${startId}\n`)))
     throw lockedError(directory, 'another process');
   if ((await newestGeneration(directory)) !== mine) {
-    // Generations went by since we looked, and ours had been made and removed before.
+    // Newer generations appeared since we listed them, and our generation had already been created and
+    // removed.
     await rm(path, { force: true });
     throw lockedError(directory, 'another process');
   }
@@ -56,13 +58,13 @@ async function takeLock(directory: string): Promise<DiskLock> {
   };
 }
 
-/** Rejects with ELOCKED while the holder of the lock file lives. */
+/** Rejects with ELOCKED if the holder of the lock file is alive. */
 async function requireFree(directory: string, path: string): Promise<void> {
   let text: string;
   try {
     text = await readFile(path, 'utf8');
   } catch (error) {
-    // Removed by the holder of a newer generation.
+    // The holder of a newer generation removed the file.
     if (systemCode(error) === 'ENOENT') throw lockedError(directory, 'another process');
     throw error;
   }
@@ -90,15 +92,15 @@ async function generations(directory: string): Promise<number[]> {
   return names.map((name) => Number(name.slice('LOCK.'.length)));
 }
 
-/** 0 when there is none. */
+/** Returns the newest generation, or 0 if there is none. */
 async function newestGeneration(directory: string): Promise<number> {
   return Math.max(0, ...(await generations(directory)));
 }
 
-/** Makes a file that appears with its contents or not at all; false when there is one already. */
+/** Atomically creates a file with its contents. Returns false if the file exists. */
 async function createWhole(path: string, text: string): Promise<boolean> {
   const temporary = `${path}.${randomUUID()}.tmp`;
-  // Synced, or a power loss leaves the name of an empty file, which nobody would dare to take for free.
+  // Sync first, or a power loss could leave an empty lock file, which cannot safely be treated as free.
   await writeFile(temporary, text, { mode: 0o600, flush: true });
   try {
     await link(temporary, path);

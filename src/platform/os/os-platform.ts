@@ -1,16 +1,14 @@
 /**
- * platform/os/: the real world over Node.js: this host's clocks, files, sockets and processes.
+ * platform/os/ implements the Platform on Node.js, with this host's clocks, files, sockets and processes. It
+ * contains no cluster logic, and code inside the deterministic boundary must not import it.
  *
- * Boundary: implements the interfaces of platform/ and nothing else; no drydock logic lives here. With
- * cli/ it is the only place that touches node:*, and nothing above imports it but cli/.
- *
- * Invariants
- *   O1  Callbacks run in a later turn of Node's event loop than the call that asked (P1).
- *   O2  What the system refuses becomes a DiskError, NetworkError or ProcessError whose sentence says
- *       what was tried, on what, and what to do. Anything else that is thrown is a bug.
- *   O3  An identity is set only when this cluster's authority signed the certificate.
- *   O4  Every buffer, body and wait has a named bound.
- *   O5  Closing a listener breaks what it accepted; nothing of it keeps the process alive.
+ * Invariants:
+ * - O1: a callback runs in a later event loop iteration than the call that registered it (P1 in platform.ts).
+ * - O2: a system error becomes a DiskError, NetworkError or ProcessError whose message gives the operation,
+ *   the object and the remedy. Any other exception is a bug.
+ * - O3: an identity is set only if the cluster's CA signed the certificate.
+ * - O4: every buffer, body and wait has a named limit.
+ * - O5: closing a listener closes its connections, and leaves nothing that keeps the process alive.
  */
 
 import { noFaultPoints } from '../fault-points.ts';
@@ -30,25 +28,24 @@ import type { TlsMaterial } from './tls.ts';
 
 export interface OsPlatformOptions {
   readonly hostname: string;
-  /** Default: lines of level `info` and above on standard error. */
+  /** Defaults to logging `info` and above to standard error. */
   readonly logger?: Logger;
-  /** Without it only plain HTTP and byte streams work. */
+  /** The host's TLS material. Without it, only plain HTTP and byte streams work. */
   readonly tls?: TlsMaterial;
-  /** Links without TLS: anybody who reaches the port may speak. */
+  /** Disables TLS on links, so that anyone who can reach the port may connect. */
   readonly plainLinks?: boolean;
 }
 
 export interface OsPlatform extends Platform {
-  /** Shows another certificate from now on; what is connected stays so. */
+  /** Uses a new certificate for future connections. Established connections are unaffected. */
   renewTls(tls: TlsMaterial): void;
 }
 
 /**
- * This host as a Platform.
+ * Creates the Platform of this host.
  *
  * @example
  * const platform = createOsPlatform({ hostname: 'server-1', tls: await loadTlsMaterial('pki') });
- * const member = new Member(platform, options);
  */
 export function createOsPlatform(options: OsPlatformOptions): OsPlatform {
   const logger = options.logger ?? new ConsoleLogger();
