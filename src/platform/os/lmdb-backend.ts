@@ -271,7 +271,7 @@ export class LmdbBackend implements Backend {
   put(main: number, sub: number, record: Uint8Array): void {
     assert(
       main > this.#lastMain || (main === this.#lastMain && sub > this.#lastSub),
-      () => `revisions ascend: ${main}.${sub} after ${this.#lastMain}.${this.#lastSub}`,
+      () => `revisions must increase: got ${main}.${sub} after ${this.#lastMain}.${this.#lastSub}`,
     );
     this.#lastMain = main;
     this.#lastSub = sub;
@@ -376,7 +376,10 @@ export class LmdbBackend implements Backend {
   #load(): void {
     const counts = this.#root.get('counts');
     if (counts !== undefined && counts.format !== formatVersion) {
-      throw damaged(this.#directory, `is of format ${counts.format}, this drydock reads ${formatVersion}`);
+      throw damaged(
+        this.#directory,
+        `has format ${counts.format}, but this version of drydock reads format ${formatVersion}`,
+      );
     }
     this.#counts = counts ?? this.#counts;
     this.#liveBytes = this.#counts.liveBytes;
@@ -583,7 +586,7 @@ export class LmdbBackend implements Backend {
     const error = new DiskError(
       'EIO',
       this.#directory,
-      `cannot write the database ${this.#directory}: ${reason}; mend the disk and restart this member`,
+      `cannot write the database ${this.#directory}: ${reason}; repair the disk and restart this member`,
       { cause },
     );
     this.#error = error;
@@ -631,7 +634,7 @@ export class LmdbBackend implements Backend {
     if (bytes === undefined || !new BlockReader(bytes).intact()) {
       throw damaged(
         this.#directory,
-        `has an unreadable block of records from revision ${block.main}.${block.sub} on`,
+        `has a corrupt block of records starting at revision ${block.main}.${block.sub}`,
       );
     }
     return bytes;
@@ -816,7 +819,7 @@ function openEnvironment(directory: string): RootDatabase<Counts, string> {
     // Reading a page beyond the end of the file would kill the process with SIGBUS.
     if (size > 0 && size < needed) {
       void root.close();
-      throw damaged(directory, `is cut short: ${size} bytes of at least ${needed} are there`);
+      throw damaged(directory, `is truncated: it has ${size} bytes, expected at least ${needed}`);
     }
     return root;
   } catch (error) {
@@ -854,14 +857,14 @@ async function checkMetaPages(directory: string): Promise<void> {
 async function checkMetaPage(directory: string, file: DiskFile, offset: number): Promise<number> {
   const meta = await file.read(offset, metaLayout.bytes);
   if (meta.length < metaLayout.bytes) {
-    throw damaged(directory, `is cut short: ${await file.size()} bytes are there`);
+    throw damaged(directory, `is truncated: it has ${await file.size()} bytes`);
   }
   const view = new DataView(meta.buffer, meta.byteOffset, meta.byteLength);
   if (
     view.getUint32(metaLayout.magic, true) !== lmdbMagic ||
     view.getUint32(metaLayout.version, true) !== lmdbVersion
   ) {
-    throw damaged(directory, `cannot be opened: byte ${offset} begins no page of LMDB`);
+    throw damaged(directory, `cannot be opened: no LMDB meta page at offset ${offset}`);
   }
   return view.getUint32(metaLayout.pageSize, true);
 }

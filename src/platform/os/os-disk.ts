@@ -39,7 +39,7 @@ export class OsDisk implements Disk {
   }
 
   exists(path: string): Promise<boolean> {
-    return attempt('look for', path, async () => {
+    return attempt('stat', path, async () => {
       try {
         await stat(path);
         return true;
@@ -54,8 +54,8 @@ export class OsDisk implements Disk {
     try {
       await mkdir(directory, { recursive: true, mode: 0o700 });
     } catch (error) {
-      if (systemCode(error) !== 'EEXIST') throw diskError(error, 'make the folder', directory);
-      const message = `cannot make the folder ${directory}: a file has that name; move it away`;
+      if (systemCode(error) !== 'EEXIST') throw diskError(error, 'create directory', directory);
+      const message = `cannot create directory ${directory}: a file with that name exists; move or remove it`;
       throw new DiskError('EEXIST', directory, message, { cause: error });
     }
   }
@@ -75,7 +75,7 @@ export class OsDisk implements Disk {
   }
 
   syncDirectory(directory: string): Promise<void> {
-    return attempt('sync the folder', directory, async () => {
+    return attempt('sync directory', directory, async () => {
       const handle = await open(directory, 'r');
       try {
         await handle.sync();

@@ -16,12 +16,12 @@ export class OsFiles implements Files {
       return { type: typeOf(found), mode: found.mode & modeBits, user: found.uid, group: found.gid };
     } catch (error) {
       if (systemCode(error) === 'ENOENT') return undefined;
-      throw diskError(error, 'look at', path);
+      throw diskError(error, 'stat', path);
     }
   }
 
   makeLink(path: string, target: string): Promise<void> {
-    return attempt('make the link', path, () => symlink(target, path));
+    return attempt('create symlink', path, () => symlink(target, path));
   }
 
   resolve(path: string): Promise<string> {
@@ -29,7 +29,7 @@ export class OsFiles implements Files {
   }
 
   setAccess(path: string, { mode, user, group }: Partial<FileAccess>): Promise<void> {
-    return attempt('change the access to', path, async () => {
+    return attempt('change permissions of', path, async () => {
       if ((await lstat(path)).isSymbolicLink()) return;
       // Change the owner first, because that clears setuid and setgid.
       if (user !== undefined || group !== undefined) await lchown(path, user ?? -1, group ?? -1);
@@ -38,7 +38,7 @@ export class OsFiles implements Files {
   }
 
   removeDirectory(path: string): Promise<void> {
-    return attempt('remove the folder', path, () => rmdir(path));
+    return attempt('remove directory', path, () => rmdir(path));
   }
 
   usage(directory: string): Promise<DiskUsage> {
@@ -61,7 +61,7 @@ export class OsFiles implements Files {
   }
 
   room(directory: string): Promise<DiskRoom> {
-    return attempt('measure the file system of', directory, async () => {
+    return attempt('stat the file system of', directory, async () => {
       const { bsize, blocks, bavail, files, ffree } = await statfs(directory);
       return {
         totalBytes: bsize * blocks,

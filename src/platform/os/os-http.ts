@@ -202,7 +202,7 @@ export class OsHttp implements Http {
 
   #send(request: RequestOptions, { tls, dial }: HttpRequestOptions): ClientRequest {
     if (dial !== undefined) {
-      assert(tls === 'none' || tls === 'mutual', 'only servers of the cluster are reached by another way');
+      assert(tls === 'none' || tls === 'mutual', 'a custom dialer can only be used for cluster servers');
       return tls === 'none'
         ? httpRequest({ ...request, createConnection: () => new DialledSocket(dial) })
         : httpsRequest({ ...request, agent: this.#agentOver(dial) });

@@ -38,7 +38,7 @@ export async function openKeyRing(publicPems: readonly string[], privatePem?: st
       ...(key.export({ format: 'jwk' }) as Record<string, string>),
     })),
     async sign(claims) {
-      if (signing === undefined || own === undefined) throw new Error('there is no key to sign with');
+      if (signing === undefined || own === undefined) throw new Error('no signing key is configured');
       const payload = new TextEncoder().encode(JSON.stringify(claims));
       return new CompactSign(payload).setProtectedHeader({ alg: own.algorithm, kid: own.id }).sign(signing);
     },
@@ -48,7 +48,7 @@ export async function openKeyRing(publicPems: readonly string[], privatePem?: st
           const found = [...known.values()].find(({ id, algorithm }) =>
             kid === undefined ? algorithm === alg : id === kid,
           );
-          if (found === undefined || found.algorithm !== alg) throw new Error('no key of that name');
+          if (found === undefined || found.algorithm !== alg) throw new Error('unknown key id');
           return found.key;
         });
         const claims: unknown = JSON.parse(new TextDecoder().decode(payload));
@@ -65,7 +65,8 @@ export async function openKeyRing(publicPems: readonly string[], privatePem?: st
 function verifyingKey(key: KeyObject): VerifyingKey {
   const { asymmetricKeyType, asymmetricKeyDetails } = key;
   const algorithm = asymmetricKeyType === 'rsa' ? 'RS256' : curves[asymmetricKeyDetails?.namedCurve ?? ''];
-  if (algorithm === undefined) throw new Error(`no key for tokens: ${asymmetricKeyType ?? 'unknown'}`);
+  if (algorithm === undefined)
+    throw new Error(`unsupported token key type: ${asymmetricKeyType ?? 'unknown'}`);
   const id = createHash('sha256')
     .update(key.export({ type: 'spki', format: 'der' }))
     .digest('base64url');

@@ -106,9 +106,9 @@ async function requireProgram({ command, environment, workingDirectory }: Launch
   const [program] = command;
   const path = environment['PATH'] ?? '';
   try {
-    if (!(await stat(workingDirectory)).isDirectory()) throw new Error('it is no folder');
+    if (!(await stat(workingDirectory)).isDirectory()) throw new Error('not a directory');
   } catch (error) {
-    const message = `cannot start ${program}: its working folder ${workingDirectory} does not exist`;
+    const message = `cannot start ${program}: working directory ${workingDirectory} does not exist`;
     throw new ProcessError('ENOENT', message, { cause: error });
   }
   const places = program.includes('/')
@@ -154,5 +154,5 @@ async function currentBootId(): Promise<string> {
 
 async function complaintOf(folder: string): Promise<string> {
   const text = await readFile(join(folder, 'shim.log'), 'utf8').catch(() => '');
-  return text.trim() === '' ? 'its shim has ended' : text.trim();
+  return text.trim() === '' ? 'the shim exited' : text.trim();
 }

@@ -61,7 +61,7 @@ export class OsLinks implements Links {
     });
     server.on('request', (_request, response) => {
       response.writeHead(426, { 'content-type': 'text/plain', upgrade: 'websocket' });
-      response.end('this port speaks WebSocket only\n');
+      response.end('this port accepts only WebSocket connections\n');
     });
     server.on('upgrade', (request, socket, head) => {
       sockets.handleUpgrade(request, socket, head, (webSocket) => {
@@ -110,7 +110,7 @@ export class OsLinks implements Links {
 
 function connectFailure(error: Error, address: Address): NetworkError {
   if (error.message === 'Opening handshake has timed out') {
-    const message = `cannot talk to ${addressText(address)}: no answer within ${linkConnectMillisMax} ms`;
+    const message = `connection to ${addressText(address)} failed: no response within ${linkConnectMillisMax} ms`;
     return new NetworkError('ETIMEDOUT', message, { cause: error });
   }
   return connectError(error, address);
@@ -171,7 +171,7 @@ class WebSocketLink implements Link {
       try {
         message = decodeFrame(data as Buffer);
       } catch (error) {
-        this.#break(`the other side sent a frame that is no message: ${String(error)}`);
+        this.#break(`the other side sent a malformed frame: ${String(error)}`);
         return;
       }
       events.message(message);
@@ -187,7 +187,7 @@ class WebSocketLink implements Link {
   send(message: unknown): void {
     if (this.#closing) return;
     if (this.#webSocket.bufferedAmount > linkBufferedBytesMax) {
-      this.#break(`the other side is too slow: more than ${linkBufferedBytesMax} bytes wait for it`);
+      this.#break(`the other side is too slow: more than ${linkBufferedBytesMax} bytes are queued`);
       return;
     }
     const frame = encodeFrame(message);

@@ -71,7 +71,7 @@ async function requireFree(directory: string, path: string): Promise<void> {
   if (text === free) return;
   const found = /^([1-9]\d*) (\d*)\n$/.exec(text);
   if (found === null) {
-    const message = `${path} is not a lock file of ours: if no process uses ${directory}, remove it`;
+    const message = `${path} is not a valid lock file: if no process uses ${directory}, remove it`;
     throw new DiskError('ELOCKED', directory, message);
   }
   const [, pid, startId] = found;
@@ -79,7 +79,7 @@ async function requireFree(directory: string, path: string): Promise<void> {
 }
 
 function lockedError(directory: string, holder: string): DiskError {
-  const message = `${directory} is in use by ${holder}: stop it, or use another folder`;
+  const message = `${directory} is in use by ${holder}: stop it, or use another directory`;
   return new DiskError('ELOCKED', directory, message);
 }
 
