@@ -2,7 +2,7 @@ import type { GroundHost } from '../actions/fault-target.ts';
 import { assert } from '../../src/base/assert.ts';
 
 /** A host that only runs a client. Faults can affect its network paths, but never the host itself. */
-export class Bystander implements GroundHost {
+export class ClientHost implements GroundHost {
   readonly name: string;
   readonly isUp = true;
 
@@ -10,16 +10,16 @@ export class Bystander implements GroundHost {
     this.name = name;
   }
 
-  crash = (): void => this.#refuse();
-  crashAfterEvents = (): void => this.#refuse();
-  kill = (): void => this.#refuse();
-  restart = (): void => this.#refuse();
-  pause = (): void => this.#refuse();
-  install = (): void => this.#refuse();
-  setDiskFull = (): void => this.#refuse();
-  renewCertificates = (): void => this.#refuse();
+  crash = (): void => this.#unsupported();
+  crashAfterEvents = (): void => this.#unsupported();
+  kill = (): void => this.#unsupported();
+  restart = (): void => this.#unsupported();
+  pause = (): void => this.#unsupported();
+  install = (): void => this.#unsupported();
+  setDiskFull = (): void => this.#unsupported();
+  renewCertificates = (): void => this.#unsupported();
 
-  #refuse(): void {
+  #unsupported(): void {
     assert(false, `${this.name} is a client and cannot be the target of a host fault`);
   }
 }

@@ -25,7 +25,7 @@ export class ClusterHost implements GroundHost {
   readonly machine: TestHost;
   readonly #options: ClusterHostOptions;
   /** The processes whose exit is expected. */
-  readonly #leaving = new WeakSet<HostProcess>();
+  readonly #expectedExits = new WeakSet<HostProcess>();
   #process: HostProcess | undefined;
   #isUp = false;
   #isFull = false;
@@ -50,8 +50,8 @@ export class ClusterHost implements GroundHost {
   crash({ silently = false } = {}): void {
     this.#isUp = false;
     this.#options.hits.hit(silently ? 'crash-silent' : 'crash');
-    this.#do('power off', async () => {
-      this.#dismiss();
+    this.#enqueue('power off', async () => {
+      this.#expectExit();
       if (this.machine.isUp) await this.machine.crash({ silently });
     });
   }
@@ -64,15 +64,15 @@ export class ClusterHost implements GroundHost {
     if (!this.#isUp) return;
     this.#isUp = false;
     this.#options.hits.hit('kill');
-    this.#do('kill its process', async () => {
-      await this.#dismiss()?.stop('SIGKILL');
+    this.#enqueue('kill its process', async () => {
+      await this.#expectExit()?.stop('SIGKILL');
     });
   }
 
   restart(): void {
     if (this.#isUp) this.crash();
     this.#isUp = true;
-    this.#do('start', async () => {
+    this.#enqueue('start', async () => {
       if (!this.machine.isUp) await this.machine.boot();
       await this.#start();
     });
@@ -84,8 +84,8 @@ export class ClusterHost implements GroundHost {
    */
   install(): void {
     this.#isUp = true;
-    this.#do('upgrade', async () => {
-      const leaving = this.#dismiss();
+    this.#enqueue('upgrade', async () => {
+      const leaving = this.#expectExit();
       if (leaving !== undefined) await this.#stop(leaving);
       if (!this.machine.isUp) await this.machine.boot();
       await this.#start();
@@ -94,7 +94,7 @@ export class ClusterHost implements GroundHost {
 
   pause(forMillis: number): void {
     this.#options.hits.hit('pause');
-    this.#do('pause', async () => {
+    this.#enqueue('pause', async () => {
       if (!this.machine.isUp) return;
       this.machine.signalAll('SIGSTOP');
       await new Promise((resume) => setTimeout(resume, forMillis));
@@ -106,11 +106,11 @@ export class ClusterHost implements GroundHost {
     // A process that exits while its disk is full is not a failure, until it is started again.
     if (full) this.#isFull = true;
     if (full) this.#options.hits.hit('disk-full');
-    this.#do(full ? 'fill its disk' : 'free its disk', () => this.machine.setDiskFull(full));
+    this.#enqueue(full ? 'fill its disk' : 'free its disk', () => this.machine.setDiskFull(full));
   }
 
   renewCertificates(): void {
-    this.#do('renew its certificates', this.#options.renew);
+    this.#enqueue('renew its certificates', this.#options.renew);
   }
 
   /** Marks the run as over, so that later exits and errors are ignored. */
@@ -123,10 +123,11 @@ export class ClusterHost implements GroundHost {
     const { process, ready } = this.#options.launch();
     this.#process = process;
     void process.exited.then((code) => {
-      if (this.#leaving.has(process) || this.#isClosed) return;
+      if (this.#expectedExits.has(process) || this.#isClosed) return;
       this.#process = undefined;
       this.#isUp = false;
-      if (!this.#isFull) this.#options.onFailed(`exited unexpectedly with code ${code}: ${lastOf(process)}`);
+      if (!this.#isFull)
+        this.#options.onFailed(`exited unexpectedly with code ${code}: ${lastOutputOf(process)}`);
     });
     try {
       await ready;
@@ -138,24 +139,24 @@ export class ClusterHost implements GroundHost {
 
   async #stop(process: HostProcess): Promise<void> {
     const late = setTimeout(() => {
-      this.#options.onFailed(`did not stop within ${stopMillisMax} ms: ${lastOf(process)}`);
+      this.#options.onFailed(`did not stop within ${stopMillisMax} ms: ${lastOutputOf(process)}`);
       void process.stop('SIGKILL');
     }, stopMillisMax);
     const code = await process.stop();
     clearTimeout(late);
     if (code !== 0 && code !== null)
-      this.#options.onFailed(`exited with code ${code} during a graceful stop: ${lastOf(process)}`);
+      this.#options.onFailed(`exited with code ${code} during a graceful stop: ${lastOutputOf(process)}`);
   }
 
   /** Marks the exit of the current process as expected, and returns the process. */
-  #dismiss(): HostProcess | undefined {
+  #expectExit(): HostProcess | undefined {
     const leaving = this.#process;
     this.#process = undefined;
-    if (leaving !== undefined) this.#leaving.add(leaving);
+    if (leaving !== undefined) this.#expectedExits.add(leaving);
     return leaving;
   }
 
-  #do(what: string, act: () => Promise<void>): void {
+  #enqueue(what: string, act: () => Promise<void>): void {
     this.#work = this.#work.then(async () => {
       if (this.#isClosed) return;
       try {
@@ -169,6 +170,6 @@ export class ClusterHost implements GroundHost {
 
 const lastLinesMax = 5;
 
-function lastOf({ output }: HostProcess): string {
+function lastOutputOf({ output }: HostProcess): string {
   return output.trimEnd().split('\n').slice(-lastLinesMax).join(' | ');
 }

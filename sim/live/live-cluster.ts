@@ -17,7 +17,7 @@ export interface RealMember extends GroundHost {
  * A cluster of real processes that a scenario runs on: members behind relays (relayed-cluster.ts), or servers
  * and agents on test hosts (test-host-cluster.ts).
  */
-export interface RealSite extends Ground, Roles<GroundHost> {
+export interface LiveCluster extends Ground, Roles<GroundHost> {
   readonly hits: FaultHits;
   readonly members: readonly RealMember[];
   readonly view: StoreView;
@@ -39,6 +39,6 @@ export interface RealSite extends Ground, Roles<GroundHost> {
 }
 
 /** Starts the host if it is down. */
-export function wake(host: GroundHost): void {
+export function ensureUp(host: GroundHost): void {
   if (!host.isUp) host.restart();
 }

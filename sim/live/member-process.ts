@@ -79,7 +79,7 @@ export class MemberProcess implements RealMember {
   }
 
   crashAfterEvents(): void {
-    this.#refuse('events to count');
+    this.#unsupported('events to count');
   }
 
   restart(): void {
@@ -88,15 +88,15 @@ export class MemberProcess implements RealMember {
   }
 
   install(): void {
-    this.#refuse('releases');
+    this.#unsupported('releases');
   }
 
   setDiskFull(): void {
-    this.#refuse('a disk of its own');
+    this.#unsupported('a disk of its own');
   }
 
   renewCertificates(): void {
-    this.#refuse('certificates');
+    this.#unsupported('certificates');
   }
 
   /** Sends SIGSTOP, and SIGCONT after `forMillis`. */
@@ -130,13 +130,13 @@ export class MemberProcess implements RealMember {
     const child = spawn(must(program), [...first, ...flags], { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child = child;
     this.#pausedUntilMillis = 0;
-    this.#note(`--- process ${child.pid} started`);
+    this.#log(`--- process ${child.pid} started`);
     let rest = '';
     const read = (chunk: Buffer): void => {
       const lines = `${rest}${chunk.toString()}`.split('\n');
       rest = lines.pop()!;
       for (const line of lines) {
-        this.#note(line);
+        this.#log(line);
         onLog(line);
       }
     };
@@ -146,7 +146,7 @@ export class MemberProcess implements RealMember {
     const ended = (how: string): void => {
       if (over) return;
       over = true;
-      this.#note(`--- process ${child.pid} exited: ${how}`);
+      this.#log(`--- process ${child.pid} exited: ${how}`);
       this.#child = undefined;
       if (!this.#killed.delete(child)) {
         this.#wanted = false;
@@ -157,7 +157,7 @@ export class MemberProcess implements RealMember {
     child.once('error', (error) => ended(error.message));
   }
 
-  #refuse(what: string): void {
+  #unsupported(what: string): void {
     assert(false, `the scenario should have been rejected: a member behind relays does not have ${what}`);
   }
 
@@ -167,7 +167,7 @@ export class MemberProcess implements RealMember {
     this.#child.kill('SIGKILL');
   }
 
-  #note(line: string): void {
+  #log(line: string): void {
     appendFileSync(this.logFile, `${line}\n`);
     this.#lastLines.push(line);
     if (this.#lastLines.length > lastLinesMax) this.#lastLines.shift();

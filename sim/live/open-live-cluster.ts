@@ -1,11 +1,11 @@
 import type { Scenario } from '../scenario/scenario.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { HostsGround } from './test-host-cluster.ts';
+import { TestHostCluster } from './test-host-cluster.ts';
 import { memberFlags } from './member-flags.ts';
-import { RealGround } from './relayed-cluster.ts';
-import type { RealSite } from './live-cluster.ts';
+import { RelayedCluster } from './relayed-cluster.ts';
+import type { LiveCluster } from './live-cluster.ts';
 
-export interface SiteOptions {
+export interface LiveClusterOptions {
   readonly seed: number;
   /** The program and leading arguments of drydock. */
   readonly drydock: readonly string[];
@@ -22,16 +22,16 @@ export interface SiteOptions {
  * Prepares the environment for a scenario's cluster without starting it. `notes` lists the settings that have
  * no effect there.
  */
-export async function openSite(
+export async function openLiveCluster(
   platform: Platform,
   { cluster }: Scenario,
-  options: SiteOptions,
-): Promise<{ readonly site: RealSite; readonly notes: readonly string[] }> {
-  if (cluster.agents !== undefined) return HostsGround.open(platform, cluster, options);
+  options: LiveClusterOptions,
+): Promise<{ readonly site: LiveCluster; readonly notes: readonly string[] }> {
+  if (cluster.agents !== undefined) return TestHostCluster.open(platform, cluster, options);
   const { flags, notes } = memberFlags(cluster.settings);
   const { etcd: command, ...others } = options;
   return {
-    site: await RealGround.prepare(platform, { ...others, members: cluster.servers, command, flags }),
+    site: await RelayedCluster.prepare(platform, { ...others, members: cluster.servers, command, flags }),
     notes,
   };
 }

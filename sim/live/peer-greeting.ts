@@ -1,4 +1,4 @@
-import type { Recognize, Ways } from './relay.ts';
+import type { Recognize, PathPair } from './relay.ts';
 
 /** A peer sends its greeting first, so a connection without one in this many bytes is not a peer's. */
 const greetingBytesMax = 16 * 1024;
@@ -9,16 +9,16 @@ const headEnd = Buffer.from('\r\n\r\n');
  * which contains its ID as text. The port cannot identify it, because all members reach a member at the same
  * address. Links are WebSockets, whose clients mask their frames (RFC 6455, section 5.3).
  */
-export function recognizePeer(members: ReadonlyMap<string, Ways>): Recognize {
-  let said = Buffer.alloc(0);
+export function recognizePeer(members: ReadonlyMap<string, PathPair>): Recognize {
+  let received = Buffer.alloc(0);
   return (bytes) => {
-    if (said.length > greetingBytesMax) return undefined;
-    said = Buffer.concat([said, bytes]);
-    const head = said.indexOf(headEnd);
+    if (received.length > greetingBytesMax) return undefined;
+    received = Buffer.concat([received, bytes]);
+    const head = received.indexOf(headEnd);
     if (head < 0) return undefined;
-    const message = firstMessage(said.subarray(head + headEnd.length));
+    const message = firstMessage(received.subarray(head + headEnd.length));
     if (message === undefined) return undefined;
-    for (const [id, ways] of members) if (message.includes(id)) return ways;
+    for (const [id, paths] of members) if (message.includes(id)) return paths;
     return undefined;
   };
 }

@@ -8,7 +8,7 @@ import type { ApiClient } from '../../src/client/api-client.ts';
  * Performs a step on real processes. `api` is undefined if the cluster has no API servers, and no step then
  * uses it.
  */
-export function performForReal(
+export function performLive(
   { action, value }: Step,
   stage: GroundStage,
   api: ApiClient | undefined,

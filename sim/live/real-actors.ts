@@ -8,7 +8,7 @@ import { NetworkError } from '../../src/platform/errors.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import type { RealSite } from './live-cluster.ts';
+import type { LiveCluster } from './live-cluster.ts';
 
 export interface RealActorsOptions {
   /** How long clients keep starting new operations. */
@@ -33,15 +33,15 @@ export class ActorError extends Error {
  * relays.
  */
 export class RealActors {
-  readonly #ground: RealSite;
-  readonly #hindsight: Hindsight;
+  readonly #cluster: LiveCluster;
+  readonly #offlineChecker: Hindsight;
   readonly #options: RealActorsOptions;
   readonly #connections = new Set<StoreConnection>();
   #closed = false;
 
-  constructor(ground: RealSite, hindsight: Hindsight, options: RealActorsOptions) {
-    this.#ground = ground;
-    this.#hindsight = hindsight;
+  constructor(cluster: LiveCluster, offlineChecker: Hindsight, options: RealActorsOptions) {
+    this.#cluster = cluster;
+    this.#offlineChecker = offlineChecker;
     this.#options = options;
   }
 
@@ -52,7 +52,7 @@ export class RealActors {
         const value = chosen[name as keyof Workloads];
         if (value === undefined) continue;
         for (const [i, actor] of actors(value).entries()) {
-          this.#live(actor, i).catch((error: unknown) => {
+          this.#runActor(actor, i).catch((error: unknown) => {
             // Ignore errors during shutdown.
             if (!this.#closed) reject(new ActorError(actor.name, error));
           });
@@ -66,27 +66,27 @@ export class RealActors {
     for (const connection of this.#connections) connection.close?.();
   }
 
-  async #live({ name, run }: Actor, index: number): Promise<void> {
-    const ground = this.#ground;
-    const addresses = await ground.addActor(name);
+  async #runActor({ name, run }: Actor, index: number): Promise<void> {
+    const cluster = this.#cluster;
+    const addresses = await cluster.addActor(name);
     const platform: Platform = {
       ...createOsPlatform({ hostname: name, logger: new ConsoleLogger({ level: 'error', write: () => {} }) }),
-      random: ground.random.stream(`app/${name}`),
+      random: cluster.random.stream(`app/${name}`),
     };
     let next = index;
-    const apiClient = ground.apiClient(index);
+    const apiClient = cluster.apiClient(index);
     const stage: WorkloadStage = {
-      bus: this.#hindsight,
+      bus: this.#offlineChecker,
       connect: async (_kind, credentials) => {
         const at = next++ % addresses.length;
-        const { name: node, isUp } = ground.members[at]!;
+        const { name: node, isUp } = cluster.members[at]!;
         if (!isUp || this.#closed) throw new NetworkError('ECONNREFUSED', `${node} is not running`);
         const etcd = connectForWorkload(platform, addresses[at]!, credentials);
         this.#connections.add(etcd);
-        return this.#options.storeClient(this.#noting(etcd, node));
+        return this.#options.storeClient(this.#recordingRevisions(etcd, node));
       },
       grpcAddresses: addresses,
-      stopped: () => this.#closed || ground.now >= this.#options.durationMillis,
+      stopped: () => this.#closed || cluster.now >= this.#options.durationMillis,
       membership: undefined,
       ...(apiClient !== undefined && { apiClient }),
     };
@@ -94,23 +94,23 @@ export class RealActors {
   }
 
   /** Wraps a client so that the revision of every response is recorded as observed. */
-  #noting(etcd: StoreConnection, node: string): StoreConnection {
-    const hindsight = this.#hindsight;
-    const noted = async <T extends { readonly header: { readonly revision: number } }>(
-      answer: Promise<T>,
+  #recordingRevisions(etcd: StoreConnection, node: string): StoreConnection {
+    const offlineChecker = this.#offlineChecker;
+    const recorded = async <T extends { readonly header: { readonly revision: number } }>(
+      pending: Promise<T>,
     ): Promise<T> => {
-      const told = await answer;
-      hindsight.know(told.header.revision);
-      return told;
+      const response = await pending;
+      offlineChecker.know(response.header.revision);
+      return response;
     };
     const client = withOverrides(etcd, {
-      range: (request) => noted(etcd.range(request)),
-      put: (request) => noted(etcd.put(request)),
-      deleteRange: (request) => noted(etcd.deleteRange(request)),
-      txn: (request) => noted(etcd.txn(request)),
+      range: (request) => recorded(etcd.range(request)),
+      put: (request) => recorded(etcd.put(request)),
+      deleteRange: (request) => recorded(etcd.deleteRange(request)),
+      txn: (request) => recorded(etcd.txn(request)),
       compact: (revision) => {
-        hindsight.emit(compactionAsked(revision));
-        return noted(etcd.compact(revision));
+        offlineChecker.emit(compactionAsked(revision));
+        return recorded(etcd.compact(revision));
       },
     });
     return {

@@ -4,7 +4,7 @@ import type { Violation } from '../cluster/observations.ts';
 import type { Expectations } from '../scenario/scenario.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { GrpcError, grpcCode } from '../../src/grpc/status.ts';
-import { wake, type RealMember, type RealSite } from './live-cluster.ts';
+import { ensureUp, type RealMember, type LiveCluster } from './live-cluster.ts';
 
 const key = encodeUtf8('/liveness');
 const value = encodeUtf8('progress');
@@ -16,45 +16,45 @@ const hashMillisMax = 2000;
  * Clears the faults on a random majority, and on the paths among it and to all non-members
  * (sim/checkers/liveness.ts).
  */
-export function healCore(ground: RealSite): readonly RealMember[] {
-  const { members, hosts } = ground;
-  const core = drawCore(ground.random.stream('liveness'), members, Math.floor(members.length / 2) + 1);
-  const well = [...core, ...hosts.filter((host) => !members.some((member) => member === host))];
+export function healCore(cluster: LiveCluster): readonly RealMember[] {
+  const { members, hosts } = cluster;
+  const core = drawCore(cluster.random.stream('liveness'), members, Math.floor(members.length / 2) + 1);
+  const healthy = [...core, ...hosts.filter((host) => !members.some((member) => member === host))];
   for (const host of core) {
-    for (const other of well) if (other !== host) ground.heal(host, other);
-    wake(host);
+    for (const other of healthy) if (other !== host) cluster.heal(host, other);
+    ensureUp(host);
   }
   return core;
 }
 
-export function healEveryone(ground: RealSite): void {
-  ground.healAll();
-  for (const host of [...ground.members, ...ground.agents]) wake(host);
+export function healAllHosts(cluster: LiveCluster): void {
+  cluster.healAll();
+  for (const host of [...cluster.members, ...cluster.agents]) ensureUp(host);
 }
 
 /** Returns how the healthy majority failed to make progress, or undefined if it did so in time. */
 export async function awaitProgress(
-  ground: RealSite,
+  cluster: LiveCluster,
   core: readonly RealMember[],
   withinMillis: number,
 ): Promise<string | undefined> {
   const deadline = performance.now() + withinMillis;
   const names = core.map(({ name }) => name).join(', ');
-  while (!(await someoneWrites(core))) {
+  while (!(await anyMemberWrites(core))) {
     if (performance.now() > deadline) {
       return `${names} are healthy and connected, but acknowledged no write within ${withinMillis} ms`;
     }
     await sleep(retryMillis);
   }
-  await ground.view.look();
-  const applied = Math.max(0, ...core.map((member) => ground.view.statusOf(member)?.applied ?? 0));
+  await cluster.view.look();
+  const applied = Math.max(0, ...core.map((member) => cluster.view.statusOf(member)?.applied ?? 0));
   for (const member of core) {
     for (;;) {
-      await ground.view.look();
-      const leader = ground.view.leader();
+      await cluster.view.look();
+      const leader = cluster.view.leader();
       // A leader outside the majority may still be cut off from a member in it, which then need not catch up.
       if (leader !== undefined && !core.includes(leader)) return undefined;
-      if ((ground.view.statusOf(member)?.applied ?? 0) >= applied) break;
+      if ((cluster.view.statusOf(member)?.applied ?? 0) >= applied) break;
       if (performance.now() > deadline) {
         return `${member.name} is healthy, but did not reach index ${applied} within ${withinMillis} ms`;
       }
@@ -69,7 +69,7 @@ export async function awaitProgress(
  * date.
  */
 export async function awaitFinals(
-  site: RealSite,
+  site: LiveCluster,
   { finally: finals, withinMillis }: Expectations,
   pods: readonly PodsRunning[],
 ): Promise<readonly Violation[]> {
@@ -82,21 +82,21 @@ export async function awaitFinals(
 }
 
 /** Resolves with undefined as soon as the members agree, or with their difference after `withinMillis`. */
-async function awaitConverged(ground: RealSite, withinMillis: number): Promise<string | undefined> {
+async function awaitConverged(cluster: LiveCluster, withinMillis: number): Promise<string | undefined> {
   const deadline = performance.now() + withinMillis;
   for (;;) {
-    const difference = await differenceOf(ground);
+    const difference = await differenceOf(cluster);
     if (difference === undefined || performance.now() > deadline) return difference;
     await sleep(retryMillis);
   }
 }
 
-async function differenceOf(ground: RealSite): Promise<string | undefined> {
-  await ground.view.look();
+async function differenceOf(cluster: LiveCluster): Promise<string | undefined> {
+  await cluster.view.look();
   let first: { readonly name: string; readonly applied: number; readonly state: string } | undefined;
-  for (const member of ground.members) {
+  for (const member of cluster.members) {
     const { name } = member;
-    const status = ground.view.statusOf(member);
+    const status = cluster.view.statusOf(member);
     if (status === undefined) return `${name} did not come back up`;
     const { applied, revision } = status;
     if (first !== undefined && applied !== first.applied) {
@@ -118,7 +118,7 @@ async function differenceOf(ground: RealSite): Promise<string | undefined> {
   return undefined;
 }
 
-async function someoneWrites(core: readonly RealMember[]): Promise<boolean> {
+async function anyMemberWrites(core: readonly RealMember[]): Promise<boolean> {
   for (const member of core) {
     try {
       await member.client.put(key, value, writeMillisMax);

@@ -4,7 +4,7 @@ import type { Address } from '../../src/platform/network.ts';
 import type { Lane, RelayPath } from './relay-path.ts';
 
 /** The paths for the two directions of a connection. */
-export interface Ways {
+export interface PathPair {
   /** From the dialler to the listener. */
   readonly there: RelayPath;
   readonly back: RelayPath;
@@ -14,7 +14,7 @@ export interface Ways {
  * Identifies a connection's paths from the first bytes that its dialler sends. It returns undefined until
  * they are known, and data passes without faults meanwhile.
  */
-export type Recognize = (bytes: Uint8Array) => Ways | undefined;
+export type Recognize = (bytes: Uint8Array) => PathPair | undefined;
 
 /** The maximum number of bytes buffered per direction. Anything more stays in the sender's kernel. */
 const waitingBytesMax = 256 * 1024;
@@ -86,7 +86,7 @@ class Connection {
     this.#there = new RelayLane(near, far, () => this.destroy());
     this.#back = new RelayLane(far, near, () => this.destroy());
     near.on('data', (bytes: Buffer) => {
-      this.#look(bytes);
+      this.#tryRecognize(bytes);
       this.#there.take(bytes);
     });
     far.on('data', (bytes: Buffer) => this.#back.take(bytes));
@@ -106,7 +106,7 @@ class Connection {
       });
     }
     // A connection that the port alone identifies is recognized before it sends anything.
-    this.#look(new Uint8Array(0));
+    this.#tryRecognize(new Uint8Array(0));
   }
 
   /**
@@ -117,12 +117,12 @@ class Connection {
     this.#far.destroy();
   }
 
-  #look(bytes: Uint8Array): void {
-    const ways = this.#recognize?.(bytes);
-    if (ways === undefined) return;
+  #tryRecognize(bytes: Uint8Array): void {
+    const paths = this.#recognize?.(bytes);
+    if (paths === undefined) return;
     this.#recognize = undefined;
-    this.#there.travel(ways.there);
-    this.#back.travel(ways.back);
+    this.#there.usePath(paths.there);
+    this.#back.usePath(paths.back);
   }
 }
 
@@ -141,18 +141,18 @@ class RelayLane implements Lane {
   #lastDueMillis = 0;
   #timer: NodeJS.Timeout | undefined;
   /** Runs while a blocked path holds data. */
-  #patience: NodeJS.Timeout | undefined;
+  #breakTimer: NodeJS.Timeout | undefined;
   #ended = false;
 
   constructor(from: Socket, to: Socket, destroy: () => void) {
     this.#from = from;
     this.#to = to;
     this.#destroy = destroy;
-    to.on('drain', () => this.#control());
+    to.on('drain', () => this.#applyBackpressure());
   }
 
   /** Routes all further data over `path`. */
-  travel(path: RelayPath): void {
+  usePath(path: RelayPath): void {
     this.#path = path;
     path.attach(this);
   }
@@ -160,7 +160,7 @@ class RelayLane implements Lane {
   leave(): void {
     this.#path?.detach(this);
     clearTimeout(this.#timer);
-    clearTimeout(this.#patience);
+    clearTimeout(this.#breakTimer);
   }
 
   take(bytes: Uint8Array): void {
@@ -208,11 +208,11 @@ class RelayLane implements Lane {
     clearTimeout(this.#timer);
     while (this.#waiting.length > 0) {
       if (this.#path?.isBlocked === true) {
-        this.#patience ??= setTimeout(() => this.#from.destroy(), brokenAfterMillis);
+        this.#breakTimer ??= setTimeout(() => this.#from.destroy(), brokenAfterMillis);
         break;
       }
-      clearTimeout(this.#patience);
-      this.#patience = undefined;
+      clearTimeout(this.#breakTimer);
+      this.#breakTimer = undefined;
       const [piece] = this.#waiting as [Piece];
       const waitMillis = piece.dueMillis - performance.now();
       if (waitMillis > 0) {
@@ -222,7 +222,7 @@ class RelayLane implements Lane {
       this.#waiting.shift();
       this.#deliver(piece);
     }
-    this.#control();
+    this.#applyBackpressure();
   }
 
   #deliver(piece: Piece): void {
@@ -241,7 +241,7 @@ class RelayLane implements Lane {
   }
 
   /** Applies backpressure to the sender while too much data is buffered. */
-  #control(): void {
+  #applyBackpressure(): void {
     if (this.#waitingBytes > waitingBytesMax || this.#to.writableNeedDrain) this.#from.pause();
     else if (this.#from.isPaused()) this.#from.resume();
   }

@@ -6,11 +6,11 @@ import { memberIdOf } from '../../src/etcd/membership/cluster.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { freePorts } from '../../src/host/ports.ts';
-import { Bystander } from './client-host.ts';
+import { ClientHost } from './client-host.ts';
 import { MemberProcess } from './member-process.ts';
 import { recognizePeer } from './peer-greeting.ts';
-import type { RealMember, RealSite } from './live-cluster.ts';
-import { Relay, type Ways } from './relay.ts';
+import type { RealMember, LiveCluster } from './live-cluster.ts';
+import { Relay, type PathPair } from './relay.ts';
 import { RelayPath } from './relay-path.ts';
 import { StoreView } from './store-view.ts';
 import { TimedGround } from './real-time-target.ts';
@@ -18,7 +18,7 @@ import { TimedGround } from './real-time-target.ts';
 const token = 'drydock-sim';
 const loopback = '127.0.0.1';
 
-export interface RealGroundOptions {
+export interface RelayedClusterOptions {
   readonly seed: number;
   readonly members: number;
   readonly command: readonly string[];
@@ -33,18 +33,18 @@ export interface RealGroundOptions {
  * Runs store members as local processes named `server-1` and so on. Every connection between members, and
  * from each actor, goes through a relay, so it can be cut, slowed or reset in each direction.
  */
-export class RealGround extends TimedGround<RelayPath> implements RealSite {
+export class RelayedCluster extends TimedGround<RelayPath> implements LiveCluster {
   readonly members: readonly MemberProcess[];
   readonly agents: readonly GroundHost[] = [];
-  readonly store: RealSite['store'];
+  readonly store: LiveCluster['store'];
   readonly view: StoreView;
   readonly #addresses: readonly Address[];
   readonly #relays: Relay[];
-  readonly #actors: Bystander[] = [];
+  readonly #actors: ClientHost[] = [];
 
   private constructor(
     platform: Platform,
-    options: RealGroundOptions,
+    options: RelayedClusterOptions,
     addresses: readonly Address[],
     flagsOf: readonly (readonly string[])[],
     relays: Relay[],
@@ -76,14 +76,14 @@ export class RealGround extends TimedGround<RelayPath> implements RealSite {
   }
 
   /** Opens the relays between members, without starting the members. */
-  static async prepare(platform: Platform, options: RealGroundOptions): Promise<RealGround> {
+  static async prepare(platform: Platform, options: RelayedClusterOptions): Promise<RelayedCluster> {
     const ports = await freePorts(options.members * 2);
     const clients = ports.slice(0, options.members).map(addressAt);
     const peers = ports.slice(options.members).map(addressAt);
-    let ground: RealGround | undefined;
+    let cluster: RelayedCluster | undefined;
     const relays: Relay[] = [];
     for (const [i, peer] of peers.entries()) {
-      relays.push(await Relay.open(peer, () => recognizePeer(must(ground).#waysTo(i))));
+      relays.push(await Relay.open(peer, () => recognizePeer(must(cluster).#pathsTo(i))));
     }
     const initialCluster = relays.map(({ address }, i) => `${nameOf(i)}=${urlOf(address)}`).join(',');
     const flagsOf = peers.map((peer, i) =>
@@ -98,8 +98,8 @@ export class RealGround extends TimedGround<RelayPath> implements RealSite {
         'initial-cluster-token': token,
       }).flatMap(([flag, value]) => [`--${flag}`, value]),
     );
-    ground = new RealGround(platform, options, clients, flagsOf, relays);
-    return ground;
+    cluster = new RelayedCluster(platform, options, clients, flagsOf, relays);
+    return cluster;
   }
 
   start(): Promise<void> {
@@ -126,12 +126,12 @@ export class RealGround extends TimedGround<RelayPath> implements RealSite {
 
   /** Adds a client and returns the addresses at which it reaches the members, in member order. */
   async addActor(name: string): Promise<readonly Address[]> {
-    const actor = new Bystander(name);
+    const actor = new ClientHost(name);
     this.#actors.push(actor);
     const addresses: Address[] = [];
     for (const [i, member] of this.members.entries()) {
-      const ways: Ways = { there: this.path(actor, member), back: this.path(member, actor) };
-      const relay = await Relay.open(this.#addresses[i]!, () => () => ways);
+      const paths: PathPair = { there: this.path(actor, member), back: this.path(member, actor) };
+      const relay = await Relay.open(this.#addresses[i]!, () => () => paths);
       this.#relays.push(relay);
       addresses.push(relay.address);
     }
@@ -150,7 +150,7 @@ export class RealGround extends TimedGround<RelayPath> implements RealSite {
   }
 
   /** Returns the paths to and from a member, keyed by the ID of the member that dials. */
-  #waysTo(index: number): ReadonlyMap<string, Ways> {
+  #pathsTo(index: number): ReadonlyMap<string, PathPair> {
     const target = this.members[index]!;
     const others = this.members.filter((member) => member !== target);
     return new Map(

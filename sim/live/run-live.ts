@@ -22,12 +22,12 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { scriptPath } from '../../src/host/program.ts';
 import { missingForHosts } from './test-hosts/test-hosts.ts';
-import { openSite } from './open-live-cluster.ts';
-import { performForReal } from './perform-live.ts';
+import { openLiveCluster } from './open-live-cluster.ts';
+import { performLive } from './perform-live.ts';
 import { RealActors } from './real-actors.ts';
-import { awaitFinals, awaitProgress, healCore, healEveryone } from './real-liveness.ts';
+import { awaitFinals, awaitProgress, healCore, healAllHosts } from './real-liveness.ts';
 import { violationOf, type RealReport } from './real-report.ts';
-import type { RealMember, RealSite } from './live-cluster.ts';
+import type { RealMember, LiveCluster } from './live-cluster.ts';
 
 export interface RealOptions {
   readonly seed: number;
@@ -44,9 +44,9 @@ export interface RealOptions {
 }
 
 const startMillisMax = 60_000;
-const lookEveryMillis = 100;
+const statusIntervalMillis = 100;
 const findLeaderMillisMax = 2000;
-const readUpMillisMax = 20_000;
+const readRemainingMillisMax = 20_000;
 const pollMillis = 50;
 
 /**
@@ -55,29 +55,29 @@ const pollMillis = 50;
  *
  * @throws UserError with exit code 2 and a remedy if test hosts are needed but unavailable
  */
-export async function playForReal(scenario: Scenario, options: RealOptions): Promise<RealReport> {
+export async function runLive(scenario: Scenario, options: RealOptions): Promise<RealReport> {
   const missing = scenario.cluster.agents === undefined ? undefined : missingForHosts();
   if (missing !== undefined)
     throw new UserError(`cannot run ${scenario.file} on this machine: ${missing}`, { exitCode: 2 });
-  const run = new RealRun(scenario, options);
-  return run.play();
+  const run = new LiveRun(scenario, options);
+  return run.run();
 }
 
-class RealRun {
+class LiveRun {
   readonly #scenario: Scenario;
   readonly #options: RealOptions;
   readonly #platform: Platform;
-  readonly #folder = mkdtempSync(join(tmpdir(), 'drydock-real-'));
+  readonly #directory = mkdtempSync(join(tmpdir(), 'drydock-real-'));
   readonly #violations: Violation[] = [];
   readonly #steps = new Map<string, number>();
   readonly #elected = new Set<string>();
-  readonly #hindsight = new Hindsight(() => this.#ground?.now ?? 0);
+  readonly #offlineChecker = new Hindsight(() => this.#cluster?.now ?? 0);
   readonly #live: LiveObjects;
   readonly #truth: TrueRevisions;
   readonly #readers: GrpcEtcdClient[] = [];
   readonly #ended: Promise<void>;
   #endEarly: () => void = () => {};
-  #ground: RealSite | undefined;
+  #cluster: LiveCluster | undefined;
   #over = false;
 
   constructor(scenario: Scenario, options: RealOptions) {
@@ -93,73 +93,73 @@ class RealRun {
     this.#live = new LiveObjects(scenario);
     this.#truth = new TrueRevisions(
       this.#platform.clock,
-      (message) => this.#found('no-lost-ack', message),
+      (message) => this.#addViolation('no-lost-ack', message),
       (revision, events) => {
-        this.#hindsight.read(revision);
+        this.#offlineChecker.read(revision);
         this.#live.read(revision, events);
       },
     );
   }
 
-  async play(): Promise<RealReport> {
+  async run(): Promise<RealReport> {
     const { seed, drydock = [process.execPath, scriptPath('drydock')], command, onLog } = this.#options;
     const { expect } = this.#scenario;
     const startedAt = performance.now();
-    const { site: ground, notes } = await openSite(this.#platform, this.#scenario, {
+    const { site: cluster, notes } = await openLiveCluster(this.#platform, this.#scenario, {
       seed,
       drydock,
       etcd: command ?? [...drydock, 'etcd'],
-      folder: this.#folder,
+      folder: this.#directory,
       onLog: onLog ?? (() => {}),
       onEnded: (host, how) => {
-        this.#found('crash', `${host} ${how}`, host);
+        this.#addViolation('crash', `${host} ${how}`, host);
         this.#endEarly();
       },
     });
-    this.#ground = ground;
+    this.#cluster = cluster;
     // Make sure that child processes do not outlive this one, however it exits.
-    const killAll = (): void => void ground.close();
+    const killAll = (): void => void cluster.close();
     process.once('exit', killAll);
     const { judges, notJudged } = judgesForReal(expect.always);
     let playedMillis = 0;
     try {
-      await Promise.race([this.#run(ground), this.#ended]);
-      playedMillis = ground.now;
+      await Promise.race([this.#run(cluster), this.#ended]);
+      playedMillis = cluster.now;
     } catch (error) {
-      this.#violations.push(violationOf(error, ground.now));
+      this.#violations.push(violationOf(error, cluster.now));
     } finally {
       this.#over = true;
-      this.#hindsight.close();
+      this.#offlineChecker.close();
       this.#truth.close();
       for (const reader of this.#readers) reader.close();
-      await ground.close();
+      await cluster.close();
       process.off('exit', killAll);
     }
-    this.#say('judging');
-    this.#judge([...judges, ...judgesOf(expect.bounds)]);
+    this.#progress('judging');
+    this.#check([...judges, ...judgesOf(expect.bounds)]);
     const violations = this.#violations
-      .map((violation) => ({ ...violation, message: ground.view.withNames(violation.message) }))
+      .map((violation) => ({ ...violation, message: cluster.view.withNames(violation.message) }))
       .toSorted((a, b) => a.atMillis - b.atMillis);
     const passed = violations.length === 0;
-    if (passed) rmSync(this.#folder, { recursive: true, force: true });
+    if (passed) rmSync(this.#directory, { recursive: true, force: true });
     return {
       mode: 'real',
       scenario: this.#scenario.name,
       seed,
       verdict: passed ? 'passed' : 'failed',
       violations,
-      simulatedMillis: playedMillis || ground.now,
-      events: this.#hindsight.count,
+      simulatedMillis: playedMillis || cluster.now,
+      events: this.#offlineChecker.count,
       traceHash: '',
       steps: Object.fromEntries(this.#steps),
-      faults: Object.fromEntries(ground.hits.counts),
+      faults: Object.fromEntries(cluster.hits.counts),
       points: {},
       branches: {},
       probes: {},
       realMillis: performance.now() - startedAt,
       notJudged,
       notes,
-      ...(passed ? {} : { folder: this.#folder }),
+      ...(passed ? {} : { folder: this.#directory }),
     };
   }
 
@@ -167,28 +167,28 @@ class RealRun {
    * Runs the timeline, checks that a healthy majority makes progress, and then clears all faults, as the
    * simulator does.
    */
-  async #run(ground: RealSite): Promise<void> {
+  async #run(cluster: LiveCluster): Promise<void> {
     const scenario = this.#scenario;
-    await this.#start(ground);
+    await this.#start(cluster);
     if (this.#over) return;
-    const actors = new RealActors(ground, this.#hindsight, {
+    const actors = new RealActors(cluster, this.#offlineChecker, {
       durationMillis: scenario.durationMillis,
       storeClient: this.#options.storeClient ?? ((etcd) => etcd),
     });
     const failed = actors.boot(scenario.workload);
-    const api = ground.apiClient(0);
+    const api = cluster.apiClient(0);
     const { clock } = this.#platform;
-    const watching = this.#keepLooking(ground);
+    const watching = this.#pollContinuously(cluster);
     const timeline = new Timeline<GroundHost>(this.#platform, {
       scenario,
-      world: ground,
-      cluster: ground,
-      perform: (step, stage) => performForReal(step, stage, api),
-      refreshRoles: () => this.#findLeader(ground),
+      world: cluster,
+      cluster,
+      perform: (step, stage) => performLive(step, stage, api),
+      refreshRoles: () => this.#findLeader(cluster),
       conditions: this.#live.conditions,
       done: (action, hosts) => {
         this.#steps.set(action, (this.#steps.get(action) ?? 0) + 1);
-        this.#say([action, ...hosts.map(({ name }) => name)].join(' '));
+        this.#progress([action, ...hosts.map(({ name }) => name)].join(' '));
       },
     });
     const played = async (): Promise<void> => {
@@ -198,101 +198,103 @@ class RealRun {
     };
     try {
       await Promise.race([played(), failed, watching]);
-      await this.#settle(ground);
+      await this.#settle(cluster);
     } finally {
       // Do this even after a failed step, or a revision that was not read yet would look lost.
       actors.close();
-      await this.#readUp(ground);
+      await this.#readRemaining(cluster);
     }
   }
 
-  async #settle(ground: RealSite): Promise<void> {
+  async #settle(cluster: LiveCluster): Promise<void> {
     const { expect } = this.#scenario;
     const { livenessMillis } = expect;
     if (livenessMillis !== undefined) {
-      const core = healCore(ground);
-      this.#say(`clearing faults on a majority: ${core.map(({ name }) => name).join(' ')}`);
-      const stuck = await awaitProgress(ground, core, livenessMillis);
-      if (stuck !== undefined) this.#found('liveness', stuck);
-      healEveryone(ground);
+      const core = healCore(cluster);
+      this.#progress(`clearing faults on a majority: ${core.map(({ name }) => name).join(' ')}`);
+      const stuck = await awaitProgress(cluster, core, livenessMillis);
+      if (stuck !== undefined) this.#addViolation('liveness', stuck);
+      healAllHosts(cluster);
     }
-    this.#violations.push(...(await awaitFinals(ground, expect, this.#live.finals)));
+    this.#violations.push(...(await awaitFinals(cluster, expect, this.#live.finals)));
   }
 
-  async #start(ground: RealSite): Promise<void> {
-    this.#say(`starting ${[...ground.members, ...ground.agents].length} hosts; logs are in ${this.#folder}`);
-    await ground.start();
+  async #start(cluster: LiveCluster): Promise<void> {
+    this.#progress(
+      `starting ${[...cluster.members, ...cluster.agents].length} hosts; logs are in ${this.#directory}`,
+    );
+    await cluster.start();
     const { clock } = this.#platform;
     const startedAt = performance.now();
     const ready = (): boolean =>
-      ground.view.leader() !== undefined &&
-      ground.members.every((member) => ground.view.statusOf(member) !== undefined);
+      cluster.view.leader() !== undefined &&
+      cluster.members.every((member) => cluster.view.statusOf(member) !== undefined);
     while (!ready() && !this.#over) {
       if (performance.now() - startedAt > startMillisMax) {
         throw new ScenarioError(
-          `the members were not ready within ${startMillisMax} ms; see ${this.#folder}`,
+          `the members were not ready within ${startMillisMax} ms; see ${this.#directory}`,
         );
       }
       await clock.sleep(pollMillis);
-      await this.#look(ground);
+      await this.#pollStatus(cluster);
     }
     if (this.#over) return;
-    ground.begin();
+    cluster.begin();
     const credentials = this.#scenario.workload.auth === undefined ? {} : { credentials: auditor };
-    for (const member of ground.members) {
-      const endpoints = [ground.directAddress(member)];
+    for (const member of cluster.members) {
+      const endpoints = [cluster.directAddress(member)];
       const reader = new GrpcEtcdClient(this.#platform, { endpoints, ...credentials });
       this.#readers.push(reader);
       this.#truth.follow(member.name, reader);
     }
-    this.#say('run started');
+    this.#progress('run started');
   }
 
   /** Polls briefly until there is a leader, because responses and elections are slow on a busy machine. */
-  async #findLeader(ground: RealSite): Promise<void> {
+  async #findLeader(cluster: LiveCluster): Promise<void> {
     const startedAt = performance.now();
     for (;;) {
-      await this.#look(ground);
-      if (ground.view.leader() !== undefined || performance.now() - startedAt > findLeaderMillisMax) return;
+      await this.#pollStatus(cluster);
+      if (cluster.view.leader() !== undefined || performance.now() - startedAt > findLeaderMillisMax) return;
       await this.#platform.clock.sleep(pollMillis);
     }
   }
 
   /** Polls the members continuously, so that elections are recorded even when no step needs the leader. */
-  async #keepLooking(ground: RealSite): Promise<never> {
+  async #pollContinuously(cluster: LiveCluster): Promise<never> {
     for (;;) {
-      await this.#platform.clock.sleep(lookEveryMillis);
+      await this.#platform.clock.sleep(statusIntervalMillis);
       if (this.#over) return await new Promise<never>(() => {});
-      await this.#look(ground);
+      await this.#pollStatus(cluster);
     }
   }
 
-  #look(ground: RealSite): Promise<void> {
-    return ground.view.look((_member, { leader, term, revision }) => {
-      this.#hindsight.know(revision);
+  #pollStatus(cluster: LiveCluster): Promise<void> {
+    return cluster.view.look((_member, { leader, term, revision }) => {
+      this.#offlineChecker.know(revision);
       const election = `${term} ${leader}`;
-      if (ground.view.memberOf(leader) === undefined || this.#elected.has(election)) return;
+      if (cluster.view.memberOf(leader) === undefined || this.#elected.has(election)) return;
       this.#elected.add(election);
-      this.#hindsight.emit({ type: 'role-changed', member: leader, role: 'leader', term, leader });
+      this.#offlineChecker.emit({ type: 'role-changed', member: leader, role: 'leader', term, leader });
     });
   }
 
   /** Waits until every acknowledged revision has been read, then records each member's hash. */
-  async #readUp(ground: RealSite): Promise<void> {
-    await this.#look(ground);
+  async #readRemaining(cluster: LiveCluster): Promise<void> {
+    await this.#pollStatus(cluster);
     const { revisions } = this.#truth;
     const startedAt = performance.now();
-    while (this.#hindsight.missing(revisions) !== undefined) {
-      if (performance.now() - startedAt > readUpMillisMax) break;
+    while (this.#offlineChecker.missing(revisions) !== undefined) {
+      if (performance.now() - startedAt > readRemainingMillisMax) break;
       await this.#platform.clock.sleep(pollMillis);
     }
-    for (const member of ground.members.filter(({ isUp }) => isUp)) await this.#tellHash(member);
+    for (const member of cluster.members.filter(({ isUp }) => isUp)) await this.#recordHash(member);
   }
 
-  async #tellHash(member: RealMember): Promise<void> {
+  async #recordHash(member: RealMember): Promise<void> {
     try {
-      const { hash, revision, compactRevision } = await member.client.hashKv(0, readUpMillisMax);
-      this.#hindsight.emit({ type: 'kv-hashed', member: member.id, hash, revision, compactRevision });
+      const { hash, revision, compactRevision } = await member.client.hashKv(0, readRemainingMillisMax);
+      this.#offlineChecker.emit({ type: 'kv-hashed', member: member.id, hash, revision, compactRevision });
     } catch (error) {
       if (!(error instanceof Error && error.name === 'GrpcError')) throw error;
     }
@@ -301,25 +303,25 @@ class RealRun {
   /**
    * Runs the checkers. They are skipped if revisions are missing, which is expected if the run was cut short.
    */
-  #judge(judges: readonly Checker[]): void {
+  #check(judges: readonly Checker[]): void {
     const { revisions } = this.#truth;
     const cutShort = this.#violations.some(({ checker }) => checker === 'crash' || checker === 'assertion');
-    const missing = this.#hindsight.missing(revisions);
-    if (missing === undefined) this.#violations.push(...this.#hindsight.judge(judges, revisions));
+    const missing = this.#offlineChecker.missing(revisions);
+    if (missing === undefined) this.#violations.push(...this.#offlineChecker.judge(judges, revisions));
     else if (!cutShort) {
-      this.#found(
+      this.#addViolation(
         'no-lost-ack',
         `no member has revision ${missing}, although it or a later one was acknowledged; if it was compacted before it could be read, retain more revisions`,
       );
     }
   }
 
-  #found(checker: string, message: string, where?: string): void {
-    const atMillis = this.#ground?.now ?? 0;
+  #addViolation(checker: string, message: string, where?: string): void {
+    const atMillis = this.#cluster?.now ?? 0;
     this.#violations.push({ checker, atMillis, message, ...(where === undefined ? {} : { where }) });
   }
 
-  #say(what: string): void {
-    this.#options.onProgress?.(`${((this.#ground?.now ?? 0) / 1000).toFixed(1)} s  ${what}`);
+  #progress(what: string): void {
+    this.#options.onProgress?.(`${((this.#cluster?.now ?? 0) / 1000).toFixed(1)} s  ${what}`);
   }
 }

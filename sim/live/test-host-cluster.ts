@@ -12,12 +12,12 @@ import { noMember, type MemberId } from '../../src/raft/types.ts';
 import { apiPort, HostedCluster } from './test-hosts/hosted-cluster.ts';
 import type { TestHost } from './test-hosts/test-host.ts';
 import { TestHosts } from './test-hosts/test-hosts.ts';
-import { Bystander } from './client-host.ts';
+import { ClientHost } from './client-host.ts';
 import { ClusterHost, type ClusterHostOptions } from './cluster-host.ts';
 import { HostPath } from './host-path.ts';
 import { MemberClient } from './member-client.ts';
-import type { SiteOptions } from './open-live-cluster.ts';
-import type { RealMember, RealSite } from './live-cluster.ts';
+import type { LiveClusterOptions } from './open-live-cluster.ts';
+import type { RealMember, LiveCluster } from './live-cluster.ts';
 import { StoreView } from './store-view.ts';
 import { TimedGround } from './real-time-target.ts';
 
@@ -39,7 +39,7 @@ class ServerHost extends ClusterHost implements RealMember {
     this.client = new MemberClient(platform, storeOf(options.machine));
   }
 
-  async introduce(): Promise<void> {
+  async fetchId(): Promise<void> {
     const until = performance.now() + statusMillisMax;
     for (;;) {
       try {
@@ -59,23 +59,23 @@ class ServerHost extends ClusterHost implements RealMember {
  * connect from an extra host, `people`, so network faults affect them. Store clients connect locally to their
  * member.
  */
-export class HostsGround extends TimedGround<HostPath> implements RealSite {
+export class TestHostCluster extends TimedGround<HostPath> implements LiveCluster {
   readonly members: readonly ServerHost[];
   readonly agents: readonly ClusterHost[];
   readonly view: StoreView;
-  readonly store: RealSite['store'];
+  readonly store: LiveCluster['store'];
   readonly #machines: TestHosts;
   readonly #cluster: HostedCluster;
-  readonly #people = new Bystander('people');
-  readonly #doors: Address[] = [];
-  readonly #fail: SiteOptions['onEnded'];
+  readonly #clientHost = new ClientHost('people');
+  readonly #apiAddresses: Address[] = [];
+  readonly #fail: LiveClusterOptions['onEnded'];
   #isClosed = false;
 
   private constructor(
     platform: Platform,
     machines: TestHosts,
     { servers, timing }: ScenarioCluster,
-    { seed, drydock, folder, onLog, onEnded }: SiteOptions,
+    { seed, drydock, folder, onLog, onEnded }: LiveClusterOptions,
   ) {
     super(seed);
     this.#machines = machines;
@@ -125,8 +125,8 @@ export class HostsGround extends TimedGround<HostPath> implements RealSite {
   static async open(
     platform: Platform,
     cluster: ScenarioCluster,
-    options: SiteOptions,
-  ): Promise<{ readonly site: HostsGround; readonly notes: readonly string[] }> {
+    options: LiveClusterOptions,
+  ): Promise<{ readonly site: TestHostCluster; readonly notes: readonly string[] }> {
     const names = [
       ...Array.from({ length: cluster.servers }, (_, i) => `server-${i + 1}`),
       ...Array.from({ length: cluster.agents ?? 0 }, (_, i) => `agent-${i + 1}`),
@@ -135,7 +135,7 @@ export class HostsGround extends TimedGround<HostPath> implements RealSite {
     const machines = await TestHosts.create(names, { diskMegabytes });
     const settings = Object.keys(cluster.settings);
     return {
-      site: new HostsGround(platform, machines, cluster, options),
+      site: new TestHostCluster(platform, machines, cluster, options),
       notes:
         settings.length === 0
           ? []
@@ -148,7 +148,7 @@ export class HostsGround extends TimedGround<HostPath> implements RealSite {
   }
 
   get hosts(): readonly GroundHost[] {
-    return [...this.members, ...this.agents, this.#people];
+    return [...this.members, ...this.agents, this.#clientHost];
   }
 
   /** Starts the servers one at a time, because each joins the earlier ones, and then all agents. */
@@ -156,13 +156,16 @@ export class HostsGround extends TimedGround<HostPath> implements RealSite {
     for (const host of this.members) {
       host.restart();
       await host.settled;
-      await host.introduce();
+      await host.fetchId();
     }
     for (const host of this.agents) host.restart();
     await Promise.all(this.agents.map(({ settled }) => settled));
-    const people = must(this.#machines.all.at(-1));
+    const clientMachine = must(this.#machines.all.at(-1));
     for (const { machine } of this.members)
-      this.#doors.push({ host: '127.0.0.1', port: await people.door(apiPort, machine.address) });
+      this.#apiAddresses.push({
+        host: '127.0.0.1',
+        port: await clientMachine.door(apiPort, machine.address),
+      });
   }
 
   directAddress(member: RealMember): Address {
@@ -174,9 +177,9 @@ export class HostsGround extends TimedGround<HostPath> implements RealSite {
   }
 
   apiClient(first: number): ApiClient {
-    const at = first % this.#doors.length;
+    const at = first % this.#apiAddresses.length;
     return this.#cluster.clientAt(
-      [...this.#doors.slice(at), ...this.#doors.slice(0, at)],
+      [...this.#apiAddresses.slice(at), ...this.#apiAddresses.slice(0, at)],
       requestTimeoutMillis,
     );
   }
@@ -190,10 +193,10 @@ export class HostsGround extends TimedGround<HostPath> implements RealSite {
   }
 
   protected override makePath(from: GroundHost, to: GroundHost): HostPath {
-    const way = [this.#machineOf(from), this.#machineOf(to)] as const;
+    const link = [this.#machineOf(from), this.#machineOf(to)] as const;
     return new HostPath((percent) => {
       if (percent > 0) this.hits.hit(percent === 100 ? 'packet-cut' : 'packet-lost');
-      this.#machines.lose([way], percent).catch((error: unknown) => {
+      this.#machines.lose([link], percent).catch((error: unknown) => {
         // Ignore failures of timeline steps that run after the end.
         if (!this.#isClosed) this.#fail(from.name, `failed to change a network path: ${String(error)}`);
       });

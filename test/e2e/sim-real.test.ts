@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import type { Scenario } from '../../sim/scenario/scenario.ts';
-import { playForReal, type RealOptions } from '../../sim/live/run-live.ts';
+import { runLive, type RealOptions } from '../../sim/live/run-live.ts';
 import { losePuts, repeatReads, skipEvents } from '../sim/lying-clients.ts';
 import { drydock } from './live-cluster.ts';
 
@@ -28,7 +28,7 @@ duration: 2s
 `;
 
 async function runScenario(scenario: Scenario, options: Partial<RealOptions> = {}) {
-  const report = await playForReal(scenario, { seed: 1, command, ...options });
+  const report = await runLive(scenario, { seed: 1, command, ...options });
   if (report.folder !== undefined) rmSync(report.folder, { recursive: true });
   return report;
 }

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import type { Scenario } from '../../sim/scenario/scenario.ts';
-import { playForReal } from '../../sim/live/run-live.ts';
+import { runLive } from '../../sim/live/run-live.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { shareOf } from '../thorough.ts';
@@ -27,7 +27,7 @@ describe('a scenario on test hosts', requires('test-hosts'), () => {
   for (const [name, expected] of shareOf(scenarios, 2)) {
     it(`${name} passes every checker`, async () => {
       const progress: string[] = [];
-      const report = await playForReal(scenario(name), {
+      const report = await runLive(scenario(name), {
         seed: 1,
         drydock: [process.execPath, drydock],
         onProgress: (line) => progress.push(line),

@@ -27,7 +27,7 @@ interface End {
   readonly events: LinkEvents;
   sent: number;
   received: number;
-  heardAtMillis: number;
+  receivedAtMillis: number;
   open: boolean;
 }
 
@@ -49,7 +49,7 @@ export class MaelstromLinks implements Links {
     this.#self = self;
     this.#clock = clock;
     this.#send = send;
-    this.#beat();
+    this.#scheduleHeartbeat();
   }
 
   listen(address: Address, accept: (link: Link) => LinkEvents): Promise<Listener> {
@@ -103,7 +103,7 @@ export class MaelstromLinks implements Links {
       if (packet.step !== 'close') this.#packet(src, { type: 'link', step: 'close', link: name });
       return;
     }
-    end.heardAtMillis = this.#clock.monotonicMillis();
+    end.receivedAtMillis = this.#clock.monotonicMillis();
     if (packet.step === 'close') this.#break(name, 'closed by the other end', false);
     if (packet.step !== 'data') return;
     if (packet.number !== end.received) {
@@ -120,7 +120,7 @@ export class MaelstromLinks implements Links {
       events,
       sent: 0,
       received: 0,
-      heardAtMillis: this.#clock.monotonicMillis(),
+      receivedAtMillis: this.#clock.monotonicMillis(),
       open: true,
     };
     this.#ends.set(name, end);
@@ -136,23 +136,23 @@ export class MaelstromLinks implements Links {
     };
   }
 
-  #break(name: string, reason: string, tell: boolean): void {
+  #break(name: string, reason: string, notifyPeer: boolean): void {
     const end = this.#ends.get(name);
     if (end === undefined) return;
     this.#ends.delete(name);
     end.open = false;
-    if (tell) this.#packet(end.peer, { type: 'link', step: 'close', link: name });
+    if (notifyPeer) this.#packet(end.peer, { type: 'link', step: 'close', link: name });
     this.#clock.setTimer(0, () => end.events.closed(reason));
   }
 
-  #beat(): void {
+  #scheduleHeartbeat(): void {
     this.#timer = this.#clock.setTimer(aliveEveryMillis, () => {
       const now = this.#clock.monotonicMillis();
       for (const [name, end] of this.#ends) {
-        if (now - end.heardAtMillis > silenceMillisMax) this.#break(name, 'the other end timed out', true);
+        if (now - end.receivedAtMillis > silenceMillisMax) this.#break(name, 'the other end timed out', true);
         else this.#packet(end.peer, { type: 'link', step: 'alive', link: name });
       }
-      this.#beat();
+      this.#scheduleHeartbeat();
     });
   }
 

@@ -19,7 +19,7 @@ export interface Body {
 }
 
 /** The content of the `init` message: this node's ID and those of all nodes. */
-export interface Introduction {
+export interface NodeInit {
   readonly nodeId: string;
   readonly nodeIds: readonly string[];
 }
@@ -50,7 +50,7 @@ export class MaelstromError extends Error {
 /** Speaks Maelstrom's protocol on standard input and output. */
 export class MaelstromNode {
   readonly #output: Writable;
-  #introduction: Introduction | undefined;
+  #init: NodeInit | undefined;
   #onMessage: ((message: Envelope) => void) | undefined;
   #nextId = 1;
   /** Resolves when the input ends, which means that the test is over. */
@@ -68,17 +68,17 @@ export class MaelstromNode {
   }
 
   /** Resolves with Maelstrom's `init` message. Later messages go to `onMessage`. */
-  introduced(onMessage: (message: Envelope) => void): Promise<Introduction> {
+  initialized(onMessage: (message: Envelope) => void): Promise<NodeInit> {
     this.#onMessage = onMessage;
     return new Promise((resolve) => {
-      this.#resolveIntroduction = resolve;
+      this.#resolveInit = resolve;
     });
   }
 
-  #resolveIntroduction: ((introduction: Introduction) => void) | undefined;
+  #resolveInit: ((init: NodeInit) => void) | undefined;
 
   send(dest: string, body: Body): void {
-    const src = this.#introduction?.nodeId ?? '';
+    const src = this.#init?.nodeId ?? '';
     this.#output.write(`${JSON.stringify({ src, dest, body: { msg_id: this.#nextId++, ...body } })}\n`);
   }
 
@@ -96,8 +96,8 @@ export class MaelstromNode {
       readonly node_id: string;
       readonly node_ids: readonly string[];
     };
-    this.#introduction = { nodeId, nodeIds };
-    this.#resolveIntroduction?.(this.#introduction);
+    this.#init = { nodeId, nodeIds };
+    this.#resolveInit?.(this.#init);
     this.reply(message, { type: 'init_ok' });
   }
 }

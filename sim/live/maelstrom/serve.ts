@@ -7,7 +7,7 @@ import { LmdbBackends } from '../../../src/platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { MaelstromLinks } from './links.ts';
 import { errorCodes, type Envelope, MaelstromError, MaelstromNode } from './node.ts';
-import { answer } from './workloads.ts';
+import { handleRequest } from './workloads.ts';
 
 const peerPort = 2380;
 
@@ -16,7 +16,7 @@ export async function serveMaelstrom(directory: string): Promise<void> {
   const node = new MaelstromNode(process.stdin, process.stdout);
   const early: Envelope[] = [];
   let handle = (message: Envelope): void => void early.push(message);
-  const { nodeId, nodeIds } = await node.introduced((message) => handle(message));
+  const { nodeId, nodeIds } = await node.initialized((message) => handle(message));
   const os = createOsPlatform({ hostname: nodeId, logger: new ConsoleLogger({ level: 'warn' }) });
   const links = new MaelstromLinks(nodeId, os.clock, (dest, body) => node.send(dest, body));
   const platform = { ...os, network: { ...os.network, links } };
@@ -51,7 +51,7 @@ async function respond(
   try {
     if (etcd === undefined)
       throw new MaelstromError(errorCodes.temporarilyUnavailable, 'the member is starting');
-    const body = await answer(etcd, message.body);
+    const body = await handleRequest(etcd, message.body);
     if (body !== undefined) node.reply(message, body);
     // Ignore replies to this node's own messages. Any other request type is unsupported.
     else if (message.body.in_reply_to === undefined)

@@ -19,7 +19,7 @@ const attemptsMax = 20;
  * @returns the response body, or undefined for a message of another type
  * @throws MaelstromError, whose code says whether the operation may have taken effect
  */
-export async function answer(etcd: EtcdClient, body: Body): Promise<Body | undefined> {
+export async function handleRequest(etcd: EtcdClient, body: Body): Promise<Body | undefined> {
   try {
     switch (body.type) {
       case 'read':

@@ -9,9 +9,9 @@ const replicas = 4;
 const eventSeconds = 30;
 
 /** Generates the steps of one event. The first step runs once all pods are running. */
-type Draw = (random: RandomStream, name: string) => readonly [first: RawStep, ...RawStep[]];
+type EventGenerator = (random: RandomStream, name: string) => readonly [first: RawStep, ...RawStep[]];
 
-const events: Readonly<Record<string, Draw>> = {
+const events: Readonly<Record<string, EventGenerator>> = {
   upgrade: () => [
     { upgrade: 'server-1' },
     ...['server-2', 'server-3', ...agents].map((host) => ({ at: '+10s', upgrade: host })),
@@ -46,7 +46,7 @@ const events: Readonly<Record<string, Draw>> = {
  * event are equally frequent, and the seed determines their order. Each waits until the workload is running
  * again.
  */
-export function drawWeek(seed: number, minutes: number): RawScenario {
+export function generateWeek(seed: number, minutes: number): RawScenario {
   const random = new RandomStreams(seed).stream('week');
   const timeline: RawStep[] = [];
   let left: string[] = [];

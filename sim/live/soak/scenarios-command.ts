@@ -3,7 +3,7 @@ import { join, relative } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { playForReal } from '../run-live.ts';
+import { runLive } from '../run-live.ts';
 import type { RealReport } from '../real-report.ts';
 import { renderFailures, renderReal } from '../../node/report-text.ts';
 import { parseSeeds } from '../../node/seeds.ts';
@@ -93,7 +93,7 @@ async function playAllForReal(names: readonly string[], options: Options): Promi
     const scenario = loadScenario({ type: 'file', file: join(folder, `${name}.yaml`) }, seeds.from);
     if (!scenario.modes.includes('real')) continue;
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
-      const report = await playForReal(scenario, {
+      const report = await runLive(scenario, {
         seed,
         drydock,
         onProgress: (line) => process.stderr.write(`${name} ${line}\n`),

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 
 import { scenarioText } from '../../swarm/draw-scenario.ts';
-import { playForReal } from '../run-live.ts';
+import { runLive } from '../run-live.ts';
 import { renderReal } from '../../node/report-text.ts';
 import { readScenario } from '../../node/source.ts';
-import { drawWeek } from './generate-week.ts';
+import { generateWeek } from './generate-week.ts';
 import { drydock, positive } from './options.ts';
 
 interface Options {
@@ -50,7 +50,7 @@ async function soakWeek({
   print,
   seed = 1 + (Date.now() % 1_000_000),
 }: Options): Promise<number> {
-  const text = scenarioText(drawWeek(seed, minutes));
+  const text = scenarioText(generateWeek(seed, minutes));
   if (print === true) {
     process.stdout.write(text);
     return 0;
@@ -59,7 +59,7 @@ async function soakWeek({
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
   say(`a week of ${minutes} minutes, seed ${seed}`);
   const scenario = readScenario(text, `week-${seed}.yaml`, join(root, 'scenarios'));
-  const report = await playForReal(scenario, {
+  const report = await runLive(scenario, {
     seed,
     drydock,
     onProgress: say,

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FaultHits } from '../../../sim/core/fault-hits.ts';
 import { RandomStream } from '../../../sim/core/random-streams.ts';
 import { recognizePeer } from '../../../sim/live/peer-greeting.ts';
-import { Relay, type Ways } from '../../../sim/live/relay.ts';
+import { Relay, type PathPair } from '../../../sim/live/relay.ts';
 import { RelayPath } from '../../../sim/live/relay-path.ts';
 
 const shortMillis = 60;
@@ -32,7 +32,7 @@ beforeEach(async () => {
   hits = new FaultHits();
   there = new RelayPath(new RandomStream('there'), hits);
   back = new RelayPath(new RandomStream('back'), hits);
-  const ways: Ways = { there, back };
+  const ways: PathPair = { there, back };
   server = createServer({ allowHalfOpen: true });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -160,8 +160,8 @@ describe('a relay', () => {
 });
 
 describe('the greeting of a link', () => {
-  const ways = {} as Ways;
-  const other = {} as Ways;
+  const ways = {} as PathPair;
+  const other = {} as PathPair;
   const members = new Map([
     ['3de1c807f6dad092', ways],
     ['3de1c607f6dacd2c', other],

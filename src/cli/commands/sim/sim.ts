@@ -10,7 +10,7 @@ import { integerOption } from '../../../host/options.ts';
 import { addHistoryCommand } from './history.ts';
 import { addListCommand } from './list.ts';
 import { addReplayCommand } from './replay.ts';
-import { playForReal } from '../../../../sim/live/run-live.ts';
+import { runLive } from '../../../../sim/live/run-live.ts';
 import { missedProbes, renderReal, renderRun, renderSweep } from '../../../../sim/node/report-text.ts';
 import { runTimedSimulation } from '../../../../sim/node/scenario-run.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
@@ -156,7 +156,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
 async function runReal(scenario: Scenario, seed: number, options: SimOptions): Promise<void> {
   const printLine = (line: string): void => void process.stderr.write(`${line}\n`);
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
-  const report = await playForReal(scenario, {
+  const report = await runLive(scenario, {
     seed,
     onProgress: printLine,
     ...(options.log === true ? { onLog: printLine } : {}),
