@@ -1,15 +1,15 @@
 /**
- * platform/: the only way the world comes in. Interfaces, and nothing else: `platform/os` implements
- * them over Node.js, `sim/` over a virtual clock, network and disk.
+ * platform/ defines the interfaces through which components reach the outside world. `platform/os` implements
+ * them on Node.js, and `sim/` on a virtual clock, network and disk.
  *
- * Boundary: above this folder no code touches `Date`, `Math.random`, timers, `process`, `crypto` or
- * `node:*`. A component is given one Platform and lives in that host's world.
+ * Components never use `Date`, `Math.random`, timers, `process`, `crypto` or `node:*` directly. Each is given
+ * the Platform of the host that it runs on.
  *
- * Invariants (held by both worlds, tested by test/platform/*.compliance.ts)
- *   P1  Callbacks and promise resolutions never run inside the call that asked for them.
- *   P2  Nothing is delivered to, or resolved for, a host that has crashed.
- *   P3  What `DiskFile.sync` acknowledged survives a power loss; what it did not may not.
- *   P4  Links and streams deliver in order and without gaps, or break.
+ * Both implementations maintain these invariants, which test/platform/*.compliance.ts checks:
+ * - P1: callbacks and promise resolutions never run inside the call that requested them.
+ * - P2: nothing is delivered to, or resolved on, a host that has crashed.
+ * - P3: data that `DiskFile.sync` acknowledged survives a power loss. Other data may be lost.
+ * - P4: links and streams deliver in order and without gaps, or else break.
  */
 
 import type { Clock } from './clock.ts';
@@ -23,7 +23,7 @@ import type { Processes } from './processes.ts';
 import type { Random } from './random.ts';
 
 export interface Platform {
-  /** The name of this host; unique in its cluster. */
+  /** The name of this host, which is unique in its cluster. */
   readonly hostname: string;
   readonly clock: Clock;
   readonly random: Random;
@@ -33,6 +33,6 @@ export interface Platform {
   readonly processes: Processes;
   readonly logger: Logger;
   readonly containment: Containment;
-  /** Where a simulator may step in: at sea nothing does. */
+  /** The simulator's fault injection hooks. They do nothing in production. */
   readonly faults: FaultPoints;
 }

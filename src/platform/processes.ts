@@ -1,74 +1,84 @@
-/** Programs on this host: what the embedded runtime turns containers into. */
+/** Runs programs on this host. The embedded runtime uses it to run containers. */
 export interface Processes {
   /**
-   * Starts a program in a process group of its own, so that a signal reaches its children too.
-   * Rejects with a ProcessError when it cannot be started (ENOENT: no such program, EACCES: not executable).
+   * Starts a program in its own process group, so that signals also reach its children. Rejects with a
+   * ProcessError: ENOENT if the program does not exist, or EACCES if it is not executable.
    */
   spawn(spec: ProcessSpec): Promise<ChildProcess>;
   /**
-   * Finds a group that an earlier life of this host started: true while it runs. `startId` is what
-   * ChildProcess.startId gave, so that a reused pid is not mistaken for it.
+   * Reports whether a process group is still running, even one started before this process restarted.
+   * `startId` comes from `ChildProcess.startId` and guards against PID reuse.
    */
   isAlive(pid: number, startId: string): Promise<boolean>;
-  /** Signals a group found that way; nothing if it is gone. */
+  /** Signals the process group identified as in `isAlive`. Has no effect if it has exited. */
   signal(pid: number, startId: string, signal: Signal): Promise<void>;
-  /** What process groups use, by the pids of their leaders; absent where nothing of the group runs or the system does not tell. */
+  /**
+   * Returns the resource usage of process groups, keyed by leader PID. A group is omitted if it has no
+   * running process or the system does not report usage.
+   */
   usage(pids: readonly number[]): Promise<ReadonlyMap<number, ProcessUsage>>;
   /**
-   * Starts a program that goes on when this process ends, however it ends. What it writes and how it ends is kept in `folder`, for
-   * `find`. Its first process is its life: what is left of its group is killed with it. Rejects like `spawn`.
+   * Starts a program that outlives this process. Its output and exit status are stored in `directory`, for
+   * `find`. When its first process exits, the rest of its group is killed. Rejects like `spawn`.
    */
   launch(spec: LaunchSpec): Promise<KeptProcess>;
   /**
-   * What some life of this host launched in that folder; undefined when nothing was started there, and nothing will be: a launch that
-   * was under way is called off.
+   * Returns the program launched in the directory, possibly before this process restarted. Returns undefined
+   * if none was started, and also cancels any launch that is still in progress.
    */
   find(folder: string): Promise<KeptProcess | undefined>;
 }
 
 export interface LaunchSpec extends Pick<ProcessSpec, 'command' | 'environment' | 'workingDirectory'> {
-  /** Absolute, there, and used for nothing else. */
+  /** The absolute path of an existing directory that is used only for this program. */
   readonly folder: string;
   /**
-   * The command first prepares a place for the program, and says on file descriptor 3 how that went: `ready`, or `failed` and why, in one
-   * line. `launch` waits for it. It finds more variables than `environment`. `sh` with the path of a script starts soonest.
+   * Whether the command first sets up a sandbox for the program. It must report the result in one line on
+   * file descriptor 3: `ready`, or `failed` and the reason. `launch` waits for that line. The command sees
+   * more variables than `environment`. `sh` with the path of a script starts fastest.
    */
   readonly prepares?: boolean;
-  /** Somebody may write to it (`KeptProcess.openInput`). Default: its input is empty. */
+  /** Allows writing to the program's stdin through `openInput`. By default stdin is empty. */
   readonly hasInput?: boolean;
 }
 
-/** A program whose output waits on disk until somebody has read it: nothing is lost with a reader. */
+/**
+ * A program that outlives this process. Its output stays on disk until it is read, so a reader's crash loses
+ * nothing.
+ */
 export interface KeptProcess {
   readonly pid: number;
   readonly startId: string;
-  /** Resolves when it has ended and its output is complete; with undefined when nobody saw how it ended (the host lost power). */
+  /**
+   * Resolves once the program has exited and its output is complete. The value is undefined if the exit was
+   * not recorded, for example after a power loss.
+   */
   readonly exited: Promise<KeptExit | undefined>;
-  /** What it wrote after `position`. */
+  /** Reads the output after `position`. */
   read(stream: OutputStream, position: OutputPosition): Promise<OutputChunk>;
-  /** Gives back the space of the segments before `position`. A program whose output nobody takes waits in the end. */
+  /** Deletes the segments before `position`. A program whose output is never discarded eventually blocks. */
   discard(stream: OutputStream, position: OutputPosition): Promise<void>;
-  /** `changed` is called after it has written, not for each write. One listener at a time. */
+  /** Sets the single listener for new output. One call may cover several writes. */
   onOutput(changed: () => void): void;
   /**
-   * The way to write to it; `drained` is called when it has read what was written. Undefined when it reads nothing: it has ended, or was
-   * launched without `hasInput`.
+   * Opens the program's stdin. `drained` is called when the written data has been consumed. Returns undefined
+   * if the program has exited or was launched without `hasInput`.
    */
   openInput(drained: () => void): Promise<KeptInput | undefined>;
-  /** This process looks at it no more. */
+  /** Stops observing the program. */
   release(): void;
 }
 
 export interface KeptInput extends Pick<ProcessPipes, 'write'> {
-  /** Others may go on writing. */
+  /** Detaches this writer and leaves stdin open for others. */
   leave(): void;
-  /** No more input, from anybody. */
+  /** Closes stdin for all writers. */
   end(): void;
 }
 
 export type OutputStream = 'stdout' | 'stderr';
 
-/** A place in one stream of output, which is cut into segments. */
+/** A position in a segmented output stream. */
 export interface OutputPosition {
   readonly segment: number;
   readonly offset: number;
@@ -77,17 +87,17 @@ export interface OutputPosition {
 export interface OutputChunk {
   readonly bytes: Uint8Array;
   readonly next: OutputPosition;
-  /** Whether there is more already; if not, `onOutput` tells. */
+  /** Whether more output is available now. If not, `onOutput` signals when there is. */
   readonly hasMore: boolean;
 }
 
 export interface KeptExit extends Pick<ExitStatus, 'exitCode'> {
-  /** Wall clock. */
+  /** The exit time, by the wall clock. */
   readonly atMillis: number;
 }
 
 export interface ProcessUsage {
-  /** Of all processes of the group since their start, with those that have ended and were waited for. */
+  /** The total CPU time of the group's processes, including children that have exited and been reaped. */
   readonly cpuNanos: number;
   readonly residentBytes: number;
 }
@@ -95,44 +105,52 @@ export interface ProcessUsage {
 export type Signal = 'SIGTERM' | 'SIGKILL' | 'SIGINT';
 
 export interface ProcessSpec {
-  /** The program and its arguments; the program is looked up in `environment.PATH`. */
+  /** The program and its arguments. The program is looked up in `environment.PATH`. */
   readonly command: readonly [string, ...string[]];
-  /** The whole environment; nothing is inherited. */
+  /** The complete environment. Nothing is inherited. */
   readonly environment: Readonly<Record<string, string>>;
   readonly workingDirectory: string;
-  /** Called with output as it comes, in order per stream. Both end before `exited` resolves. */
+  /** Receives output as it arrives, in order per stream. Both streams end before `exited` resolves. */
   readonly output: (stream: 'stdout' | 'stderr', bytes: Uint8Array) => void;
-  /** For a program that somebody talks to: it gets `ChildProcess.pipes`. Without, its input is empty and its output never waits. */
+  /**
+   * Makes the program interactive through `ChildProcess.pipes`. Otherwise stdin is empty and output has no
+   * backpressure.
+   */
   readonly talks?: {
-    /** The program has read what was written. */
+    /** Called when the program has consumed the written input. */
     drained(): void;
   };
 }
 
 export interface ChildProcess {
   readonly pid: number;
-  /** Tells this process from a later one with the same pid. */
+  /** Distinguishes this process from a later one with the same PID. */
   readonly startId: string;
-  /** Resolves when the program has ended. */
+  /** Resolves when the program has exited. */
   readonly exited: Promise<ExitStatus>;
-  /** There when the program `talks`. */
+  /** Set only for an interactive program. */
   readonly pipes?: ProcessPipes;
-  /** Signals the whole group; nothing after the end. */
+  /** Signals the whole process group. Has no effect after the program has exited. */
   signal(signal: Signal): void;
 }
 
 export interface ProcessPipes {
-  /** To the program's standard input; false asks the writer to wait for `drained`. What it does not read any more is lost. */
+  /**
+   * Writes to the program's stdin. If it returns false, wait for `drained`. Data is dropped once the program
+   * has closed its input.
+   */
   write(bytes: Uint8Array): boolean;
-  /** No more input. */
+  /** Closes the program's stdin. */
   end(): void;
-  /** Stops and resumes `output`, so that a slow reader slows the program. */
+  /** Pauses `output` until `resume`, so that a slow reader slows the program. */
   pause(): void;
   resume(): void;
 }
 
 export interface ExitStatus {
-  /** 0..255; 128 + signal number when a signal ended it, as a shell reports it. */
+  /**
+   * The exit code (0–255). As in a shell, it is 128 plus the signal number if a signal killed the program.
+   */
   readonly exitCode: number;
   readonly signal?: string;
 }

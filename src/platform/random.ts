@@ -1,9 +1,9 @@
-/** A source of random numbers. In the simulator a seeded stream of its own per host and purpose. */
+/** A source of random numbers. In the simulator, each host and purpose has its own seeded stream. */
 export interface Random {
-  /** A uniform integer in [0, bound), for 1 <= bound <= 2^32. */
+  /** Returns a uniform integer in [0, bound), where 1 <= bound <= 2^32. */
   integer(bound: number): number;
-  /** A uniform float in [0, 1). */
+  /** Returns a uniform float in [0, 1). */
   float(): number;
-  /** `length` random bytes; unpredictable on a real host. */
+  /** Returns `length` random bytes, which are cryptographically secure on a real host. */
   bytes(length: number): Uint8Array;
 }

@@ -1,50 +1,56 @@
 import type { Address, Identity, Listener, TlsMaterial } from './network.ts';
 
-/** Byte streams with TCP's promise: in order, or broken. */
+/** Byte streams with TCP's guarantee: data arrives in order, or the stream breaks. */
 export interface Streams {
   listen(address: Address, accept: (stream: ByteStream) => StreamEvents): Promise<Listener>;
-  /** Rejects with a NetworkError: ECONNREFUSED, ETIMEDOUT, … */
+  /** Opens a stream. Rejects with a NetworkError such as ECONNREFUSED or ETIMEDOUT. */
   connect(address: Address, events: StreamEvents, options?: StreamConnectOptions): Promise<ByteStream>;
 }
 
-/** Opens a stream to somewhere, over what is connected already. Throws a NetworkError when it is not any more. */
+/**
+ * Opens a stream over an existing connection, such as a tunnel. Throws a NetworkError if that connection is
+ * closed.
+ */
 export type Dial = (events: StreamEvents) => ByteStream;
 
 export interface StreamConnectOptions {
-  /** Default 5 000. */
+  /** The connect timeout. Defaults to 5 seconds. */
   readonly timeoutMillis?: number;
-  /** `mutual`: TLS with this host's certificate and authority. Default `none`. */
+  /** `mutual` uses TLS with this host's certificate and CA. Defaults to `none`. */
   readonly tls?: 'mutual' | 'none' | TlsMaterial;
-  /** What is spoken over TLS, offered by ALPN: `h2`. A server that does not speak it is refused with EOTHER. */
+  /**
+   * The protocol to offer through ALPN, such as `h2`. If the server does not select it, connecting fails with
+   * EOTHER.
+   */
   readonly protocol?: string;
 }
 
 export interface ByteStream {
   readonly remoteHost: string;
-  /** The verified subject of the other end's certificate. */
+  /** The verified subject of the peer's certificate. */
   readonly identity?: Identity | undefined;
-  /** Queues bytes, which nobody changes from then on; false asks the writer to wait for `drained`. */
+  /** Queues bytes, which must not be modified afterwards. If it returns false, wait for `drained`. */
   write(bytes: Uint8Array): boolean;
   /**
-   * Whether nothing that was written is still read here: then the writer may use its arrays again after all. Never where bytes
-   * travel by reference.
+   * Whether the stream has finished with all written arrays, so that the writer may reuse them. Always false
+   * for streams that pass bytes by reference.
    */
   readonly isWrittenOut: boolean;
-  /** No more writes from this side (half close). */
+  /** Half-closes the stream, ending writes from this side. */
   end(): void;
-  /** Stops and resumes `data`, so that a slow reader slows the sender. */
+  /** Pauses `data` events until `resume`, so that a slow reader slows the sender. */
   pause(): void;
   resume(): void;
-  /** Breaks the stream at once. Idempotent. */
+  /** Closes the stream immediately. Idempotent. */
   destroy(): void;
 }
 
 export interface StreamEvents {
-  /** The next bytes. They belong to the receiver: nobody writes into them any more. */
+  /** Receives the next bytes. The receiver owns them, and they are not modified afterwards. */
   data(bytes: Uint8Array): void;
   drained(): void;
-  /** The other side will send no more. */
+  /** Called when the peer has finished sending. */
   ended(): void;
-  /** Called exactly once, last. */
+  /** Called exactly once, after all other events. */
   closed(error?: string): void;
 }

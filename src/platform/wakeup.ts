@@ -1,6 +1,9 @@
 import type { Clock } from './clock.ts';
 
-/** Lets one loop sleep until somebody has news for it. News that comes while it works is not lost. */
+/**
+ * Lets one loop sleep until it is notified. A notification that arrives while the loop is working is not
+ * lost.
+ */
 export class Wakeup {
   readonly #clock: Clock;
   #news = false;
@@ -15,7 +18,7 @@ export class Wakeup {
     this.#resume?.();
   }
 
-  /** Resolves on news, when `delayMillis` (Infinity allowed) have passed, or when `signal` aborts. */
+  /** Resolves when notified, after `delayMillis` (which may be Infinity), or when `signal` aborts. */
   async wait(delayMillis: number, signal: AbortSignal): Promise<void> {
     if (!this.#news && !signal.aborted) {
       await new Promise<void>((resolve) => {

@@ -22,10 +22,10 @@ import { findLaunched, launch } from './os-launcher.ts';
 import { isProcessAlive, readGroupUsage, readProcessStat } from './process-stat.ts';
 import { messageOf, spawning, systemCode } from './system-errors.ts';
 
-/** How long a program's output is awaited after its end: a grandchild may hold the pipe for ever. */
+/** How long to wait for output after a program exits. A grandchild may hold the pipe open forever. */
 const outputGraceMillis = 500;
 
-/** Child processes of this host, each the leader of a process group. */
+/** Runs child processes on this host, each as the leader of its own process group. */
 export class OsProcesses implements Processes {
   async spawn(spec: ProcessSpec): Promise<ChildProcess> {
     const [program, ...programArguments] = spec.command;
@@ -34,7 +34,7 @@ export class OsProcesses implements Processes {
       spawn(program, programArguments, {
         cwd: spec.workingDirectory,
         env: spec.environment,
-        // A session and group of its own: a signal to -pid reaches whatever it starts.
+        // Start a new session and process group, so that a signal to -pid also reaches descendants.
         detached: true,
         stdio: [spec.talks === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
       }),
@@ -87,7 +87,7 @@ function pipesOf(
 ): ProcessPipes {
   const input = must(stdin);
   input.on('drain', drained);
-  // EPIPE: the program has closed its input, and needs no more of it.
+  // On EPIPE the program has closed its input, so discard further writes.
   input.on('error', () => drained());
   return {
     write: (bytes) => !input.writable || input.write(bytes),
@@ -97,7 +97,10 @@ function pipesOf(
   };
 }
 
-/** Without this a missing folder looks like a missing program: both are ENOENT. */
+/**
+ * Checks that the working directory exists, because spawn reports ENOENT for both a missing directory and a
+ * missing program.
+ */
 async function requireFolder(directory: string, program: string): Promise<void> {
   try {
     if ((await stat(directory)).isDirectory()) return;
@@ -129,7 +132,8 @@ function exitOf(child: ChildProcessByStdio<Writable | null, Readable, Readable>)
     child.once('exit', () => {
       const outputs = [child.stdout, child.stderr];
       let grace: NodeJS.Timeout | undefined;
-      // Time does not count while the reader is behind: what is left in the pipes is the program's own.
+      // Suspend the grace period while the reader is paused, because the pipes still hold the program's own
+      // output.
       const wait = (): void => {
         clearTimeout(grace);
         const open = outputs.filter((output) => !output.destroyed);
@@ -151,7 +155,7 @@ function signalGroup(pid: number, signal: Signal): void {
   try {
     process.kill(-pid, signal);
   } catch (error) {
-    // ESRCH: the whole group has ended in the meantime.
+    // ESRCH means that the whole group has already exited.
     if (systemCode(error) !== 'ESRCH') throw error;
   }
 }

@@ -6,9 +6,9 @@ import type { Random } from '../random.ts';
 
 const poolBytes = 4096;
 
-/** Random numbers from the operating system's generator: fit for tokens and keys. */
+/** Cryptographically secure random numbers from the operating system, suitable for tokens and keys. */
 export class OsRandom implements Random {
-  /** Asking for a few bytes costs as much as asking for all of these. */
+  /** Random bytes are fetched in bulk, because a small request costs as much as filling the pool. */
   readonly #pool = new Uint8Array(poolBytes);
   #used = poolBytes;
 
@@ -18,7 +18,7 @@ export class OsRandom implements Random {
   }
 
   float(): number {
-    // 53 bits: every double of the form k / 2^53 is as likely as any other.
+    // Use 53 bits, so that all doubles of the form k / 2^53 are equally likely.
     const bits = new DataView(this.bytes(8).buffer).getBigUint64(0) >> 11n;
     return Number(bits) / 2 ** 53;
   }
@@ -30,7 +30,7 @@ export class OsRandom implements Random {
       this.#used = 0;
     }
     const bytes = this.#pool.slice(this.#used, this.#used + length);
-    // Nobody finds a key here that was given out.
+    // Erase the returned bytes from the pool, because they may become a key.
     this.#pool.fill(0, this.#used, this.#used + length);
     this.#used += length;
     return bytes;

@@ -13,7 +13,7 @@ import { addressText, connectError, dialling } from './system-errors.ts';
 
 const connectMillisDefault = 5_000;
 
-/** Byte streams as TCP sockets, or as Unix ones. */
+/** Implements Streams with TCP and Unix sockets. */
 export class OsStreams implements Streams {
   readonly #tls: TlsMaterial | undefined;
 

@@ -3,12 +3,12 @@ import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } fr
 import type { TokenKeys, TokenSigner } from '../credentials.ts';
 
 /**
- * JSON Web Tokens by `jose`. Sentences of failures begin with etcd's.
+ * Creates a JWT signer based on `jose`. Error messages start with etcd's text.
  *
- * @throws Error when a key is missing, damaged or of another kind than the algorithm's, or the two keys are no pair
+ * @throws Error if a key is missing, invalid or wrong for the algorithm, or if the two keys do not match
  */
 export async function openTokenSigner(keys: TokenKeys): Promise<TokenSigner> {
-  // Most members make no such tokens.
+  // Load lazily, because most members do not use JWTs.
   const { jwtVerify, SignJWT } = await import('jose');
   const { signMethod } = keys;
   if (!/^(RS|PS|ES|HS)(256|384|512)$|^EdDSA$/.test(signMethod)) {
@@ -28,7 +28,7 @@ export async function openTokenSigner(keys: TokenKeys): Promise<TokenSigner> {
       }
     },
   };
-  // A key that does not fit the algorithm is told at the start, not to the first client.
+  // Detect a key that does not suit the algorithm at startup, not on the first client request.
   if (signing !== undefined && (await signer.verify(await signer.sign({ sub: 'probe' }))) === undefined) {
     throw new Error(`auth: what ${signMethod} signs with these keys cannot be verified`);
   }

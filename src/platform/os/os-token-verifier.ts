@@ -1,6 +1,8 @@
 import type { VerifyToken } from '../credentials.ts';
 
-/** By `jose`, which is loaded for the first token: most servers know none of others. */
+/**
+ * Verifies a token with `jose`, which is loaded lazily because most servers have no external token issuer.
+ */
 export const verifyToken: VerifyToken = async (token, keys, algorithms) => {
   const { compactVerify, decodeProtectedHeader, importJWK } = await import('jose');
   try {
@@ -16,11 +18,11 @@ export const verifyToken: VerifyToken = async (token, keys, algorithms) => {
           ? (claims as Record<string, unknown>)
           : undefined;
       } catch {
-        // Another key without a name may be the one.
+        // Try the next key.
       }
     }
   } catch {
-    // No token at all.
+    // The token is malformed.
   }
   return undefined;
 };

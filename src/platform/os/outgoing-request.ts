@@ -3,18 +3,18 @@ import type { HttpRequestOptions } from '../http.ts';
 import type { Address } from '../network.ts';
 import { addressText, connectError } from './system-errors.ts';
 
-/** What a request has, whichever version of HTTP carries it. */
+/** Code shared by outgoing HTTP/1.1 and HTTP/2 requests. */
 
 const responseHeadMillisDefault = 30_000;
 
 export interface Patience {
-  /** The answer's head is there: its body may take as long as it likes. */
+  /** Stops the timeout once the response head has arrived. The body has no deadline. */
   answered(): void;
-  /** The request is over, whatever became of it. */
+  /** Releases the timer and the abort listener once the request is over. */
   ended(): void;
 }
 
-/** Calls `giveUp` when the head does not come in time, or the signal aborts. */
+/** Calls `giveUp` if the response head does not arrive in time or the signal aborts. */
 export function patienceWith(
   address: Address,
   { signal, timeoutMillis = responseHeadMillisDefault }: HttpRequestOptions,
@@ -39,7 +39,9 @@ export function abortedError(address: Address): NetworkError {
   return new NetworkError('ABORTED', `the request to ${addressText(address)} was aborted`);
 }
 
-/** An answer's body in plain arrays: buffers' own `slice` differs from theirs. @throws NetworkError */
+/**
+ * Yields a response body as plain Uint8Arrays, because Buffer's `slice` does not copy. @throws NetworkError
+ */
 export async function* bodyOf(
   incoming: AsyncIterable<Buffer>,
   address: Address,

@@ -28,16 +28,16 @@ import type { TlsMaterial } from './tls.ts';
 
 const { subtle } = webcrypto;
 
-/** ECDSA on P-256 with SHA-256: what Kubernetes' own tools make today; small and fast to verify. */
+/** ECDSA with P-256 and SHA-256, as current Kubernetes tools use. It is compact and fast to verify. */
 export const signingAlgorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 
 const dayMillis = 24 * 60 * 60 * 1000;
 const authorityDays = 3650;
 const certificateDays = 365;
-/** Certificates are valid a little before they are made, for hosts whose clocks lag. */
+/** Certificates are backdated to tolerate hosts whose clocks lag. */
 const backdateMillis = 5 * 60 * 1000;
 
-/** The cluster's certificate authority: its certificate, and the key that signs. */
+/** A certificate authority: its certificate and signing key. */
 export interface Authority {
   readonly certificate: X509Certificate;
   readonly certificatePem: string;
@@ -45,19 +45,19 @@ export interface Authority {
 }
 
 export interface CertificateRequest {
-  /** The user name, or the host's. */
+  /** The user name or host name. */
   readonly commonName: string;
   /** The user's groups. */
   readonly organizations: readonly string[];
-  /** Names and addresses under which it serves. Empty: a client certificate only. */
+  /** The DNS names and IP addresses to serve. If empty, the certificate is for client authentication only. */
   readonly hosts: readonly string[];
   /** Leaves out the usage `client auth`. Requires `hosts`. */
   readonly isServerOnly?: boolean;
 }
 
 /**
- * Makes an authority in `directory`: `ca.crt`, and `ca.key` readable by this user alone.
- * Rejects with a DiskError, EEXIST when there is one already: its certificates would become worthless.
+ * Creates a CA in `directory`, as `ca.crt` and an owner-only `ca.key`. Rejects with a DiskError. If a CA
+ * exists, the code is EEXIST, because replacing it would invalidate its certificates.
  */
 export async function createAuthority(directory: string, commonName = 'drydock-ca'): Promise<Authority> {
   await attempt('make the folder', directory, () => mkdir(directory, { recursive: true, mode: 0o700 }));
@@ -109,7 +109,7 @@ async function selfSignedAuthority(
   return { certificate, certificatePem: certificatePemOf(certificate), key: keys.privateKey };
 }
 
-/** Reads what createAuthority wrote. Rejects with a DiskError. */
+/** Loads a CA that `createAuthority` wrote. Rejects with a DiskError. */
 export async function loadAuthority(directory: string): Promise<Authority> {
   const read = (name: string): Promise<string> => {
     const path = `${directory}/${name}`;
@@ -118,7 +118,10 @@ export async function loadAuthority(directory: string): Promise<Authority> {
   return authorityOf(await read(tlsFiles.ca), await read(authorityKeyFile));
 }
 
-/** Ours or anybody's: its key is of the kind that its certificate says. Rejects when a text is not what it should be. */
+/**
+ * Parses a CA from any source, taking the key algorithm from the certificate. Rejects if either PEM is
+ * invalid.
+ */
 export async function authorityOf(certificatePem: string, keyPem: string): Promise<Authority> {
   const certificate = new X509Certificate(certificatePem);
   const keyBytes = createPrivateKey(keyPem).export({ type: 'pkcs8', format: 'der' });
@@ -130,7 +133,7 @@ export async function authorityOf(certificatePem: string, keyPem: string): Promi
   };
 }
 
-/** Makes a key and a certificate for it, signed by `authority`, for one user or host. */
+/** Generates a key and a certificate signed by `authority` for one user or host. */
 export async function issueCertificate(
   authority: Authority,
   request: CertificateRequest,
@@ -164,7 +167,7 @@ export async function issueCertificate(
   };
 }
 
-/** Makes a key, and asks for a certificate for it (PKCS #10, as PEM). */
+/** Generates a key and a PEM certificate request (PKCS #10) for it. */
 export async function requestCertificate({
   commonName,
   organizations,
@@ -187,7 +190,7 @@ export interface SelfSignedRequest {
   readonly days: number;
 }
 
-/** Makes a key and a certificate that vouches for itself, for a server whose clients check none, or know it. */
+/** Generates a key and a self-signed certificate, for a server whose clients pin it or skip verification. */
 export async function createSelfSigned(
   request: SelfSignedRequest,
 ): Promise<{ readonly cert: string; readonly key: string }> {
@@ -212,7 +215,7 @@ export async function createSelfSigned(
   return { cert: certificatePemOf(certificate), key: await keyToPem(keys.privateKey) };
 }
 
-/** Writes `ca.crt`, `host.crt` and `host.key` (readable by this user alone), each whole or not at all. */
+/** Writes `ca.crt`, `host.crt` and an owner-only `host.key`. Each file is written atomically. */
 export async function saveTlsMaterial(directory: string, material: TlsMaterial): Promise<void> {
   await attempt('make the folder', directory, () => mkdir(directory, { recursive: true, mode: 0o700 }));
   const cert = `${directory}/${tlsFiles.cert}`;
@@ -235,7 +238,7 @@ export function certificatePemOf(certificate: X509Certificate): string {
   return pemText(certificate.toString('pem'));
 }
 
-/** 127 random bits: unguessable, and positive as RFC 5280 §4.1.2.2 wants it. */
+/** Returns an unpredictable 127-bit serial number, which is positive as RFC 5280 §4.1.2.2 requires. */
 export function randomSerialNumber(): string {
   const bytes = randomBytes(16);
   bytes[0] = (bytes[0]! & 0x7f) | 0x40;
@@ -250,7 +253,10 @@ function pemText(pem: string): string {
   return pem.endsWith('\n') ? pem : `${pem}\n`;
 }
 
-/** Synced under a temporary name, then renamed: no reader and no crash ever sees half a key. */
+/**
+ * Writes and syncs a temporary file, then renames it, so that neither a reader nor a crash sees a partial
+ * key.
+ */
 async function writeAtomically(path: string, text: string, mode: number): Promise<void> {
   const temporary = `${path}.${process.pid}.tmp`;
   await attempt('write', path, async () => {

@@ -2,7 +2,7 @@ import { must } from '../../base/assert.ts';
 import type { Link, LinkEvents } from '../links.ts';
 import { decodeFrame, encodeFrame } from './link-frames.ts';
 
-/** As much of a MessagePort, or of a Worker and its `parentPort`, as a link needs. */
+/** The subset of a MessagePort, Worker or `parentPort` that a link needs. */
 export interface MessagePortLike {
   postMessage(value: unknown, transfer?: readonly ArrayBuffer[]): void;
   on(event: 'message', listener: (value: unknown) => void): unknown;
@@ -10,17 +10,20 @@ export interface MessagePortLike {
   close(): void;
 }
 
-/** What travels through the port: first the sender's count of bytes that are not taken yet, then messages as bytes. */
+/**
+ * A value sent through the port: first the sender's shared counter of unread bytes, then the encoded
+ * messages.
+ */
 type Parcel = Int32Array | Uint8Array;
 
 /**
- * A Link between two threads of this process. Messages are packed as on a WebSocket: a posted object
- * would be cloned with the whole buffer behind every byte string in it, and nobody would know its size.
+ * Returns a Link between two threads of this process. Messages are encoded as on a WebSocket. Posting an
+ * object instead would clone the whole backing buffer of every byte string, and its size would be unknown.
  */
 export function linkOverPort(port: MessagePortLike, events: LinkEvents): Link {
   let closing = false;
   let reason = 'the other thread closed the link';
-  // In shared memory: a receipt for each message would wake its sender.
+  // The counter is in shared memory, because acknowledging each message would wake the sender.
   const buffered = new Int32Array(new SharedArrayBuffer(4));
   let bufferedByOther: Int32Array | undefined;
   port.postMessage(buffered);
@@ -43,7 +46,7 @@ export function linkOverPort(port: MessagePortLike, events: LinkEvents): Link {
   return {
     send(message) {
       if (closing) return;
-      // A copy of exactly these bytes, which can then change threads without another.
+      // Copy into an exact-size buffer, which can be transferred to the other thread without another copy.
       const bytes = new Uint8Array(encodeFrame(message));
       Atomics.add(buffered, 0, bytes.length);
       port.postMessage(bytes, [bytes.buffer]);

@@ -3,10 +3,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 const microsPerSecond = 1e6;
 const millisPerSecond = 1000;
 
-/** When this process began, seconds since the Unix epoch. */
+/** The start time of this process, in seconds since the Unix epoch. */
 const startSeconds = Date.now() / millisPerSecond - process.uptime();
 
-/** What the operating system knows of this process. What only Linux tells is absent elsewhere. */
+/** Returns the resource usage of this process. The optional fields are available only on Linux. */
 export function processFacts(): {
   readonly cpuSeconds: number;
   readonly residentBytes: number;

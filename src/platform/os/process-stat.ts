@@ -2,14 +2,14 @@ import { readdir, readFile } from 'node:fs/promises';
 
 import type { ProcessUsage } from '../processes.ts';
 
-/** What identifies a running process: `startId` is its start time in clock ticks since boot. */
+/** Identifies a running process. `startId` is its start time in clock ticks since boot. */
 export interface ProcessStat {
   readonly startId: string;
-  /** `R` running, `S` sleeping, `Z` ended and not yet reaped, … (proc(5)). */
+  /** The state from proc(5), such as `R` (running), `S` (sleeping) or `Z` (zombie). */
   readonly state: string;
 }
 
-/** Reads /proc/PID/stat; undefined when there is no such process, or no /proc at all. */
+/** Reads /proc/PID/stat. Returns undefined if the process or /proc does not exist. */
 export async function readProcessStat(pid: number): Promise<ProcessStat | undefined> {
   let text: string;
   try {
@@ -17,12 +17,15 @@ export async function readProcessStat(pid: number): Promise<ProcessStat | undefi
   } catch {
     return undefined;
   }
-  // Field 2, the program's name in parentheses, may itself hold spaces and parentheses.
+  // Field 2 is the program name in parentheses, and may itself contain spaces and parentheses.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   return { state: fields[0] ?? '', startId: fields[19] ?? '' };
 }
 
-/** Whether the process that had this `startId` still runs. An empty `startId` compares the pid alone. */
+/**
+ * Reports whether the process with this `startId` is still running. If `startId` is empty, only the PID is
+ * compared.
+ */
 export async function isProcessAlive(pid: number, startId: string): Promise<boolean> {
   const stat = await readProcessStat(pid);
   if (stat !== undefined) {
@@ -38,10 +41,10 @@ export async function isProcessAlive(pid: number, startId: string): Promise<bool
   }
 }
 
-/** Linux counts CPU time in hundredths of a second for everybody (USER_HZ). */
+/** Linux reports CPU time to user space in hundredths of a second (USER_HZ). */
 const nanosPerTick = 1e7;
 
-/** What process groups use, by the pids of their leaders. Nothing where there is no /proc. */
+/** Returns the resource usage of process groups, keyed by leader PID. The result is empty without /proc. */
 export async function readGroupUsage(pids: readonly number[]): Promise<ReadonlyMap<number, ProcessUsage>> {
   const usage = new Map<number, ProcessUsage>();
   const wanted = new Set(pids);
@@ -60,7 +63,7 @@ export async function readGroupUsage(pids: readonly number[]): Promise<ReadonlyM
       const group = Number(fields[2]);
       const hasEnded = fields[0] === 'Z' || fields[0] === 'X';
       if (hasEnded || !wanted.has(group)) continue;
-      // In kB, whatever the size of a page.
+      // `status` reports kB, regardless of the page size.
       const residentKilobytes = /^VmRSS:\s+(\d+) kB/m.exec(await statusOf(pid, 'status'))?.[1];
       const ticks = fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0);
       const before = usage.get(group);
@@ -69,7 +72,7 @@ export async function readGroupUsage(pids: readonly number[]): Promise<ReadonlyM
         residentBytes: (before?.residentBytes ?? 0) + Number(residentKilobytes ?? 0) * 1024,
       });
     } catch {
-      // It has ended since.
+      // The process has exited in the meantime.
     }
   }
   return usage;

@@ -1,6 +1,6 @@
 /**
- * The three functions of the reflect-metadata proposal that the dependency container inside
- * @peculiar/x509 asks for when it is loaded. Import this file before that package.
+ * Polyfills the three reflect-metadata functions that the dependency container of @peculiar/x509 needs at
+ * load time. Import this file before that package.
  */
 const metadata = new WeakMap<object, Map<unknown, unknown>>();
 
@@ -13,7 +13,7 @@ function define(key: unknown, value: unknown, target: object): void {
   metadata.set(target, ofTarget.set(key, value));
 }
 
-// Another package may have brought the whole of it.
+// Another package may have installed the full polyfill.
 if (!('getMetadata' in Reflect)) {
   Object.assign(Reflect, { getMetadata: get, getOwnMetadata: get, defineMetadata: define });
 }

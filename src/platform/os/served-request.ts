@@ -15,7 +15,7 @@ import { takeOver } from './socket-stream.ts';
 import { systemCode } from './system-errors.ts';
 import { peerIdentity } from './tls.ts';
 
-/** What one listener does with its requests. */
+/** A listener's request handler and options. */
 export interface Service {
   readonly handle: HttpHandler;
   readonly containment: Containment;
@@ -33,7 +33,7 @@ export function serveRequest(service: Service, request: IncomingMessage, respons
   else readBody(request, (body) => void answer(service, request, body, response));
 }
 
-/** Calls nobody when the client leaves before it has sent its request: nobody is there to be told. */
+/** Reads the request body. `done` is not called if the client disconnects before the body is complete. */
 function readBody(request: IncomingMessage, done: (body: Body) => void): void {
   const chunks: Buffer[] = [];
   let length = 0;
@@ -42,7 +42,8 @@ function readBody(request: IncomingMessage, done: (body: Body) => void): void {
     length += chunk.length;
     if (length <= requestBodyBytesMax) chunks.push(chunk);
     else if (length - chunk.length <= requestBodyBytesMax) {
-      // The rest is read and forgotten: a client that is cut off while it sends never sees the answer.
+      // Read and discard the rest, because a client that is disconnected while sending never sees the
+      // response.
       chunks.length = 0;
       done('too-large');
     }
@@ -59,7 +60,7 @@ function readBody(request: IncomingMessage, done: (body: Body) => void): void {
   });
 }
 
-/** Serves a request that wants to go on in another protocol. Such have no body. */
+/** Serves an upgrade request, which has no body. */
 export async function serveUpgrade(
   service: Service,
   request: IncomingMessage,
@@ -67,14 +68,14 @@ export async function serveUpgrade(
   rest: Buffer,
 ): Promise<void> {
   const ignoreLoss = (): void => {};
-  // Node has let go of the connection: an error that nobody hears of would end the process.
+  // Node has removed its listeners from the socket, and an unhandled error would crash the process.
   socket.on('error', ignoreLoss);
   const response = new ServerResponse(request);
   try {
     response.assignSocket(socket);
   } catch (error) {
     if (systemCode(error) !== 'ERR_HTTP_SOCKET_ASSIGNED') throw error;
-    // The answer to an earlier request is still due, and the connection cannot carry both.
+    // An earlier pipelined request still awaits its response, so the connection cannot be upgraded.
     socket.destroy();
     return;
   }
@@ -143,7 +144,7 @@ function serverRequestOf(request: IncomingMessage, body: Body, response: ServerR
   };
 }
 
-/** Aborted when the client leaves before the whole answer has gone out. */
+/** Returns a signal that aborts if the client disconnects before the response is complete. */
 function leavingOf(response: ServerResponse): AbortSignal {
   const leaving = new AbortController();
   const check = (): void => {
@@ -173,7 +174,10 @@ async function write({ containment }: Service, response: ServerResponse, given: 
   }
 }
 
-/** A proxied head is somebody else's, and may be one that Node will not write: then the client sees its connection break. */
+/**
+ * Writes the response head. Node may reject a proxied head as invalid, in which case the connection is
+ * closed.
+ */
 function writeHead(response: ServerResponse, status: number, headers: OutgoingHttpHeaders): void {
   try {
     if (!response.destroyed) response.writeHead(status, headers);
@@ -187,7 +191,7 @@ function destroy(this: ServerResponse): void {
   this.destroy();
 }
 
-/** Writes chunks as fast as the client takes them; tells the iterator as soon as the client leaves. */
+/** Streams the body with backpressure, and closes its iterator as soon as the client disconnects. */
 async function stream(response: ServerResponse, body: AsyncIterable<Uint8Array>): Promise<void> {
   const iterator = body[Symbol.asyncIterator]();
   const client = { left: false, ready: (): void => {} };
@@ -195,13 +199,13 @@ async function stream(response: ServerResponse, body: AsyncIterable<Uint8Array>)
     if (client.left || response.writableFinished) return;
     client.left = true;
     client.ready();
-    // At once, not after the next chunk: an idle watch may never have one.
+    // Close the iterator now, because an idle watch may never produce another chunk.
     void iterator.return?.();
   };
   response.on('drain', () => client.ready());
   response.on('close', leave);
   if (response.destroyed) leave();
-  // A watch shall see the head at once, however long its first event takes.
+  // Send the head immediately, because a watch may wait a long time for its first event.
   else response.flushHeaders();
   try {
     while (!client.left) {
@@ -214,7 +218,7 @@ async function stream(response: ServerResponse, body: AsyncIterable<Uint8Array>)
     }
     if (!client.left) response.end();
   } catch (error) {
-    // The environment failed under the body (a proxied stream, a file): the client sees it break too.
+    // The body's source (a proxied stream or a file) failed, so break the client's connection too.
     if (!(error instanceof NetworkError || error instanceof DiskError)) throw error;
     client.left = true;
     response.destroy();

@@ -1,22 +1,25 @@
 /**
- * The shim: a few lines of `sh` between a launched program and this process, so that the program needs neither this process nor the
- * next one. It costs about 1 MB for each program. All it knows is in the program's folder:
+ * The shim is a short `sh` script that supervises a launched program, so that the program survives restarts
+ * of this process. It costs about 1 MB per program. All its state is in the program's directory:
  *
- *   report     who the program is: pid, boot id and /proc/PID/stat in one line. Its existence is the claim to start the program.
- *   stdout.N   what it wrote, in segments; so stderr.N. A reader removes those that it has taken.
- *   exit       its exit code as a shell gives it, complete with the line's end.
- *   exit.draft holds the disk block for `exit`, because the program may fill the disk.
- *   stdout.end there when nothing more can come; so stderr.end.
- *   shim.log   what the shim has to complain of.
- *   stdin      a pipe that it reads from, if somebody may write to it; it has no end until something is written to `stdin.end`.
+ * - `report`: the PID, boot id and /proc/PID/stat on one line. Creating it claims the right to start the
+ *   program.
+ * - `stdout.N`, `stderr.N`: the output, in segments. The reader removes the segments that it has consumed.
+ * - `exit`: the shell-style exit code. It is complete once it ends with a newline.
+ * - `exit.draft`: reserves a disk block for `exit`, because the program may fill the disk.
+ * - `stdout.end`, `stderr.end`: created when the stream has ended.
+ * - `shim.log`: the shim's own errors.
+ * - `stdin`: a FIFO, if the program accepts input. It reaches EOF only after a write to `stdin.end`.
  *
- * Invariants
- *   S1  Output reaches the disk before anybody reads it, so that a reader may die at any moment.
- *   S2  Whoever creates `report` decides: the shim, and the program runs; or a later life that looks for it, and it never does.
- *   S3  A program that nobody reads from waits once 8 segments are full. It never fills the disk, and loses nothing (on a disk
- *       that others have filled, up to 16 KiB each 0.1 s).
+ * Invariants:
+ * - S1: output is written to disk before it is read, so the reader may crash at any time.
+ * - S2: the creator of `report` decides whether the program runs. If the shim creates it, the program runs.
+ *   If a restarted drydock process creates it while looking for the program, the program never runs.
+ * - S3: a program whose output is not read blocks once 8 segments are full. It never fills the disk and loses
+ *   no output, except up to 16 KiB every 0.1 s while the disk is full for other reasons.
  *
- * Output goes through a pipe and not straight into a file: a program that opens /dev/stdout anew would truncate the file.
+ * Output goes through a pipe, not directly to a file, because a program that reopens /dev/stdout would
+ * truncate the file.
  */
 export const shimScript = `
 exec 2>shim.log
@@ -53,9 +56,12 @@ echo "$code" >exit || { echo "$code" 1<>exit.draft && mv exit.draft exit; }
 `;
 
 /**
- * Runs as the process that becomes the program; $1 is its working folder, $2 how many variables it gets, $3 whether it prepares its place
- * itself. They come as DRYDOCK_0=NAME=VALUE …, because the program's PATH or LD_PRELOAD is not the shim's, and arguments are seen by all.
- * A script that prepares a place goes on in this shell: each program that is started on the way costs a pod some milliseconds.
+ * Runs in the process that becomes the program. $1 is the working directory, $2 the number of environment
+ * variables, and $3 whether the command sets up its own sandbox.
+ *
+ * Variables are passed as DRYDOCK_0=NAME=VALUE and so on, because the program's PATH or LD_PRELOAD must not
+ * affect the shim, and because arguments are visible to all users. A setup script is sourced in this shell,
+ * because each extra exec adds milliseconds to pod startup.
  */
 export const stageScript = `
 set -C

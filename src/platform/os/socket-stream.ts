@@ -5,7 +5,7 @@ import type { ByteStream, StreamEvents } from '../streams.ts';
 import { messageOf } from './system-errors.ts';
 import { peerIdentity } from './tls.ts';
 
-/** Feeds a socket's events to `events`. */
+/** Forwards a socket's events to `events`. */
 export function begin(socket: Socket, events: StreamEvents): void {
   let failure: string | undefined;
   socket.on('data', (bytes: Buffer) => {
@@ -19,10 +19,10 @@ export function begin(socket: Socket, events: StreamEvents): void {
   socket.once('close', () => events.closed(failure));
 }
 
-/** Hands a connection that began as HTTP to `accept`, with the bytes that came behind the head. */
+/** Passes an upgraded HTTP connection to `accept`, along with any bytes that followed the head. */
 export function takeOver(socket: Socket, rest: Buffer, accept: (stream: ByteStream) => StreamEvents): void {
   if (socket.destroyed || socket.readableEnded) {
-    // Its events have passed while the answer was made.
+    // The socket's events already fired while the response was being prepared.
     const events = accept(new SocketStream(socket.destroy()));
     process.nextTick(() => events.closed('it has left'));
     return;
@@ -33,7 +33,7 @@ export function takeOver(socket: Socket, rest: Buffer, accept: (stream: ByteStre
   begin(socket, accept(new SocketStream(socket)));
 }
 
-/** Node copies what it gathers: a longer write goes out by itself. */
+/** Larger writes are not batched, because Node copies batched data. */
 const gatheredBytesMax = 16_384;
 
 /** A byte stream over a TCP or TLS socket. */
@@ -41,7 +41,10 @@ export class SocketStream implements ByteStream {
   readonly remoteHost: string;
   readonly identity: Identity | undefined;
   readonly #socket: Socket;
-  /** TLS makes a record and a system call of every write: those of one event go out together. */
+  /**
+   * Whether to batch the writes of one tick. With TLS, every write otherwise costs a record and a system
+   * call.
+   */
   readonly #isGathering: boolean;
   readonly #release = (): void => this.#socket.uncork();
 
@@ -53,10 +56,10 @@ export class SocketStream implements ByteStream {
   }
 
   write(bytes: Uint8Array): boolean {
-    // Bytes for a stream that is ending or broken are lost, as they are on the wire; `closed` tells.
+    // Writes to a closing or broken stream are dropped, as on the wire. `closed` reports the failure.
     if (!this.#socket.writable) return true;
     if (this.#isGathering) this.#gather(bytes.length);
-    // Node asks to wait after any long write, also when the kernel has taken all of it.
+    // Node signals backpressure after any large write, even if the kernel accepted all of it.
     return this.#socket.write(bytes) || this.#socket.writableLength === 0;
   }
 
@@ -91,15 +94,18 @@ export class SocketStream implements ByteStream {
   }
 }
 
-/** Breaks a connection at once, with a reset where that can be: a plain close looks like `end` to the other side. */
+/**
+ * Closes a connection immediately, with a TCP reset if possible. The peer would see a plain close as a clean
+ * `end`.
+ */
 export function breakSocket(socket: Socket): void {
-  // TLS knows no reset, and a Unix socket, which has no address, neither.
+  // TLS sockets and Unix sockets (which have no remote address) cannot be reset.
   const canReset = !('alpnProtocol' in socket) && socket.remoteAddress !== undefined;
   if (isShuttingDown(socket) || !canReset) socket.destroy();
   else socket.resetAndDestroy();
 }
 
-/** Node 20 never closes a handle that it is asked to reset while a shutdown is under way. */
+/** Reports whether a shutdown is in progress. Node 20 leaks a handle that is reset during a shutdown. */
 export function isShuttingDown(socket: Socket): boolean {
   return socket.writableEnded && !socket.writableFinished;
 }

@@ -4,7 +4,7 @@ import type { DiskErrorCode, NetworkErrorCode } from '../errors.ts';
 import { isUnixSocket } from '../network.ts';
 import type { Address } from '../network.ts';
 
-/** The `code` of a system error, such as `ENOENT`; empty when it is no system error. */
+/** Returns the `code` of a system error, such as `ENOENT`, or an empty string for other errors. */
 export function systemCode(error: unknown): string {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : '';
 }
@@ -26,7 +26,7 @@ const diskSentences: Readonly<Record<string, readonly [DiskErrorCode, string]>> 
   EISDIR: ['EISDIR', 'is a folder'],
 };
 
-/** What a failed file operation was about, in words for whoever runs the host. */
+/** Converts a failed file operation to a DiskError with a message for the operator. */
 export function diskError(error: unknown, action: string, path: string): DiskError {
   const [code, sentence] = diskSentences[systemCode(error)] ?? ['EOTHER', messageOf(error)];
   return new DiskError(code, path, `cannot ${action} ${path}: it ${sentence}`, { cause: error });
@@ -49,7 +49,7 @@ const networkCodes: Readonly<Record<string, NetworkErrorCode>> = {
   EAI_AGAIN: 'EHOSTUNREACH',
 };
 
-/** OpenSSL's and Node's names for a certificate that was not accepted, by us or by the other side. */
+/** Matches the OpenSSL and Node error codes for a certificate that either side rejected. */
 const untrusted = /CERT|SELF_SIGNED|UNABLE_TO_|ISSUER|ERR_SSL_|ERR_TLS_/;
 
 export function networkCode(error: unknown): NetworkErrorCode {
@@ -70,7 +70,7 @@ const connectSentences: Readonly<Partial<Record<NetworkErrorCode, string>>> = {
   EUNTRUSTED: 'a certificate was not accepted',
 };
 
-/** Why `address` could not be reached or talked to. A NetworkError passes unchanged. */
+/** Converts a failed connection to `address` to a NetworkError. A NetworkError is returned unchanged. */
 export function connectError(error: unknown, address: Address): NetworkError {
   if (error instanceof NetworkError) return error;
   const code = networkCode(error);
@@ -79,7 +79,10 @@ export function connectError(error: unknown, address: Address): NetworkError {
   return new NetworkError(code, `cannot talk to ${addressText(address)}: ${detail}`, { cause: error });
 }
 
-/** Node throws at once for a port, a name or a header that cannot be, and those are often other people's words. @throws NetworkError */
+/**
+ * Calls `dial` and converts synchronous errors. Node throws them for an invalid port, name or header, which
+ * often come from untrusted input. @throws NetworkError
+ */
 export function dialling<T>(address: Address, dial: () => T): T {
   try {
     return dial();
@@ -88,14 +91,17 @@ export function dialling<T>(address: Address, dial: () => T): T {
   }
 }
 
-/** Node throws at once for a NUL in an argument, or for more than the kernel takes (E2BIG). @throws ProcessError */
+/**
+ * Calls `spawn` and converts synchronous errors. Node throws them for a NUL in an argument, or for arguments
+ * that exceed the kernel's limit (E2BIG). @throws ProcessError
+ */
 export function spawning<T>(program: string, spawn: () => T): T {
   try {
     return spawn();
   } catch (error) {
     const code = systemCode(error);
     if (code === '') throw error;
-    // Not Node's sentence: it quotes the value, which may be a secret.
+    // Avoid Node's message, which quotes the value and so may leak a secret.
     throw new ProcessError('EOTHER', `cannot start ${program}: ${spawnSentences[code] ?? code}`, {
       cause: error,
     });

@@ -10,15 +10,18 @@ import type { Identity, TlsMaterial, TlsPolicy } from '../network.ts';
 import { NetworkError } from '../errors.ts';
 import { diskError } from './system-errors.ts';
 
-/** Certificates between a client's and its authority's; real ones have one or two. */
+/** Maximum length of a client's certificate chain. Real chains have one or two certificates. */
 const chainLengthMax = 8;
 
-/** Node's own, but AES-128 first, as Go's servers have it: encryption is the largest single cost of a long answer. */
+/**
+ * Node's default ciphers with AES-128 first, as in Go. Encryption is the largest single cost of a large
+ * response.
+ */
 const servedCiphers = [...new Set(['TLS_AES_128_GCM_SHA256', ...DEFAULT_CIPHERS.split(':')])].join(':');
 
 export type { TlsMaterial } from '../network.ts';
 
-/** Names of the files in a folder that holds TlsMaterial. */
+/** The file names in a directory that holds TlsMaterial. */
 export const tlsFiles = {
   ca: 'ca.crt',
   cert: 'host.crt',
@@ -27,13 +30,18 @@ export const tlsFiles = {
   servingKey: 'serving.key',
 } as const;
 
-/** Two files cannot be replaced at once: a new certificate waits under this suffix until its key is there. */
+/**
+ * The suffix of a new certificate until its key is written, because two files cannot be replaced atomically.
+ */
 export const nextSuffix = '.next';
 
-/** Beside an authority's `ca.crt`, where it may sign. */
+/** The CA's key, stored next to `ca.crt` on hosts that may sign certificates. */
 export const authorityKeyFile = 'ca.key';
 
-/** Reads `ca.crt`, `host.crt` and `host.key`, and `serving.crt` and `serving.key` where they are. Rejects with a DiskError. */
+/**
+ * Reads `ca.crt`, `host.crt` and `host.key`, plus `serving.crt` and `serving.key` if present. Rejects with a
+ * DiskError.
+ */
 export async function loadTlsMaterial(directory: string): Promise<TlsMaterial> {
   const read = async (name: string): Promise<string> => {
     const path = `${directory}/${name}`;
@@ -51,7 +59,10 @@ export async function loadTlsMaterial(directory: string): Promise<TlsMaterial> {
   };
 }
 
-/** TLS options of both sides: our certificate, our authority, nothing older than TLS 1.3, no HTTP/2. */
+/**
+ * Returns TLS options for either side: our certificate and CA, HTTP/1.1 only, and TLS 1.3 unless the policy
+ * caps the version.
+ */
 export function tlsOptions(tls: TlsMaterial): PolicyOptions & {
   readonly ca?: string;
   readonly cert?: string;
@@ -98,7 +109,7 @@ function policyOptions(policy: TlsPolicy | undefined, least: 'TLSv1.2' | 'TLSv1.
   };
 }
 
-/** Cuts off whoever `policy` does not allow, before anything else hears of the connection. */
+/** Closes connections from clients that `policy` does not allow, before any other listener sees them. */
 export function turnAwayOthers(server: Server, policy: TlsPolicy | undefined): void {
   const { allowedHosts, allowedNames } = policy ?? {};
   if (allowedHosts === undefined && allowedNames === undefined) return;
@@ -113,7 +124,10 @@ export function turnAwayOthers(server: Server, policy: TlsPolicy | undefined): v
   });
 }
 
-/** Adds to who a client is which of the listener's authorities vouch for it, before anything else hears of the connection. */
+/**
+ * Records in each client's identity which of the listener's CAs signed its certificate, before any other
+ * listener runs.
+ */
 export function tellSigners(server: Server, { ca, otherAuthorities }: ServerTls): void {
   if (otherAuthorities === undefined) return;
   const authorities = Object.entries({ ca, ...otherAuthorities }).map(
@@ -128,10 +142,11 @@ export function tellSigners(server: Server, { ca, otherAuthorities }: ServerTls)
   });
 }
 
-/** HttpServeOptions.examinesCertificates, before anything else hears of a connection. */
+/** Implements `HttpServeOptions.examinesCertificates`, before any other listener sees a connection. */
 export function examineCertificates(server: Server): void {
   server.prependListener('secureConnection', (socket: TLSSocket) => {
-    // An empty object where none was shown. (A second X509Certificate would lack those it came with.)
+    // This is an empty object if no certificate was presented. A second `getPeerX509Certificate` call would
+    // lack the chain.
     const { fingerprint256 }: { fingerprint256?: string } = socket.getPeerCertificate();
     if (fingerprint256 === undefined) return;
     const fingerprint = fingerprint256.replaceAll(':', '').toLowerCase();
@@ -146,8 +161,8 @@ function certificatesIn(pem: string): readonly X509Certificate[] {
 }
 
 /**
- * Whether one of `authorities` signed the certificate, or one that it came with and that signed it. That somebody did whom the
- * listener trusts, OpenSSL has seen; each link is checked again, as clients may send along whatever they like.
+ * Reports whether the certificate chains to one of `authorities`. OpenSSL has only verified that some trusted
+ * CA signed it. Every link is verified again, because clients can send arbitrary intermediates.
  */
 function isSignedBy(certificate: X509Certificate, authorities: readonly X509Certificate[]): boolean {
   const isIssuedBy = (one: X509Certificate, issuer: X509Certificate): boolean =>
@@ -165,7 +180,9 @@ function isSignedBy(certificate: X509Certificate, authorities: readonly X509Cert
   return false;
 }
 
-/** TLS options of a listener. One with certificates of its own also takes TLS 1.2, as etcd does. */
+/**
+ * Returns a listener's TLS options. A listener with its own certificates also accepts TLS 1.2, as etcd does.
+ */
 export function serverTlsOptions(tls: TlsMaterial | ServerTls, protocols: readonly string[]): TlsOptions {
   const own = 'clientCertificates' in tls;
   const ca = own ? [tls.ca, ...Object.values(tls.otherAuthorities ?? {})].join('\n').trim() : tls.ca;
@@ -174,15 +191,16 @@ export function serverTlsOptions(tls: TlsMaterial | ServerTls, protocols: readon
     ...pemOptions({ ...tls, ...tls.serving, ca }),
     ...policyOptions(tls.policy, own ? 'TLSv1.2' : 'TLSv1.3'),
     ALPNProtocols: [...protocols],
-    // A resumed session would know the client's certificate, but not those between it and its authority.
+    // Disable session tickets, because a resumed session has the client's certificate but not its
+    // intermediates.
     ...(own && tls.otherAuthorities !== undefined && { secureOptions: constants.SSL_OP_NO_TICKET }),
-    // A client without a certificate may still ask for /healthz: it just has no identity.
+    // A client without a certificate has no identity, but may still request /healthz.
     requestCert: !own || tls.clientCertificates !== 'none',
     rejectUnauthorized: own && tls.clientCertificates === 'required',
   };
 }
 
-/** TLS options of a client. */
+/** Returns a client's TLS options. */
 export function clientTlsOptions(tls: TlsMaterial, protocol: string | undefined): ConnectionOptions {
   return {
     ...pemOptions(tls),
@@ -196,16 +214,16 @@ function pemOptions({ ca, cert, key }: TlsMaterial): { ca?: string; cert?: strin
   return { ...(ca !== '' && { ca }), ...(cert !== '' && { cert, key }) };
 }
 
-/** The part of a TLSSocket that tells who is at the other end. */
+/** The part of a TLSSocket that identifies the peer. */
 interface AuthenticatedSocket {
   readonly authorized: boolean;
   getPeerCertificate(): { subject?: { CN?: string | string[]; O?: string | string[] } };
 }
 
-/** A certificate is read once for its connection, which may carry thousands of requests. */
+/** Caches the identity per connection, which may carry thousands of requests. */
 const identities = new WeakMap<object, Identity>();
 
-/** CN and O of the other end's certificate, if it showed one and our authority signed it. */
+/** Returns the CN and O of the peer's certificate, if it presented one that our CA signed. */
 export function peerIdentity(socket: object): Identity | undefined {
   const known = identities.get(socket);
   if (known !== undefined) return known;
@@ -216,7 +234,7 @@ export function peerIdentity(socket: object): Identity | undefined {
 
 function subjectOf(socket: AuthenticatedSocket): Identity | undefined {
   const subject = socket.getPeerCertificate().subject;
-  // A subject with two CNs could be read as either of two users; it is nobody.
+  // A subject with two CNs is ambiguous, so it has no identity.
   if (subject === undefined || typeof subject.CN !== 'string') return undefined;
   const { O: organizations = [] } = subject;
   return { user: subject.CN, groups: typeof organizations === 'string' ? [organizations] : organizations };
