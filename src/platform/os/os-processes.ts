@@ -107,7 +107,7 @@ async function requireFolder(directory: string, program: string): Promise<void> 
   } catch (error) {
     if (systemCode(error) !== 'ENOENT') throw spawnFailure(error, program);
   }
-  throw new ProcessError('ENOENT', `cannot start ${program}: its working folder ${directory} does not exist`);
+  throw new ProcessError('ENOENT', `cannot start ${program}: working directory ${directory} does not exist`);
 }
 
 function spawnError(error: unknown, spec: ProcessSpec): ProcessError {

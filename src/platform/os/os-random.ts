@@ -13,7 +13,7 @@ export class OsRandom implements Random {
   #used = poolBytes;
 
   integer(bound: number): number {
-    assert(Number.isInteger(bound) && bound >= 1 && bound <= 2 ** 32, () => `not a bound: ${bound}`);
+    assert(Number.isInteger(bound) && bound >= 1 && bound <= 2 ** 32, () => `invalid bound: ${bound}`);
     return randomInt(bound);
   }
 

@@ -43,7 +43,7 @@ export class OsStreams implements Streams {
             }),
       );
       const timer = setTimeout(() => {
-        const message = `cannot talk to ${addressText(address)}: no answer within ${timeoutMillis} ms`;
+        const message = `connection to ${addressText(address)} failed: no response within ${timeoutMillis} ms`;
         socket.destroy(new NetworkError('ETIMEDOUT', message));
       }, timeoutMillis);
       const fail = (error: Error): void => {
@@ -54,7 +54,7 @@ export class OsStreams implements Streams {
       socket.once(tls === 'none' ? 'connect' : 'secureConnect', () => {
         clearTimeout(timer);
         if (tls !== 'none' && protocol !== undefined && (socket as TLSSocket).alpnProtocol !== protocol) {
-          const message = `cannot talk to ${addressText(address)}: it does not speak ${protocol}`;
+          const message = `connection to ${addressText(address)} failed: the server does not support ${protocol}`;
           socket.destroy(new NetworkError('EOTHER', message));
           return;
         }

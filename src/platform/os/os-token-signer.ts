@@ -30,7 +30,7 @@ export async function openTokenSigner(keys: TokenKeys): Promise<TokenSigner> {
   };
   // Detect a key that does not suit the algorithm at startup, not on the first client request.
   if (signing !== undefined && (await signer.verify(await signer.sign({ sub: 'probe' }))) === undefined) {
-    throw new Error(`auth: what ${signMethod} signs with these keys cannot be verified`);
+    throw new Error(`auth: cannot verify ${signMethod} signatures made with these keys`);
   }
   return signer;
 }

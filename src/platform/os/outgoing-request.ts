@@ -21,7 +21,7 @@ export function patienceWith(
   giveUp: (why: NetworkError) => void,
 ): Patience {
   const timer = setTimeout(() => {
-    const message = `cannot talk to ${addressText(address)}: no answer within ${timeoutMillis} ms`;
+    const message = `connection to ${addressText(address)} failed: no response within ${timeoutMillis} ms`;
     giveUp(new NetworkError('ETIMEDOUT', message));
   }, timeoutMillis);
   const abort = (): void => giveUp(abortedError(address));

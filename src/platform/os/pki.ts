@@ -60,10 +60,10 @@ export interface CertificateRequest {
  * exists, the code is EEXIST, because replacing it would invalidate its certificates.
  */
 export async function createAuthority(directory: string, commonName = 'drydock-ca'): Promise<Authority> {
-  await attempt('make the folder', directory, () => mkdir(directory, { recursive: true, mode: 0o700 }));
+  await attempt('create directory', directory, () => mkdir(directory, { recursive: true, mode: 0o700 }));
   const keyPath = `${directory}/${authorityKeyFile}`;
   if ((await readIfPresent(keyPath)) !== undefined) {
-    const message = `there is an authority in ${directory} already: load it, or choose another folder`;
+    const message = `a CA already exists in ${directory}: load it, or choose another directory`;
     throw new DiskError('EEXIST', keyPath, message);
   }
   const keys = await subtle.generateKey(signingAlgorithm, true, ['sign', 'verify']);
@@ -217,7 +217,7 @@ export async function createSelfSigned(
 
 /** Writes `ca.crt`, `host.crt` and an owner-only `host.key`. Each file is written atomically. */
 export async function saveTlsMaterial(directory: string, material: TlsMaterial): Promise<void> {
-  await attempt('make the folder', directory, () => mkdir(directory, { recursive: true, mode: 0o700 }));
+  await attempt('create directory', directory, () => mkdir(directory, { recursive: true, mode: 0o700 }));
   const cert = `${directory}/${tlsFiles.cert}`;
   await writeAtomically(cert + nextSuffix, material.cert, 0o644);
   await writeAtomically(`${directory}/${tlsFiles.key}`, material.key, 0o600);

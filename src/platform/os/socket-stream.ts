@@ -24,7 +24,7 @@ export function takeOver(socket: Socket, rest: Buffer, accept: (stream: ByteStre
   if (socket.destroyed || socket.readableEnded) {
     // The socket's events already fired while the response was being prepared.
     const events = accept(new SocketStream(socket.destroy()));
-    process.nextTick(() => events.closed('it has left'));
+    process.nextTick(() => events.closed('the peer disconnected'));
     return;
   }
   socket.setTimeout(0);

@@ -15,15 +15,15 @@ export function messageOf(error: unknown): string {
 
 const diskSentences: Readonly<Record<string, readonly [DiskErrorCode, string]>> = {
   ENOENT: ['ENOENT', 'does not exist'],
-  EEXIST: ['EEXIST', 'exists already'],
-  EACCES: ['EACCES', 'may not be accessed by this user: check its owner and mode'],
-  EPERM: ['EACCES', 'may not be changed by this user: check its owner and mode'],
+  EEXIST: ['EEXIST', 'already exists'],
+  EACCES: ['EACCES', 'is not accessible to this user: check its owner and mode'],
+  EPERM: ['EACCES', 'cannot be modified by this user: check its owner and mode'],
   EROFS: ['EACCES', 'is on a read-only file system'],
   ENOSPC: ['ENOSPC', 'cannot grow: the disk is full'],
-  EDQUOT: ['ENOSPC', "cannot grow: this user's disk quota is used up"],
+  EDQUOT: ['ENOSPC', 'cannot grow: the disk quota is exceeded'],
   EIO: ['EIO', 'cannot be read or written: the device reports an I/O error'],
-  ENOTDIR: ['ENOTDIR', 'has a parent that is not a folder'],
-  EISDIR: ['EISDIR', 'is a folder'],
+  ENOTDIR: ['ENOTDIR', 'has a parent that is not a directory'],
+  EISDIR: ['EISDIR', 'is a directory'],
 };
 
 /** Converts a failed file operation to a DiskError with a message for the operator. */
@@ -63,11 +63,11 @@ export function addressText(address: Address): string {
 }
 
 const connectSentences: Readonly<Partial<Record<NetworkErrorCode, string>>> = {
-  ECONNREFUSED: 'nothing listens there',
-  ECONNRESET: 'the other side broke the connection',
-  ETIMEDOUT: 'no answer in time',
-  EHOSTUNREACH: 'there is no way to that host',
-  EUNTRUSTED: 'a certificate was not accepted',
+  ECONNREFUSED: 'connection refused',
+  ECONNRESET: 'connection reset by peer',
+  ETIMEDOUT: 'timed out',
+  EHOSTUNREACH: 'host unreachable',
+  EUNTRUSTED: 'certificate rejected',
 };
 
 /** Converts a failed connection to `address` to a NetworkError. A NetworkError is returned unchanged. */
@@ -76,7 +76,7 @@ export function connectError(error: unknown, address: Address): NetworkError {
   const code = networkCode(error);
   const sentence = connectSentences[code];
   const detail = sentence === undefined ? messageOf(error) : `${sentence} (${messageOf(error)})`;
-  return new NetworkError(code, `cannot talk to ${addressText(address)}: ${detail}`, { cause: error });
+  return new NetworkError(code, `connection to ${addressText(address)} failed: ${detail}`, { cause: error });
 }
 
 /**
@@ -110,14 +110,14 @@ export function spawning<T>(program: string, spawn: () => T): T {
 
 const spawnSentences: Readonly<Record<string, string>> = {
   E2BIG: 'its arguments or its environment are too long',
-  ERR_INVALID_ARG_VALUE: 'its name is empty, or an argument or a variable holds a NUL',
+  ERR_INVALID_ARG_VALUE: 'its name is empty, or an argument or variable contains a NUL',
 };
 
 const listenSentences: Readonly<Partial<Record<NetworkErrorCode, string>>> = {
-  EADDRINUSE: 'another process has that port; stop it or choose another port',
-  EADDRNOTAVAIL: 'no interface of this host has that address; choose one it has, or 0.0.0.0',
-  EACCES: 'this user may not take that port; choose one above 1023',
-  EHOSTUNREACH: 'that name does not resolve; check the spelling or give an address',
+  EADDRINUSE: 'the port is in use by another process; stop it or choose another port',
+  EADDRNOTAVAIL: 'the address is not assigned to this host; choose a local address, or 0.0.0.0',
+  EACCES: 'this user may not bind that port; choose one above 1023',
+  EHOSTUNREACH: 'the name does not resolve; check the spelling or use an IP address',
 };
 
 export function listenError(error: unknown, address: Address): NetworkError {
