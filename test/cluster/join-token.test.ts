@@ -17,8 +17,10 @@ it('pins the CA in a token, and rejects a token without a pin', async () => {
   const token = newJoinToken(certificatePem);
   expect(token.pin).toBe(pinOf(certificatePem));
   expect(parseJoinToken(`${formatJoinToken(token)}\n`)).toEqual(token);
-  expect(() => parseJoinToken(`${token.id}.${token.secret}`)).toThrow(/lacks its third part/);
-  expect(() => parseJoinToken('K10abc::server:def')).toThrow(/the token is none/);
+  expect(() => parseJoinToken(`${token.id}.${token.secret}`)).toThrow(
+    /the CA pin that authenticates the cluster, is missing/,
+  );
+  expect(() => parseJoinToken('K10abc::server:def')).toThrow(/invalid token: expected the form/);
 });
 
 it.each([
@@ -30,7 +32,7 @@ it.each([
 });
 
 it.each(['http://h1:6443', 'h1:99999', 'https://h1/path', ''])('rejects the server URL "%s"', (url) => {
-  expect(() => parseServerUrl('--server', url)).toThrow(/looks like https/);
+  expect(() => parseServerUrl('--server', url)).toThrow(/expected a URL such as https/);
 });
 
 it('keeps the known servers in order while others are added and removed', () => {
