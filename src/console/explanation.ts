@@ -2,7 +2,7 @@ import type { Pod } from '../api/types/pod.ts';
 import { element, table, type Child } from '../page/element.ts';
 import type { Platform } from '../platform/platform.ts';
 import { defaultPolicy } from '../scheduler/policies/registry.ts';
-import { lookAgain } from '../scheduler/driver/dry-run.ts';
+import { dryRunSchedule } from '../scheduler/driver/dry-run.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Reading a few lists takes no longer, unless the token may not. */
@@ -21,7 +21,7 @@ export async function explanationOf(
   const giveUp = new AbortController();
   const timer = platform.clock.setTimer(patienceMillis, () => giveUp.abort());
   const options = { known: { nodes, pods }, signal: giveUp.signal };
-  const { node, nodeCount, rejected } = await lookAgain(platform, client, pod, defaultPolicy, options);
+  const { node, nodeCount, rejected } = await dryRunSchedule(platform, client, pod, defaultPolicy, options);
   timer.cancel();
   if (node !== null)
     return [element('p', {}, `Now ${node} would do: it is tried again when its back-off is over.`)];

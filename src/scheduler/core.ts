@@ -7,7 +7,7 @@ import type { ObjectKinds } from './state/cluster-objects.ts';
 import { SchedulingCycle, type DecideOptions, type Decision, type Scheduled } from './cycle/cycle.ts';
 import type { DecisionRecord } from './cycle/decision-record.ts';
 import { recordOf } from './cycle/decision-record.ts';
-import { pluginsOf, type ExtenderAnswers } from './extenders/extender-results.ts';
+import { pluginsOf, type ExtenderResults } from './extenders/extender-results.ts';
 import type { ClusterEvent, Nomination, Plugin, Profile, QueuedPod, Rejection } from './framework.ts';
 import { Gangs, gangOf, gangScheduling, helpsGang } from './cycle/gang.ts';
 import type { NodeSnapshot } from './state/node-view.ts';
@@ -28,7 +28,7 @@ export type Input = { readonly atMillis: number } & (
   | { readonly type: 'bound'; readonly uid: string }
   | { readonly type: 'binding-failed'; readonly uid: string }
   /** The extenders' response to an `ask` action. */
-  | { readonly type: 'extended'; readonly answer: ExtenderAnswers }
+  | { readonly type: 'extended'; readonly answer: ExtenderResults }
 );
 
 /** An Input without its timestamp. */
@@ -106,7 +106,7 @@ interface Attempt {
   readonly entries: readonly QueuedPod[];
   /** Minimum number of these pods that must be placed. */
   readonly needed: number;
-  readonly answers: Map<string, ExtenderAnswers>;
+  readonly answers: Map<string, ExtenderResults>;
 }
 
 /**
@@ -386,7 +386,7 @@ export class SchedulerCore {
     return this.#place(attempt, now);
   }
 
-  #onExtenderResponse(answer: ExtenderAnswers, now: number): readonly Action[] {
+  #onExtenderResponse(answer: ExtenderResults, now: number): readonly Action[] {
     const attempt = must(this.#attempt, 'received an extender response without a pending request');
     const { pod } = must(attempt.entries.find(({ pod: { uid } }) => !attempt.answers.has(uid)));
     attempt.answers.set(pod.uid, answer);
@@ -449,7 +449,7 @@ export class SchedulerCore {
     }
   }
 
-  #decideOn({ pod }: QueuedPod, answer: ExtenderAnswers | undefined, now: number): Decision {
+  #decideOn({ pod }: QueuedPod, answer: ExtenderResults | undefined, now: number): Decision {
     const { onDecision } = this.#options;
     const also = answer === undefined ? [] : pluginsOf(answer);
     const decision = this.#decideAmongWorkingNodes(pod, { also, explains: onDecision !== undefined });

@@ -48,8 +48,8 @@ import {
   type UntimedInput,
 } from './core.ts';
 import type { ExtenderConfiguration } from './config/configuration.ts';
-import type { ExtenderAnswers } from './extenders/extender-results.ts';
-import { Extenders, haveASay } from './extenders/extenders.ts';
+import type { ExtenderResults } from './extenders/extender-results.ts';
+import { Extenders, needsExtenders } from './extenders/extenders.ts';
 import type { Effect, Plugin, Profile } from './framework.ts';
 import { objectInformers } from './driver/object-informers.ts';
 import type { PodView } from './state/pod-view.ts';
@@ -175,7 +175,7 @@ class SchedulingTerm {
       ...options,
       ...((record ?? onDecision) !== undefined && { onDecision: onDecisionToo }),
       ...(extenders !== undefined && {
-        asksExtenders: ({ shape }) => haveASay(extenders, shape),
+        asksExtenders: ({ shape }) => needsExtenders(extenders, shape),
       }),
       profiles: this.#profiles,
       seed,
@@ -191,7 +191,7 @@ class SchedulingTerm {
       clock: platform.clock,
       logger: platform.logger,
       recorder: this.#recorder,
-      shown: this.#pods.lister,
+      podLister: this.#pods.lister,
     });
   }
 
@@ -309,9 +309,9 @@ class SchedulingTerm {
   async #askExtenders({ pod, nodes }: Extract<Action, { type: 'ask' }>): Promise<void> {
     const object = this.#pods.lister.get(pod.key);
     const shown = nodes.map((name) => this.#nodes.lister.get(name)).filter((node) => node !== undefined);
-    let answer: ExtenderAnswers = { nodes: [], extenders: [], error: 'the pod was deleted' };
+    let answer: ExtenderResults = { nodes: [], extenders: [], error: 'the pod was deleted' };
     try {
-      if (object !== undefined) answer = await this.#extenders.ask(object, pod.shape, shown);
+      if (object !== undefined) answer = await this.#extenders.evaluate(object, pod.shape, shown);
     } catch (error) {
       this.#platform.containment.contain('scheduling-cycle', error, { pod: pod.key });
       answer = { ...answer, error: internalErrorMessage };
@@ -323,7 +323,10 @@ class SchedulingTerm {
     const objects = victims.map(({ key }) => this.#pods.lister.get(key)).filter((pod) => pod !== undefined);
     const object = this.#pods.lister.get(preemptor.key);
     if (object === undefined) return;
-    const agreed = await this.#extenders.agreeTo(object, preemptor.shape, { node, victims: objects });
+    const agreed = await this.#extenders.processPreemption(object, preemptor.shape, {
+      node,
+      victims: objects,
+    });
     const toGo = victims.filter(({ uid }) => agreed?.has(uid) === true);
     await Promise.all(toGo.map((victim) => this.#writer.evict(victim, preemptor, node)));
   }

@@ -5,7 +5,7 @@ import { defaultPlugins } from '../../src/scheduler/plugins/registry.ts';
 import { policy } from '../../src/scheduler/policies/policy.ts';
 import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';
 import { Scheduler } from '../../src/scheduler/scheduler.ts';
-import { lookAgain } from '../../src/scheduler/driver/dry-run.ts';
+import { dryRunSchedule } from '../../src/scheduler/driver/dry-run.ts';
 import { failure, FakeApiServer } from '../client/fake-api-server.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
 import { recordingContainment } from '../recording-containment.ts';
@@ -121,7 +121,7 @@ it("fails a dry run with the server's message when a list is forbidden", async (
       ? failure(403, 'Forbidden', 'storageclasses is forbidden')
       : server.handle(request),
   );
-  await expect(lookAgain(platform, client, pod('p'), defaultPolicy)).rejects.toThrow(
+  await expect(dryRunSchedule(platform, client, pod('p'), defaultPolicy)).rejects.toThrow(
     'storageclasses is forbidden',
   );
 });

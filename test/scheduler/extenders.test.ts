@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import type { ExtenderConfiguration } from '../../src/scheduler/config/configuration.ts';
 import { pluginsOf } from '../../src/scheduler/extenders/extender-results.ts';
-import { Extenders, haveASay } from '../../src/scheduler/extenders/extenders.ts';
+import { Extenders, needsExtenders } from '../../src/scheduler/extenders/extenders.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
 import { node, nodeInfo, pod, snapshotOf, view } from './objects.ts';
 
@@ -29,7 +29,7 @@ function setup(
 }
 
 const nodes = ['a', 'b', 'c'].map((name) => node(name));
-const ask = (extenders: Extenders) => extenders.ask(pod('p'), view('p').shape, nodes);
+const ask = (extenders: Extenders) => extenders.evaluate(pod('p'), view('p').shape, nodes);
 
 describe('extenders', () => {
   it('are asked one after the other, each about what is left, and score the rest', async () => {
@@ -79,7 +79,10 @@ describe('extenders', () => {
     const managedResources = [{ name: 'example.com/fpga' }];
     const extenders = [{ urlPrefix: 'http://extender:1', filterVerb: 'filter', managedResources }];
     const wants = view('wants', { requests: { 'example.com/fpga': '1' } });
-    expect([wants, view('other')].map(({ shape }) => haveASay(extenders, shape))).toEqual([true, false]);
+    expect([wants, view('other')].map(({ shape }) => needsExtenders(extenders, shape))).toEqual([
+      true,
+      false,
+    ]);
   });
 
   it('bind, or leave it to us when they fail and may', async () => {
@@ -95,7 +98,7 @@ describe('extenders', () => {
     const agreed = async (answer: Answer | undefined): Promise<readonly string[] | undefined> => {
       const answers = answer === undefined ? {} : { answers: { preempt: answer } };
       const { extenders } = setup({ preemptVerb: 'preempt', nodeCacheCapable: true, ...answers });
-      const uids = await extenders.agreeTo(pod('p'), view('p').shape, eviction);
+      const uids = await extenders.processPreemption(pod('p'), view('p').shape, eviction);
       return uids && [...uids];
     };
     expect(await agreed({ NodeNameToMetaVictims: { a: { Pods: [{ UID: 'uid-of-w' }] } } })).toEqual([

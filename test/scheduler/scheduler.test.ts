@@ -7,9 +7,9 @@ import type { Node } from '../../src/api/types/node.ts';
 import type { Binding, Pod } from '../../src/api/types/pod.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import type { HttpResponse, HttpServerRequest } from '../../src/platform/http.ts';
-import { haveASay } from '../../src/scheduler/extenders/extenders.ts';
+import { needsExtenders } from '../../src/scheduler/extenders/extenders.ts';
 import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';
-import { Rehearing, type RecordedLine } from '../../src/scheduler/driver/recording.ts';
+import { RecordingReplayer, type RecordedLine } from '../../src/scheduler/driver/recording.ts';
 import { Scheduler, type SchedulerOptions } from '../../src/scheduler/scheduler.ts';
 import { FakeApiServer, failure } from '../client/fake-api-server.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
@@ -109,11 +109,11 @@ function expectTheSameAgain(
   recording: readonly RecordedLine[],
   { extenders = [] }: Partial<SchedulerOptions>,
 ): void {
-  const rehearing = new Rehearing({
+  const rehearing = new RecordingReplayer({
     profiles: new Map([['default-scheduler', defaultPolicy]]),
-    asksExtenders: ({ shape }) => haveASay(extenders, shape),
+    asksExtenders: ({ shape }) => needsExtenders(extenders, shape),
   });
-  const choices = recording.map((line) => rehearing.hear(line)).filter((choice) => choice !== undefined);
+  const choices = recording.map((line) => rehearing.replay(line)).filter((choice) => choice !== undefined);
   expect(choices.map(({ second }) => second)).toEqual(choices.map(({ first }) => first));
 }
 

@@ -1,5 +1,9 @@
-import { haveASay } from '../../../src/scheduler/extenders/extenders.ts';
-import { Rehearing, type Choice, type RecordedLine } from '../../../src/scheduler/driver/recording.ts';
+import { needsExtenders } from '../../../src/scheduler/extenders/extenders.ts';
+import {
+  RecordingReplayer,
+  type Choice,
+  type RecordedLine,
+} from '../../../src/scheduler/driver/recording.ts';
 import { DecisionLog } from './decision-log.ts';
 import type { SchedulerConfiguration } from '../../../src/scheduler/config/configuration.ts';
 
@@ -35,17 +39,17 @@ export async function replayRecording(
   lines: AsyncIterable<RecordedLine>,
   { profiles, backoff, extenders }: Pick<SchedulerConfiguration, 'profiles' | 'backoff' | 'extenders'>,
 ): Promise<RecordingComparison> {
-  const replayer = new Rehearing({
+  const replayer = new RecordingReplayer({
     profiles,
     backoff,
-    ...(extenders.length > 0 && { asksExtenders: ({ shape }) => haveASay(extenders, shape) }),
+    ...(extenders.length > 0 && { asksExtenders: ({ shape }) => needsExtenders(extenders, shape) }),
   });
   const logs = [new DecisionLog(), new DecisionLog()] as const;
   const examples: ChangedDecision[] = [];
   let decisions = 0;
   let changed = 0;
   for await (const line of lines) {
-    const choice = replayer.hear(line);
+    const choice = replayer.replay(line);
     if (choice === undefined) continue;
     const { first, second } = choice;
     decisions++;

@@ -8,7 +8,7 @@ import { pods } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
-import { lookAgain } from '../../scheduler/driver/dry-run.ts';
+import { dryRunSchedule } from '../../scheduler/driver/dry-run.ts';
 import { connect } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { decisionLogName, findDecision, type LoggedDecision } from '../../host/files/decision-log.ts';
@@ -109,7 +109,7 @@ async function computeDecision(name: string, options: ExplainOptions): Promise<D
     const { schedulerName = 'default-scheduler' } = pod.spec;
     // If no profile has the pod's scheduler name, its real behavior is unknown, so use the first profile.
     const profile = profiles.get(schedulerName) ?? [...profiles.values()][0]!;
-    return await lookAgain(platform, client, pod, profile);
+    return await dryRunSchedule(platform, client, pod, profile);
   } catch (error) {
     if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
     throw new UserError(error.message, { cause: error });

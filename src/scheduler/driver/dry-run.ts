@@ -16,7 +16,7 @@ import type { Profile } from '../framework.ts';
 import { objectInformers } from './object-informers.ts';
 import { PodViews } from '../state/pod-view.ts';
 
-export interface Known {
+export interface ClusterState {
   readonly nodes: readonly Node[];
   readonly pods: readonly Pod[];
 }
@@ -27,12 +27,12 @@ export interface Known {
  *
  * Rejects with NetworkError or ApiError, which is a Timeout if `signal` aborts first.
  */
-export async function lookAgain(
+export async function dryRunSchedule(
   platform: Platform,
   client: ApiClient,
   pod: Pod,
   profile: Profile,
-  { known, signal: given }: { readonly known?: Known; readonly signal?: AbortSignal } = {},
+  { known, signal: callerSignal }: { readonly known?: ClusterState; readonly signal?: AbortSignal } = {},
 ): Promise<DecisionRecord> {
   const cache = new SchedulerCache();
   const views = new PodViews();
@@ -46,18 +46,18 @@ export async function lookAgain(
   const uses = profile.plugins.flatMap(({ plugin }) => plugin.uses ?? []);
   const done = new AbortController();
   const failures: unknown[] = [];
-  const giveUp = (): void => done.abort();
+  const abort = (): void => done.abort();
   const informers = objectInformers(
-    listing(client, platform, (error) => {
+    listOnlyClient(client, platform, (error) => {
       failures.push(error);
-      giveUp();
+      abort();
     }),
     platform,
     new Set(uses),
     ({ kind, name, value }) => cache.setObject(kind, name, value),
   );
-  if (given?.aborted === true) giveUp();
-  given?.addEventListener('abort', giveUp);
+  if (callerSignal?.aborted === true) abort();
+  callerSignal?.addEventListener('abort', abort);
   await runTogether(
     [
       ...informers.map((informer) => (signal: AbortSignal) => informer.run(signal)),
@@ -68,9 +68,9 @@ export async function lookAgain(
     ],
     done.signal,
   );
-  given?.removeEventListener('abort', giveUp);
+  callerSignal?.removeEventListener('abort', abort);
   if (failures.length > 0) throw failures[0];
-  if (given?.aborted === true) throw timeout('timed out reading the cluster state for scheduling', 0);
+  if (callerSignal?.aborted === true) throw timeout('timed out reading the cluster state for scheduling', 0);
   const { nodeName: _node, ...spec } = pod.spec;
   const { nominatedNodeName: _nominated, ...status } = pod.status ?? {};
   const view = views.of({ ...pod, spec, status });
@@ -89,7 +89,7 @@ export async function lookAgain(
   );
 }
 
-async function listAll(client: ApiClient): Promise<Known> {
+async function listAll(client: ApiClient): Promise<ClusterState> {
   const [nodes, pods] = await Promise.all([
     listAllPages(client.resource(resources.nodes)),
     listAllPages(client.resource(resources.pods)),
@@ -104,7 +104,7 @@ const foreverMillis = 2 ** 40;
  * A client for informers that list once. Its watches report nothing and hold no connection, because a browser has
  * only six. `failed` receives the error of a list, which an informer would retry forever.
  */
-function listing(client: ApiClient, { clock }: Platform, failed: (error: unknown) => void): ApiClient {
+function listOnlyClient(client: ApiClient, { clock }: Platform, failed: (error: unknown) => void): ApiClient {
   return {
     ...client,
     resource: <T extends ApiObject>(ref: ResourceRef<T>) =>

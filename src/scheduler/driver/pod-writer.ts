@@ -18,7 +18,7 @@ export interface PodWriterOptions {
   readonly logger: Logger;
   readonly recorder: EventRecorder;
   /** The pods as last observed in the API. */
-  readonly shown: Lister<Pod>;
+  readonly podLister: Lister<Pod>;
 }
 
 /** Reports scheduling outcomes through events and pod conditions. */
@@ -30,25 +30,27 @@ export class PodWriter {
   }
 
   scheduled(pod: PodView, node: string): void {
-    this.#tell(pod, pod, 'Normal', 'Scheduled', `Successfully assigned ${pod.key} to ${node}`);
+    this.#recordEvent(pod, pod, 'Normal', 'Scheduled', `Successfully assigned ${pod.key} to ${node}`);
   }
 
   async rejected({ pod, message, nominatedNode = '' }: Extract<Action, { type: 'reject' }>): Promise<void> {
-    this.#tell(pod, pod, 'Warning', 'FailedScheduling', message);
-    const shown = this.#options.shown.get(pod.key);
-    const { conditions = [], nominatedNodeName = '' } = shown?.status ?? {};
+    this.#recordEvent(pod, pod, 'Warning', 'FailedScheduling', message);
+    const observed = this.#options.podLister.get(pod.key);
+    const { conditions = [], nominatedNodeName = '' } = observed?.status ?? {};
     const condition = {
       type: 'PodScheduled',
       status: 'False',
       reason: 'Unschedulable',
       message,
-      ...(shown?.metadata.generation !== undefined && { observedGeneration: shown.metadata.generation }),
+      ...(observed?.metadata.generation !== undefined && {
+        observedGeneration: observed.metadata.generation,
+      }),
       ...(!conditions.some(({ type, status }) => type === 'PodScheduled' && status === 'False') && {
         lastTransitionTime: formatTime(this.#options.clock.wallMillis()),
       }),
     };
-    const isShown = conditions.some((each) => each.type === condition.type && each.message === message);
-    if (isShown && nominatedNodeName === nominatedNode) return;
+    const isCurrent = conditions.some((each) => each.type === condition.type && each.message === message);
+    if (isCurrent && nominatedNodeName === nominatedNode) return;
     await this.#patchStatus(pod, {
       conditions: [condition],
       ...(nominatedNodeName === nominatedNode ? {} : { nominatedNodeName: nominatedNode || null }),
@@ -67,15 +69,27 @@ export class PodWriter {
     // Set the condition first. Without it, the terminated pod would count as an ordinary failure.
     if (!(await this.#patchStatus(victim, { conditions: [condition] }))) return;
     const deletion = this.#options.client.resource(pods).delete(name, { namespace: shape.namespace, uid });
-    if (!(await this.#unlessRefused(victim, deletion))) return;
-    this.#tell(victim, preemptor, 'Normal', 'Preempted', `Preempted by pod ${preemptor.uid} on node ${node}`);
+    if (!(await this.#tryRequest(victim, deletion))) return;
+    this.#recordEvent(
+      victim,
+      preemptor,
+      'Normal',
+      'Preempted',
+      `Preempted by pod ${preemptor.uid} on node ${node}`,
+    );
   }
 
   /**
    * Records an event under the profile name of `decided`, because kube-scheduler has one recorder per
    * profile.
    */
-  #tell(pod: PodView, decided: PodView, type: 'Normal' | 'Warning', reason: string, message: string): void {
+  #recordEvent(
+    pod: PodView,
+    decided: PodView,
+    type: 'Normal' | 'Warning',
+    reason: string,
+    message: string,
+  ): void {
     this.#options.recorder.record(eventSubject(pod), type, reason, message, decided.shape.schedulerName);
   }
 
@@ -83,11 +97,11 @@ export class PodWriter {
     const { name, uid, shape } = pod;
     const patch = { metadata: { uid }, status };
     const options = { type: 'strategic', namespace: shape.namespace, subresource: 'status' } as const;
-    return this.#unlessRefused(pod, this.#options.client.resource(pods).patch(name, patch, options));
+    return this.#tryRequest(pod, this.#options.client.resource(pods).patch(name, patch, options));
   }
 
   /** Reports whether the request succeeded. A failed write is repeated by the next scheduling attempt. */
-  async #unlessRefused({ key }: PodView, request: Promise<unknown>): Promise<boolean> {
+  async #tryRequest({ key }: PodView, request: Promise<unknown>): Promise<boolean> {
     try {
       await request;
       return true;

@@ -2,10 +2,10 @@ import { must } from '../../base/assert.ts';
 import { SchedulerCore, type CoreOptions, type Input } from '../core.ts';
 
 /** One line of a recording, which holds all inputs of a scheduler in order, and its decisions. */
-export type RecordedLine = TermBegun | Input | Choice;
+export type RecordedLine = TermStart | Input | Choice;
 
 /** Marks the start of a leadership term, with an empty core. */
-export interface TermBegun {
+export interface TermStart {
   readonly type: 'begun';
   readonly seed: number;
 }
@@ -22,7 +22,7 @@ export interface Choice {
  * A recorded decision (`first`) and its replay (`second`), which is undefined if the replay had no pod to
  * schedule.
  */
-export interface SecondChoice {
+export interface ReplayedChoice {
   readonly first: Choice;
   readonly second: Choice | undefined;
 }
@@ -31,33 +31,33 @@ export interface SecondChoice {
  * Replays a recording through a new core. With the same options it reproduces the decisions. With other
  * options it shows what would have been decided at each point of the same history.
  */
-export class Rehearing {
+export class RecordingReplayer {
   readonly #options: Omit<CoreOptions, 'seed' | 'onDecision'>;
   #core: SchedulerCore | undefined;
   #choices: Choice[] = [];
-  #isAsking = false;
+  #awaitsExtenders = false;
 
   constructor(options: Omit<CoreOptions, 'seed' | 'onDecision'>) {
     this.#options = options;
   }
 
-  hear(line: RecordedLine): SecondChoice | undefined {
+  replay(line: RecordedLine): ReplayedChoice | undefined {
     if (line.type === 'chosen') return { first: line, second: this.#choices.shift() };
     if (line.type === 'begun') {
       this.#choices = [];
-      this.#isAsking = false;
+      this.#awaitsExtenders = false;
       const onDecision: CoreOptions['onDecision'] = ({ pod, node }) =>
         void this.#choices.push({ type: 'chosen', pod, node });
       this.#core = new SchedulerCore({ ...this.#options, seed: line.seed, onDecision });
       return undefined;
     }
     // A different policy may not have called the extenders where the recorded one did.
-    if (line.type === 'extended' && !this.#isAsking) return undefined;
+    if (line.type === 'extended' && !this.#awaitsExtenders) return undefined;
     // Discard unmatched decisions, so that they are not paired with a later record.
     this.#choices = [];
     const actions = must(this.#core, 'a recording must start with a `begun` record').step(line);
-    if (line.type === 'extended') this.#isAsking = false;
-    if (actions.some(({ type }) => type === 'ask')) this.#isAsking = true;
+    if (line.type === 'extended') this.#awaitsExtenders = false;
+    if (actions.some(({ type }) => type === 'ask')) this.#awaitsExtenders = true;
     return undefined;
   }
 }

@@ -7,15 +7,15 @@ const extenderScoreMax = 10;
  * The extenders' results for one pod. They are collected before the cycle, so that the decision is a pure
  * function of them.
  */
-export interface ExtenderAnswers {
+export interface ExtenderResults {
   /** The nodes that were sent to the extenders. No other node can be selected. */
   readonly nodes: readonly string[];
-  readonly extenders: readonly ExtenderAnswer[];
+  readonly extenders: readonly ExtenderResult[];
   /** Set if a non-ignorable extender failed, in which case the pod is not scheduled. */
   readonly error?: string;
 }
 
-export interface ExtenderAnswer {
+export interface ExtenderResult {
   readonly name: string;
   readonly weight: number;
   /** Rejection reasons by node. */
@@ -27,16 +27,16 @@ export interface ExtenderAnswer {
 }
 
 /** Converts each extender's result to a plugin for this one pod. */
-export function pluginsOf({ nodes, extenders }: ExtenderAnswers): Profile['plugins'] {
-  const asked = new Set(nodes);
-  return extenders.map(({ name, weight, failed, unresolvable: never, scores }) => ({
+export function pluginsOf({ nodes, extenders }: ExtenderResults): Profile['plugins'] {
+  const evaluated = new Set(nodes);
+  return extenders.map(({ name, weight, failed, unresolvable: unresolvableReasons, scores }) => ({
     weight,
     plugin: {
       name,
       preFilter: () => ({
         filter({ name: node }) {
-          if (!asked.has(node)) return unresolvable('node(s) were added after the extenders were called');
-          if (Object.hasOwn(never, node)) return unresolvable(never[node]!);
+          if (!evaluated.has(node)) return unresolvable('node(s) were added after the extenders were called');
+          if (Object.hasOwn(unresolvableReasons, node)) return unresolvable(unresolvableReasons[node]!);
           return Object.hasOwn(failed, node) ? unschedulable(failed[node]!) : undefined;
         },
       }),

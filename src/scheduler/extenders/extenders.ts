@@ -7,11 +7,11 @@ import type { ForeignTls } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ExtenderConfiguration } from '../config/configuration.ts';
-import type { ExtenderAnswer, ExtenderAnswers } from './extender-results.ts';
+import type { ExtenderResult, ExtenderResults } from './extender-results.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 
 const timeoutMillisDefault = 5000;
-const answerBytesMax = 64 * 1024 * 1024;
+const responseBytesMax = 64 * 1024 * 1024;
 
 interface Eviction {
   readonly node: string;
@@ -19,10 +19,10 @@ interface Eviction {
 }
 
 /** Reports whether any extender filters or scores pods of this shape. */
-export function haveASay(extenders: readonly ExtenderConfiguration[], shape: PodShape): boolean {
+export function needsExtenders(extenders: readonly ExtenderConfiguration[], shape: PodShape): boolean {
   return extenders.some((each) => {
-    const judges = (each.filterVerb ?? '') !== '' || (each.prioritizeVerb ?? '') !== '';
-    return judges && isInterested(each, shape);
+    const filtersOrScores = (each.filterVerb ?? '') !== '' || (each.prioritizeVerb ?? '') !== '';
+    return filtersOrScores && isInterested(each, shape);
   });
 }
 
@@ -53,10 +53,10 @@ export class Extenders {
    * Calls each extender's filter with the nodes that passed the earlier ones, and then scores the remaining
    * nodes.
    */
-  async ask(pod: Pod, shape: PodShape, nodes: readonly Node[]): Promise<ExtenderAnswers> {
+  async evaluate(pod: Pod, shape: PodShape, nodes: readonly Node[]): Promise<ExtenderResults> {
     const names = nodes.map(({ metadata: { name } }) => name);
     const interested = this.#extenders.filter((each) => each.isInterested(shape));
-    const answers: Omit<ExtenderAnswer, 'scores'>[] = [];
+    const results: Omit<ExtenderResult, 'scores'>[] = [];
     let left = nodes;
     for (const extender of interested) {
       const { name, weight, isIgnorable } = extender;
@@ -68,18 +68,22 @@ export class Extenders {
         this.#failed(extender, error);
         if (!isIgnorable) return { nodes: names, extenders: [], error: `extender ${name}: ${error.message}` };
       }
-      answers.push({ name, weight, ...verdict });
+      results.push({ name, weight, ...verdict });
       left = left.filter(({ metadata }) => !isNamed(verdict, metadata.name));
     }
     const scores = await Promise.all(interested.map((extender) => this.#scoresBy(extender, pod, left)));
-    return { nodes: names, extenders: answers.map((answer, i) => ({ ...answer, scores: scores[i]! })) };
+    return { nodes: names, extenders: results.map((response, i) => ({ ...response, scores: scores[i]! })) };
   }
 
   /**
    * Returns the uids of the victims that the extenders accept, or undefined if they reject preemption on this
    * node.
    */
-  async agreeTo(pod: Pod, shape: PodShape, eviction: Eviction): Promise<ReadonlySet<string> | undefined> {
+  async processPreemption(
+    pod: Pod,
+    shape: PodShape,
+    eviction: Eviction,
+  ): Promise<ReadonlySet<string> | undefined> {
     let uids = new Set(eviction.victims.map(({ metadata: { uid } }) => uid));
     for (const extender of this.#extenders.filter((each) => each.isInterested(shape) && each.preempts)) {
       const victims = eviction.victims.filter(({ metadata: { uid } }) => uids.has(uid));
@@ -117,7 +121,7 @@ export class Extenders {
   }
 
   /** Returns an extender's scores. A failure is logged and yields no scores. */
-  async #scoresBy(extender: Extender, pod: Pod, nodes: readonly Node[]): Promise<ExtenderAnswer['scores']> {
+  async #scoresBy(extender: Extender, pod: Pod, nodes: readonly Node[]): Promise<ExtenderResult['scores']> {
     if (nodes.length === 0) return {};
     try {
       return await extender.prioritize(pod, nodes);
@@ -129,7 +133,7 @@ export class Extenders {
   }
 }
 
-type Verdict = Pick<ExtenderAnswer, 'failed' | 'unresolvable'>;
+type Verdict = Pick<ExtenderResult, 'failed' | 'unresolvable'>;
 
 function isNamed({ failed, unresolvable }: Verdict, name: string): boolean {
   return Object.hasOwn(failed, name) || Object.hasOwn(unresolvable, name);
@@ -181,38 +185,41 @@ class Extender {
 
   async filter(pod: Pod, nodes: readonly Node[]): Promise<Verdict> {
     if (!this.#has('filterVerb')) return { failed: {}, unresolvable: {} };
-    const answer = await this.#ask('filterVerb', this.#nodesFor(pod, nodes));
+    const response = await this.#call('filterVerb', this.#nodesFor(pod, nodes));
     const left = new Set(
-      isMap(field(answer, 'Nodes'))
-        ? listOf(mapOf(field(answer, 'Nodes'))['items']).map((node) =>
+      isMap(field(response, 'Nodes'))
+        ? listOf(mapOf(field(response, 'Nodes'))['items']).map((node) =>
             textOf(mapOf(mapOf(node)['metadata'])['name']),
           )
-        : listOf(field(answer, 'NodeNames')).map(textOf),
+        : listOf(field(response, 'NodeNames')).map(textOf),
     );
-    const failed = mapOf(field(answer, 'FailedNodes')) as Readonly<Record<string, string>>;
-    const unresolvable = mapOf(field(answer, 'FailedAndUnresolvableNodes')) as Readonly<
+    const failed = mapOf(field(response, 'FailedNodes')) as Readonly<Record<string, string>>;
+    const unresolvable = mapOf(field(response, 'FailedAndUnresolvableNodes')) as Readonly<
       Record<string, string>
     >;
     // An extender may drop a node without giving a reason.
-    const silent = nodes
+    const unexplained = nodes
       .map(({ metadata: { name } }) => name)
       .filter((name) => !left.has(name) && !isNamed({ failed, unresolvable }, name));
-    const why = 'node(s) were rejected by an extender';
-    return { failed: { ...failed, ...Object.fromEntries(silent.map((name) => [name, why])) }, unresolvable };
+    const reason = 'node(s) were rejected by an extender';
+    return {
+      failed: { ...failed, ...Object.fromEntries(unexplained.map((name) => [name, reason])) },
+      unresolvable,
+    };
   }
 
-  async prioritize(pod: Pod, nodes: readonly Node[]): Promise<ExtenderAnswer['scores']> {
+  async prioritize(pod: Pod, nodes: readonly Node[]): Promise<ExtenderResult['scores']> {
     if (!this.#has('prioritizeVerb')) return {};
-    const answer = await this.#exchange('prioritizeVerb', this.#nodesFor(pod, nodes));
-    const scores = listOf(answer)
+    const response = await this.#exchange('prioritizeVerb', this.#nodesFor(pod, nodes));
+    const scores = listOf(response)
       .map(mapOf)
       .map((each) => [textOf(field(each, 'Host')), field(each, 'Score')] as const);
-    const wrong = scores.find(
+    const invalid = scores.find(
       ([, score]) => !Number.isInteger(score) || Number(score) < 0 || Number(score) > 10,
     );
-    if (wrong !== undefined)
+    if (invalid !== undefined)
       throw this.#failure(
-        `invalid score ${String(wrong[1])} for ${wrong[0]}: expected an integer from 0 to 10`,
+        `invalid score ${String(invalid[1])} for ${invalid[0]}: expected an integer from 0 to 10`,
       );
     return Object.fromEntries(scores) as Readonly<Record<string, number>>;
   }
@@ -220,21 +227,21 @@ class Extender {
   /** Returns the uids of the pods to evict, or undefined if the extender rejects this node. */
   async preempt(pod: Pod, { node, victims }: Eviction): Promise<readonly string[] | undefined> {
     const isCapable = this.#configuration.nodeCacheCapable === true;
-    const answer = await this.#ask('preemptVerb', {
+    const response = await this.#call('preemptVerb', {
       Pod: pod,
       NodeNameToVictims: isCapable ? null : { [node]: { Pods: victims, NumPDBViolations: 0 } },
       NodeNameToMetaVictims: isCapable
         ? { [node]: { Pods: victims.map(({ metadata: { uid } }) => ({ UID: uid })), NumPDBViolations: 0 } }
         : null,
     });
-    const agreed = mapOf(field(answer, 'NodeNameToMetaVictims'))[node];
+    const agreed = mapOf(field(response, 'NodeNameToMetaVictims'))[node];
     return isMap(agreed)
       ? listOf(field(agreed, 'Pods')).map((each) => textOf(field(mapOf(each), 'UID')))
       : undefined;
   }
 
   async bind({ name, uid, shape: { namespace } }: PodView, node: string): Promise<void> {
-    await this.#ask('bindVerb', { PodName: name, PodNamespace: namespace, PodUID: uid, Node: node });
+    await this.#call('bindVerb', { PodName: name, PodNamespace: namespace, PodUID: uid, Node: node });
   }
 
   #has(verb: Verb): boolean {
@@ -252,14 +259,14 @@ class Extender {
   }
 
   /** Sends a request and throws if the response has an `Error` field. */
-  async #ask(verb: Verb, question: JsonMap): Promise<JsonMap> {
-    const answer = mapOf(await this.#exchange(verb, question));
-    const error = textOf(field(answer, 'Error'));
+  async #call(verb: Verb, request: JsonMap): Promise<JsonMap> {
+    const response = mapOf(await this.#exchange(verb, request));
+    const error = textOf(field(response, 'Error'));
     if (error !== '') throw this.#failure(error);
-    return answer;
+    return response;
   }
 
-  async #exchange(verb: Verb, question: JsonMap): Promise<unknown> {
+  async #exchange(verb: Verb, request: JsonMap): Promise<unknown> {
     const path = this.name.replace(/^\w+:\/\/[^/]*/, '').replace(/\/+$/, '');
     const { status, body } = await this.#platform.network.http.request(
       this.#address,
@@ -267,14 +274,14 @@ class Extender {
         method: 'POST',
         path: `${path}/${this.#configuration[verb]}`,
         headers: { 'content-type': 'application/json', accept: 'application/json' },
-        body: encodeUtf8(JSON.stringify(question)),
+        body: encodeUtf8(JSON.stringify(request)),
       },
       {
         tls: this.#isSecure ? this.#tls() : 'none',
         timeoutMillis: this.#configuration.httpTimeout ?? timeoutMillisDefault,
       },
     );
-    const text = decodeUtf8(await wholeBody(body));
+    const text = decodeUtf8(await readBody(body));
     if (status !== 200) throw this.#failure(`status ${status}`);
     try {
       return JSON.parse(text) as unknown;
@@ -301,16 +308,16 @@ class Extender {
 }
 
 /** Looks up a field case-insensitively, as Go's JSON decoder does. */
-function field(answer: JsonMap, name: string): unknown {
-  if (Object.hasOwn(answer, name)) return answer[name];
-  const key = Object.keys(answer).find((each) => each.toLowerCase() === name.toLowerCase());
-  return key === undefined ? undefined : answer[key];
+function field(response: JsonMap, name: string): unknown {
+  if (Object.hasOwn(response, name)) return response[name];
+  const key = Object.keys(response).find((each) => each.toLowerCase() === name.toLowerCase());
+  return key === undefined ? undefined : response[key];
 }
 
 type Verb = 'filterVerb' | 'prioritizeVerb' | 'preemptVerb' | 'bindVerb';
 
-async function wholeBody(body: Uint8Array | AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const whole = await gatherBytes(body, answerBytesMax);
-  if (whole.length > answerBytesMax) throw new NetworkError('EOTHER', 'response is too large');
+async function readBody(body: Uint8Array | AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+  const whole = await gatherBytes(body, responseBytesMax);
+  if (whole.length > responseBytesMax) throw new NetworkError('EOTHER', 'response is too large');
   return whole;
 }

@@ -33,7 +33,10 @@ interface Candidate {
 /**
  * Cached results for one pod shape, by node slot. An undefined candidate means that preemption cannot help.
  */
-type Found = ({ readonly generation: number; readonly candidate: Candidate | undefined } | undefined)[];
+type CandidateCache = (
+  | { readonly generation: number; readonly candidate: Candidate | undefined }
+  | undefined
+)[];
 
 /** Counts the placed pods by priority. */
 class Priorities implements PodIndex {
@@ -65,26 +68,26 @@ export function defaultPreemption({
   minCandidateNodesPercentage = 10,
   minCandidateNodesAbsolute = 100,
 }: DefaultPreemptionArgs = {}): Plugin {
-  const remembered = new WeakMap<PodShape, Found>();
+  const caches = new WeakMap<PodShape, CandidateCache>();
   return {
     name: 'DefaultPreemption',
     uses: ['disruptionBudgets'],
     postFilter(pod, trial) {
       if (!pod.shape.preempts) return undefined;
-      if (isRoomOnItsWay(pod, trial)) return { node: pod.nominatedNode!, victims: [] };
+      if (hasTerminatingVictims(pod, trial)) return { node: pod.nominatedNode!, victims: [] };
       const { resolvable, snapshot } = trial;
       if (snapshot.index(priorities).lowest >= pod.shape.priority) return undefined;
       const share = Math.trunc((snapshot.nodes.length * minCandidateNodesPercentage) / 100);
       const wanted = Math.max(share, minCandidateNodesAbsolute);
       const budgets = budgetsOf(snapshot);
-      let found = remembered.get(pod.shape);
-      if (found === undefined) remembered.set(pod.shape, (found = []));
+      let found = caches.get(pod.shape);
+      if (found === undefined) caches.set(pod.shape, (found = []));
       const candidateOn = (node: NodeView): Candidate | undefined => {
         const { slot, generation } = node;
-        const known = found[slot];
+        const cached = found[slot];
         const isLocal = budgets.length === 0 && trial.isLocal(node);
-        if (isLocal && known?.generation === generation) return known.candidate;
-        const candidate = tryOut(node, pod, trial, budgets);
+        if (isLocal && cached?.generation === generation) return cached.candidate;
+        const candidate = selectVictims(node, pod, trial, budgets);
         // Fill the gaps, because a sparse array falls back to slow dictionary mode.
         while (found.length < slot) found.push(undefined);
         if (isLocal) found[slot] = { generation, candidate };
@@ -98,13 +101,13 @@ export function defaultPreemption({
         const candidate = candidateOn(resolvable[(start + i) % resolvable.length]!);
         if (candidate !== undefined) candidates.push(candidate);
       }
-      return leastHarmful(candidates);
+      return cheapestCandidate(candidates);
     },
   };
 }
 
 /** Reports whether victims on the pod's nominated node are still terminating. */
-function isRoomOnItsWay(pod: PodView, { snapshot, resolvable }: Trial): boolean {
+function hasTerminatingVictims(pod: PodView, { snapshot, resolvable }: Trial): boolean {
   const node = pod.nominatedNode === undefined ? undefined : snapshot.node(pod.nominatedNode);
   if (node === undefined || !resolvable.includes(node)) return false;
   for (const each of node.pods.values()) {
@@ -116,7 +119,7 @@ function isRoomOnItsWay(pod: PodView, { snapshot, resolvable }: Trial): boolean 
 /**
  * Selects victims: removes all lower-priority pods, then restores those that still fit, most important first.
  */
-function tryOut(
+function selectVictims(
   node: NodeView,
   pod: PodView,
   trial: Trial,
@@ -135,11 +138,11 @@ function tryOut(
       victims.push(each);
       return false;
     };
-    const { violating, others } = sortedByBudget(lower.toSorted(moreImportantFirst), budgets);
+    const { violating, others } = splitByBudget(lower.toSorted(moreImportantFirst), budgets);
     const violations = violating.filter((each) => !reprieve(each)).length;
     for (const each of others) reprieve(each);
     victims.sort(moreImportantFirst);
-    return { node: node.name, victims, harm: harmOf(victims, violations) };
+    return { node: node.name, victims, harm: costOf(victims, violations) };
   });
 }
 
@@ -166,7 +169,7 @@ function budgetsOf({ objects }: NodeSnapshot): readonly Budget[] {
 }
 
 /** Splits the pods by whether evicting them, in this order, would violate a disruption budget. */
-function sortedByBudget(
+function splitByBudget(
   pods: readonly PodView[],
   budgets: readonly Budget[],
 ): { readonly violating: readonly PodView[]; readonly others: readonly PodView[] } {
@@ -176,14 +179,14 @@ function sortedByBudget(
   for (const pod of pods) {
     let violates = false;
     for (const [i, budget] of budgets.entries()) {
-      if (isAbout(budget, pod) && --left[i]! < 0) violates = true;
+      if (coversPod(budget, pod) && --left[i]! < 0) violates = true;
     }
     (violates ? violating : others).push(pod);
   }
   return { violating, others };
 }
 
-function isAbout({ budget, namespace }: Budget, { name, shape }: PodView): boolean {
+function coversPod({ budget, namespace }: Budget, { name, shape }: PodView): boolean {
   const { selector, disruptedPods } = budget;
   const { matchLabels = {}, matchExpressions = [] } = selector;
   if (namespace !== shape.namespace || disruptedPods.includes(name)) return false;
@@ -195,14 +198,14 @@ function isAbout({ budget, namespace }: Budget, { name, shape }: PodView): boole
  * Selects by fewest budget violations, lowest top victim priority, lowest priority sum, fewest victims,
  * latest start time and finally order.
  */
-function leastHarmful(candidates: readonly Candidate[]): Nomination | undefined {
+function cheapestCandidate(candidates: readonly Candidate[]): Nomination | undefined {
   let best: Candidate | undefined;
   for (const candidate of candidates)
     if (best === undefined || isLess(candidate.harm, best.harm)) best = candidate;
   return best;
 }
 
-function harmOf(victims: readonly PodView[], violations: number): readonly number[] {
+function costOf(victims: readonly PodView[], violations: number): readonly number[] {
   const [worst] = victims;
   // The pod already fits without victims.
   if (worst === undefined) return [-1];

@@ -4,7 +4,7 @@ import type { NodeSnapshot, NodeView } from '../state/node-view.ts';
 import type { PodIndex, PodIndexMaker } from '../state/pod-indexes.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import { DomainSums } from './domain-sums.ts';
-import { affinityTermsOf, isAbout, type AffinityTerm } from './pod-affinity-terms.ts';
+import { affinityTermsOf, matchesTerm, type AffinityTerm } from './pod-affinity-terms.ts';
 
 export interface InterPodAffinityArgs {
   /** Scoring weight, from 0 to 100, of an existing pod's required affinity to the incoming pod. */
@@ -18,9 +18,11 @@ export const interPodAffinityArgs: Decoder<InterPodAffinityArgs> = fields({
   ignorePreferredTermsOfExistingPods: bool,
 });
 
-const farFromWanted = unresolvable("node(s) didn't match pod affinity rules");
-const nearUnwanted = unschedulable("node(s) didn't match pod anti-affinity rules");
-const unwantedHere = unschedulable("node(s) didn't satisfy existing pods anti-affinity rules");
+const affinityMismatch = unresolvable("node(s) didn't match pod affinity rules");
+const antiAffinityMismatch = unschedulable("node(s) didn't match pod anti-affinity rules");
+const existingAntiAffinityMismatch = unschedulable(
+  "node(s) didn't satisfy existing pods anti-affinity rules",
+);
 
 /** Applies inter-pod affinity and anti-affinity, both the incoming pod's and those of existing pods. */
 export function interPodAffinity({
@@ -32,8 +34,8 @@ export function interPodAffinity({
     let makers = indexes.get(shape);
     if (makers === undefined) {
       makers = {
-        neighbours: (snapshot) => new Neighbours(shape, snapshot),
-        attraction: (snapshot) => new Attraction(shape, snapshot, hardPodAffinityWeight),
+        neighbours: (snapshot) => new AffinityCounts(shape, snapshot),
+        attraction: (snapshot) => new AffinityWeights(shape, snapshot, hardPodAffinityWeight),
       };
       indexes.set(shape, makers);
     }
@@ -45,27 +47,27 @@ export function interPodAffinity({
     preFilter({ shape }, snapshot) {
       const { affinity, antiAffinity } = affinityTermsOf(shape);
       const hasTerms = affinity.length + antiAffinity.length > 0;
-      if (!hasTerms && snapshot.index(holdersOfTerms).antiAffinity === 0) return undefined;
+      if (!hasTerms && snapshot.index(termCounts).antiAffinity === 0) return undefined;
       const neighbours = snapshot.index(indexesFor(shape).neighbours);
       return !hasTerms && neighbours.isAlone() ? undefined : new AffinityFilter(neighbours);
     },
     preScore({ shape }, _, snapshot) {
       if (affinityTermsOf(shape).preferred.length === 0) {
-        if (ignorePreferredTermsOfExistingPods || snapshot.index(holdersOfTerms).any === 0) return undefined;
+        if (ignorePreferredTermsOfExistingPods || snapshot.index(termCounts).any === 0) return undefined;
       }
       const { sums } = snapshot.index(indexesFor(shape).attraction);
-      return { score: (node) => sums.total(node), normalize: spreadOut };
+      return { score: (node) => sums.total(node), normalize: normalizeToRange };
     },
   };
 }
 
 interface IndexMakers {
-  readonly neighbours: PodIndexMaker<Neighbours>;
-  readonly attraction: PodIndexMaker<Attraction>;
+  readonly neighbours: PodIndexMaker<AffinityCounts>;
+  readonly attraction: PodIndexMaker<AffinityWeights>;
 }
 
 /** Scales the scores linearly so that the lowest is 0 and the highest 100. Equal scores all become 0. */
-function spreadOut(scores: Float64Array): void {
+function normalizeToRange(scores: Float64Array): void {
   let min = Infinity;
   let max = -Infinity;
   for (const score of scores) {
@@ -80,7 +82,7 @@ function spreadOut(scores: Float64Array): void {
 }
 
 /** Counts the pods that have affinity terms. Most clusters have few, so most pods can skip this plugin. */
-class HoldersOfTerms implements PodIndex {
+class TermCounts implements PodIndex {
   any = 0;
   antiAffinity = 0;
 
@@ -91,7 +93,7 @@ class HoldersOfTerms implements PodIndex {
   }
 }
 
-const holdersOfTerms = (): HoldersOfTerms => new HoldersOfTerms();
+const termCounts = (): TermCounts => new TermCounts();
 
 /** The topology keys through which pods of another shape affect a pod, one per matching term. */
 interface Relation {
@@ -101,7 +103,7 @@ interface Relation {
 }
 
 /** Counts, per domain, the existing pods that affect a pod's required affinity and anti-affinity. */
-class Neighbours implements PodIndex {
+class AffinityCounts implements PodIndex {
   readonly shape: PodShape;
   readonly #snapshot: NodeSnapshot;
   readonly #relations: WeakMap<PodShape, Relation>;
@@ -112,7 +114,7 @@ class Neighbours implements PodIndex {
   /** Pods with an anti-affinity term that the pod matches. */
   readonly rejecting: DomainSums;
 
-  constructor(shape: PodShape, snapshot: NodeSnapshot, of?: Neighbours) {
+  constructor(shape: PodShape, snapshot: NodeSnapshot, of?: AffinityCounts) {
     this.shape = shape;
     this.#snapshot = snapshot;
     this.#relations = of === undefined ? new WeakMap() : of.#relations;
@@ -132,12 +134,12 @@ class Neighbours implements PodIndex {
     return this.rejecting.isZero();
   }
 
-  copy(): Neighbours {
-    return new Neighbours(this.shape, this.#snapshot, this);
+  copy(): AffinityCounts {
+    return new AffinityCounts(this.shape, this.#snapshot, this);
   }
 
   /** Reports whether the pod matches its own affinity terms. */
-  wantsItsLike(): boolean {
+  matchesItself(): boolean {
     return this.#relationTo(this.shape).wanted.length > 0;
   }
 
@@ -147,7 +149,7 @@ class Neighbours implements PodIndex {
       const { objects } = this.#snapshot;
       const own = affinityTermsOf(this.shape);
       const keysOf = (terms: readonly AffinityTerm[], of: PodShape): string[] =>
-        terms.filter((term) => isAbout(term, of, objects)).map(({ topologyKey }) => topologyKey);
+        terms.filter((term) => matchesTerm(term, of, objects)).map(({ topologyKey }) => topologyKey);
       const wanted = keysOf(own.affinity, other);
       relation = {
         wanted: wanted.length === own.affinity.length ? wanted : [],
@@ -161,19 +163,20 @@ class Neighbours implements PodIndex {
 }
 
 class AffinityFilter implements NodeFilter {
-  #neighbours: Neighbours;
+  #neighbours: AffinityCounts;
   #isCopy = false;
 
-  constructor(neighbours: Neighbours) {
+  constructor(neighbours: AffinityCounts) {
     this.#neighbours = neighbours;
   }
 
   filter(node: NodeView): ReturnType<Required<NodeFilter>['filter']> {
     const { shape, unwanted, rejecting } = this.#neighbours;
     const { affinity, antiAffinity } = affinityTermsOf(shape);
-    if (affinity.length > 0 && !this.#isNearWanted(affinity, node)) return farFromWanted;
-    for (const { topologyKey } of antiAffinity) if (unwanted.at(topologyKey, node) > 0) return nearUnwanted;
-    return rejecting.total(node) > 0 ? unwantedHere : undefined;
+    if (affinity.length > 0 && !this.#isNearWanted(affinity, node)) return affinityMismatch;
+    for (const { topologyKey } of antiAffinity)
+      if (unwanted.at(topologyKey, node) > 0) return antiAffinityMismatch;
+    return rejecting.total(node) > 0 ? existingAntiAffinityMismatch : undefined;
   }
 
   podMoved(pod: PodView, node: NodeView, by: 1 | -1): void {
@@ -190,12 +193,12 @@ class AffinityFilter implements NodeFilter {
       if (wanted.at(topologyKey, node) <= 0) isNear = false;
     }
     // Allow the first of a group of pods with affinity to each other, which has nothing to match yet.
-    return isNear || (this.#neighbours.wantsItsLike() && wanted.isZero());
+    return isNear || (this.#neighbours.matchesItself() && wanted.isZero());
   }
 }
 
 /** Sums the affinity weights per domain, from the pod's own preferences and those of existing pods. */
-class Attraction implements PodIndex {
+class AffinityWeights implements PodIndex {
   readonly #shape: PodShape;
   readonly #snapshot: NodeSnapshot;
   readonly #hardPodAffinityWeight: number;
@@ -222,10 +225,10 @@ class Attraction implements PodIndex {
     const { objects } = this.#snapshot;
     const theirs = affinityTermsOf(other);
     return [
-      ...affinityTermsOf(this.#shape).preferred.filter((term) => isAbout(term, other, objects)),
-      ...theirs.preferred.filter((term) => isAbout(term, this.#shape, objects)),
+      ...affinityTermsOf(this.#shape).preferred.filter((term) => matchesTerm(term, other, objects)),
+      ...theirs.preferred.filter((term) => matchesTerm(term, this.#shape, objects)),
       ...theirs.affinity
-        .filter((term) => isAbout(term, this.#shape, objects))
+        .filter((term) => matchesTerm(term, this.#shape, objects))
         .map((term) => ({ ...term, weight: this.#hardPodAffinityWeight })),
     ].map(({ topologyKey, weight }) => ({ key: topologyKey, weight }));
   }

@@ -68,35 +68,35 @@ export function nodeResourcesFit(args: NodeResourcesFitArgs = {}): Plugin {
     (ignoredResources.includes(name) || ignoredResourceGroups.includes(name.slice(0, name.indexOf('/'))));
   return {
     name: 'NodeResourcesFit',
-    filter: (pod, node) => whatIsMissing(pod, node, ignored),
+    filter: (pod, node) => checkFit(pod, node, ignored),
     score: scorerOf(scoringStrategy),
   };
 }
 
 /** Returns a rejection that lists every insufficient resource (fit.go: fitsRequest). */
-function whatIsMissing({ requests }: PodShape, node: NodeView, ignored: (name: string) => boolean): Verdict {
+function checkFit({ requests }: PodShape, node: NodeView, ignored: (name: string) => boolean): Verdict {
   const { allocatable, requested } = node;
   const reasons: string[] = [];
-  let never = false;
+  let exceedsCapacity = false;
   if (node.pods.size >= node.podCountMax) reasons.push('Too many pods');
   // A zero request fits even on an overcommitted node.
   if (requests.milliCpu > 0 && requests.milliCpu > allocatable.milliCpu - requested.milliCpu) {
     reasons.push('Insufficient cpu');
-    never = requests.milliCpu > allocatable.milliCpu;
+    exceedsCapacity = requests.milliCpu > allocatable.milliCpu;
   }
   if (requests.memoryBytes > 0 && requests.memoryBytes > allocatable.memoryBytes - requested.memoryBytes) {
     reasons.push('Insufficient memory');
-    never ||= requests.memoryBytes > allocatable.memoryBytes;
+    exceedsCapacity ||= requests.memoryBytes > allocatable.memoryBytes;
   }
   for (const name in requests.others) {
-    const asked = amountNamed(requests.others, name);
+    const request = amountNamed(requests.others, name);
     const capacity = amountNamed(allocatable.others, name);
-    if (asked === 0 || asked <= capacity - amountNamed(requested.others, name) || ignored(name)) continue;
+    if (request === 0 || request <= capacity - amountNamed(requested.others, name) || ignored(name)) continue;
     reasons.push(`Insufficient ${name}`);
-    never ||= asked > capacity;
+    exceedsCapacity ||= request > capacity;
   }
   if (reasons.length === 0) return undefined;
-  return never ? unresolvable(...reasons) : unschedulable(...reasons);
+  return exceedsCapacity ? unresolvable(...reasons) : unschedulable(...reasons);
 }
 
 function scorerOf({

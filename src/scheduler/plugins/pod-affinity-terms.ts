@@ -51,7 +51,7 @@ export function affinityTermsOf(shape: PodShape): AffinityTerms {
 }
 
 /** Reports whether the term matches pods of this shape. */
-export function isAbout(
+export function matchesTerm(
   { namespaces, namespaceSelector, selector }: AffinityTerm,
   { namespace, labels }: PodShape,
   objects: ClusterObjects,

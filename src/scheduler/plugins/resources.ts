@@ -48,7 +48,7 @@ export function resourceUse(
     return { capacity, used: node.scoredRequested.memoryBytes, asked: pod.scoredRequests.memoryBytes };
   }
   const asked = amountOf(pod.requests, name);
-  return asked === 0 && isDevice(name)
+  return asked === 0 && isScalarResource(name)
     ? undefined
     : { capacity, used: amountOf(node.requested, name), asked };
 }
@@ -70,6 +70,6 @@ export function amountOf(amounts: Amounts, name: string): number {
 /**
  * Reports whether the resource is a Kubernetes scalar resource: extended, huge pages or attachable volumes.
  */
-function isDevice(name: string): boolean {
+function isScalarResource(name: string): boolean {
   return name.includes('/') || name.startsWith('hugepages-') || name.startsWith('attachable-volumes-');
 }
