@@ -8,7 +8,7 @@
  */
 
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, existsSync, lstatSync, mkdirSync, realpathSync, rmSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const root = join(import.meta.dirname, '../../..');
@@ -25,9 +25,7 @@ function npm(directory, ...args) {
     '--no-audit',
     '--no-fund',
   ];
-  // The nested npm exports --include=dev, which would override --omit=dev, and --force.
-  const { npm_config_include: _include, npm_config_force: _force, ...env } = process.env;
-  execFileSync('npm', [...args, ...flags, '--prefix', directory], { cwd: directory, env, stdio: 'inherit' });
+  execFileSync('npm', [...args, ...flags, '--prefix', directory], { cwd: directory, stdio: 'inherit' });
 }
 
 /** Returns the global installation's path if the nested npm has made it a link to this clone. */
@@ -53,9 +51,8 @@ execFileSync(process.execPath, [join(import.meta.dirname, 'build.js'), 'package'
 if (installation !== undefined) {
   // Restore the runtime dependencies, which the nested npm discarded together with the directory.
   rmSync(join(installation, 'node_modules'), { recursive: true, force: true });
-  copyFileSync(join(root, 'package.json'), join(installation, 'package.json'));
-  const lock = join(installation, 'package-lock.json');
-  copyFileSync(join(root, 'package-lock.json'), lock);
-  npm(installation, 'ci', '--omit=dev');
-  rmSync(lock);
+  // Resolve them without the lock file, as the outer npm did, because it runs install scripts in this tree.
+  const { name, version, dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  writeFileSync(join(installation, 'package.json'), JSON.stringify({ name, version, dependencies }));
+  npm(installation, 'install', '--no-package-lock');
 }
