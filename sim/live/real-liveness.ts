@@ -46,11 +46,11 @@ export async function awaitProgress(
     }
     await sleep(retryMillis);
   }
-  await cluster.view.look();
+  await cluster.view.refresh();
   const applied = Math.max(0, ...core.map((member) => cluster.view.statusOf(member)?.applied ?? 0));
   for (const member of core) {
     for (;;) {
-      await cluster.view.look();
+      await cluster.view.refresh();
       const leader = cluster.view.leader();
       // A leader outside the majority may still be cut off from a member in it, which then need not catch up.
       if (leader !== undefined && !core.includes(leader)) return undefined;
@@ -92,7 +92,7 @@ async function awaitConverged(cluster: LiveCluster, withinMillis: number): Promi
 }
 
 async function differenceOf(cluster: LiveCluster): Promise<string | undefined> {
-  await cluster.view.look();
+  await cluster.view.refresh();
   let first: { readonly name: string; readonly applied: number; readonly state: string } | undefined;
   for (const member of cluster.members) {
     const { name } = member;

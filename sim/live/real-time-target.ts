@@ -5,7 +5,7 @@ import { must } from '../../src/base/assert.ts';
 import type { Timer } from '../../src/platform/clock.ts';
 
 /** The base class of fault targets that run in real time, whatever implements their network paths. */
-export abstract class TimedGround<P extends GroundPath> implements Ground {
+export abstract class RealTimeTarget<P extends GroundPath> implements Ground {
   readonly random: RandomStreams;
   readonly hits = new FaultHits();
   abstract readonly hosts: readonly GroundHost[];

@@ -13,7 +13,7 @@ import type { RealMember, LiveCluster } from './live-cluster.ts';
 import { Relay, type PathPair } from './relay.ts';
 import { RelayPath } from './relay-path.ts';
 import { StoreView } from './store-view.ts';
-import { TimedGround } from './real-time-target.ts';
+import { RealTimeTarget } from './real-time-target.ts';
 
 const token = 'drydock-sim';
 const loopback = '127.0.0.1';
@@ -33,7 +33,7 @@ export interface RelayedClusterOptions {
  * Runs store members as local processes named `server-1` and so on. Every connection between members, and
  * from each actor, goes through a relay, so it can be cut, slowed or reset in each direction.
  */
-export class RelayedCluster extends TimedGround<RelayPath> implements LiveCluster {
+export class RelayedCluster extends RealTimeTarget<RelayPath> implements LiveCluster {
   readonly members: readonly MemberProcess[];
   readonly agents: readonly GroundHost[] = [];
   readonly store: LiveCluster['store'];

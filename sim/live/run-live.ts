@@ -270,7 +270,7 @@ class LiveRun {
   }
 
   #pollStatus(cluster: LiveCluster): Promise<void> {
-    return cluster.view.look((_member, { leader, term, revision }) => {
+    return cluster.view.refresh((_member, { leader, term, revision }) => {
       this.#offlineChecker.know(revision);
       const election = `${term} ${leader}`;
       if (cluster.view.memberOf(leader) === undefined || this.#elected.has(election)) return;

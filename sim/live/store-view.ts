@@ -15,7 +15,7 @@ export class StoreView {
   }
 
   /** Polls all running members. `onStatus` receives each response. */
-  async look(told: (member: RealMember, status: Status) => void = () => {}): Promise<void> {
+  async refresh(onStatus: (member: RealMember, status: Status) => void = () => {}): Promise<void> {
     const statuses = new Map<RealMember, Status>();
     await Promise.all(
       this.#members.map(async (member) => {
@@ -27,7 +27,7 @@ export class StoreView {
             () => `${member.name} reports the ID ${status.id}, expected ${member.id}`,
           );
           statuses.set(member, status);
-          told(member, status);
+          onStatus(member, status);
         } catch (error) {
           if (!(error instanceof Error && error.name === 'GrpcError')) throw error;
         }

@@ -19,7 +19,7 @@ import { MemberClient } from './member-client.ts';
 import type { LiveClusterOptions } from './open-live-cluster.ts';
 import type { RealMember, LiveCluster } from './live-cluster.ts';
 import { StoreView } from './store-view.ts';
-import { TimedGround } from './real-time-target.ts';
+import { RealTimeTarget } from './real-time-target.ts';
 
 /** This socket is on the host's disk, so it can be reached from outside regardless of network faults. */
 const storeSocket = '/var/lib/etcd.sock';
@@ -59,7 +59,7 @@ class ServerHost extends ClusterHost implements RealMember {
  * connect from an extra host, `people`, so network faults affect them. Store clients connect locally to their
  * member.
  */
-export class TestHostCluster extends TimedGround<HostPath> implements LiveCluster {
+export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveCluster {
   readonly members: readonly ServerHost[];
   readonly agents: readonly ClusterHost[];
   readonly view: StoreView;
@@ -164,7 +164,7 @@ export class TestHostCluster extends TimedGround<HostPath> implements LiveCluste
     for (const { machine } of this.members)
       this.#apiAddresses.push({
         host: '127.0.0.1',
-        port: await clientMachine.door(apiPort, machine.address),
+        port: await clientMachine.forwardPort(apiPort, machine.address),
       });
   }
 

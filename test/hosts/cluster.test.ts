@@ -160,13 +160,13 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
       await eventually('the pod runs', 20_000, async () => (await readyOn('h4')).length === 1);
 
       const logs = h1.start(kubectl!, [...flags, 'logs', '-f', '--tail=1', 'talker']);
-      await logs.says('word');
+      await logs.waitForOutput('word');
       const [, first] = /word (\d+)/.exec(logs.output)!;
-      await logs.says(`word ${Number(first) + 20}\n`);
+      await logs.waitForOutput(`word ${Number(first) + 20}\n`);
       const command = ['exec', '-i', 'talker', '--', 'sh', '-c', 'cat; exit 7'];
       expect(await run(command, 'said and done')).toMatchObject({ code: 7, stdout: 'said and done' });
       const forward = h1.start(kubectl!, [...flags, 'port-forward', 'talker', '9080:8080']);
-      await forward.says('Forwarding from 127.0.0.1:9080');
+      await forward.waitForOutput('Forwarding from 127.0.0.1:9080');
       const fetchScript = `fetch('http://127.0.0.1:9080').then((answer) => answer.text()).then(console.log)`;
       expect(await h1.run('node', ['-e', fetchScript])).toMatchObject({ stdout: 'welcome\n' });
       const { stdout } = await cluster.run(h2, 'status');
@@ -224,7 +224,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     writeFileSync(`${own}.key`, key);
     writeFileSync(`${own}.crt.next`, old);
     await cluster.startAgent(a1, false);
-    await cluster.processOf(a1).says('renewed a node certificate');
+    await cluster.processOf(a1).waitForOutput('renewed a node certificate');
     expect(readFileSync(`${own}.crt`, 'utf8')).not.toBe(old);
   });
 

@@ -66,7 +66,7 @@ describe(suiteName, { ...requires('test-hosts', 'containerd'), timeout: 3 * mill
     node = hosts.all[1]!;
     cluster = new TestCluster(server);
     await cluster.startServer(server);
-    client = cluster.clientAt([{ host: '127.0.0.1', port: await server.door(6443) }], millisMax);
+    client = cluster.clientAt([{ host: '127.0.0.1', port: await server.forwardPort(6443) }], millisMax);
     containerd = await Containerd.start(node);
     await containerd.importShell(image);
     await startAgent(true);
@@ -107,7 +107,7 @@ describe(suiteName, { ...requires('test-hosts', 'containerd'), timeout: 3 * mill
     const server = hosts.all[0]!;
     const flags = ['--kubeconfig', '/var/lib/drydock/server/kubeconfig'];
     const forward = server.start(findTool('kubectl')!, [...flags, 'port-forward', 'web', '8081']);
-    await forward.says('Forwarding from 127.0.0.1');
+    await forward.waitForOutput('Forwarding from 127.0.0.1');
     const fetchScript = `fetch('http://127.0.0.1:8081').then((answer) => answer.text()).then(console.log)`;
     expect(await server.run('node', ['-e', fetchScript])).toMatchObject({ stdout: 'ahoy\n' });
     await forward.stop();

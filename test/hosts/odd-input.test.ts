@@ -73,7 +73,7 @@ describe('the server and the agent survive', requires('test-hosts'), () => {
     cluster = new HostedCluster({ drydock: [process.execPath, drydock], first: server, failover: 'default' });
     await cluster.launchServer(server).ready;
     await cluster.launchAgent(agent).ready;
-    apiAddress = { host: '127.0.0.1', port: await server.door(apiPort) };
+    apiAddress = { host: '127.0.0.1', port: await server.forwardPort(apiPort) };
     client = cluster.clientAt([apiAddress], 20_000).resource(pods);
     await eventually('a pod is accepted', 30_000, () => create('usual', usualSpec).then(() => true));
     await eventually(
@@ -109,7 +109,7 @@ describe('the server and the agent survive', requires('test-hosts'), () => {
 
   it('a directory in the manifests directory', async () => {
     mkdirSync(server.pathOf('/var/lib/drydock/server/manifests/a.yaml'));
-    await cluster.processOf(server).says('a.yaml: it is a folder');
+    await cluster.processOf(server).waitForOutput('a.yaml: it is a folder');
   });
 
   it('odd strings in a pod', { timeout: 600_000 }, async () => {

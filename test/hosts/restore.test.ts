@@ -61,7 +61,7 @@ describe('an agent that keeps running during a restore', requires('test-hosts'),
       expect(
         (
           await cluster
-            .clientAt([{ host: '127.0.0.1', port: await server.door(6443) }], 20_000)
+            .clientAt([{ host: '127.0.0.1', port: await server.forwardPort(6443) }], 20_000)
             .resource(pods)
             .list()
         ).items,

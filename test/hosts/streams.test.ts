@@ -63,7 +63,7 @@ describe(suiteName, { ...requires('test-hosts', 'kubectl'), timeout: 90_000 }, (
     cluster = new HostedCluster({ drydock: [process.execPath, drydock], first: server, failover: 'default' });
     await cluster.launchServer(server).ready;
     await cluster.launchAgent(agent).ready;
-    const client = cluster.clientAt([{ host: '127.0.0.1', port: await server.door(apiPort) }], 20_000);
+    const client = cluster.clientAt([{ host: '127.0.0.1', port: await server.forwardPort(apiPort) }], 20_000);
     const readinessProbe = { tcpSocket: { port: 82 }, periodSeconds: 1 };
     const containers = [{ name: 'main', image: 'host', command: ['node', '-e', servers], readinessProbe }];
     const metadata = { name: 'it', namespace: 'default' };
@@ -97,7 +97,7 @@ describe(suiteName, { ...requires('test-hosts', 'kubectl'), timeout: 90_000 }, (
 
     async function forwarding(work: () => Promise<void>): Promise<void> {
       const forward = server.start('sh', ['-c', `exec ${kubectl} port-forward it 9080:80 9081:81 9082:82`]);
-      await forward.says('Forwarding from 127.0.0.1:9082');
+      await forward.waitForOutput('Forwarding from 127.0.0.1:9082');
       await work().finally(() => forward.stop('SIGKILL'));
     }
 

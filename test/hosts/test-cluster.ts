@@ -17,7 +17,7 @@ export class TestCluster extends HostedCluster {
   /** Starts or joins a server and waits until it is ready. On a host that already had one, restarts it. */
   async startServer(host: TestHost): Promise<void> {
     await this.launchServer(host).ready;
-    if (!this.#apiPorts.has(host)) this.#apiPorts.set(host, await host.door(apiPort));
+    if (!this.#apiPorts.has(host)) this.#apiPorts.set(host, await host.forwardPort(apiPort));
   }
 
   /** Starts an agent and waits until its node has registered. */

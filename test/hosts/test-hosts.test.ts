@@ -31,7 +31,7 @@ describe('test hosts', requires('test-hosts'), () => {
 
   const listen = async (host: TestHost): Promise<void> => {
     const program = host.start(process.execPath, ['-e', receiver]);
-    await program.says('listens');
+    await program.waitForOutput('listens');
     receivers.set(host, program);
   };
   /** Sends `count` datagrams and returns how many arrive. */
@@ -55,7 +55,7 @@ describe('test hosts', requires('test-hosts'), () => {
   });
 
   afterAll(async () => {
-    const group = must(h1.cgroupFolders()[0]);
+    const group = must(h1.cgroupDirectories()[0]);
     expect(existsSync(group)).toBe(true);
     const disk = h1.pathOf('/var/lib');
     await hosts.close();
@@ -102,7 +102,7 @@ describe('test hosts', requires('test-hosts'), () => {
   });
 
   it('can lose a share of their packets', async () => {
-    await hosts.lose(hosts.waysOf([h3]), 50);
+    await hosts.lose(hosts.linksOf([h3]), 50);
     const arrived = await countDelivered(h3, h1, 100);
     await hosts.heal();
     expect(arrived).toBeGreaterThan(20);
@@ -129,7 +129,7 @@ describe('test hosts', requires('test-hosts'), () => {
   });
 
   it('have forwarded ports that network faults do not affect', async () => {
-    const port = await h1.door(7000);
+    const port = await h1.forwardPort(7000);
     await hosts.partition(h1);
     const response = await new Promise((resolve) => {
       connect(port, '127.0.0.1').on('data', (data) => resolve(data.toString()));

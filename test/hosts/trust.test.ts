@@ -68,7 +68,7 @@ describe('trust between hosts', { ...requires('test-hosts'), timeout: 3 * millis
     // Without a route that covers them, a host cannot connect to ClusterIPs.
     await h1.run('ip', ['route', 'add', 'default', 'dev', 'eth0']);
     await cluster.startServer(h1);
-    client = cluster.clientAt([{ host: '127.0.0.1', port: await h1.door(6443) }], 5000);
+    client = cluster.clientAt([{ host: '127.0.0.1', port: await h1.forwardPort(6443) }], 5000);
     await cluster.startAgent(h1);
     // The agent creates its Node before the kubelet reports an address in it.
     await eventually('the node has an address', millisMax, async () => {
@@ -156,7 +156,7 @@ describe('trust between hosts', { ...requires('test-hosts'), timeout: 3 * millis
     const started = [x, y].map((host) => host.start(process.execPath, [drydock, ...joinFlags('twin')]));
     const loser = await Promise.race(started.map((one, i) => one.exited.then(() => i)));
     expect(started[loser]!.output).toContain('node name "twin" is in use by another host');
-    await started[1 - loser]!.says('kubelet started', millisMax);
+    await started[1 - loser]!.waitForOutput('kubelet started', millisMax);
     await started[1 - loser]!.stop();
     if (loser === 0) [x, y] = [y, x];
     expect(existsSync(y.pathOf(`${agentData}/pki/host.crt`))).toBe(false);
@@ -194,7 +194,7 @@ describe('trust between hosts', { ...requires('test-hosts'), timeout: 3 * millis
       .create({ apiVersion: 'v1', kind: 'Node', metadata: { name }, spec: { podCIDR } });
     await client.resource(nodes).delete('twin');
     if (isStopped) await cluster.startAgent(x, false);
-    await cluster.processOf(x).says('pod CIDR changed', millisMax);
+    await cluster.processOf(x).waitForOutput('pod CIDR changed', millisMax);
     await expectReachable('greeter', 'twin');
     const assigned = await podCidrOf('twin');
     expect(assigned).not.toBe(podCIDR);

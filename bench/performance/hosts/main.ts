@@ -83,7 +83,7 @@ async function measure({ all }: TestHosts, { failover, seconds }: Options): Prom
  * succeeds.
  */
 async function restart(cluster: HostedCluster, host: TestHost): Promise<{ serves: number; writes: number }> {
-  const client = cluster.clientAt([{ host: '127.0.0.1', port: await host.door(apiPort) }], 10_000);
+  const client = cluster.clientAt([{ host: '127.0.0.1', port: await host.forwardPort(apiPort) }], 10_000);
   await sleep(betweenRestartsMillis);
   await cluster.processOf(host).stop();
   const startedAt = performance.now();
@@ -98,7 +98,7 @@ async function restart(cluster: HostedCluster, host: TestHost): Promise<{ serves
  * for every server includes at least one leader failure.
  */
 async function outage(cluster: HostedCluster, lost: TestHost, other: TestHost): Promise<number> {
-  const client = cluster.clientAt([{ host: '127.0.0.1', port: await other.door(apiPort) }], 10_000);
+  const client = cluster.clientAt([{ host: '127.0.0.1', port: await other.forwardPort(apiPort) }], 10_000);
   await sleep(betweenRestartsMillis);
   const lostAt = performance.now();
   await lost.crash({ silently: true });

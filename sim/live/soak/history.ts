@@ -54,7 +54,7 @@ export class Violation extends Error {
   override readonly name = 'Violation';
 }
 
-interface BegunCall {
+interface StartedCall {
   readonly call: Call;
   /** The highest revision that any client had seen when the call started. */
   readonly floor: number;
@@ -65,7 +65,7 @@ interface BegunCall {
 
 interface Lease {
   /** The end of the granted TTL, in milliseconds on the caller's clock. */
-  promisedUntil: number;
+  grantedUntil: number;
   revoking: boolean;
   revoked: boolean;
 }
@@ -77,13 +77,13 @@ export class History {
   /** All keys as of the revision `checked`. */
   readonly state = new Map<string, Change>();
   readonly #byRevision = new Map<number, string>();
-  readonly #byValue = new Map<string, BegunCall>();
+  readonly #byValue = new Map<string, StartedCall>();
   /** Single deletes with an unknown outcome, by key, in the order in which they started. */
-  readonly #doubtfulDeletes = new Map<string, BegunCall[]>();
+  readonly #unknownDeletes = new Map<string, StartedCall[]>();
   readonly #leases = new Map<bigint, Lease>();
-  #open: BegunCall[] = [];
+  #open: StartedCall[] = [];
   #known = 1;
-  #judged = 1;
+  #checked = 1;
   acknowledged = 0;
   unknown = 0;
   /** The number of calls with an unknown outcome that turned out to have been applied. */
@@ -92,50 +92,50 @@ export class History {
   leasesEnded = 0;
 
   /** The revision up to which the history has been checked. A new store is at 1. */
-  get judged(): number {
-    return this.#judged;
+  get checked(): number {
+    return this.#checked;
   }
 
   /** Records that a client has seen this revision. */
-  know(revision: number): void {
+  observe(revision: number): void {
     if (revision > this.#known) this.#known = revision;
   }
 
   begin(call: Call): (outcome: Outcome) => void {
-    const begun: BegunCall = { call, floor: this.#known };
+    const started: StartedCall = { call, floor: this.#known };
     for (const effect of call.effects) {
       if (effect.type !== 'put') continue;
       assert(!this.#byValue.has(effect.value), () => `${effect.value} is written twice`);
-      this.#byValue.set(effect.value, begun);
+      this.#byValue.set(effect.value, started);
     }
     return (outcome) => {
-      begun.outcome = outcome;
-      if ('revision' in outcome) this.know(outcome.revision);
+      started.outcome = outcome;
+      if ('revision' in outcome) this.observe(outcome.revision);
       if (outcome.type === 'unknown') this.unknown++;
       else if (outcome.type === 'refused') this.refused++;
       else this.acknowledged++;
-      if ('revision' in outcome) this.#open.push(begun);
-      else if (outcome.type === 'unknown') this.#doubt(begun);
+      if ('revision' in outcome) this.#open.push(started);
+      else if (outcome.type === 'unknown') this.#recordUnknown(started);
     };
   }
 
-  #doubt(begun: BegunCall): void {
-    const { effects } = begun.call;
+  #recordUnknown(started: StartedCall): void {
+    const { effects } = started.call;
     const [only] = effects;
     if (effects.length !== 1 || only?.type !== 'delete') return;
-    const doubtful = this.#doubtfulDeletes.get(only.key) ?? [];
-    doubtful.push(begun);
-    this.#doubtfulDeletes.set(only.key, doubtful);
+    const unknownDeletes = this.#unknownDeletes.get(only.key) ?? [];
+    unknownDeletes.push(started);
+    this.#unknownDeletes.set(only.key, unknownDeletes);
   }
 
   // ── Leases ──────────────────────────────────────────────────────────────────────────────────────
 
   /** Records a grant or a renewal. `untilMillis` is the start of that call plus the TTL. */
-  promise(lease: bigint, untilMillis: number): void {
+  granted(lease: bigint, untilMillis: number): void {
     const known = this.#leases.get(lease);
     if (known === undefined) {
-      this.#leases.set(lease, { promisedUntil: untilMillis, revoking: false, revoked: false });
-    } else known.promisedUntil = Math.max(known.promisedUntil, untilMillis);
+      this.#leases.set(lease, { grantedUntil: untilMillis, revoking: false, revoked: false });
+    } else known.grantedUntil = Math.max(known.grantedUntil, untilMillis);
   }
 
   revoking(lease: bigint): void {
@@ -151,10 +151,10 @@ export class History {
    * early.
    */
   leaseMissing(lease: bigint, nowMillis: number): void {
-    const { revoking, promisedUntil } = must(this.#leases.get(lease));
-    if (!revoking && nowMillis < promisedUntil) {
+    const { revoking, grantedUntil } = must(this.#leases.get(lease));
+    if (!revoking && nowMillis < grantedUntil) {
       throw new Violation(
-        `lease ${lease.toString(16)} was not found ${Math.round(promisedUntil - nowMillis)} ms before its expiry`,
+        `lease ${lease.toString(16)} was not found ${Math.round(grantedUntil - nowMillis)} ms before its expiry`,
       );
     }
   }
@@ -175,35 +175,35 @@ export class History {
    * @throws Violation
    */
   extend(changes: readonly Change[], revision: number, seenMillis: (revision: number) => number): void {
-    const answers = groupByRevision(this.#open);
+    const responses = groupByRevision(this.#open);
     this.#open = [];
     let at = 0;
-    for (const [answered, [call]] of answers) {
-      if (answered < this.#judged) {
+    for (const [responseRevision, [call]] of responses) {
+      if (responseRevision < this.#checked) {
         throw new Violation(
-          `response at revision ${answered} after revision ${this.#judged} was known: ${describe(must(call))}`,
+          `response at revision ${responseRevision} after revision ${this.#checked} was known: ${describe(must(call))}`,
         );
       }
     }
     // Responses at the revision that is already checked are reads and writes that changed nothing.
-    this.#answersAt(this.#judged, answers, undefined);
-    while (this.#judged < revision) {
-      const next = this.#judged + 1;
+    this.#checkResponsesAt(this.#checked, responses, undefined);
+    while (this.#checked < revision) {
+      const next = this.#checked + 1;
       const begin = at;
       while (changes[at]?.modRevision === next) at++;
       const together = changes.slice(begin, at);
       if (together.length === 0) throw new Violation(`revision ${next} has no events: it is lost`);
-      const writer = this.#writer(next, together, answers.get(next) ?? [], seenMillis);
+      const writer = this.#writer(next, together, responses.get(next) ?? [], seenMillis);
       this.#apply(next, together);
-      this.#judged = next;
-      this.#answersAt(next, answers, writer);
+      this.#checked = next;
+      this.#checkResponsesAt(next, responses, writer);
     }
     if (at < changes.length) {
-      throw new Violation(`revision ${changes[at]!.modRevision} comes after ${this.#judged}`);
+      throw new Violation(`revision ${changes[at]!.modRevision} comes after ${this.#checked}`);
     }
-    for (const [answered, [call]] of answers) {
+    for (const [responseRevision, [call]] of responses) {
       throw new Violation(
-        `acknowledged at revision ${answered}, and the store is at ${revision}: ${describe(call!)}`,
+        `acknowledged at revision ${responseRevision}, and the store is at ${revision}: ${describe(call!)}`,
       );
     }
     for (const [key, { lease }] of this.state) {
@@ -217,35 +217,37 @@ export class History {
    * Checks that another source reports the same changes for revisions that are already checked. Throws
    * Violation.
    */
-  compare(who: string, changes: readonly Change[], after: number): void {
+  compare(source: string, changes: readonly Change[], after: number): void {
     let at = 0;
-    for (let revision = after + 1; revision <= this.#judged; revision++) {
+    for (let revision = after + 1; revision <= this.#checked; revision++) {
       const begin = at;
       while (changes[at]?.modRevision === revision) at++;
-      const told = fingerprint(changes.slice(begin, at));
+      const reported = fingerprint(changes.slice(begin, at));
       const expected = must(this.#byRevision.get(revision), `revision ${revision} is no longer retained`);
-      if (told !== expected) {
-        throw new Violation(`${who} reports revision ${revision} as "${told}", but it was "${expected}"`);
+      if (reported !== expected) {
+        throw new Violation(
+          `${source} reports revision ${revision} as "${reported}", but it was "${expected}"`,
+        );
       }
     }
     const extra = changes[at];
     if (extra !== undefined) {
-      throw new Violation(`${who} reports revision ${extra.modRevision} twice, out of order or too early`);
+      throw new Violation(`${source} reports revision ${extra.modRevision} twice, out of order or too early`);
     }
   }
 
   /** Revisions above this one can still be compared. */
   get rememberedAfter(): number {
-    return Math.max(1, this.#judged - rememberedRevisionsMax);
+    return Math.max(1, this.#checked - rememberedRevisionsMax);
   }
 
   /** Checks a member's keys against the state that the history produces. Throws Violation. */
-  compareState(who: string, held: readonly Change[]): void {
-    const told = fingerprint(held.toSorted((a, b) => (a.key < b.key ? -1 : 1)));
+  compareState(source: string, held: readonly Change[]): void {
+    const reported = fingerprint(held.toSorted((a, b) => (a.key < b.key ? -1 : 1)));
     const expected = fingerprint([...this.state.values()].toSorted((a, b) => (a.key < b.key ? -1 : 1)));
-    if (told !== expected) {
+    if (reported !== expected) {
       throw new Violation(
-        `${who} has at revision ${this.#judged}\n  ${told}\nbut the history gives\n  ${expected}`,
+        `${source} has at revision ${this.#checked}\n  ${reported}\nbut the history gives\n  ${expected}`,
       );
     }
   }
@@ -254,11 +256,11 @@ export class History {
   #writer(
     revision: number,
     changes: readonly Change[],
-    answers: readonly BegunCall[],
+    responses: readonly StartedCall[],
     seenMillis: (revision: number) => number,
-  ): BegunCall | undefined {
+  ): StartedCall | undefined {
     const put = changes.find(({ type }) => type === 'put');
-    const claims = answers.filter((answer) => changed(answer));
+    const claims = responses.filter((response) => changed(response));
     if (claims.length > 1) {
       throw new Violation(
         `two writes were acknowledged at revision ${revision}: ${claims.map(describe).join('; ')}`,
@@ -271,8 +273,8 @@ export class History {
     if (writer === undefined) {
       if (this.#endsLease(revision, changes, seenMillis)) return undefined;
       const [only] = changes;
-      const doubtful = this.#doubtfulDeletes.get(only!.key) ?? [];
-      writer = doubtful.shift();
+      const unknownDeletes = this.#unknownDeletes.get(only!.key) ?? [];
+      writer = unknownDeletes.shift();
       if (changes.length > 1 || writer === undefined) {
         throw new Violation(
           `no client requested the deletion at revision ${revision}: ${fingerprint(changes)}`,
@@ -283,16 +285,16 @@ export class History {
     const expected = writer.call.effects.filter(
       (effect) => effect.type === 'put' || this.state.has(effect.key),
     );
-    const asked = expected.map(effectText).toSorted().join(', ');
-    const told = changes.map(effectText).toSorted().join(', ');
-    if (asked !== told) {
-      throw new Violation(`revision ${revision} is "${told}", but the request was "${asked}"`);
+    const requested = expected.map(effectText).toSorted().join(', ');
+    const reported = changes.map(effectText).toSorted().join(', ');
+    if (requested !== reported) {
+      throw new Violation(`revision ${revision} is "${reported}", but the request was "${requested}"`);
     }
     this.#checkCompare(writer, revision, true);
     return writer;
   }
 
-  #found(writer: BegunCall, revision: number): void {
+  #found(writer: StartedCall, revision: number): void {
     const { outcome, foundAt, floor } = writer;
     if (foundAt !== undefined) {
       throw new Violation(`applied twice, at revisions ${foundAt} and ${revision}: ${describe(writer)}`);
@@ -326,7 +328,7 @@ export class History {
         `lease ${id.toString(16)} has the keys ${attached.join()}, but revision ${revision} deletes ${ended.join()}`,
       );
     }
-    const early = lease.promisedUntil - seenMillis(revision);
+    const early = lease.grantedUntil - seenMillis(revision);
     if (!lease.revoking && early > 0) {
       throw new Violation(`lease ${id.toString(16)} expired ${Math.round(early)} ms early`);
     }
@@ -356,35 +358,39 @@ export class History {
   }
 
   /** Checks the responses at a revision against the state after it. */
-  #answersAt(revision: number, answers: Map<number, BegunCall[]>, writer: BegunCall | undefined): void {
-    for (const answer of answers.get(revision) ?? []) {
-      if (answer === writer) continue;
-      const { outcome, floor } = answer;
+  #checkResponsesAt(
+    revision: number,
+    responses: Map<number, StartedCall[]>,
+    writer: StartedCall | undefined,
+  ): void {
+    for (const response of responses.get(revision) ?? []) {
+      if (response === writer) continue;
+      const { outcome, floor } = response;
       if (revision < floor) {
         throw new Violation(
-          `response at revision ${revision}, but started after ${floor} was known: ${describe(answer)}`,
+          `response at revision ${revision}, but started after ${floor} was known: ${describe(response)}`,
         );
       }
-      if (changed(answer))
-        throw new Violation(`acknowledged but not applied at revision ${revision}: ${describe(answer)}`);
+      if (changed(response))
+        throw new Violation(`acknowledged but not applied at revision ${revision}: ${describe(response)}`);
       if (outcome?.type === 'read') {
         const held = this.state.get(outcome.key)?.value;
         if (held !== outcome.value) {
           throw new Violation(
-            `at revision ${revision} ${outcome.key} is ${held ?? 'absent'}: ${describe(answer)}`,
+            `at revision ${revision} ${outcome.key} is ${held ?? 'absent'}: ${describe(response)}`,
           );
         }
-      } else if (answer.call.compare === undefined) {
-        const there = answer.call.effects.find(({ key }) => this.state.has(key));
+      } else if (response.call.compare === undefined) {
+        const there = response.call.effects.find(({ key }) => this.state.has(key));
         if (there !== undefined) {
-          throw new Violation(`at revision ${revision} ${there.key} exists: ${describe(answer)}`);
+          throw new Violation(`at revision ${revision} ${there.key} exists: ${describe(response)}`);
         }
-      } else this.#checkCompare(answer, revision, false);
+      } else this.#checkCompare(response, revision, false);
     }
-    answers.delete(revision);
+    responses.delete(revision);
   }
 
-  #checkCompare({ call }: BegunCall, revision: number, succeeded: boolean): void {
+  #checkCompare({ call }: StartedCall, revision: number, succeeded: boolean): void {
     if (call.compare === undefined) return;
     const { key, modRevision } = call.compare;
     const held = this.state.get(key)?.modRevision ?? 0;
@@ -398,12 +404,12 @@ export class History {
 }
 
 /** Reports whether the response says that the call changed something. */
-function changed({ outcome }: BegunCall): boolean {
+function changed({ outcome }: StartedCall): boolean {
   return outcome?.type === 'written' && outcome.succeeded;
 }
 
-function groupByRevision(calls: readonly BegunCall[]): Map<number, BegunCall[]> {
-  const groups = new Map<number, BegunCall[]>();
+function groupByRevision(calls: readonly StartedCall[]): Map<number, StartedCall[]> {
+  const groups = new Map<number, StartedCall[]>();
   for (const call of calls) {
     const { outcome } = call;
     assert(outcome !== undefined && 'revision' in outcome, 'a call with a response must have a revision');
@@ -430,12 +436,12 @@ function fingerprint(changes: readonly Change[]): string {
     .join(', ');
 }
 
-function describe({ call, outcome, floor }: BegunCall): string {
+function describe({ call, outcome, floor }: StartedCall): string {
   const effects = call.effects.map(effectText).join(', ') || 'a read';
   const compare = call.compare === undefined ? '' : ` if ${call.compare.key} @${call.compare.modRevision}`;
-  const answer =
+  const response =
     outcome === undefined
       ? 'none'
       : JSON.stringify(outcome, (_, value) => (typeof value === 'bigint' ? value.toString(16) : value));
-  return `${effects}${compare}, started at ${floor}, response ${answer}`;
+  return `${effects}${compare}, started at ${floor}, response ${response}`;
 }

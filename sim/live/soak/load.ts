@@ -18,7 +18,7 @@ const keysPerLease = 3;
  */
 const paddingChars = { usual: 200, large: 40_000, largeChance: 0.01 };
 /** The pause after a failed call, so that clients do not call a dead cluster in a tight loop. */
-const restMillis = 5;
+const retryMillis = 5;
 const leaseNotFound = 'etcdserver: requested lease not found';
 
 export const leaseTtlSeconds = 2;
@@ -76,19 +76,19 @@ export class Worker {
 
   async #work(): Promise<void> {
     while (this.#running) {
-      const draw = this.#random.integer(100);
+      const roll = this.#random.integer(100);
       const key = `${prefix}${this.#random.integer(sharedKeys).toString(16)}`;
-      const told =
-        draw < 45
+      const succeeded =
+        roll < 45
           ? await this.#put(key)
-          : draw < 55
+          : roll < 55
             ? await this.#delete(key)
-            : draw < 75
+            : roll < 75
               ? await this.#compareAndPut(key)
-              : draw < 88
+              : roll < 88
                 ? await this.#get(key)
                 : await this.#useLease();
-      if (!told) await sleep(restMillis);
+      if (!succeeded) await sleep(retryMillis);
     }
   }
 
@@ -171,23 +171,23 @@ export class Worker {
     try {
       if (lease === undefined) {
         const { id, ttlSeconds } = await this.#etcd.leaseGrant(leaseTtlSeconds);
-        history.promise(id, begunMillis + ttlSeconds * 1000);
+        history.granted(id, begunMillis + ttlSeconds * 1000);
         this.#lease = id;
         return true;
       }
-      const draw = this.#random.integer(10);
-      if (draw < 6) {
+      const roll = this.#random.integer(10);
+      if (roll < 6) {
         return await this.#put(`${prefix}${this.#name}/${this.#random.integer(keysPerLease)}`, lease);
       }
-      if (draw < 8) {
+      if (roll < 8) {
         const ttlSeconds = await this.#etcd.leaseKeepAlive(lease);
         if (ttlSeconds > 0) {
           history.leaseAlive(lease);
-          history.promise(lease, begunMillis + ttlSeconds * 1000);
+          history.granted(lease, begunMillis + ttlSeconds * 1000);
         } else this.#leaseIsGone(lease);
         return true;
       }
-      if (draw === 8) {
+      if (roll === 8) {
         history.revoking(lease);
         await this.#etcd.leaseRevoke(lease);
         history.revoked(lease);
@@ -213,11 +213,11 @@ export class Worker {
   async #call(
     effects: readonly Effect[],
     compare: { readonly key: string; readonly modRevision: number } | undefined,
-    ask: () => Promise<Outcome>,
+    send: () => Promise<Outcome>,
   ): Promise<boolean> {
     const end = this.#history.begin(compare === undefined ? { effects } : { effects, compare });
     try {
-      end(await ask());
+      end(await send());
       return true;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;

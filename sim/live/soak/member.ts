@@ -40,7 +40,7 @@ export class Member {
   #client: GrpcEtcdClient | undefined;
   #channel: GrpcChannel | undefined;
   /** The highest revision that it has ever reported. */
-  #told = 0;
+  #highestRevision = 0;
 
   constructor(platform: Platform, options: MemberOptions) {
     this.#platform = platform;
@@ -160,10 +160,12 @@ export class Member {
    */
   async revision(): Promise<number> {
     const { header } = await this.client.range({ key: 'none', countOnly: true, serializable: true });
-    if (header.revision < this.#told) {
-      throw new Violation(`the revision of ${this.name} went back from ${this.#told} to ${header.revision}`);
+    if (header.revision < this.#highestRevision) {
+      throw new Violation(
+        `the revision of ${this.name} went back from ${this.#highestRevision} to ${header.revision}`,
+      );
     }
-    this.#told = header.revision;
+    this.#highestRevision = header.revision;
     return header.revision;
   }
 

@@ -66,7 +66,7 @@ Examples:
 async function soakMembers(options: Options): Promise<number> {
   const seed = options.seed ?? String(Date.now() % 1_000_000);
   const members = options.members === '3' ? 3 : 1;
-  const directory = emptyFolder(options.dataDir);
+  const directory = emptyDirectory(options.dataDir);
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
   const show = progress(options.cycles, `${members} ${members === 1 ? 'member' : 'members'}, seed ${seed}`);
   let done = 0;
@@ -109,15 +109,15 @@ async function soakMembers(options: Options): Promise<number> {
   }
 }
 
-function emptyFolder(named: string | undefined): string {
+function emptyDirectory(named: string | undefined): string {
   if (named === undefined) return mkdtempSync(join(tmpdir(), 'drydock-soak-'));
-  const folder = resolve(named);
-  if (existsSync(folder) && readdirSync(folder).length > 0) {
+  const directory = resolve(named);
+  if (existsSync(directory) && readdirSync(directory).length > 0) {
     process.stderr.write(`soak: --data-dir ${named} is not empty: specify a new directory\n`);
     process.exit(2);
   }
-  mkdirSync(folder, { recursive: true });
-  return folder;
+  mkdirSync(directory, { recursive: true });
+  return directory;
 }
 
 function progress(

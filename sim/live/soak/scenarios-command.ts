@@ -19,7 +19,7 @@ interface Options {
   readonly json?: boolean;
 }
 
-const folder = join(import.meta.dirname, '../../../../scenarios');
+const directory = join(import.meta.dirname, '../../../../scenarios');
 
 /** `npm run soak -- scenarios`: runs every shipped scenario with many seeds. */
 export function addScenariosCommand(program: Command): void {
@@ -43,7 +43,7 @@ Examples:
   npm run soak -- scenarios leader-crash power-loss --seeds 1..1000 --jobs 4`,
     )
     .action(async (names: readonly string[], options: Options) => {
-      const known = readdirSync(folder).flatMap((file) =>
+      const known = readdirSync(directory).flatMap((file) =>
         file.endsWith('.yaml') ? [file.slice(0, -'.yaml'.length)] : [],
       );
       const unknown = names.filter((name) => !known.includes(name));
@@ -54,7 +54,7 @@ Examples:
         process.exit(2);
       }
       const chosen = names.length === 0 ? known : names;
-      process.exit(await (options.real === true ? playAllForReal : soakScenarios)(chosen, options));
+      process.exit(await (options.real === true ? runAllLive : soakScenarios)(chosen, options));
     });
 }
 
@@ -64,7 +64,7 @@ async function soakScenarios(names: readonly string[], options: Options): Promis
   let failed = 0;
   for (const [i, name] of names.entries()) {
     process.stderr.write(`${i + 1} of ${names.length}: ${name}\n`);
-    const source = { type: 'file', file: relative(process.cwd(), join(folder, `${name}.yaml`)) } as const;
+    const source = { type: 'file', file: relative(process.cwd(), join(directory, `${name}.yaml`)) } as const;
     const report = await sweep({
       source,
       seeds,
@@ -86,11 +86,11 @@ async function soakScenarios(names: readonly string[], options: Options): Promis
 }
 
 /** Runs the scenarios one at a time, so that each has the machine to itself. */
-async function playAllForReal(names: readonly string[], options: Options): Promise<number> {
+async function runAllLive(names: readonly string[], options: Options): Promise<number> {
   const seeds = parseSeeds(options.seeds ?? '1..1', undefined);
   const reports: RealReport[] = [];
   for (const name of names) {
-    const scenario = loadScenario({ type: 'file', file: join(folder, `${name}.yaml`) }, seeds.from);
+    const scenario = loadScenario({ type: 'file', file: join(directory, `${name}.yaml`) }, seeds.from);
     if (!scenario.modes.includes('real')) continue;
     for (let seed = seeds.from; seed <= seeds.to; seed++) {
       const report = await runLive(scenario, {

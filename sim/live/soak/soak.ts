@@ -81,7 +81,7 @@ const flags = ['--heartbeat-interval', '50', '--election-timeout', '500'];
 export async function soak(options: SoakOptions): Promise<SoakFigures> {
   const run = new SoakRun(options);
   try {
-    return await run.play();
+    return await run.run();
   } finally {
     await run.end();
   }
@@ -117,7 +117,7 @@ class SoakRun {
     mkdirSync(directory, { recursive: true });
     this.#platform = createOsPlatform({
       hostname: 'soak',
-      logger: new ConsoleLogger({ write: (line) => this.#note(line.trimEnd()) }),
+      logger: new ConsoleLogger({ write: (line) => this.#log(line.trimEnd()) }),
     });
     const ports = Array.from({ length: members }, (_, i) => ({
       name: must('abc'[i]),
@@ -149,7 +149,7 @@ class SoakRun {
     });
   }
 
-  async play(): Promise<SoakFigures> {
+  async run(): Promise<SoakFigures> {
     process.once('exit', this.#abandon);
     await this.#orFail(Promise.all(this.#members.map((member) => this.#start(member))));
     for (let i = 0; i < watchesThroughout; i++) {
@@ -158,7 +158,7 @@ class SoakRun {
           this.#watchEvents += changes.length;
           const now = performance.now();
           for (const { modRevision } of changes) {
-            this.#history.know(modRevision);
+            this.#history.observe(modRevision);
             if (!this.#seenMillis.has(modRevision)) this.#seenMillis.set(modRevision, now);
           }
         }),
@@ -187,7 +187,7 @@ class SoakRun {
     return {
       cycles: this.#cycles,
       kills: this.#kills,
-      revision: history.judged,
+      revision: history.checked,
       acknowledged: history.acknowledged,
       unknown: history.unknown,
       unknownDone: history.unknownDone,
@@ -206,7 +206,7 @@ class SoakRun {
   };
 
   /** Appends to soak.log beside the data, for diagnosing a failure. */
-  #note(text: string): void {
+  #log(text: string): void {
     appendFileSync(join(this.#options.directory, 'soak.log'), `${new Date().toISOString()} ${text}\n`);
   }
 
@@ -216,7 +216,7 @@ class SoakRun {
 
   async #cycle(): Promise<void> {
     const random = this.#random;
-    this.#note(`cycle ${this.#cycles + 1}`);
+    this.#log(`cycle ${this.#cycles + 1}`);
     for (const worker of this.#workers) worker.run(this.#fail);
     if (random.chance(compactChance)) await this.#compact();
     await sleep(random.between(loadMillis.min, loadMillis.max));
@@ -241,7 +241,7 @@ class SoakRun {
     );
     await sleep(random.between(loadMillis.min, loadMillis.max));
     await this.#pauseWorkers();
-    await this.#judge();
+    await this.#check();
   }
 
   async #pauseWorkers(): Promise<void> {
@@ -260,7 +260,7 @@ class SoakRun {
   async #kill(member: Member): Promise<void> {
     if (!member.running) return;
     this.#kills++;
-    this.#note(`kill ${member.name}${member.serves ? '' : ' during startup'}`);
+    this.#log(`kill ${member.name}${member.serves ? '' : ' during startup'}`);
     await member.kill();
   }
 
@@ -270,7 +270,7 @@ class SoakRun {
     if (!member.serves) return;
     const took = performance.now() - begun;
     this.#startMillis.push(took);
-    this.#note(`${member.name} serves after ${took.toFixed(0)} ms`);
+    this.#log(`${member.name} serves after ${took.toFixed(0)} ms`);
     await this.#revisionOf(member);
   }
 
@@ -294,7 +294,7 @@ class SoakRun {
 
   /** Compacts revisions that have already been checked. */
   async #compact(): Promise<void> {
-    const at = this.#history.judged - this.#random.integer(200);
+    const at = this.#history.checked - this.#random.integer(200);
     if (at <= Math.max(1, this.#compacted)) return;
     try {
       await must(this.#clients[0]).compact(at);
@@ -304,30 +304,31 @@ class SoakRun {
       // Whether or not it succeeded, these revisions are not read again.
     }
     this.#compacted = at;
-    this.#note(`compacted at ${at}`);
+    this.#log(`compacted at ${at}`);
   }
 
-  async #judge(): Promise<void> {
+  async #check(): Promise<void> {
     const history = this.#history;
     const [first] = this.#members;
     // A linearizable read gives a revision at least as high as any that was acknowledged.
     const { header } = await must(this.#clients[0]).range({ key: 'none', countOnly: true });
     const to = header.revision;
-    const after = Math.max(this.#compacted, history.rememberedAfter, history.judged - 1000);
-    const told = await Promise.all(
-      this.#members.map(async (member) => ({ member, changes: await this.#toldBy(member, after, to) })),
+    const after = Math.max(this.#compacted, history.rememberedAfter, history.checked - 1000);
+    const reported = await Promise.all(
+      this.#members.map(async (member) => ({ member, changes: await this.#changesFrom(member, after, to) })),
     );
     for (const watch of this.#watches) await this.#caughtUp('a watch', () => watch.revision >= to);
-    const before = history.judged;
-    const account = must(told.find(({ member }) => member === first)).changes;
+    const before = history.checked;
+    const events = must(reported.find(({ member }) => member === first)).changes;
     const now = performance.now();
     history.extend(
-      account.filter(({ modRevision }) => modRevision > before),
+      events.filter(({ modRevision }) => modRevision > before),
       to,
       (revision) => this.#seenMillis.get(revision) ?? now,
     );
     for (const revision of this.#seenMillis.keys()) if (revision <= to) this.#seenMillis.delete(revision);
-    for (const { member, changes } of told) history.compare(`a new watch of ${member.name}`, changes, after);
+    for (const { member, changes } of reported)
+      history.compare(`a new watch of ${member.name}`, changes, after);
     for (const watch of this.#watches) history.compare('a watch', watch.take(to), before);
     const hashes = new Map<string, string>();
     for (const member of this.#members) {
@@ -340,11 +341,11 @@ class SoakRun {
         `members differ: ${[...hashes].map(([name, hash]) => `${name} has ${hash}`).join('; ')}`,
       );
     }
-    this.#note(`checked up to revision ${to}: ${hashes.get('a')}`);
+    this.#log(`checked up to revision ${to}: ${hashes.get('a')}`);
   }
 
   /** Returns the changes in (`after`, `to`] from a new watch on one member. */
-  async #toldBy(member: Member, after: number, to: number): Promise<readonly Change[]> {
+  async #changesFrom(member: Member, after: number, to: number): Promise<readonly Change[]> {
     await this.#caughtUp(member.name, async () => ((await this.#revisionOf(member)) ?? 0) >= to);
     if (to <= after) return [];
     const watch = new LongWatch(member.client, after + 1);
@@ -353,11 +354,11 @@ class SoakRun {
     return watch.take(to);
   }
 
-  async #caughtUp(who: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+  async #caughtUp(subject: string, condition: () => boolean | Promise<boolean>): Promise<void> {
     const until = performance.now() + catchUpMillisMax;
     while (!(await condition())) {
       if (performance.now() > until)
-        throw new Violation(`${who} did not catch up within ${catchUpMillisMax} ms`);
+        throw new Violation(`${subject} did not catch up within ${catchUpMillisMax} ms`);
       await sleep(2);
     }
   }

@@ -55,14 +55,14 @@ async function soakWeek({
     process.stdout.write(text);
     return 0;
   }
-  const say = (line: string): void => void process.stderr.write(`${line}\n`);
+  const log = (line: string): void => void process.stderr.write(`${line}\n`);
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
-  say(`a week of ${minutes} minutes, seed ${seed}`);
+  log(`a week of ${minutes} minutes, seed ${seed}`);
   const scenario = readScenario(text, `week-${seed}.yaml`, join(root, 'scenarios'));
   const report = await runLive(scenario, {
     seed,
     drydock,
-    onProgress: say,
+    onProgress: log,
   });
   process.stdout.write(
     json === true ? `${JSON.stringify(report, null, 2)}\n` : `${renderReal(scenario, report)}\n`,

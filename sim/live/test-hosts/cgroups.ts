@@ -15,10 +15,10 @@ export function cgroupTrees(): readonly string[] {
 /** Removes the cgroup `group` and its descendants from every hierarchy. */
 export async function removeCgroups(group: string): Promise<void> {
   const until = performance.now() + releaseMillisMax;
-  for (const folder of cgroupTrees().map((tree) => join(tree, group))) {
+  for (const directory of cgroupTrees().map((tree) => join(tree, group))) {
     for (;;) {
       try {
-        removeFolders(folder);
+        removeDirectories(directory);
         break;
       } catch (error) {
         if (performance.now() > until) throw error;
@@ -29,10 +29,10 @@ export async function removeCgroups(group: string): Promise<void> {
 }
 
 /** Only a cgroup's directories can be removed, innermost first. */
-function removeFolders(path: string): void {
+function removeDirectories(path: string): void {
   if (!existsSync(path)) return;
   for (const entry of readdirSync(path, { withFileTypes: true })) {
-    if (entry.isDirectory()) removeFolders(join(path, entry.name));
+    if (entry.isDirectory()) removeDirectories(join(path, entry.name));
   }
   rmdirSync(path);
 }

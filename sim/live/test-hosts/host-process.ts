@@ -47,7 +47,7 @@ export class HostProcess {
   }
 
   /** Resolves once the process has printed `text`. Rejects with its output if it exits first or times out. */
-  async says(text: string, millisMax = 20_000): Promise<void> {
+  async waitForOutput(text: string, millisMax = 20_000): Promise<void> {
     const until = performance.now() + millisMax;
     while (!this.#output.includes(text)) {
       if (this.hasEnded || performance.now() > until) {

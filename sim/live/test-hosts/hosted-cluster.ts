@@ -59,8 +59,8 @@ export class HostedCluster {
     const flags = host === first ? ['--failover', failover] : this.#joinFlags('--join', 'server');
     const process = this.#start(host, ['server', ...(isNew ? flags : []), ...serverFlags]);
     const ready = async (): Promise<void> => {
-      await process.says('ready to serve client requests', startMillisMax);
-      if (host === first && isNew) await process.says('The cluster runs', startMillisMax);
+      await process.waitForOutput('ready to serve client requests', startMillisMax);
+      if (host === first && isNew) await process.waitForOutput('The cluster runs', startMillisMax);
     };
     return { process, ready: ready() };
   }
@@ -72,7 +72,7 @@ export class HostedCluster {
       ...(isNew ? this.#joinFlags('--server', 'agent') : []),
       ...flags,
     ]);
-    return { process, ready: process.says('kubelet started', startMillisMax) };
+    return { process, ready: process.waitForOutput('kubelet started', startMillisMax) };
   }
 
   /** Runs a drydock command to completion. */

@@ -51,7 +51,7 @@ export interface TestHostOptions {
   readonly unplug: () => Promise<void>;
 }
 
-interface Door {
+interface PortForward {
   readonly server: Server;
   readonly host: string;
   readonly port: number;
@@ -66,7 +66,7 @@ export class TestHost {
   readonly address: string;
   readonly #options: TestHostOptions;
   /** Keyed by the Unix socket that joins the two sides. */
-  readonly #doors = new Map<string, Door>();
+  readonly #forwards = new Map<string, PortForward>();
   #power: ChildProcess | undefined;
   /** The PID of the host's init process, as seen from outside. */
   #init = 0;
@@ -86,15 +86,15 @@ export class TestHost {
    * /var/log.
    */
   pathOf(path: string): string {
-    const [, folder, rest] = must(
+    const [, directory, rest] = must(
       /^\/var\/(lib|log)(\/.*)?$/.exec(path),
       `${path} is not on the host's disk`,
     );
-    return join(this.#diskFromOutside, must(folder), rest ?? '');
+    return join(this.#diskFromOutside, must(directory), rest ?? '');
   }
 
   /** Returns the host's cgroup directories as seen from this machine. */
-  cgroupFolders(): readonly string[] {
+  cgroupDirectories(): readonly string[] {
     return cgroupTrees().map((tree) => join(tree, this.#options.group));
   }
 
@@ -108,11 +108,13 @@ export class TestHost {
       { stdio: 'pipe' },
     );
     this.#power = power;
-    let complaint = '';
-    must(power.stderr).on('data', (chunk: Buffer) => (complaint += chunk.toString()));
+    let errorOutput = '';
+    must(power.stderr).on('data', (chunk: Buffer) => (errorOutput += chunk.toString()));
     await Promise.race([
       once(must(power.stdout), 'data'),
-      once(power, 'exit').then(() => Promise.reject(new Error(`${this.name} failed to boot: ${complaint}`))),
+      once(power, 'exit').then(() =>
+        Promise.reject(new Error(`${this.name} failed to boot: ${errorOutput}`)),
+      ),
     ]);
     this.#init = childOf(must(power.pid));
     await plugIn(must(power.pid));
@@ -120,7 +122,7 @@ export class TestHost {
       input: `link set lo up\naddress add ${this.address}/24 dev eth0\nlink set eth0 up\n`,
     });
     assert(code === 0, () => `${this.name} has no network: ${stderr}`);
-    for (const [socket, door] of this.#doors) await this.#openDoor(socket, door);
+    for (const [socket, forward] of this.#forwards) await this.#openForward(socket, forward);
   }
 
   /**
@@ -141,7 +143,7 @@ export class TestHost {
 
   /** Pauses or resumes every process on the host. */
   signalAll(signal: 'SIGSTOP' | 'SIGCONT'): void {
-    for (const pid of processesIn(must(this.cgroupFolders()[0]))) {
+    for (const pid of processesIn(must(this.cgroupDirectories()[0]))) {
       try {
         process.kill(pid, signal);
       } catch (error) {
@@ -192,7 +194,7 @@ export class TestHost {
    * affect it, unless `host` names another address to connect to from there. It works whenever the host is
    * up.
    */
-  async door(port: number, host = this.address): Promise<number> {
+  async forwardPort(port: number, host = this.address): Promise<number> {
     const socket = `/var/lib/door-${host}-${port}`;
     const server = createServer((outside) => {
       // A Unix socket lives on the disk and not in a network namespace, so it can join the two.
@@ -203,15 +205,15 @@ export class TestHost {
     });
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
-    const door = { server, host, port };
-    this.#doors.set(socket, door);
-    await this.#openDoor(socket, door);
+    const forward = { server, host, port };
+    this.#forwards.set(socket, forward);
+    await this.#openForward(socket, forward);
     return (server.address() as { port: number }).port;
   }
 
   /** Shuts the host down permanently. */
   async close(): Promise<void> {
-    for (const { server } of this.#doors.values()) server.close();
+    for (const { server } of this.#forwards.values()) server.close();
     if (this.isUp) await this.crash();
   }
 
@@ -219,10 +221,10 @@ export class TestHost {
     return `/proc/${this.#options.rack}/root${this.#options.disk}`;
   }
 
-  async #openDoor(socket: string, { host, port }: Door): Promise<void> {
+  async #openForward(socket: string, { host, port }: PortForward): Promise<void> {
     rmSync(this.pathOf(socket), { force: true });
     const relay = this.start(process.execPath, ['-e', relaySource, socket, String(port), host]);
-    await relay.says('open');
+    await relay.waitForOutput('open');
   }
 
   #spawn(command: string, args: readonly string[], options: SpawnOptions): ChildProcess {
@@ -242,8 +244,8 @@ export class TestHost {
 }
 
 /** Returns the PIDs in a cgroup and its descendants. */
-function processesIn(folder: string): readonly number[] {
-  const own = readFileSync(join(folder, 'cgroup.procs'), 'utf8').split('\n').filter(Boolean).map(Number);
-  const below = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  return [...own, ...below.flatMap(({ name }) => processesIn(join(folder, name)))];
+function processesIn(directory: string): readonly number[] {
+  const own = readFileSync(join(directory, 'cgroup.procs'), 'utf8').split('\n').filter(Boolean).map(Number);
+  const below = readdirSync(directory, { withFileTypes: true }).filter((entry) => entry.isDirectory());
+  return [...own, ...below.flatMap(({ name }) => processesIn(join(directory, name)))];
 }

@@ -44,12 +44,14 @@ export function missingForHosts(): string | undefined {
   return undefined;
 }
 
-const folderPrefix = 'drydock-hosts-';
+const directoryPrefix = 'drydock-hosts-';
 
 /** Removes the disks and empty cgroups that killed runs left behind. */
 async function removeLeftovers(): Promise<void> {
   for (const name of readdirSync(tmpdir())) {
-    const pid = name.startsWith(folderPrefix) ? Number.parseInt(name.slice(folderPrefix.length), 10) : 0;
+    const pid = name.startsWith(directoryPrefix)
+      ? Number.parseInt(name.slice(directoryPrefix.length), 10)
+      : 0;
     if (!(pid > 0) || existsSync(`/proc/${pid}`)) continue;
     await removeCgroups(name);
     rmSync(join(tmpdir(), name), { recursive: true, force: true });
@@ -69,7 +71,7 @@ export class TestHosts implements AsyncDisposable {
   readonly all: readonly TestHost[];
   /** The process that holds the switch's network namespace and the disk mounts. */
   readonly #rack: ChildProcess;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #group: string;
   /** The packet loss in percent, keyed by `FROM TO`. */
   readonly #lost = new Map<string, number>();
@@ -78,15 +80,15 @@ export class TestHosts implements AsyncDisposable {
 
   private constructor(
     names: readonly string[],
-    folder: string,
+    directory: string,
     rack: ChildProcess,
     { diskMegabytes }: TestHostsOptions,
   ) {
     this.#rack = rack;
-    this.#folder = folder;
-    this.#group = basename(folder);
+    this.#directory = directory;
+    this.#group = basename(directory);
     this.all = names.map((name, i) => {
-      const disk = join(folder, name);
+      const disk = join(directory, name);
       mkdirSync(disk);
       return new TestHost({
         name,
@@ -110,28 +112,28 @@ export class TestHosts implements AsyncDisposable {
   static async create(hosts: number | readonly string[], options: TestHostsOptions = {}): Promise<TestHosts> {
     await removeLeftovers();
     const names = typeof hosts === 'number' ? Array.from({ length: hosts }, (_, i) => `h${i + 1}`) : hosts;
-    const folder = mkdtempSync(join(tmpdir(), `${folderPrefix}${process.pid}-`));
+    const directory = mkdtempSync(join(tmpdir(), `${directoryPrefix}${process.pid}-`));
     const rack = spawn(
       'unshare',
       ['--net', '--mount', '--propagation', 'private', 'bash', '-c', 'echo ready; read -r _'],
       { stdio: ['pipe', 'pipe', 'inherit'] },
     );
     await once(must(rack.stdout), 'data');
-    const made = new TestHosts(names, folder, rack, options);
+    const created = new TestHosts(names, directory, rack, options);
     try {
-      await made.#atRack('ip', ['-batch', '-'], 'link add br0 type bridge\nlink set br0 up\n');
+      await created.#atRack('ip', ['-batch', '-'], 'link add br0 type bridge\nlink set br0 up\n');
       if (options.diskMegabytes !== undefined) {
         for (const name of names) {
           const size = `size=${options.diskMegabytes}m`;
-          await made.#atRack('mount', ['-t', 'tmpfs', '-o', size, name, join(folder, name)], '');
+          await created.#atRack('mount', ['-t', 'tmpfs', '-o', size, name, join(directory, name)], '');
         }
       }
-      await Promise.all(made.all.map((host) => host.boot()));
+      await Promise.all(created.all.map((host) => host.boot()));
     } catch (error) {
-      await made.close();
+      await created.close();
       throw error;
     }
-    return made;
+    return created;
   }
 
   /** Drops all packets from `from` to `to`. The other direction is unaffected. */
@@ -141,15 +143,15 @@ export class TestHosts implements AsyncDisposable {
 
   /** Partitions `side` from the other hosts, in both directions. */
   async partition(...side: readonly TestHost[]): Promise<void> {
-    await this.lose(this.waysOf(side), 100);
+    await this.lose(this.linksOf(side), 100);
   }
 
   /** Sets the packet loss, in percent, on each FROM and TO pair. */
-  async lose(ways: readonly (readonly [TestHost, TestHost])[], percent: number): Promise<void> {
-    for (const [from, to] of ways) {
-      const way = `${from.name} ${to.name}`;
-      if (percent > 0) this.#lost.set(way, percent);
-      else this.#lost.delete(way);
+  async lose(links: readonly (readonly [TestHost, TestHost])[], percent: number): Promise<void> {
+    for (const [from, to] of links) {
+      const link = `${from.name} ${to.name}`;
+      if (percent > 0) this.#lost.set(link, percent);
+      else this.#lost.delete(link);
     }
     await this.#applyFaults();
   }
@@ -161,7 +163,7 @@ export class TestHosts implements AsyncDisposable {
   }
 
   /** Returns all links between `side` and the other hosts, in both directions. */
-  waysOf(side: readonly TestHost[]): readonly (readonly [TestHost, TestHost])[] {
+  linksOf(side: readonly TestHost[]): readonly (readonly [TestHost, TestHost])[] {
     const others = this.all.filter((host) => !side.includes(host));
     return side.flatMap((one) => others.flatMap((other) => [[one, other] as const, [other, one] as const]));
   }
@@ -172,7 +174,7 @@ export class TestHosts implements AsyncDisposable {
     must(this.#rack.stdin).end();
     await ended;
     await removeCgroups(this.#group);
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.#directory, { recursive: true, force: true });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -182,8 +184,8 @@ export class TestHosts implements AsyncDisposable {
   /** Replaces all rules atomically. */
   #applyFaults(): Promise<void> {
     this.#applied = this.#applied.then(async () => {
-      const rules = [...this.#lost].map(([way, percent]) => {
-        const [from, to] = way.split(' ');
+      const rules = [...this.#lost].map(([link, percent]) => {
+        const [from, to] = link.split(' ');
         return `iifname "${from}" oifname "${to}" ${percent < 100 ? `numgen random mod 100 < ${percent} ` : ''}drop`;
       });
       const table = `table bridge faults
@@ -204,11 +206,11 @@ table bridge faults {
     const child = spawn('nsenter', ['-t', String(this.#rack.pid), '-n', '-m', command, ...args], {
       stdio: ['pipe', 'ignore', 'pipe'],
     });
-    let said = '';
-    must(child.stderr).on('data', (chunk: Buffer) => (said += chunk.toString()));
+    let errorOutput = '';
+    must(child.stderr).on('data', (chunk: Buffer) => (errorOutput += chunk.toString()));
     must(child.stdin).on('error', () => {});
     must(child.stdin).end(input);
     const [code] = (await once(child, 'close')) as [number | null];
-    if (code !== 0) throw new Error(`${command} failed on the switch: ${said}`);
+    if (code !== 0) throw new Error(`${command} failed on the switch: ${errorOutput}`);
   }
 }

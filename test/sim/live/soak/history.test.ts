@@ -103,7 +103,7 @@ describe('the soak history checker', () => {
   it('allows a lease to end only after expiry or revocation, together with all its keys', () => {
     const leased = (): History => {
       const history = new History();
-      history.promise(7n, 1000);
+      history.granted(7n, 1000);
       history.begin(writing('a', '1', 7n))(written(2));
       history.begin(writing('b', '2', 7n))(written(3));
       return history;
