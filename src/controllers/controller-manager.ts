@@ -16,37 +16,43 @@ import { ServedObjects } from './served-objects.ts';
 import type { ControllerTiming } from './timing.ts';
 
 /**
- * controllers/: the loops that make what is into what should be (kube-controller-manager).
+ * controllers/ holds the reconcile loops of kube-controller-manager. This file runs them under leader
+ * election.
  *
- * Boundary: sees the API through `client` and the host through `platform`; knows no other part. What to do
- * is decided by pure functions (`*-decision.ts`, node-health, tolerations, pod-collection) from a snapshot
- * of the caches; the files named after controllers act on it.
+ * Controllers reach the API only through `client` and the host only through `platform`. Pure functions
+ * (`*-decision.ts`, node-health, tolerations, pod-collection) decide what to do from a snapshot of the
+ * caches, and the files named after controllers apply the result.
  *
- * Invariants
- *   M1  Level-triggered: a reconcile reads the whole state and may run at any time, any number of times.
- *       reconcile(apply(reconcile(state))) does nothing.
- *   M2  A controller never creates or deletes on a cache that does not yet show what it did before
- *       (expectations), so stale caches cannot make it exceed the wanted number of replicas.
- *   M3  Objects are meant by uid: deletions and owner patches carry it as a precondition, and the absence
- *       of an owner or a node is taken from the server, not from a cache.
- *   M4  Time limits are measured on our own monotonic clock from when we saw a change. Times that other
- *       hosts wrote are shown and ranked by, and for minReadySeconds counted from; never a reason to evict.
- *   M5  Only the leader runs controllers; when it stops leading nothing new is written.
- *   M6  An exception stops neither the manager nor another controller. In a reconcile it delays that key only.
+ * Invariants:
+ *
+ * - M1: Reconciles are level-triggered. They read the whole state and may run at any time, any number of
+ *   times. reconcile(apply(reconcile(state))) does nothing.
+ * - M2: A controller never creates or deletes until its cache reflects its earlier actions (expectations), so
+ *   a stale cache cannot make it exceed the desired replica count.
+ * - M3: Objects are identified by uid. Deletions and owner patches carry it as a precondition, and the
+ *   absence of an owner or a node is confirmed with the server, not a cache.
+ * - M4: Timeouts are measured on the local monotonic clock from when a change was observed. Timestamps from
+ *   other hosts are used for display, ranking and minReadySeconds, but never to evict.
+ * - M5: Only the leader runs controllers, and it starts no writes after losing leadership.
+ * - M6: An exception stops neither the manager nor another controller. In a reconcile, it delays only that
+ *   key.
  */
 
 export interface ControllerManagerOptions extends ClusterFacts {
   readonly client: ApiClient;
-  /** Names this process among the candidates; made unique to this life of it. */
+  /** Identifies this candidate in leader election. A random suffix makes it unique per process lifetime. */
   readonly identity: string;
   readonly timing: ControllerTiming;
-  /** Default Kubernetes' own: 15 s, 10 s, 2 s. */
+  /** Defaults to the Kubernetes values: 15 s, 10 s and 2 s. */
   readonly leaderElection?: LeaderElectionTiming;
-  /** Default `kube-system/kube-controller-manager`. `none`: it leads at once, and must be the only one. */
+  /**
+   * Defaults to `kube-system/kube-controller-manager`. `none` disables leader election, so this must be the
+   * only instance.
+   */
   readonly lease?: { readonly namespace: string; readonly name: string } | 'none';
-  /** Default all that there are. */
+  /** Defaults to all controllers. */
   readonly controllers?: readonly Controller[];
-  /** Whether each controller acts as its own service account, instead of as `client`. Default false. */
+  /** Whether each controller uses its own service account instead of `client`. Defaults to false. */
   readonly usesServiceAccounts?: boolean;
 }
 
@@ -67,7 +73,7 @@ export class ControllerManager {
     return this.#elector?.isLeader === true;
   }
 
-  /** Campaigns and leads, again and again, until `signal` aborts. */
+  /** Repeatedly campaigns for leadership and runs the controllers while leading, until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { client, leaderElection, lease } = this.#options;
     if (lease === 'none') return this.#lead(signal, undefined);
@@ -81,12 +87,14 @@ export class ControllerManager {
     }
   }
 
-  /** Caches are made anew for each term: what was learned while not leading is worth nothing. */
+  /**
+   * Runs one leadership term. Each term builds new caches, because state from before the term may be stale.
+   */
   async #lead(signal: AbortSignal, turn: FencingToken | undefined): Promise<void> {
     const platform = this.#platform;
     const { timing, rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames } = this.#options;
     const facts = { rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames };
-    // M5: a reconcile that is under way when leadership ends gets no further.
+    // The fenced client stops reconciles that are in progress when leadership ends (M5).
     const client = createFencedClient(this.#options.client, signal, turn);
     const informers = new Informers(client, platform, timing.informerBackoff);
     const served = new ServedObjects(client, platform, informers, timing);

@@ -7,46 +7,48 @@ import type { Platform } from '../platform/platform.ts';
 import type { ServedObjects } from './served-objects.ts';
 import type { ControllerTiming } from './timing.ts';
 
-/** What only some clusters give their controllers. One that lacks what it needs does nothing. */
+/** Optional cluster settings. A controller does nothing if a setting that it needs is absent. */
 export interface ClusterFacts {
-  /** The authority of the API server's certificate, in PEM: pods find it in their namespace. */
+  /** The CA of the API server's certificate, in PEM. It is published in every namespace. */
   readonly rootCa?: string | undefined;
-  /** As the cluster's authority, which answers requests for certificates. */
+  /** Signs certificate requests with the cluster CA. */
   readonly signCertificate?: SignCertificate | undefined;
-  /** Those by which the API server knows service accounts. */
+  /** The keys that sign service account tokens. */
   readonly tokenKeys?: KeyRing | undefined;
-  /** The addresses of all pods (`10.244.0.0/16`), of which each node gets a part; one block of each family. */
+  /** The cluster's pod CIDRs, one per IP family, from which each node's range is allocated. */
   readonly clusterCidrs?: readonly string[] | undefined;
   /** Denies a joining host the client certificate of a node that already exists. Defaults to false, as in Kubernetes. */
   readonly protectsNodeNames?: boolean | undefined;
 }
 
-/** What a controller is given. */
+/** The dependencies of a controller. */
 export interface ControllerContext extends ClusterFacts {
   readonly platform: Platform;
   readonly client: ApiClient;
   readonly informers: Informers;
-  /** Of all resources, the metadata. */
+  /** Metadata of the objects of all resources. */
   readonly served: ServedObjects;
   readonly recorder: EventRecorder;
   readonly timing: ControllerTiming;
   /** The controller's name. */
   readonly controller: string;
-  /** Names the controller in each line. */
+  /** A logger that adds the controller's name to each line. */
   readonly logger: Logger;
 }
 
-/** Instead of an account: the controller has the rights of the controller manager itself. */
+/** An `account` value that makes the controller use the controller manager's own credentials. */
 export const asManager = '';
 
 export interface Controller {
-  /** kube-controller-manager's name for it. */
+  /** The controller's name in kube-controller-manager. */
   readonly name: string;
-  /** Its service account in kube-system, whose role says what it may do. Default its name. */
+  /**
+   * The controller's service account in kube-system, whose role limits its permissions. Defaults to `name`.
+   */
   readonly account?: string;
   /**
-   * Asks for its informers, adds its handlers, and returns what runs it. That is called once the informers
-   * are synced, and works until `signal` aborts. If it rejects, it is called again with backoff.
+   * Requests informers, adds handlers and returns the run function. That function is called once the
+   * informers have synced, and runs until `signal` aborts. If it rejects, it is restarted with backoff.
    */
   start(context: ControllerContext): (signal: AbortSignal) => Promise<void>;
 }

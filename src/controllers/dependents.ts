@@ -14,25 +14,26 @@ import { enqueueFrom } from './triggers.ts';
 export interface Relation<O extends ApiObject, D extends ApiObject> {
   readonly owners: ResourceRef<O>;
   readonly dependents: ResourceRef<D>;
-  /** By which an owner knows what is its own; undefined selects nothing. */
+  /** Returns the selector for an owner's dependents. Undefined selects nothing. */
   readonly selectorOf: (owner: O) => LabelSelector | undefined;
 }
 
 /**
- * What belongs to owners of one kind: the pods of replica sets, the replica sets of deployments. Puts an owner's key
- * into the queue when it or anything of its own changes, adopts orphans that match and lets go of what no longer does.
+ * Tracks the dependents of one kind of owner, such as the pods of ReplicaSets. It enqueues an owner when the
+ * owner or one of its dependents changes, adopts matching orphans and releases dependents that no longer
+ * match.
  */
 export class Dependents<O extends ApiObject, D extends ApiObject> {
-  /** By the owner's key: what was created and deleted and is not seen yet (M2). */
+  /** Creations and deletions not yet observed, by owner key (M2 in controller-manager.ts). */
   readonly expectations: Expectations;
   readonly owners: Lister<O>;
   readonly #relation: Relation<O, D>;
   readonly #queue: WorkQueue;
   readonly #ownerClient: ResourceClient<O>;
   readonly #client: ResourceClient<D>;
-  /** By the uid of what controls them; `/` and the namespace for those that nobody does. */
+  /** Dependents by their controller's uid. Orphans are grouped under `/NAMESPACE`. */
   readonly #groups = new Map<string, Map<ObjectKey, D>>();
-  /** The group that each is in. */
+  /** The group of each dependent. */
   readonly #groupOf = new Map<ObjectKey, string>();
 
   constructor(
@@ -65,8 +66,8 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
   }
 
   /**
-   * Whether the cache shows all that was done for the owner. If not, its key comes back when it does, or when that has
-   * taken too long: what came and went within a gap of the watch is never seen.
+   * Reports whether the cache reflects all actions for the owner. If not, the key is requeued when it does or
+   * when the expectations expire, because an object created and deleted during a watch gap is never observed.
    */
   isSettled(key: ObjectKey): boolean {
     if (this.expectations.satisfied(key)) return true;
@@ -74,16 +75,16 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
     return false;
   }
 
-  /** All that the owner controls, those included that end or match no longer. */
+  /** Returns all objects that the owner controls, including those that are terminating or no longer match. */
   controlledBy(owner: O): readonly D[] {
     const { uid, namespace } = owner.metadata;
-    // Anybody may name any uid as an owner.
+    // Check the namespace, because any object can name any uid as its owner.
     return [...(this.#groups.get(uid)?.values() ?? [])].filter(
       ({ metadata }) => metadata.namespace === namespace,
     );
   }
 
-  /** The owner's own among what `counts`, after adoptions and releases. */
+  /** Adopts and releases objects that pass `counts`, and returns those that the owner then controls. */
   async claim(owner: O, counts: (object: D) => boolean = () => true): Promise<readonly D[]> {
     const orphans = this.#groups.get(`/${owner.metadata.namespace ?? ''}`)?.values() ?? [];
     const candidates = [...this.controlledBy(owner), ...orphans].filter(counts);
@@ -92,7 +93,10 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
     return [...claims.owned, ...(await this.#adopt(owner, claims.adopt))];
   }
 
-  /** Only if the owner still exists by the server's word: the cache may not yet know of its end (M3). */
+  /**
+   * Adopts orphans after confirming with the server that the owner still exists (M3 in
+   * controller-manager.ts).
+   */
   async #adopt(owner: O, orphans: readonly D[]): Promise<readonly D[]> {
     if (orphans.length === 0) return [];
     const { name, namespace = '', uid } = owner.metadata;
@@ -112,7 +116,7 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
     await this.#patchOwners(object, owners);
   }
 
-  /** undefined if it is gone. */
+  /** Returns the patched object, or undefined if it no longer exists. */
   async #patchOwners(object: D, owners: readonly OwnerReference[]): Promise<D | undefined> {
     const { name, namespace = '' } = object.metadata;
     try {
@@ -124,7 +128,7 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
   }
 
   #added(object: D): void {
-    // After a restart an object may be seen for the first time while it goes.
+    // After a restart, an object may already be terminating when it is first observed.
     if (object.metadata.deletionTimestamp !== undefined) return this.#gone(object);
     const owner = this.#ownerOf(object);
     if (owner !== undefined) {
@@ -152,7 +156,7 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
     this.#queue.add(owner);
   }
 
-  /** The key of the object's controller, if it is one of our owners by that uid. */
+  /** Returns the key of the object's controller, if that is a known owner with the same uid. */
   #ownerOf(object: D): ObjectKey | undefined {
     const owner = controllerOf(object);
     if (owner?.kind !== this.#relation.owners.kind) return undefined;

@@ -6,12 +6,15 @@ interface Expected {
   readonly sinceMillis: number;
 }
 
-/** After this a lost observation is assumed, and the controller trusts its cache again (upstream's value). */
+/**
+ * After this long, an observation is assumed lost and the controller trusts its cache again (upstream's
+ * value).
+ */
 export const expectationExpiryMillis = 5 * 60_000;
 
 /**
- * What a controller has done and not yet seen in its cache (controller.UIDTrackingControllerExpectations).
- * Until it has, it must not count that cache: it would create or delete the same again.
+ * Tracks the creations and deletions that a controller has not yet observed in its cache
+ * (controller.UIDTrackingControllerExpectations). Acting on the cache before then would repeat them.
  */
 export class Expectations {
   readonly #clock: Clock;
@@ -29,7 +32,7 @@ export class Expectations {
     });
   }
 
-  /** By uid: an object is seen to go twice, once terminating and once gone. */
+  /** Deletions are tracked by uid, because each is observed twice: as terminating and as deleted. */
   expectDeletions(key: string, uids: Iterable<string>): void {
     this.#expected.set(key, {
       creations: 0,
@@ -38,7 +41,7 @@ export class Expectations {
     });
   }
 
-  /** One was seen, or could not be made. */
+  /** Records that a creation was observed or has failed. */
   creationObserved(key: string): void {
     const expected = this.#expected.get(key);
     if (expected !== undefined && expected.creations > 0) expected.creations--;
@@ -48,7 +51,7 @@ export class Expectations {
     this.#expected.get(key)?.deletions.delete(uid);
   }
 
-  /** Whether the cache shows all that was done, or it is too long ago to wait for. */
+  /** Reports whether all expectations have been met or have expired. */
   satisfied(key: string): boolean {
     const expected = this.#expected.get(key);
     if (expected === undefined || (expected.creations === 0 && expected.deletions.size === 0)) return true;

@@ -2,7 +2,7 @@ import { isApiError } from '../api/meta/status.ts';
 import type { ApiObject } from '../api/types/meta.ts';
 import type { ResourceClient } from '../client/api-client.ts';
 
-/** Keeps the object, once it is deleted, until the finalizer is taken away. */
+/** Adds a finalizer unless it is present. */
 export async function addFinalizer<T extends ApiObject>(
   client: ResourceClient<T>,
   object: T,
@@ -12,7 +12,7 @@ export async function addFinalizer<T extends ApiObject>(
   if (!finalizers.includes(finalizer)) await write(client, object, [...finalizers, finalizer]);
 }
 
-/** The object may go, as far as this finalizer is concerned. */
+/** Removes a finalizer if it is present. */
 export async function removeFinalizer<T extends ApiObject>(
   client: ResourceClient<T>,
   object: T,

@@ -30,15 +30,15 @@ import { limitReplicas, limitsOf, remember, type ScalingHistory } from './scalin
 const workers = 5;
 /** kube-controller-manager's `--horizontal-pod-autoscaler-sync-period`. */
 const periodMillis = 15_000;
-/** Its `--horizontal-pod-autoscaler-tolerance`. */
+/** kube-controller-manager's `--horizontal-pod-autoscaler-tolerance`. */
 const toleranceDefault = '0.1';
 
-/** What is scaled most; its resources are known before anybody has asked which there are. */
+/** The common scale targets. They can be resolved without waiting for discovery. */
 const usualTargets: ReadonlyMap<string, ResourceRef<ApiObject>> = new Map(
   [deployments, replicaSets, statefulSets, replicationControllers].map((ref) => [kindNameOf(ref), ref]),
 );
 
-/** Gives whatever has replicas as many as its metrics ask for, every 15 seconds. */
+/** Adjusts the replica count of each scale target to its metrics, every 15 seconds. */
 export const horizontalPodAutoscaler: Controller = reconcilingController(
   'horizontal-pod-autoscaler-controller',
   workers,
@@ -51,7 +51,9 @@ export const horizontalPodAutoscaler: Controller = reconcilingController(
 
 type Status = NonNullable<HorizontalPodAutoscaler['status']>;
 
-/** What one look at an autoscaler found: conditions in the order in which they were found, the last of a type counts. */
+/**
+ * The result of evaluating an autoscaler once. Conditions are in order, and the last one of each type wins.
+ */
 interface Look {
   readonly conditions: readonly Condition[];
   readonly status?: Omit<Status, 'conditions'>;
@@ -182,7 +184,10 @@ class Autoscaler {
     return { conditions, status };
   }
 
-  /** The metric that wants most; a failure when there is none, or when the silent ones may be the reason to want fewer. */
+  /**
+   * Returns the metric that proposes the most replicas. Fails if no metric is available, or if some failed
+   * and the rest propose scaling down.
+   */
   async #ask(
     { spec, metadata }: HorizontalPodAutoscaler,
     { status }: Scale,
@@ -229,7 +234,7 @@ class Autoscaler {
   #pathOf(namespace: string, object: ObjectName): string | undefined {
     const ref = this.#refOf(object);
     if (ref === undefined) return undefined;
-    // A namespace describes itself: its metrics are those that no object of it has.
+    // A namespace's own metrics have a special path, without a resource and object name.
     if (ref.resource === 'namespaces') return `namespaces/${object.name}/metrics`;
     const resource = ref.group === '' ? ref.resource : `${ref.resource}.${ref.group}`;
     return `namespaces/${namespace}/${resource}/${object.name}`;

@@ -14,13 +14,13 @@ import {
   type Situation,
 } from './replicas-decision.ts';
 
-/** Asks what one metric of an autoscaler says, and what it wants for it. */
+/** The current value of one autoscaler metric and the replica count that it proposes. */
 
 export interface MetricOutcome {
   readonly replicas: number;
-  /** As events name it. */
+  /** The metric's description in events. */
   readonly name: string;
-  /** One of status.currentMetrics. */
+  /** The metric's entry in status.currentMetrics. */
   readonly status: Readonly<Record<string, unknown>>;
 }
 
@@ -31,11 +31,13 @@ export interface MetricFailure {
 
 export interface MetricSurroundings extends Situation {
   readonly namespace: string;
-  /** Selects the pods. */
+  /** Label selector of the target's pods. */
   readonly selector: string;
-  /** By the target's status. */
+  /** The replica count in the target's status. */
   readonly statusReplicas: number;
-  /** Where an object is: `namespaces/NS/RESOURCE.GROUP/NAME`; undefined: its kind is not served. */
+  /**
+   * Returns an object's path, `namespaces/NS/RESOURCE.GROUP/NAME`, or undefined if its kind is not served.
+   */
   pathOf(object: ObjectName): string | undefined;
 }
 
@@ -127,7 +129,10 @@ interface Wanted {
   readonly current: Readonly<Record<string, unknown>>;
 }
 
-/** `resource` '': a metric that has no requests. */
+/**
+ * Proposes replicas from per-pod samples. `resource` is '' for a metric without requests. A string is an
+ * error.
+ */
 function byPods(
   samples: ReadonlyMap<string, Sample>,
   resource: string,
@@ -174,7 +179,10 @@ function byTotal(value: number, target: MetricTarget, around: MetricSurroundings
   };
 }
 
-/** What the pod's containers that run on request of a resource; a string: one of them says nothing. */
+/**
+ * Sums the requests of the pod's containers and sidecars for a resource. Returns an error message if one has
+ * none.
+ */
 function requestOf({ spec, metadata }: Pod, resource: string, only: string | undefined): number | string {
   let sum = 0;
   for (const { name, resources } of [...spec.containers, ...(spec.initContainers ?? []).filter(isSidecar)]) {

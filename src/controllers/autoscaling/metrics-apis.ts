@@ -10,7 +10,10 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { podMetrics } from '../../client/resources.ts';
 import type { Sample } from './replicas-decision.ts';
 
-/** The three APIs that tell how busy pods and other things are. Other servers serve them; who is absent refuses with NotFound. */
+/**
+ * A client for the resource, custom and external metrics APIs. They are aggregated, and return NotFound if
+ * absent.
+ */
 export class MetricsApis {
   readonly #client: ApiClient;
 
@@ -18,7 +21,10 @@ export class MetricsApis {
     this.#client = client;
   }
 
-  /** What the pods use of `cpu` or `memory`, by name: all of each, or one container. Who does not say it of every container is left out. */
+  /**
+   * Returns the `cpu` or `memory` usage by pod name, for all containers or one. Pods with incomplete data are
+   * omitted.
+   */
   async resource(
     namespace: string,
     labelSelector: string,
@@ -38,7 +44,7 @@ export class MetricsApis {
     return samples;
   }
 
-  /** A metric that pods have themselves, by pod. */
+  /** Returns a custom metric by pod name. */
   async pods(
     namespace: string,
     labelSelector: string,
@@ -55,13 +61,13 @@ export class MetricsApis {
     );
   }
 
-  /** A metric of one object; `path` is `namespaces/NS/RESOURCE.GROUP/NAME`. */
+  /** Returns a custom metric of one object. `path` is `namespaces/NS/RESOURCE.GROUP/NAME`. */
   async object(path: string, metric: MetricName): Promise<number> {
     const [first] = await this.#custom(`${path}/${metric.name}`, metric);
     return milli(textOf(first?.['value']));
   }
 
-  /** A metric of something outside of the cluster: the sum, where there are several. */
+  /** Returns an external metric, summed over all matching series. */
   async external(namespace: string, metric: MetricName): Promise<number> {
     const query = queryOf({ labelSelector: selectorOf(metric) });
     const path = `/apis/external.metrics.k8s.io/v1beta1/namespaces/${namespace}/${metric.name}${query}`;
@@ -70,7 +76,7 @@ export class MetricsApis {
     return items.reduce((sum, { value }) => sum + milli(textOf(value)), 0);
   }
 
-  /** The newer version of the API, or the older one: adapters serve either. */
+  /** Queries the custom metrics API at v1beta2 and falls back to v1beta1, because adapters serve either. */
   async #custom(
     path: string,
     metric: MetricName,
@@ -92,7 +98,7 @@ export class MetricsApis {
   }
 }
 
-/** The API answered, and knows nothing of it. */
+/** A metrics API responded without usable data for the metric. */
 export class NoMetricsError extends Error {
   override readonly name = 'NoMetricsError';
 
@@ -101,7 +107,7 @@ export class NoMetricsError extends Error {
   }
 }
 
-/** An adapter's answers are not validated by anybody. @throws NoMetricsError */
+/** Parses a quantity to thousandths. Nothing else validates an adapter's response. @throws NoMetricsError */
 function milli(text: string): number {
   const quantity = parseQuantity(text);
   const value = quantity.ok ? quantityMilliValue(quantity.value) : Number.NaN;

@@ -2,20 +2,26 @@ import { parseTime } from '../../api/formats/time.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import { isPodReady, readyCondition } from '../../api/pods/state.ts';
 
-/** How many replicas one metric asks for (replica_calculator.go). Values are thousandths. */
+/** Computes the replica count that one metric proposes (replica_calculator.go). Values are in thousandths. */
 
-/** kube-controller-manager's `--horizontal-pod-autoscaler-cpu-initialization-period`: a starting pod says little about load. */
+/**
+ * kube-controller-manager's `--horizontal-pod-autoscaler-cpu-initialization-period`. CPU usage during startup
+ * does not reflect load.
+ */
 const startMillisMax = 300_000;
-/** Its `…-initial-readiness-delay`: unready since so soon after the start means never ready. */
+/**
+ * `--horizontal-pod-autoscaler-initial-readiness-delay`. A pod that has been unready since within this time
+ * of its start counts as never ready.
+ */
 const firstReadinessMillisMax = 30_000;
 
-/** How far the use may be from the target before anything changes, as parts of one. */
+/** The fractional deviation from the target that causes no scaling. */
 export interface Tolerances {
   readonly up: number;
   readonly down: number;
 }
 
-/** What a pod used. */
+/** One usage sample of a pod. */
 export interface Sample {
   readonly value: number;
   readonly atMillis: number;
@@ -24,15 +30,15 @@ export interface Sample {
 
 export interface PodsMetric {
   readonly samples: ReadonlyMap<string, Sample>;
-  /** The use is not believed while pods start. */
+  /** CPU samples are ignored while a pod is starting. */
   readonly isCpu: boolean;
   readonly target: PodsTarget;
 }
 
-/** What each pod should use on average. */
+/** The target average per pod. */
 export type PodsTarget =
   | { readonly averageValue: number }
-  /** Percent of its own request, by pod. */
+  /** A percentage of the requests, which are given by pod name. */
   | { readonly averageUtilization: number; readonly requests: ReadonlyMap<string, number> };
 
 export interface Situation {
@@ -49,8 +55,10 @@ export interface Proposal {
 }
 
 /**
- * By what the pods use on average. Who is not ready yet is left out, or counts as idle when more are wanted; who is silent counts as
- * idle when more are wanted, and as fully used when fewer are: neither may turn the direction. A string says why nobody can tell.
+ * Proposes replicas from the pods' average usage. Returns an error message if that is not possible.
+ *
+ * Unready pods are omitted, or count as idle when scaling up. Pods without metrics count as idle when scaling
+ * up and as fully used when scaling down. Neither adjustment may reverse the direction.
  */
 export function replicasForPods(metric: PodsMetric, situation: Situation): Proposal | string {
   const { currentReplicas, pods, tolerances } = situation;
@@ -79,7 +87,7 @@ export function replicasForPods(metric: PodsMetric, situation: Situation): Propo
   return isOdd ? stay : { ...stay, replicas };
 }
 
-/** By a value that the pods serve together: `target` is for all ready ones, as many as there are now. */
+/** Proposes replicas from a total value, where `target` applies to all currently ready pods together. */
 export function replicasForValue(
   value: number,
   target: number,
@@ -92,7 +100,7 @@ export function replicasForValue(
   return Math.ceil(ratio * ready.length);
 }
 
-/** By a value of which each pod should have `target`. */
+/** Proposes replicas from a total value, where `target` applies to each pod. */
 export function replicasForShare(
   value: number,
   target: number,
@@ -105,7 +113,10 @@ function isNear(ratio: number, { up, down }: Tolerances): boolean {
   return 1 - down <= ratio && ratio <= 1 + up;
 }
 
-/** Whole numbers, cut: what is shown is what is decided by. */
+/**
+ * Computes the average usage. It is truncated to integers, so that the decision uses the value shown in the
+ * status.
+ */
 function usageOf(
   values: ReadonlyMap<string, number>,
   target: PodsTarget,
@@ -134,7 +145,7 @@ interface PodGroups {
   readonly readyCount: number;
   readonly unready: ReadonlySet<string>;
   readonly missing: ReadonlySet<string>;
-  /** They go, or have failed. */
+  /** Terminating or failed pods. */
   readonly ignored: ReadonlySet<string>;
 }
 

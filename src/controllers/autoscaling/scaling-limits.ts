@@ -1,15 +1,18 @@
 import { defaultBehavior } from '../../api/autoscaling/behavior.ts';
 import type { HorizontalPodAutoscaler, ScalingPolicy, ScalingRules } from '../../api/types/autoscaling.ts';
 
-/** How far and how fast an autoscaler may follow its metrics. */
+/** Limits how far and how fast an autoscaler follows its metrics. */
 
 /** kube-controller-manager's `--horizontal-pod-autoscaler-downscale-stabilization`. */
 const downWindowSecondsDefault = 300;
 
-/** What an autoscaler wanted and did lately; times are our own monotonic clock's. A new leader starts without. */
+/**
+ * An autoscaler's recent recommendations and changes, by the local monotonic clock. A new leader starts with
+ * none.
+ */
 export interface ScalingHistory {
   readonly recommendations: readonly { readonly replicas: number; readonly atMillis: number }[];
-  /** More than 0: pods that were added. */
+  /** `by` is positive for a scale-up. */
   readonly changes: readonly { readonly by: number; readonly atMillis: number }[];
 }
 
@@ -18,14 +21,16 @@ export interface ScalingLimits {
   readonly down: Required<Omit<ScalingRules, 'tolerance'>>;
 }
 
-/** Who says nothing has the rules that `kubectl explain hpa.spec.behavior` tells. */
+/**
+ * Returns the autoscaler's scaling rules, with the defaults described in `kubectl explain hpa.spec.behavior`.
+ */
 export function limitsOf({ spec }: HorizontalPodAutoscaler): ScalingLimits {
   const { scaleUp, scaleDown } = defaultBehavior(spec.behavior ?? {});
   const windowed = { stabilizationWindowSeconds: downWindowSecondsDefault, ...(scaleDown as ScalingRules) };
   return { up: scaleUp as ScalingLimits['up'], down: windowed as ScalingLimits['down'] };
 }
 
-/** As conditions say it. */
+/** The reason and message of a condition. */
 export interface Reason {
   readonly reason: string;
   readonly message: string;
@@ -38,8 +43,8 @@ export interface LimitedReplicas {
 }
 
 /**
- * What of `desired` may be done now: nothing that was not wanted all through the stabilization window, and no more at once than the
- * policies allow, each counted over its own period.
+ * Limits `desired` to what was recommended throughout the stabilization window, and to the rate that each
+ * policy allows over its period.
  */
 export function limitReplicas(
   { up, down }: ScalingLimits,
@@ -69,7 +74,7 @@ export function limitReplicas(
     changes
       .filter(({ by, atMillis }) => by * sign > 0 && atMillis > nowMillis - periodSeconds * 1000)
       .reduce((sum, { by }) => sum + by, 0);
-  /** How many there were when the policy's period began. */
+  /** The replica count at the start of the policy's period. */
   const before = ({ periodSeconds }: ScalingPolicy): number =>
     current - changed(1, periodSeconds) - changed(-1, periodSeconds);
   if (wanted > current) {
@@ -108,7 +113,7 @@ export function limitReplicas(
   };
 }
 
-/** The history after another look, without what no rule asks for any more. */
+/** Returns the history with this evaluation added, and without entries that are too old for any rule. */
 export function remember(
   { up, down }: ScalingLimits,
   { recommendations, changes }: ScalingHistory,

@@ -19,13 +19,18 @@ import {
 } from './signers.ts';
 
 const workers = 5;
-/** Who may not have a certificate yet may get the right to, and no event tells. */
+/** Interval for rechecking an unauthorized request, because no event signals a change in permissions. */
 const reviewAgainMillis = 5_000;
 
 /**
- * Approves the client certificates of kubelets for whom may have them: that of its own node who is that node already (`selfnodeclient`),
- * that of any node who joins (`nodeclient`). And kube-proxy's for nodes (`nodeproxyclient`, which Kubernetes has not): there every node
- * holds kube-proxy's credentials too, so this gives nobody more than there. All others wait for somebody to judge them.
+ * Approves client certificate requests from authorized requesters:
+ *
+ * - `selfnodeclient`: a kubelet that renews its own certificate.
+ * - `nodeclient`: any joining node.
+ * - `nodeproxyclient` (drydock only): a node that requests kube-proxy's certificate. Every Kubernetes node
+ *   also holds those credentials, so this grants nothing extra.
+ *
+ * All other requests stay pending for an administrator.
  */
 export const certificateApproving: Controller = reconcilingController(
   'certificatesigningrequest-approving-controller',
@@ -53,7 +58,10 @@ export const certificateApproving: Controller = reconcilingController(
   'certificate-controller',
 );
 
-/** Which rights let somebody have the certificate, and what it is then; none: it is not ours to approve. */
+/**
+ * Returns the subresource permissions that would allow approval, each with a description. Empty if the
+ * request is not one that this controller approves.
+ */
 function waysToApprove({
   spec,
 }: CertificateSigningRequest): readonly { readonly right: string; readonly what: string }[] {
@@ -112,7 +120,7 @@ async function mayCreate(
   return status?.allowed === true;
 }
 
-/** As SubjectAccessReviews and rules say; `what` it is goes into the reason. */
+/** Approves a request. `what` describes the certificate in the condition's message. */
 export async function approve(
   client: ApiClient,
   request: CertificateSigningRequest,

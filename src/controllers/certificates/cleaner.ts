@@ -9,11 +9,11 @@ import { enqueueFrom } from '../triggers.ts';
 import { conditionOf } from './request-state.ts';
 
 const hourMillis = 3_600_000;
-/** Whoever asked has seen by then what became of it. */
+/** Retention of a completed request, which gives the requester time to read the outcome. */
 const answeredMillisMax = hourMillis;
 const pendingMillisMax = 24 * hourMillis;
 
-/** Deletes requests for certificates that were answered, and those that nobody answers. */
+/** Deletes completed certificate signing requests, and those that stay pending too long. */
 export const certificateCleaner: Controller = reconcilingController(
   'certificatesigningrequest-cleaner-controller',
   1,
@@ -38,7 +38,10 @@ export const certificateCleaner: Controller = reconcilingController(
   'certificate-controller',
 );
 
-/** When nobody needs the request any more, by the wall clock; infinite: as long as nothing becomes of it (approved, and not signed). */
+/**
+ * Returns the wall-clock time at which the request can be deleted. Infinity if it is approved but not yet
+ * signed.
+ */
 export function endOf(request: CertificateSigningRequest): number {
   const { creationTimestamp } = request.metadata;
   const { conditions = [], certificate } = request.status ?? {};

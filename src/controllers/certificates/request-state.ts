@@ -1,12 +1,12 @@
 import type { CertificateCondition, CertificateSigningRequest } from '../../api/types/certificates.ts';
 
-/** What somebody decided of the request; once made, a decision stays. */
+/** Returns whether the request was approved or denied. A decision is final. */
 export function decisionOf(request: CertificateSigningRequest): 'Approved' | 'Denied' | undefined {
   if (conditionOf(request, 'Denied') !== undefined) return 'Denied';
   return conditionOf(request, 'Approved') === undefined ? undefined : 'Approved';
 }
 
-/** Its signer refused it for good. */
+/** Reports whether the signer permanently rejected the request. */
 export function hasFailed(request: CertificateSigningRequest): boolean {
   return conditionOf(request, 'Failed') !== undefined;
 }

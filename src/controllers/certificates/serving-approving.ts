@@ -13,8 +13,9 @@ import { kubeletServingSigner, nodePrefix, signerRules } from './signers.ts';
 const workers = 1;
 
 /**
- * Approves what kubelets serve with, which Kubernetes leaves to people or to others' controllers: for the node itself, under its own
- * name, and for addresses that no other node has. So none can pass itself off as another to the API server.
+ * Approves kubelet serving certificates, which Kubernetes leaves to administrators or third-party
+ * controllers. The node must request its own name and only addresses that no other node has, so that it
+ * cannot impersonate another node to the API server.
  */
 export const servingApproving: Controller = reconcilingController(
   'kubelet-serving-approving-controller',
@@ -29,7 +30,7 @@ export const servingApproving: Controller = reconcilingController(
       const { signerName, usages, username } = request.spec;
       if (signerName !== kubeletServingSigner) return;
       const requested = readRequest(requestBytes(request.spec.request) ?? emptyBytes);
-      // What its signer refuses is not for us to approve.
+      // Do not approve a request that the signer would reject.
       if (requested === undefined || signerRules.get(signerName)?.(requested, new Set(usages)) !== undefined)
         return;
       const problem = servingProblem(requested, username, known.lister.list());
@@ -40,7 +41,7 @@ export const servingApproving: Controller = reconcilingController(
   'kubelet-serving-approver',
 );
 
-/** Why `username` should not serve with that, if so. */
+/** Returns why `username` must not get the requested serving certificate, or undefined if it may. */
 export function servingProblem(
   requested: RequestedCertificate,
   username: string | undefined,

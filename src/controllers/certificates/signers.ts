@@ -1,8 +1,8 @@
 import type { RequestedCertificate } from '../../api/certificates/request.ts';
 
 /**
- * What the four signers of Kubernetes sign. Each gives the sentence that says why a request is refused, or undefined: nothing is
- * wrong with it.
+ * The validation rule of one of the four Kubernetes signers. It returns the reason for rejecting a request,
+ * or undefined if the request is valid.
  */
 export type SignerRule = (requested: RequestedCertificate, usages: ReadonlySet<string>) => string | undefined;
 
@@ -10,7 +10,7 @@ export const clientSigner = 'kubernetes.io/kube-apiserver-client';
 export const kubeletClientSigner = 'kubernetes.io/kube-apiserver-client-kubelet';
 export const kubeletServingSigner = 'kubernetes.io/kubelet-serving';
 
-/** A client certificate of a node, and of nobody else. */
+/** Accepts only a node's client certificate. */
 export const kubeletClientRule: SignerRule = (requested, usages) => {
   if (!isOfNodes(requested)) return notOfNodes;
   if (requested.dnsNames.length > 0) return 'DNS subjectAltNames are not allowed';
@@ -21,7 +21,7 @@ export const kubeletClientRule: SignerRule = (requested, usages) => {
   return usagesProblem(usages, 'client auth');
 };
 
-/** What a kubelet serves with. Who asks for which names is for those who approve to judge. */
+/** Accepts a kubelet serving certificate. The approver must verify that the node owns the requested names. */
 const kubeletServingRule: SignerRule = (requested, usages) => {
   if (!isOfNodes(requested)) return notOfNodes;
   if (requested.dnsNames.length + requested.ipAddresses.length === 0)
@@ -34,7 +34,10 @@ const kubeletServingRule: SignerRule = (requested, usages) => {
   );
 };
 
-/** What each node routes Services and keeps NetworkPolicies with: all have the same name, and nothing else in it. */
+/**
+ * Accepts the kube-proxy client certificate that nodes use for Services and NetworkPolicies. It has a fixed
+ * name and no other subject fields.
+ */
 export const proxyClientRule: SignerRule = (requested, usages) => {
   const { commonName, organizations, dnsNames, emailAddresses, ipAddresses, uris } = requested;
   if (commonName !== 'system:kube-proxy') return 'subject common name is not system:kube-proxy';
@@ -44,7 +47,7 @@ export const proxyClientRule: SignerRule = (requested, usages) => {
   return usagesProblem(usages, 'client auth');
 };
 
-/** Any client's. That nobody becomes almighty by one, the API server's admission sees to. */
+/** Accepts any client certificate. The API server's admission prevents requests for system:masters. */
 const clientRule: SignerRule = (_requested, usages) => {
   for (const usage of usages) {
     if (!['digital signature', 'key encipherment', 'client auth'].includes(usage))
@@ -57,7 +60,8 @@ export const signerRules: ReadonlyMap<string, SignerRule> = new Map([
   [clientSigner, clientRule],
   [kubeletClientSigner, kubeletClientRule],
   [kubeletServingSigner, kubeletServingRule],
-  // From before signers had names: no rule at all, and nobody can ask for it in certificates.k8s.io/v1 any more.
+  // The signer from before signers had names. It has no rules, and certificates.k8s.io/v1 does not allow
+  // requesting it.
   ['kubernetes.io/legacy-unknown', () => undefined],
 ]);
 
@@ -71,7 +75,10 @@ function isOfNodes({ organizations }: RequestedCertificate): boolean {
   return organizations.length === 1 && organizations[0] === 'system:nodes';
 }
 
-/** Newer kubelets leave out `key encipherment`, which only keys of RSA could serve. */
+/**
+ * Validates the key usages. `key encipherment` is optional: it applies only to RSA keys, and newer kubelets
+ * omit it.
+ */
 function usagesProblem(usages: ReadonlySet<string>, purpose: string): string | undefined {
   const needed = ['digital signature', purpose];
   const allowed = ['digital signature', 'key encipherment', purpose];

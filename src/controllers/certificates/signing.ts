@@ -15,20 +15,20 @@ const workers = 5;
 
 const minuteMillis = 60_000;
 const hourMillis = 60 * minuteMillis;
-/** kube-controller-manager's `--cluster-signing-duration`: nobody gets more. */
+/** The maximum lifetime: kube-controller-manager's `--cluster-signing-duration`. */
 const lifeMillisMax = 365 * 24 * hourMillis;
 const lifeMillisMin = 10 * minuteMillis;
-/** For clocks that lag. */
+/** Certificates are backdated to tolerate clock skew. */
 const backdateMillis = 5 * minuteMillis;
-/** From here on the life that was asked for is counted from before now. */
+/** For lifetimes of at least this long, the backdating counts towards the lifetime. */
 const longLifeMillis = 8 * hourMillis;
 
-/** Gives certificates to whom somebody approved, by the rules of the signer that was asked. */
+/** Signs approved requests according to the rules of their signer. */
 export const certificateSigning: Controller = reconcilingController(
   'certificatesigningrequest-signing-controller',
   workers,
   ({ client, informers, platform, signCertificate, logger }, queue) => {
-    // Somebody else signs then.
+    // Without a CA, an external signer is responsible.
     if (signCertificate === undefined) return async () => {};
     const requests = enqueueFrom(informers.get(certificateSigningRequests), queue);
     return async (key) => {
@@ -86,7 +86,10 @@ function withOutcome(
   return { ...request, status: { ...status, conditions: [...(status.conditions ?? []), failure] } };
 }
 
-/** From when until when a certificate counts that was asked for at `nowMillis` for so many seconds (authority/policies.go). */
+/**
+ * Returns the validity period of a certificate requested at `nowMillis` for `expirationSeconds`
+ * (authority/policies.go).
+ */
 export function validityOf(
   expirationSeconds: number | undefined,
   nowMillis: number,

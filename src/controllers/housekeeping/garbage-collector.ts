@@ -12,13 +12,13 @@ import { decideDependant, decideOwner, waitsForDependants, type OwnerState } fro
 import { OwnedObjects } from './owned-objects.ts';
 
 const workers = 5;
-/** Owners that are known not to be where a reference says: their uids never come back. */
+/** Capacity of the cache of absent owners. Entries stay valid because uids are never reused. */
 const absentMax = 500;
 
 /**
- * Deletes what was owned by something that is gone (background), and serves the finalizers of owners that are to orphan their
- * dependants or to wait for them (foreground). It looks after every resource that can be listed, and needs their metadata alone. Owners
- * are known by uid: a namesake is another object.
+ * Deletes objects whose owners are gone (background deletion), and processes the orphan and
+ * foregroundDeletion finalizers. It covers every listable resource and needs only metadata. Owners are
+ * matched by uid, not name.
  */
 export const garbageCollector: Controller = {
   name: 'garbage-collector-controller',
@@ -56,7 +56,7 @@ class GarbageCollector {
       this.#addWaitingOwners(before);
     const { ownerReferences = [], deletionTimestamp } = object.metadata;
     if (ownerReferences.length > 0 || deletionTimestamp !== undefined) this.#add(object);
-    // Those that it owns go before it.
+    // Foreground deletion has started, so the dependents must be deleted first.
     if (waitsForDependants(object) && !(before !== undefined && waitsForDependants(before)))
       for (const dependant of this.#owned.of(object)) this.#add(dependant);
   }
@@ -78,7 +78,7 @@ class GarbageCollector {
     this.#queue.add(`${kindNameOf(object)} ${keyOf(object)}`);
   }
 
-  /** `key` is the kind, its group, and the object's key: `Pod. default/web-1`. */
+  /** `key` consists of the kind, its group and the object's key, as in `Pod. default/web-1`. */
   async #reconcile(key: string): Promise<void> {
     const [kind = ''] = key.split(' ', 1);
     const [name = '', namespace] = key
@@ -112,7 +112,7 @@ class GarbageCollector {
     await this.#resourceOf(object)?.delete(name, {
       ...placeOf(object),
       uid,
-      // It may have another owner by now.
+      // The precondition fails if the object has gained another owner.
       resourceVersion,
       propagationPolicy: decision.policy,
     });
@@ -149,14 +149,15 @@ class GarbageCollector {
     await this.#resourceOf(object)?.patch(object.metadata.name, patch, { type: 'merge', ...placeOf(object) });
   }
 
-  /** The cache may be behind; only the server's word makes an owner absent. */
+  /** Returns the owner's state. Absence is confirmed with the server, because the cache may be stale. */
   async #stateOf(reference: OwnerReference, namespace: string | undefined): Promise<OwnerState> {
     const { uid, name } = reference;
-    // Not by uid alone: the copy of a dependant in another namespace must not make its owner absent for all.
+    // Include the namespace, so that a bad reference from another namespace cannot mark the owner absent
+    // everywhere.
     const place = `${kindNameOf(reference)} ${namespace ?? ''}/${name} ${uid}`;
     if (this.#absent.has(place)) return 'absent';
     const ref = this.#context.served.refOf(kindNameOf(reference));
-    // What is in no namespace cannot be owned by what is in one.
+    // A cluster-scoped object cannot have a namespaced owner.
     if (ref === undefined || (ref.namespaced && namespace === undefined)) return 'unknown';
     const cached = this.#cached(reference, namespace);
     if (cached !== undefined) return stateOf(cached);
@@ -178,7 +179,7 @@ class GarbageCollector {
     return owner?.metadata.uid === reference.uid ? owner : undefined;
   }
 
-  /** undefined: its definition has gone meanwhile. */
+  /** Returns the client for the object's resource, or undefined if that resource is unknown. */
   #resourceOf(object: ApiObject): ResourceClient<ApiObject> | undefined {
     const ref = this.#context.served.refOf(kindNameOf(object));
     return ref && this.#context.client.resource(ref);

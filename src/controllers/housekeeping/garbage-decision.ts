@@ -2,20 +2,22 @@ import type { ApiObject, OwnerReference } from '../../api/types/meta.ts';
 import type { PropagationPolicy } from '../../client/api-client.ts';
 
 /**
- * What is known of an owner. `waiting`: it is being deleted, and goes after what it owns. `unknown` is a kind that is not served here,
- * and is never held against anyone.
+ * The state of an owner. `waiting` means that it is in foreground deletion. `unknown` means that its kind is
+ * not served, which never causes a deletion.
  */
 export type OwnerState = 'present' | 'waiting' | 'absent' | 'unknown';
 
 export type DependantDecision =
   | { readonly action: 'keep' }
-  /** `unblocks`: first it says that no owner need wait for it, for one that it owns waits for others itself. */
+  /**
+   * With `unblocks`, first clear blockOwnerDeletion to break a cycle, because a dependent is itself waiting.
+   */
   | { readonly action: 'delete'; readonly policy: PropagationPolicy; readonly unblocks: boolean }
-  /** Some owners are left; the references to the others go. */
+  /** Some owners remain, so only the references to the others are removed. */
   | { readonly action: 'setOwners'; readonly ownerReferences: readonly OwnerReference[] };
 
 /**
- * What becomes of an object whose owners are in these states, in the order of its references; `dependants` are its own
+ * Decides what to do with an object, given its owners' states in reference order and its own dependents
  * (garbagecollector.go: attemptToDeleteItem).
  */
 export function decideDependant(
@@ -46,13 +48,16 @@ export function decideDependant(
 
 export type OwnerDecision =
   | { readonly action: 'keep' }
-  /** Takes the owner out of these dependants, then lets it go. */
+  /** Remove the owner reference from these dependents, and then the finalizer. */
   | { readonly action: 'orphan'; readonly dependants: readonly ApiObject[] }
-  /** It goes after these. */
+  /** Wait until these dependents are deleted. */
   | { readonly action: 'wait'; readonly dependants: readonly ApiObject[] }
   | { readonly action: 'release' };
 
-/** What an owner that is being deleted asks for by its finalizers (metav1.FinalizerOrphanDependents and -DeleteDependents). */
+/**
+ * Decides how to process the finalizers of a terminating owner (metav1.FinalizerOrphanDependents and
+ * FinalizerDeleteDependents).
+ */
 export function decideOwner(owner: ApiObject, dependants: readonly ApiObject[]): OwnerDecision {
   const { deletionTimestamp, finalizers = [], uid } = owner.metadata;
   if (deletionTimestamp === undefined) return { action: 'keep' };

@@ -1,24 +1,24 @@
 import type { Condition } from '../../api/meta/conditions.ts';
 
-/** An object that was still there. */
+/** An object that remains in a terminating namespace. */
 export interface Remnant {
-  /** `deployments.apps` */
+  /** The resource and group, such as `deployments.apps`. */
   readonly resource: string;
   readonly finalizers: readonly string[];
 }
 
-/** What keeps a namespace from going. */
+/** Everything that blocks the deletion of a namespace. */
 export interface Obstacles {
   readonly remnants: readonly Remnant[];
-  /** Each `group/version` whose server does not answer: nobody knows what it holds. */
+  /** Each `group/version` whose server is unavailable, so that its content is unknown. */
   readonly stale: readonly string[];
-  /** Why resources could not be emptied. */
+  /** Errors from deleting resources. */
   readonly failures: readonly string[];
 }
 
 type Saying = readonly [reason: string, message: string];
 
-/** The five conditions of a namespace that is being deleted, in kube-controller-manager's order and words. */
+/** Returns the five conditions of a terminating namespace, with kube-controller-manager's order and text. */
 export function namespaceConditions({ remnants, stale, failures }: Obstacles): readonly Condition[] {
   const resources = remnants.map(({ resource }) => resource);
   const finalizers = remnants.flatMap((remnant) => remnant.finalizers);

@@ -16,12 +16,12 @@ import { namespaceConditions, type Obstacles, type Remnant } from './namespace-c
 const workers = 5;
 const finalizer = 'kubernetes';
 
-/** How soon a namespace that is not empty yet is looked at again. */
+/** Delay before rechecking a namespace that is not empty yet. */
 const remainingMillis = 1_000;
-/** And one that waits for somebody to mend something. */
+/** Delay before rechecking a namespace that is blocked by an error. */
 const blockedMillis = 5_000;
 
-/** Empties namespaces that are being deleted, and then lets them go. */
+/** Deletes the content of terminating namespaces, and then removes their finalizer. */
 export const namespace: Controller = reconcilingController(
   'namespace-controller',
   workers,
@@ -40,7 +40,7 @@ export const namespace: Controller = reconcilingController(
   },
 );
 
-/** Deletes what is there, read from the server and not from a cache. */
+/** Deletes the namespace's content, listing it from the server instead of a cache. */
 async function empty(context: ControllerContext, name: string): Promise<Obstacles> {
   let remnants: readonly Remnant[] = [];
   const failures: string[] = [];
@@ -52,7 +52,7 @@ async function empty(context: ControllerContext, name: string): Promise<Obstacle
       failures.push(error.message);
     }
   };
-  // No pod may outlive the NetworkPolicy that confines it (KEP-5080).
+  // Delete the pods first, so that none outlives the NetworkPolicy that confines it (KEP-5080).
   await emptyOne(pods);
   if (remnants.length + failures.length > 0) return { remnants, failures, stale: [] };
   const { served, stale } = await discoverResources(context.client);
@@ -84,7 +84,7 @@ async function deleteAll(
   }));
 }
 
-/** Tells whoever wonders about a namespace that stays Terminating what it waits for. */
+/** Writes conditions that explain why the namespace is still Terminating. */
 async function report(
   { client, platform }: ControllerContext,
   target: Namespace,

@@ -1,10 +1,10 @@
 import type { ApiObject } from '../../api/types/meta.ts';
 
-/** Objects by the uids of what owns them. */
+/** An index of objects by their owners' uids. */
 export class OwnedObjects {
   readonly #byOwner = new Map<string, Map<string, ApiObject>>();
 
-  /** `before` became `after`; undefined: it was not there, or is no more. */
+  /** Updates the index. `before` is undefined for a new object, and `after` for a deleted one. */
   changed(before: ApiObject | undefined, after: ApiObject | undefined): void {
     for (const { uid } of before?.metadata.ownerReferences ?? []) {
       const owned = this.#byOwner.get(uid);
