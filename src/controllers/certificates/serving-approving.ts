@@ -35,7 +35,7 @@ export const servingApproving: Controller = reconcilingController(
         return;
       const problem = servingProblem(requested, username, known.lister.list());
       if (problem === undefined) await approve(client, request, 'kubelet serving');
-      else logger.warn('a serving certificate waits for somebody to approve it', { request: key, problem });
+      else logger.warn('serving certificate request needs manual approval', { request: key, problem });
     };
   },
   'kubelet-serving-approver',
@@ -48,11 +48,11 @@ export function servingProblem(
   known: readonly Node[],
 ): string | undefined {
   const { commonName, dnsNames, ipAddresses } = requested;
-  if (username !== commonName) return `it is for ${commonName}, and ${username} asks`;
+  if (username !== commonName) return `${username} requested a certificate for ${commonName}`;
   const own = commonName.slice(nodePrefix.length);
   if (/^kubernetes(\.default(\.|$)|$)/.test(own)) return `${own} is a name of the API server`;
   const foreign = dnsNames.find((name) => name !== own);
-  if (foreign !== undefined) return `${foreign} is not its name`;
+  if (foreign !== undefined) return `${foreign} is not the node's name`;
   // The nodes of `drydock up` share one loopback address, which reaches no other machine.
   const routable = new Set(ipAddresses.filter((address) => !address.startsWith('127.')));
   for (const { metadata, status } of known) {

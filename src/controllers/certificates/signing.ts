@@ -58,7 +58,8 @@ export const certificateSigning: Controller = reconcilingController(
           refusal = (error as Error).message;
         }
       }
-      if (refusal !== undefined) logger.info('certificate refused', { request: key, why: refusal });
+      if (refusal !== undefined)
+        logger.info('rejected certificate signing request', { request: key, why: refusal });
       await writeStatus(client.resource(certificateSigningRequests), request, (current) =>
         current.status?.certificate === undefined && !hasFailed(current)
           ? withOutcome(current, signed, refusal)
