@@ -591,7 +591,7 @@ export class SchedulerCore {
   }
 
   #emit(event: ClusterEvent, now: number): void {
-    this.#queue.happened(event, now);
+    this.#queue.onEvent(event, now);
   }
 
   #cycleOf({ shape }: PodView): SchedulingCycle {

@@ -49,7 +49,7 @@ interface Unschedulable {
   readonly pods: Map<string, Waiting>;
 }
 
-const nobody: ReadonlySet<string> = new Set();
+const noRejectors: ReadonlySet<string> = new Set();
 
 /**
  * The queue of pending pods (kube: PriorityQueue). It is pure: the caller passes the time. A pod is in one of
@@ -101,8 +101,12 @@ export class SchedulingQueue {
 
   /** Adds or updates a pending pod. It becomes active immediately, unless it is gated. */
   add(pod: PodView, nowMillis: number): void {
-    const known = this.#current.get(pod.uid);
-    const entry = { pod, queuedAtMillis: known?.queuedAtMillis ?? nowMillis, attempts: known?.attempts ?? 0 };
+    const existing = this.#current.get(pod.uid);
+    const entry = {
+      pod,
+      queuedAtMillis: existing?.queuedAtMillis ?? nowMillis,
+      attempts: existing?.attempts ?? 0,
+    };
     this.#forgetUnschedulable(pod.uid);
     if (this.#rules.preEnqueue(pod) === undefined) this.#activate(entry);
     else this.#current.set(pod.uid, entry);
@@ -110,8 +114,8 @@ export class SchedulingQueue {
 
   /** Reports whether the pod is queued with the same shape as `pod`. */
   holds(pod: PodView): boolean {
-    const known = this.#current.get(pod.uid);
-    return known !== undefined && known.pod.shape === pod.shape;
+    const existing = this.#current.get(pod.uid);
+    return existing !== undefined && existing.pod.shape === pod.shape;
   }
 
   /** Removes a pod that was deleted or bound. */
@@ -150,12 +154,16 @@ export class SchedulingQueue {
    * Requeues a pod without a feasible node. It waits for an event that satisfies `rejectors`, or any event if
    * empty.
    */
-  returnUnschedulable(entry: QueuedPod, nowMillis: number, rejectors: ReadonlySet<string> = nobody): void {
+  returnUnschedulable(
+    entry: QueuedPod,
+    nowMillis: number,
+    rejectors: ReadonlySet<string> = noRejectors,
+  ): void {
     const { uid, shape } = entry.pod;
     const waiting = this.#waiting(entry, nowMillis);
     this.#current.set(uid, waiting);
     this.#forgetUnschedulable(uid);
-    if (this.#wasHelped(uid, shape, rejectors)) return this.#leave(waiting, nowMillis);
+    if (this.#wasHelped(uid, shape, rejectors)) return this.#requeue(waiting, nowMillis);
     this.#byFailure.set(uid, waiting);
     let group = this.#unschedulable.get(shape);
     if (group === undefined) {
@@ -176,19 +184,19 @@ export class SchedulingQueue {
   }
 
   /** Wakes the pods that the event may help. A pod's own events do not wake it. */
-  happened(event: ClusterEvent, nowMillis: number): void {
-    const doer = 'pod' in event ? event.pod.uid : undefined;
+  onEvent(event: ClusterEvent, nowMillis: number): void {
+    const sourceUid = 'pod' in event ? event.pod.uid : undefined;
     for (const [uid, events] of this.#held) {
-      if (events === undefined || uid === doer) continue;
+      if (events === undefined || uid === sourceUid) continue;
       events.push(event);
       if (events.length > eventsHeldMax) this.#held.set(uid, undefined);
     }
     for (const [shape, { rejectors, mayAlwaysBeHelped, pods }] of this.#unschedulable) {
       if (!mayAlwaysBeHelped && !this.#rules.helps(event, shape, rejectors)) continue;
       for (const [uid, waiting] of pods) {
-        if (uid === doer) continue;
+        if (uid === sourceUid) continue;
         this.#forgetUnschedulable(uid);
-        this.#leave(waiting, nowMillis);
+        this.#requeue(waiting, nowMillis);
       }
     }
   }
@@ -262,7 +270,7 @@ export class SchedulingQueue {
     if (group?.pods.size === 0) this.#unschedulable.delete(waiting.pod.shape);
   }
 
-  #leave(waiting: Waiting, nowMillis: number): void {
+  #requeue(waiting: Waiting, nowMillis: number): void {
     if (waiting.readyAtMillis <= nowMillis) this.#activate(waiting);
     else this.#backoff.push(waiting);
   }

@@ -87,8 +87,8 @@ export class Scheduler {
   constructor(platform: Platform, options: SchedulerOptions) {
     this.#platform = platform;
     this.#options = options;
-    const life = toHex(platform.random.bytes(4));
-    this.#identity = `${options.identity}_${life}`;
+    const incarnation = toHex(platform.random.bytes(4));
+    this.#identity = `${options.identity}_${incarnation}`;
   }
 
   /** Repeatedly campaigns for leadership and schedules while leading, until `signal` aborts. */
@@ -105,7 +105,10 @@ export class Scheduler {
         identity: this.#identity,
         ...(leaderElection === undefined ? {} : { timing: leaderElection }),
       });
-      await elector.run({ onStartedLeading: (leading, turn) => this.#lead(leading, turn) }, signal);
+      await elector.run(
+        { onStartedLeading: (leading, fencingToken) => this.#lead(leading, fencingToken) },
+        signal,
+      );
     }
   }
 
@@ -113,14 +116,14 @@ export class Scheduler {
    * Schedules until `signal` aborts. An exception not tied to one pod may corrupt the core, so it restarts
    * with new caches.
    */
-  #lead(signal: AbortSignal, turn: FencingToken | undefined): Promise<void> {
+  #lead(signal: AbortSignal, fencingToken: FencingToken | undefined): Promise<void> {
     const schedule = async (): Promise<void> => {
       const term = new AbortController();
       const stop = (): void => term.abort();
       if (signal.aborted) stop();
       signal.addEventListener('abort', stop);
       try {
-        await new SchedulingTerm(this.#platform, this.#options, term.signal, turn).run();
+        await new SchedulingTerm(this.#platform, this.#options, term.signal, fencingToken).run();
       } finally {
         signal.removeEventListener('abort', stop);
         stop();
@@ -152,7 +155,7 @@ class SchedulingTerm {
     platform: Platform,
     options: SchedulerOptions,
     signal: AbortSignal,
-    turn: FencingToken | undefined,
+    fencingToken: FencingToken | undefined,
   ) {
     this.#platform = platform;
     this.#options = options;
@@ -182,7 +185,7 @@ class SchedulingTerm {
       contain: (error, pod) => platform.containment.contain('scheduling-cycle', error, { pod }),
     });
     if (options.metrics !== undefined) options.metrics.pending = () => this.#core.waitingCounts();
-    this.#client = createFencedClient(options.client, signal, turn);
+    this.#client = createFencedClient(options.client, signal, fencingToken);
     this.#pods = createInformer(this.#client, platform, resources.pods);
     this.#nodes = createInformer(this.#client, platform, resources.nodes);
     this.#recorder = new EventRecorder(platform, this.#client, { component: 'default-scheduler' });
@@ -199,22 +202,22 @@ class SchedulingTerm {
     const pods = this.#pods;
     const nodes = this.#nodes;
     pods.addHandler({
-      added: (pod) => this.#hear({ type: 'pod', pod }),
-      updated: (_, pod) => this.#hear({ type: 'pod', pod }),
-      deleted: (pod) => this.#hear({ type: 'pod-gone', pod }),
+      added: (pod) => this.#handleInput({ type: 'pod', pod }),
+      updated: (_, pod) => this.#handleInput({ type: 'pod', pod }),
+      deleted: (pod) => this.#handleInput({ type: 'pod-gone', pod }),
     });
     nodes.addHandler({
-      added: (node) => this.#hear({ type: 'node', node }),
+      added: (node) => this.#handleInput({ type: 'node', node }),
       updated: (before, node) => {
-        if (isNews(before, node)) this.#hear({ type: 'node', node });
+        if (affectsScheduling(before, node)) this.#handleInput({ type: 'node', node });
       },
-      deleted: ({ metadata: { name } }) => this.#hear({ type: 'node-gone', name }),
+      deleted: ({ metadata: { name } }) => this.#handleInput({ type: 'node-gone', name }),
     });
     const uses = [...this.#profiles.values()].flatMap(({ plugins }) =>
       plugins.flatMap(({ plugin }) => plugin.uses ?? []),
     );
     const objects = objectInformers(this.#client, this.#platform, new Set(uses), (input) =>
-      this.#hear(input),
+      this.#handleInput(input),
     );
     const informers = [nodes, ...objects, pods];
     const schedule = async (signal: AbortSignal): Promise<void> => {
@@ -241,7 +244,7 @@ class SchedulingTerm {
       this.#decidedAtMillis = this.#platform.clock.monotonicMillis();
       const actions = this.#step({ type: 'decide' });
       if (actions.length === 0) await this.#wait(this.#core.nextWakeMillis());
-      for (const action of actions) this.#carryOut(action);
+      for (const action of actions) this.#perform(action);
     }
   }
 
@@ -262,21 +265,21 @@ class SchedulingTerm {
     });
   }
 
-  #step(news: UntimedInput): readonly Action[] {
-    const input = { ...news, atMillis: this.#platform.clock.monotonicMillis() };
+  #step(event: UntimedInput): readonly Action[] {
+    const input = { ...event, atMillis: this.#platform.clock.monotonicMillis() };
     this.#options.record?.(input);
     return this.#core.step(input);
   }
 
-  #hear(news: UntimedInput): void {
+  #handleInput(event: UntimedInput): void {
     try {
-      for (const action of this.#step(news)) this.#carryOut(action);
+      for (const action of this.#step(event)) this.#perform(action);
     } finally {
       this.#wake();
     }
   }
 
-  #carryOut(action: Action): void {
+  #perform(action: Action): void {
     switch (action.type) {
       case 'bind':
         return this.#send(this.#bind(action.pod, action.node));
@@ -288,7 +291,7 @@ class SchedulingTerm {
       case 'hold':
         return;
       case 'ask':
-        return this.#send(this.#askExtenders(action));
+        return this.#send(this.#callExtenders(action));
     }
   }
 
@@ -306,17 +309,19 @@ class SchedulingTerm {
   }
 
   /** Always gives the core a response, because the core decides nothing until it has one. */
-  async #askExtenders({ pod, nodes }: Extract<Action, { type: 'ask' }>): Promise<void> {
+  async #callExtenders({ pod, nodes }: Extract<Action, { type: 'ask' }>): Promise<void> {
     const object = this.#pods.lister.get(pod.key);
-    const shown = nodes.map((name) => this.#nodes.lister.get(name)).filter((node) => node !== undefined);
-    let answer: ExtenderResults = { nodes: [], extenders: [], error: 'the pod was deleted' };
+    const nodeObjects = nodes
+      .map((name) => this.#nodes.lister.get(name))
+      .filter((node) => node !== undefined);
+    let results: ExtenderResults = { nodes: [], extenders: [], error: 'the pod was deleted' };
     try {
-      if (object !== undefined) answer = await this.#extenders.evaluate(object, pod.shape, shown);
+      if (object !== undefined) results = await this.#extenders.evaluate(object, pod.shape, nodeObjects);
     } catch (error) {
       this.#platform.containment.contain('scheduling-cycle', error, { pod: pod.key });
-      answer = { ...answer, error: internalErrorMessage };
+      results = { ...results, error: internalErrorMessage };
     }
-    if (!this.#signal.aborted) this.#hear({ type: 'extended', answer });
+    if (!this.#signal.aborted) this.#handleInput({ type: 'extended', answer: results });
   }
 
   async #evict({ victims, preemptor, node }: Extract<Action, { type: 'evict' }>): Promise<void> {
@@ -327,8 +332,8 @@ class SchedulingTerm {
       node,
       victims: objects,
     });
-    const toGo = victims.filter(({ uid }) => agreed?.has(uid) === true);
-    await Promise.all(toGo.map((victim) => this.#writer.evict(victim, preemptor, node)));
+    const evicted = victims.filter(({ uid }) => agreed?.has(uid) === true);
+    await Promise.all(evicted.map((victim) => this.#writer.evict(victim, preemptor, node)));
   }
 
   /**
@@ -337,7 +342,7 @@ class SchedulingTerm {
    */
   async #bind(pod: PodView, node: string): Promise<void> {
     const { uid, key } = pod;
-    const begunAtMillis = this.#decidedAtMillis;
+    const startedAtMillis = this.#decidedAtMillis;
     const plugins = this.#profiles.get(pod.shape.schedulerName)!.plugins.map(({ plugin }) => plugin);
     try {
       for (const effect of effectsOf(plugins, 'preBind', pod, node)) await this.#run(effect);
@@ -349,11 +354,11 @@ class SchedulingTerm {
       if (error instanceof ApiError || error instanceof NetworkError)
         this.#platform.logger.info('binding failed', { pod: key, node, error: error.message });
       else this.#platform.containment.contain('scheduling-cycle', error, { pod: key, node });
-      this.#attempted(pod, 'error', begunAtMillis);
-      return this.#hear({ type: 'binding-failed', uid });
+      this.#attempted(pod, 'error', startedAtMillis);
+      return this.#handleInput({ type: 'binding-failed', uid });
     }
-    this.#attempted(pod, 'scheduled', begunAtMillis);
-    this.#hear({ type: 'bound', uid });
+    this.#attempted(pod, 'scheduled', startedAtMillis);
+    this.#handleInput({ type: 'bound', uid });
     this.#writer.scheduled(pod, node);
     for (const effect of effectsOf(plugins, 'postBind', pod, node)) {
       await this.#run(effect).catch((error: unknown) => {
@@ -363,8 +368,8 @@ class SchedulingTerm {
     }
   }
 
-  #attempted({ shape }: PodView, result: AttemptResult, begunAtMillis: number): void {
-    const millis = this.#platform.clock.monotonicMillis() - begunAtMillis;
+  #attempted({ shape }: PodView, result: AttemptResult, startedAtMillis: number): void {
+    const millis = this.#platform.clock.monotonicMillis() - startedAtMillis;
     this.#options.metrics?.attempted(shape.schedulerName, result, millis);
   }
 
@@ -383,7 +388,7 @@ function effectsOf(
 }
 
 /** Reports whether a node update can affect scheduling. A heartbeat does not. */
-function isNews(before: Node, after: Node): boolean {
+function affectsScheduling(before: Node, after: Node): boolean {
   return !(
     equalJson(before.metadata.labels, after.metadata.labels) &&
     equalJson(before.spec.taints, after.spec.taints) &&

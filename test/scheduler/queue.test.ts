@@ -64,10 +64,10 @@ describe('the scheduling queue', () => {
     queue.add(view('q', { nodeSelector: { zone: 'a' } }), start);
     queue.returnUnschedulable(must(queue.pop(start)), start, taints);
     queue.returnUnschedulable(must(queue.pop(start)), start);
-    queue.happened(gone('Ports'), start + 60_000);
+    queue.onEvent(gone('Ports'), start + 60_000);
     // Nobody rejected q: there were no nodes.
     expect(popNames(queue, start + 60_000)).toEqual(['q']);
-    queue.happened(gone('Taints'), start + 60_000);
+    queue.onEvent(gone('Taints'), start + 60_000);
     expect(popNames(queue, start + 60_000)).toEqual(['p']);
   });
 
@@ -75,7 +75,7 @@ describe('the scheduling queue', () => {
     const queue = queueWith('p', 'q', 'r');
     queue.returnFailed(must(queue.pop(start)), start);
     queue.returnUnschedulable(must(queue.pop(start)), start, taints);
-    queue.happened(gone('Taints'), start);
+    queue.onEvent(gone('Taints'), start);
     expect(popNames(queue, start + 10)).toEqual(['r', 'q']);
     expect(popNames(queue, start + 999)).toEqual([]);
     expect(popNames(queue, start + 1000)).toEqual(['p']);
@@ -85,7 +85,7 @@ describe('the scheduling queue', () => {
     const queue = queueWith('p', 'q');
     const [p, q] = [must(queue.pop(start)), must(queue.pop(start))];
     for (const entry of [p, q]) queue.hold(entry);
-    queue.happened(gone('Taints'), start);
+    queue.onEvent(gone('Taints'), start);
     queue.returnUnschedulable(p, start, taints);
     queue.returnUnschedulable(q, start, new Set(['Ports']));
     expect(popNames(queue, start)).toEqual(['p']);
@@ -135,7 +135,7 @@ describe('the scheduling queue', () => {
     queue.returnFailed(must(backoff), start);
     queue.returnUnschedulable(must(unschedulable), start);
     for (const name of ['active', 'backoff', 'unschedulable']) queue.remove(`uid-of-${name}`);
-    queue.happened(gone('Taints'), start);
+    queue.onEvent(gone('Taints'), start);
     expect([queue.size, queue.nextWakeMillis()]).toEqual([0, undefined]);
     expect(popNames(queue, start + 600_000)).toEqual([]);
   });
@@ -173,7 +173,7 @@ describe('the scheduling queue', () => {
             taken.delete(name);
             waiting.add(name);
           } else if (what === 'move') {
-            queue.happened(gone('Taints'), now);
+            queue.onEvent(gone('Taints'), now);
           }
           expect(queue.size).toBe(waiting.size);
         }

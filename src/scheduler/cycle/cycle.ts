@@ -29,7 +29,7 @@ import type { NodeSnapshot, NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import type { QueueRules } from '../queue.ts';
 import { feasibleNodesWanted } from './sampling.ts';
-import { NodeTrial, refusalBy, type CycleFilter } from '../state/trial.ts';
+import { NodeTrial, firstRejection, type CycleFilter } from '../state/trial.ts';
 import { createTieBreaker, type TieBreaker, type RandomInteger } from './tie-break.ts';
 
 /** The outcome of a scheduling cycle for one pod. */
@@ -313,7 +313,7 @@ export class SchedulingCycle implements QueueRules {
     }
     const refusalOf = (node: NodeView): PluginRejection | undefined =>
       evaluator.refusalOf(node) ??
-      refusalBy(filters, node) ??
+      firstRejection(filters, node) ??
       (node.nominated.length > 0 ? this.#refusalBesideNominated(pod, node, filters) : undefined);
     // Try the nominated node first. If it fits, no other node is evaluated.
     const nominated = pod.nominatedNode === undefined ? undefined : snapshot.node(pod.nominatedNode);

@@ -13,7 +13,7 @@ export interface PodRules {
   readonly labelsNeeded: readonly string[];
 }
 
-interface KnownRules {
+interface CachedRules {
   readonly rules: PodRules;
   /** The cluster objects' generation when the default selector was derived, and that selector as JSON. */
   readonly generation: number;
@@ -25,7 +25,7 @@ export class SpreadRules {
   readonly #defaults: readonly TopologySpreadConstraint[];
   readonly #needAllLabels: boolean;
   readonly #own = new WeakMap<PodShape, PodRules>();
-  readonly #defaulted = new WeakMap<PodShape, KnownRules>();
+  readonly #defaulted = new WeakMap<PodShape, CachedRules>();
 
   /** With `needAllLabels`, nodes that lack a topology label of a default constraint are ignored. */
   constructor(
@@ -48,13 +48,13 @@ export class SpreadRules {
 
   #defaultsFor(shape: PodShape, objects: ClusterObjects): PodRules {
     const { generation } = objects;
-    const known = this.#defaulted.get(shape);
-    if (known?.generation === generation) return known.rules;
+    const cached = this.#defaulted.get(shape);
+    if (cached?.generation === generation) return cached.rules;
     const labelSelector = defaultSelectorOf(shape, objects);
     const selector = JSON.stringify(labelSelector ?? null);
-    let rules = known?.rules;
+    let rules = cached?.rules;
     // Reuse the rules if the selector is unchanged, so that their index need not be rebuilt.
-    if (rules === undefined || known?.selector !== selector) {
+    if (rules === undefined || cached?.selector !== selector) {
       const constraints =
         labelSelector === undefined ? [] : this.#defaults.map((each) => ({ ...each, labelSelector }));
       rules = rulesOf(shape, constraints, this.#needAllLabels);
@@ -73,17 +73,17 @@ function rulesOf(
   const soft = constraints.filter(({ whenUnsatisfiable }) => whenUnsatisfiable === 'ScheduleAnyway');
   const labelsNeeded = needAllLabels ? soft.map(({ topologyKey }) => topologyKey) : [];
   return {
-    hard: counting(
+    hard: countsIndexFor(
       shape,
       hard,
       hard.map(({ topologyKey }) => topologyKey),
     ),
-    soft: counting(shape, soft, labelsNeeded),
+    soft: countsIndexFor(shape, soft, labelsNeeded),
     labelsNeeded,
   };
 }
 
-function counting(
+function countsIndexFor(
   shape: PodShape,
   constraints: readonly TopologySpreadConstraint[],
   labelsNeeded: readonly string[],

@@ -26,10 +26,12 @@ export const volumeBindingArgs: Decoder<VolumeBindingArgs> = fields({
   bindTimeoutSeconds: integer(0, Number.MAX_SAFE_INTEGER),
 });
 
-const goneVolume = unresolvable('node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)');
-const outOfReach = unresolvable("node(s) didn't match PersistentVolume's node affinity");
+const missingVolume = unresolvable(
+  'node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)',
+);
+const nodeAffinityConflict = unresolvable("node(s) didn't match PersistentVolume's node affinity");
 const noVolume = unresolvable("node(s) didn't find available persistent volumes to bind");
-const unboundAtOnce = unresolvable('pod has unbound immediate PersistentVolumeClaims');
+const unboundImmediate = unresolvable('pod has unbound immediate PersistentVolumeClaims');
 
 /** How a pod's unbound claims would be satisfied on one node. */
 interface Plan {
@@ -39,7 +41,7 @@ interface Plan {
 }
 
 /** The reserved plans of assumed pods, by pod uid. */
-type Book = Map<string, Plan>;
+type Reservations = Map<string, Plan>;
 
 /**
  * Places pods where their volumes are or can be provisioned. WaitForFirstConsumer claims are bound as part of
@@ -50,8 +52,8 @@ export function volumeBinding({ bindTimeoutSeconds = 600 }: VolumeBindingArgs = 
    * Several schedulers may share this plugin in one process, so key the reservations by their objects and
    * shapes.
    */
-  const books = new WeakMap<ClusterObjects, Book>();
-  const bookOf = new WeakMap<PodShape, Book>();
+  const reservationsByObjects = new WeakMap<ClusterObjects, Reservations>();
+  const reservationsByShape = new WeakMap<PodShape, Reservations>();
   /** Plans the volumes of the pod that is currently being scheduled. */
   let planOn: (node: NodeView) => Plan | Rejection = () => noVolume;
   return {
@@ -61,13 +63,13 @@ export function volumeBinding({ bindTimeoutSeconds = 600 }: VolumeBindingArgs = 
       if (pod.claims.length === 0) return undefined;
       const claims = claimsOf(pod, objects);
       if ('reasons' in claims) return { everywhere: claims };
-      const book = books.get(objects) ?? new Map<string, Plan>();
-      books.set(objects, book);
-      bookOf.set(pod.shape, book);
-      const booked = new Set(
-        [...book.values()].flatMap(({ toBind }) => toBind.map(({ volume }) => volume.metadata.name)),
+      const reservations = reservationsByObjects.get(objects) ?? new Map<string, Plan>();
+      reservationsByObjects.set(objects, reservations);
+      reservationsByShape.set(pod.shape, reservations);
+      const reserved = new Set(
+        [...reservations.values()].flatMap(({ toBind }) => toBind.map(({ volume }) => volume.metadata.name)),
       );
-      const planHere = (node: NodeView): Plan | Rejection => planFor(claims, node, objects, booked);
+      const planHere = (node: NodeView): Plan | Rejection => planFor(claims, node, objects, reserved);
       planOn = planHere;
       return {
         filter(node) {
@@ -81,21 +83,21 @@ export function volumeBinding({ bindTimeoutSeconds = 600 }: VolumeBindingArgs = 
       if (pod.claims.length === 0) return undefined;
       const plan = planOn(node);
       if ('reasons' in plan) return plan;
-      bookOf.get(pod.shape)?.set(pod.uid, plan);
+      reservationsByShape.get(pod.shape)?.set(pod.uid, plan);
       return undefined;
     },
     unreserve({ shape, uid }) {
-      bookOf.get(shape)?.delete(uid);
+      reservationsByShape.get(shape)?.delete(uid);
     },
     preBind({ shape, uid }, nodeName) {
-      const book = bookOf.get(shape);
-      const plan = book?.get(uid);
+      const reservations = reservationsByShape.get(shape);
+      const plan = reservations?.get(uid);
       if (plan === undefined || plan.toBind.length + plan.toProvision.length === 0) return undefined;
       return async (client, signal) => {
         await prepare(plan, nodeName, client);
         for (const claim of [...plan.toBind.map((each) => each.claim), ...plan.toProvision])
           await waitUntilBound(claim, client, bindTimeoutSeconds, signal);
-        book?.delete(uid);
+        reservations?.delete(uid);
       };
     },
   };
@@ -117,7 +119,7 @@ function claimsOf(pod: PodView, objects: ClusterObjects): readonly PersistentVol
     }
     const storageClass = objects.storageClasses.get(claim.spec.storageClassName ?? '');
     const waits = storageClass?.volumeBindingMode === 'WaitForFirstConsumer';
-    if (!isBound(claim) && !waits) return unboundAtOnce;
+    if (!isBound(claim) && !waits) return unboundImmediate;
     claims.push(claim);
   }
   return claims;
@@ -127,30 +129,30 @@ function planFor(
   claims: readonly PersistentVolumeClaim[],
   node: NodeView,
   objects: ClusterObjects,
-  booked: ReadonlySet<string>,
+  reserved: ReadonlySet<string>,
 ): Plan | Rejection {
   const toBind: Plan['toBind'][number][] = [];
   const toProvision: PersistentVolumeClaim[] = [];
   for (const claim of claims) {
     if (isBound(claim)) {
       const volume = objects.volumes.get(claim.spec.volumeName ?? '');
-      if (volume === undefined) return goneVolume;
-      if (!isAccessibleFrom(node, volume)) return outOfReach;
+      if (volume === undefined) return missingVolume;
+      if (!isAccessibleFrom(node, volume)) return nodeAffinityConflict;
       continue;
     }
     const isFree = (volume: PersistentVolume): boolean =>
       isAccessibleFrom(node, volume) &&
-      !booked.has(volume.metadata.name) &&
+      !reserved.has(volume.metadata.name) &&
       !toBind.some((other) => other.volume === volume);
     const volume = bestVolume(claim, objects.volumes.values(), isFree);
     if (volume !== undefined && isAccessibleFrom(node, volume)) toBind.push({ claim, volume });
-    else if (canBeMadeOn(node, claim, objects)) toProvision.push(claim);
+    else if (canProvisionOn(node, claim, objects)) toProvision.push(claim);
     else return noVolume;
   }
   return { toBind, toProvision };
 }
 
-function canBeMadeOn(
+function canProvisionOn(
   node: NodeView,
   { metadata, spec }: PersistentVolumeClaim,
   objects: ClusterObjects,
@@ -170,7 +172,7 @@ function canBeMadeOn(
  * Pre-binds the volumes and annotates the claims to provision. The volume controller completes the binding.
  */
 async function prepare({ toBind, toProvision }: Plan, nodeName: string, client: ApiClient): Promise<void> {
-  for (const { claim, volume } of toBind) await keepFor(claim, volume, client);
+  for (const { claim, volume } of toBind) await preBindVolume(claim, volume, client);
   const claims = client.resource(persistentVolumeClaims);
   for (const { metadata } of toProvision) {
     const { name, namespace = '', uid } = metadata;
@@ -179,7 +181,7 @@ async function prepare({ toBind, toProvision }: Plan, nodeName: string, client: 
   }
 }
 
-async function keepFor(
+async function preBindVolume(
   claim: PersistentVolumeClaim,
   { metadata: { name } }: PersistentVolume,
   client: ApiClient,

@@ -1,10 +1,10 @@
 import { isBound } from '../../api/storage/binding.ts';
 import { unresolvable, type Plugin } from '../framework.ts';
 
-const elsewhere = unresolvable('node(s) had no available volume zone');
+const zoneConflict = unresolvable('node(s) had no available volume zone');
 
 /** Zone and region labels, including the deprecated ones that some volumes still have. */
-const placeLabels = [
+const topologyLabels = [
   'topology.kubernetes.io/zone',
   'topology.kubernetes.io/region',
   'failure-domain.beta.kubernetes.io/zone',
@@ -16,23 +16,23 @@ export const volumeZone: Plugin = {
   name: 'VolumeZone',
   uses: ['claims', 'volumes'],
   preFilter({ claims, shape }, { objects }) {
-    const places: { readonly label: string; readonly values: readonly string[] }[] = [];
+    const topologies: { readonly label: string; readonly values: readonly string[] }[] = [];
     for (const name of claims) {
       const claim = objects.claims.get(`${shape.namespace}/${name}`);
       if (claim === undefined || !isBound(claim)) continue;
       const { labels = {} } = objects.volumes.get(claim.spec.volumeName ?? '')?.metadata ?? {};
-      for (const label of placeLabels) {
+      for (const label of topologyLabels) {
         // A multi-zone volume lists all its zones in one label.
-        if (labels[label] !== undefined) places.push({ label, values: labels[label].split('__') });
+        if (labels[label] !== undefined) topologies.push({ label, values: labels[label].split('__') });
       }
     }
-    if (places.length === 0) return undefined;
+    if (topologies.length === 0) return undefined;
     return {
       filter({ labels }) {
         // A node without any topology label passes.
-        if (placeLabels.every((label) => labels[label] === undefined)) return undefined;
-        const isThere = places.every(({ label, values }) => values.includes(labels[label] ?? ''));
-        return isThere ? undefined : elsewhere;
+        if (topologyLabels.every((label) => labels[label] === undefined)) return undefined;
+        const matches = topologies.every(({ label, values }) => values.includes(labels[label] ?? ''));
+        return matches ? undefined : zoneConflict;
       },
     };
   },

@@ -7,9 +7,9 @@ import { scoredBy } from './policy.ts';
 const plugin: Plugin = {
   name: 'BestFit',
   score({ requests, gpu }, node) {
-    const gpuAsked = gpu === undefined ? 0 : gpu.count * gpu.milli;
+    const gpuRequested = gpu === undefined ? 0 : gpu.count * gpu.milli;
     const cpu = (milliCpuLeft(node) - requests.milliCpu) / largestNode.milliCpu;
-    const gpus = (totalMilliLeft(node.gpus) - gpuAsked) / largestNode.gpuMilli;
+    const gpus = (totalMilliLeft(node.gpus) - gpuRequested) / largestNode.gpuMilli;
     return limitedScore((1 - (cpu * 0.5 + gpus * 0.5)) * nodeScoreMax);
   },
 };

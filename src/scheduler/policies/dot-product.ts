@@ -7,9 +7,9 @@ import { scoredBy } from './policy.ts';
 const plugin: Plugin = {
   name: 'DotProduct',
   score({ requests, gpu }, node) {
-    const gpuAsked = gpu === undefined ? 0 : gpu.count * gpu.milli;
+    const gpuRequested = gpu === undefined ? 0 : gpu.count * gpu.milli;
     const cpu = (milliCpuLeft(node) / largestNode.milliCpu) * (requests.milliCpu / largestNode.milliCpu);
-    const gpus = (totalMilliLeft(node.gpus) / largestNode.gpuMilli) * (gpuAsked / largestNode.gpuMilli);
+    const gpus = (totalMilliLeft(node.gpus) / largestNode.gpuMilli) * (gpuRequested / largestNode.gpuMilli);
     return limitedScore((1 - (cpu + gpus) / 2) * nodeScoreMax);
   },
 };

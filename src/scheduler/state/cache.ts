@@ -70,10 +70,10 @@ export class SchedulerCache {
    * changed.
    */
   setObject<K extends keyof ObjectKinds>(kind: K, name: string, value: ObjectKinds[K] | undefined): boolean {
-    const isNews = this.#objects.set(kind, name, value);
+    const changed = this.#objects.set(kind, name, value);
     // Pod indexes may depend on namespace labels.
-    if (isNews && kind === 'namespaces') this.#snapshot = undefined;
-    return isNews;
+    if (changed && kind === 'namespaces') this.#snapshot = undefined;
+    return changed;
   }
 
   /**

@@ -28,7 +28,7 @@ interface Move {
   readonly by: 1 | -1;
 }
 
-interface Kept {
+interface CachedIndex {
   readonly index: PodIndex;
   /** The number of moves that the index reflects. */
   seen: number;
@@ -40,7 +40,7 @@ interface Kept {
  */
 export class PodIndexes {
   /** LRU order, most recently used last. */
-  readonly #kept = new Map<PodIndexMaker<PodIndex>, Kept>();
+  readonly #cache = new Map<PodIndexMaker<PodIndex>, CachedIndex>();
   readonly #moves: Move[] = [];
   #moveCount = 0;
 
@@ -49,20 +49,20 @@ export class PodIndexes {
   }
 
   get<T extends PodIndex>(make: PodIndexMaker<T>, snapshot: NodeSnapshot): T {
-    let kept = this.#kept.get(make);
-    if (kept !== undefined) this.#kept.delete(make);
-    if (kept === undefined || this.#moveCount - kept.seen > movesMax) {
-      kept = { index: make(snapshot), seen: this.#moveCount };
+    let cached = this.#cache.get(make);
+    if (cached !== undefined) this.#cache.delete(make);
+    if (cached === undefined || this.#moveCount - cached.seen > movesMax) {
+      cached = { index: make(snapshot), seen: this.#moveCount };
       for (const node of snapshot.nodes)
-        for (const pod of node.pods.values()) kept.index.podMoved(pod, node, 1);
+        for (const pod of node.pods.values()) cached.index.podMoved(pod, node, 1);
     }
-    for (; kept.seen < this.#moveCount; kept.seen++) {
-      const { pod, node, by } = this.#moves[kept.seen % movesMax]!;
-      kept.index.podMoved(pod, node, by);
+    for (; cached.seen < this.#moveCount; cached.seen++) {
+      const { pod, node, by } = this.#moves[cached.seen % movesMax]!;
+      cached.index.podMoved(pod, node, by);
     }
-    if (this.#kept.size >= indexesMax) this.#kept.delete(must(this.#kept.keys().next().value));
-    this.#kept.set(make, kept);
+    if (this.#cache.size >= indexesMax) this.#cache.delete(must(this.#cache.keys().next().value));
+    this.#cache.set(make, cached);
     // The cast is safe, because the index is keyed by the function that created it.
-    return kept.index as T;
+    return cached.index as T;
   }
 }

@@ -13,7 +13,7 @@ import { assignedDevices, gpuRequestOf, type GpuRequest } from './gpus.ts';
  * The requests that scoring assumes for a container without any, so that such pods spread too (kube: 100m,
  * 200 MiB).
  */
-const scoredWhenUnsaid = new Map([
+const scoringDefaults = new Map([
   ['cpu', mustParseQuantity('100m')],
   ['memory', mustParseQuantity('200Mi')],
 ]);
@@ -84,8 +84,8 @@ export class PodViews {
   readonly #views = new WeakMap<Pod, PodView>();
 
   of(pod: Pod): PodView {
-    const known = this.#views.get(pod);
-    if (known !== undefined) return known;
+    const cached = this.#views.get(pod);
+    if (cached !== undefined) return cached;
     const view = this.#viewOf(pod);
     this.#views.set(pod, view);
     return view;
@@ -112,8 +112,8 @@ export class PodViews {
   /** Returns the interned shape that is equal to `shape`. */
   shared(shape: PodShape): PodShape {
     const text = JSON.stringify(shape);
-    const known = this.#shapes.get(text);
-    if (known !== undefined) return known;
+    const cached = this.#shapes.get(text);
+    if (cached !== undefined) return cached;
     if (this.#shapes.size >= shapesMax) this.#shapes.clear();
     this.#shapes.set(text, shape);
     return shape;
@@ -125,13 +125,13 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
   const gpu = gpuRequestOf(metadata);
   const requests = podTotals(spec as unknown as JsonMap, 'requests');
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
-  const scoredWith = (unsaid: Totals, resources?: PodSpec['resources']): CpuAndMemory => {
+  const scoredWith = (defaults: Totals, resources?: PodSpec['resources']): CpuAndMemory => {
     const { milliCpu, memoryBytes } = amountsOf(
-      podTotals({ ...spec, resources }, 'requests', { missingDefaults: unsaid }),
+      podTotals({ ...spec, resources }, 'requests', { missingDefaults: defaults }),
     );
     return { milliCpu, memoryBytes };
   };
-  const scoredRequests = scoredWith(scoredWhenUnsaid);
+  const scoredRequests = scoredWith(scoringDefaults);
   return {
     namespace: metadata.namespace ?? '',
     labels: metadata.labels ?? {},
@@ -153,7 +153,7 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
     scoredOnNode:
       spec.resources?.requests === undefined
         ? scoredRequests
-        : scoredWith(new Map([...scoredWhenUnsaid].filter(([name]) => !requests.has(name))), spec.resources),
+        : scoredWith(new Map([...scoringDefaults].filter(([name]) => !requests.has(name))), spec.resources),
     ...(gpu === undefined ? {} : { gpu }),
   };
 }

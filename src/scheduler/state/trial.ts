@@ -10,7 +10,7 @@ export interface CycleFilter {
 }
 
 /** Returns the first rejection of the node by the per-cycle filters. */
-export function refusalBy(filters: readonly CycleFilter[], node: NodeView): PluginRejection | undefined {
+export function firstRejection(filters: readonly CycleFilter[], node: NodeView): PluginRejection | undefined {
   for (const { plugin, filter } of filters) {
     const rejection = filter.everywhere ?? filter.filter?.(node);
     if (rejection !== undefined) return { plugin, rejection };
@@ -54,20 +54,20 @@ export class NodeTrial implements TrialNode {
   }
 
   refusal(): PluginRejection | undefined {
-    return this.#local.refusalOf(this.#node) ?? refusalBy(this.#filters, this.#node);
+    return this.#local.refusalOf(this.#node) ?? firstRejection(this.#filters, this.#node);
   }
 
   undo(): void {
-    for (const { pod, by } of this.#moves.toReversed()) this.#tell(pod, by === 1 ? -1 : 1);
+    for (const { pod, by } of this.#moves.toReversed()) this.#notifyFilters(pod, by === 1 ? -1 : 1);
     this.#moves.length = 0;
   }
 
   #move(pod: PodView, by: 1 | -1): void {
     this.#moves.push({ pod, by });
-    this.#tell(pod, by);
+    this.#notifyFilters(pod, by);
   }
 
-  #tell(pod: PodView, by: 1 | -1): void {
+  #notifyFilters(pod: PodView, by: 1 | -1): void {
     for (const { filter } of this.#filters) filter.podMoved?.(pod, this.#node, by);
   }
 }
