@@ -1,25 +1,27 @@
 import { matchesLabelSelector } from '../api/meta/selector.ts';
 import type { ApiObject, LabelSelector, OwnerReference } from '../api/types/meta.ts';
 
-/** The owner that controls the object; there is at most one (metav1.GetControllerOf). */
+/** Returns the reference to the object's controller. There is at most one (metav1.GetControllerOf). */
 export function controllerOf(object: ApiObject): OwnerReference | undefined {
   return object.metadata.ownerReferences?.find((owner) => owner.controller === true);
 }
 
-/** The reference a controller writes into what it creates (metav1.NewControllerRef). */
+/** Returns the owner reference that a controller sets on the objects it creates (metav1.NewControllerRef). */
 export function controllerReference(owner: ApiObject): OwnerReference {
   const { apiVersion, kind, metadata } = owner;
   const { name, uid } = metadata;
   return { apiVersion, kind, name, uid, controller: true, blockOwnerDeletion: true };
 }
 
-/** A merge patch that sets the owners, and fails if the object has changed or is another by now. */
+/** Returns a merge patch that sets the owners. It fails if the object has been modified or replaced. */
 export function ownersPatch(object: ApiObject, ownerReferences: readonly OwnerReference[]): unknown {
   const { uid, resourceVersion } = object.metadata;
   return { metadata: { uid, resourceVersion, ownerReferences } };
 }
 
-/** Equality selectors, as replication controllers and services have them. An empty one selects nothing. */
+/**
+ * Matches an equality selector, as used by ReplicationControllers and Services. An empty one matches nothing.
+ */
 export function selectsLabels(
   selector: Readonly<Record<string, string>> | undefined,
   labels: Readonly<Record<string, string>> | undefined,
@@ -28,16 +30,19 @@ export function selectsLabels(
   return wanted.length > 0 && wanted.every(([key, value]) => labels?.[key] === value);
 }
 
-/** What objects are to an owner (controller_ref_manager.go: ClaimObject). */
+/** Objects classified by their relation to an owner (controller_ref_manager.go: ClaimObject). */
 export interface Claims<D extends ApiObject> {
   readonly owned: readonly D[];
-  /** Orphans that match: ours if the owner still lives. */
+  /** Matching orphans, to be adopted if the owner still exists. */
   readonly adopt: readonly D[];
-  /** Ours, but they match no longer. */
+  /** Controlled objects that no longer match. */
   readonly release: readonly D[];
 }
 
-/** Sorts objects of the owner's namespace. An absent selector selects nothing; an owner that is going adopts and releases nothing. */
+/**
+ * Classifies objects in the owner's namespace. An undefined selector matches nothing, and a terminating owner
+ * neither adopts nor releases.
+ */
 export function claimsOf<D extends ApiObject>(
   owner: ApiObject,
   selector: LabelSelector | undefined,

@@ -10,7 +10,10 @@ import type { Expectations } from './expectations.ts';
 import { controllerReference } from './ownership.ts';
 import { forEachParallel, isRefusal } from './reconcile-loop.ts';
 
-/** The pod that an owner's template describes, as its own. `more` is said on top of the template's metadata. */
+/**
+ * Returns a pod built from the owner's template and controlled by it. `more` overrides the template's
+ * metadata.
+ */
 export function podFromTemplate(
   owner: ApiObject,
   { metadata = {}, spec }: PodTemplateSpec,
@@ -32,7 +35,7 @@ export function podFromTemplate(
   };
 }
 
-/** Makes and deletes pods for owners, counts what is expected to be seen of it, and tells it in events (kube: RealPodControl). */
+/** Creates and deletes pods for an owner, and records expectations and events (kube: RealPodControl). */
 export class PodControl {
   readonly #pods: ResourceClient<Pod>;
   readonly #recorder: EventRecorder;
@@ -45,8 +48,10 @@ export class PodControl {
   }
 
   /**
-   * Slow start: 1, 2, 4, 8, … at a time, so that a template the server refuses costs one request.
-   * @throws the first refusal, when the pods of its batch have been tried
+   * Creates pods in slow-start batches of 1, 2, 4 and so on, so that an invalid template costs only one
+   * request.
+   *
+   * @throws the first error, after its whole batch has finished
    */
   async create(owner: ApiObject, wanted: readonly NewObject<Pod>[]): Promise<void> {
     const key = keyOf(owner);
@@ -91,7 +96,7 @@ export class PodControl {
         this.#recorder.record(owner, 'Normal', 'SuccessfulDelete', `Deleted pod: ${name}`);
       } catch (error) {
         this.#expectations.deletionObserved(key, uid);
-        // Gone, or replaced by a namesake: either way it does not count any more.
+        // The pod was deleted or replaced by one with the same name. Either way it no longer counts.
         if (!isApiError(error, 'NotFound') && !isApiError(error, 'Conflict')) throw error;
       }
     });

@@ -6,13 +6,21 @@ import { pods } from '../client/resources.ts';
 import type { ControllerContext } from './controller.ts';
 
 export interface Disruption {
-  /** For the condition DisruptionTarget, by which a Job's failure policy tells it from the pod's own fault (KEP-3329). */
+  /**
+   * Sets the DisruptionTarget condition, by which a Job's failure policy recognizes a disruption (KEP-3329).
+   */
   readonly cause?: { readonly reason: string; readonly message: string };
-  /** No kubelet will tell its end: it is called Failed, for whoever holds it by a finalizer, and gets no grace. */
+  /**
+   * For pods whose kubelet is gone: marks the pod Failed, for finalizer owners, and deletes it without a
+   * grace period.
+   */
   readonly isForced?: boolean;
 }
 
-/** Deletes a pod that has done nothing wrong, and says so in its status first. Nothing happens to a namesake, or to what is gone. */
+/**
+ * Records a disruption in a pod's status and then deletes it. Does nothing if the pod is gone or was
+ * replaced.
+ */
 export async function disruptPod(
   { client, platform }: ControllerContext,
   pod: Pod,

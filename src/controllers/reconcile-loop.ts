@@ -6,12 +6,12 @@ import { NetworkError } from '../platform/errors.ts';
 import type { LogFields } from '../platform/logger.ts';
 import type { Controller, ControllerContext } from './controller.ts';
 
-/** Brings one object from what is to what should be. What it rejects with is tried again. */
+/** Reconciles one object with its desired state. If it rejects, the key is retried. */
 export type Reconcile = (key: ObjectKey) => Promise<void>;
 
 /**
- * A controller that works through keys, `workers` at a time. `setUp` adds the handlers that put keys into the queue
- * and returns what is done with each.
+ * Returns a controller that reconciles keys with `workers` concurrent workers. `setUp` adds the handlers that
+ * enqueue keys, and returns the reconcile function.
  */
 export function reconcilingController(
   name: string,
@@ -30,7 +30,7 @@ export function reconcilingController(
   };
 }
 
-/** Does `reconcile` with each key of the queue until `signal` aborts. */
+/** Runs `reconcile` for each key in the queue until `signal` aborts. */
 export async function workOff(
   queue: WorkQueue,
   workers: number,
@@ -70,15 +70,15 @@ export function reportFailure(
   else platform.containment.contain('reconcile', error, { controller, ...fields });
 }
 
-/** An expected failure of a request, as opposed to a bug. */
+/** Reports whether `error` is an expected request failure, as opposed to a bug. */
 export function isRefusal(error: unknown): error is ApiError | NetworkError {
   return error instanceof ApiError || error instanceof NetworkError;
 }
 
-/** Writes that one decision asks for run at most this many at a time. */
+/** Maximum number of concurrent writes for one decision. */
 const writesInFlightMax = 20;
 
-/** Runs `act` on all items, several at a time. The first failure is thrown when all have ended. */
+/** Runs `act` on all items concurrently, up to a limit. Throws the first error after all have finished. */
 export function forEachParallel<T>(items: readonly T[], act: (item: T) => Promise<void>): Promise<void> {
   return inParallel(items, writesInFlightMax, act);
 }

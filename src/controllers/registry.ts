@@ -37,7 +37,7 @@ import { statefulSet } from './workloads/statefulset.ts';
 import { ttl } from './nodes/ttl.ts';
 import { taintEviction } from './nodes/taint-eviction.ts';
 
-/** Every controller that runs. A new one is a file and a line here. */
+/** All controllers. To add one, create its file and list it here. */
 export const controllers: readonly Controller[] = [
   deployment,
   replicaSet,
@@ -81,5 +81,5 @@ export const controllers: readonly Controller[] = [
   tokenCleaner,
 ];
 
-/** Those of them that Kubernetes has not: in its clusters they run only when asked for. */
+/** Controllers that Kubernetes does not have. In a Kubernetes cluster they run only if enabled explicitly. */
 export const ownControllers: readonly Controller[] = [localPath, servingApproving];

@@ -9,17 +9,17 @@ import type { Platform } from '../platform/platform.ts';
 import { isRefusal } from './reconcile-loop.ts';
 import type { ControllerTiming } from './timing.ts';
 
-/** How often it is looked which resources there are. */
+/** Interval between discovery runs. */
 const discoveryMillis = 30_000;
-/** What cannot be listed for so long holds up nothing else any more. */
+/** Maximum wait for the initial sync, so that one failing resource cannot block the others. */
 const syncMillisMax = 30_000;
-/** They come and go by the thousands, and own nothing. */
+/** Events are numerous and short-lived, and never own anything. */
 const ignored: ReadonlySet<string> = new Set(['events']);
 
-/** A kind in whichever version: `Deployment.apps`. */
+/** A kind and its group, without a version, such as `Deployment.apps`. */
 export type KindName = string;
 
-/** Of an object, or of a resource. */
+/** Returns the KindName of an object or a resource. */
 export function kindNameOf(
   of: Pick<ApiObject, 'kind' | 'apiVersion'> | Pick<ServedRef, 'kind' | 'group'>,
 ): KindName {
@@ -27,14 +27,14 @@ export function kindNameOf(
 }
 
 export interface ServedObjectHandler {
-  /** `before` undefined: it was not known. */
+  /** Called for an added or updated object. `before` is undefined if it is new. */
   changed?(before: ApiObject | undefined, object: ApiObject): void;
   gone?(object: ApiObject): void;
-  /** Its resource is served no more: nobody can tell what becomes of it. */
+  /** Called for each object of a resource that is no longer served. The object's fate is unknown. */
   lost?(object: ApiObject): void;
 }
 
-/** One resource, and what is known of its objects. */
+/** The informer for one resource. */
 interface Monitor {
   readonly ref: ServedRef;
   readonly informer: Informer<ApiObject>;
@@ -42,8 +42,8 @@ interface Monitor {
 }
 
 /**
- * The metadata of every object of every resource that can be listed and deleted, those that clients define included
- * (kube-controller-manager's metadata informers). Runs only when somebody has a handler.
+ * Caches the metadata of all objects of all listable and deletable resources, including custom ones
+ * (kube-controller-manager's metadata informers). It runs only if a handler is registered.
  */
 export class ServedObjects {
   readonly #client: ApiClient;
@@ -53,7 +53,9 @@ export class ServedObjects {
   readonly #logger: Logger;
   readonly #handlers: ServedObjectHandler[] = [];
   readonly #monitors = new Map<KindName, Monitor>();
-  /** Also of those that are served no more: what is under way with them ends with NotFound. */
+  /**
+   * Also retains resources that are no longer served, so that work in progress on them ends with NotFound.
+   */
   readonly #refs = new Map<KindName, ServedRef>();
 
   constructor(client: ApiClient, platform: Platform, informers: Informers, timing: ControllerTiming) {
@@ -64,29 +66,29 @@ export class ServedObjects {
     this.#logger = platform.logger;
   }
 
-  /** Before `run`. */
+  /** Registers a handler. Must be called before `run`. */
   addHandler(handler: ServedObjectHandler): void {
     this.#handlers.push(handler);
   }
 
-  /** What is served now. */
+  /** Returns the resources that are currently served. */
   refs(): readonly ServedRef[] {
     return [...this.#monitors.values()].map(({ ref }) => ref);
   }
 
-  /** Where objects of a kind are, or were. */
+  /** Returns the resource of a kind, even if it is no longer served. */
   refOf(kind: KindName): ServedRef | undefined {
     return this.#refs.get(kind);
   }
 
-  /** As the caches have it. */
+  /** Returns an object from the cache. */
   get(kind: KindName, namespace: string | undefined, name: string): ApiObject | undefined {
     const monitor = this.#monitors.get(kind);
     const key = monitor?.ref.namespaced === true ? `${namespace ?? ''}/${name}` : name;
     return monitor?.informer.lister.get(key);
   }
 
-  /** Follows what is served until `signal` aborts. */
+  /** Runs discovery periodically and updates the informers, until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     if (this.#handlers.length === 0) return;
     while (!signal.aborted) {
@@ -104,7 +106,10 @@ export class ServedObjects {
     for (const { stop } of this.#monitors.values()) stop.abort();
   }
 
-  /** Until all objects are known, or long enough: what is not known yet could be what matters. */
+  /**
+   * Waits until all informers have synced or `syncMillisMax` passes, because an unknown object could change a
+   * decision.
+   */
   async waitForSync(signal: AbortSignal): Promise<void> {
     const { clock } = this.#platform;
     const deadline = clock.monotonicMillis() + syncMillisMax;
@@ -135,7 +140,7 @@ export class ServedObjects {
 
   #monitor(name: KindName, ref: ServedRef): void {
     const partial = { ...ref, isPartial: true };
-    // What a controller watches whole is not watched twice.
+    // Reuse a controller's full informer if there is one, instead of watching twice.
     const shared = this.#informers.find(ref);
     const backoff = this.#timing.informerBackoff;
     const informer = shared ?? createInformer<ApiObject>(this.#client, this.#platform, partial, { backoff });

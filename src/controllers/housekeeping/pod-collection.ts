@@ -11,9 +11,9 @@ export const terminatedPodsMax = 12_500;
 export interface PodCollectionState {
   readonly pods: readonly Pod[];
   readonly nodes: ReadonlyMap<string, Node>;
-  /** Names of nodes that pods are bound to and that have been missing for the whole quarantine. */
+  /** Names of nodes that have bound pods and have been missing for the whole quarantine period. */
   readonly missingNodes: ReadonlySet<string>;
-  /** Uids of pods that have been terminating on an unreachable node for long enough to give them up. */
+  /** Uids of pods that have been terminating on an unreachable node for long enough to be force-deleted. */
   readonly givenUp: ReadonlySet<string>;
 }
 
@@ -24,7 +24,9 @@ export type CollectionReason =
   | 'NodeUnreachable'
   | 'TooManyTerminated';
 
-/** Pods that nobody else will remove, each with why (podgc). They are to be deleted without grace. */
+/**
+ * Returns the pods that nothing else will remove, each with the reason (podgc). They must be force-deleted.
+ */
 export function podsToCollect(state: PodCollectionState): readonly { pod: Pod; reason: CollectionReason }[] {
   const collected: { pod: Pod; reason: CollectionReason }[] = [];
   const ended: Pod[] = [];
@@ -50,14 +52,14 @@ export function podsToCollect(state: PodCollectionState): readonly { pod: Pod; r
   return collected;
 }
 
-/** Whether the pod waits for a kubelet that cannot be heard. */
+/** Reports whether the pod is terminating on an unreachable node. */
 export function isStranded(pod: Pod, nodes: ReadonlyMap<string, Node>): boolean {
   if (!isPodTerminating(pod) || pod.spec.nodeName === undefined) return false;
   const taints = nodes.get(pod.spec.nodeName)?.spec.taints ?? [];
   return taints.some(({ key, effect }) => key === unreachableTaint && effect === 'NoExecute');
 }
 
-/** Somebody vouches that its machine is off (KEP-2268). */
+/** Reports whether an operator has marked the node as shut down (KEP-2268). */
 function isOutOfService(node: Node | undefined): boolean {
   if (node === undefined || isNodeReady(node)) return false;
   return (node.spec.taints ?? []).some(({ key }) => key === 'node.kubernetes.io/out-of-service');

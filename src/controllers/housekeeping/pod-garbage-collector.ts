@@ -10,7 +10,7 @@ import { forEachParallel, reportFailure } from '../reconcile-loop.ts';
 
 const nodeGone = { reason: 'DeletionByPodGC', message: 'PodGC: node no longer exists' };
 
-/** Deletes by force the pods whose kubelet will never report their end. */
+/** Force-deletes pods whose kubelet will never confirm their termination. */
 export const podGarbageCollector: Controller = {
   name: 'pod-garbage-collector-controller',
   account: 'pod-garbage-collector',
@@ -33,9 +33,9 @@ class PodCollector {
   readonly #context: ControllerContext;
   readonly #nodeLister: Lister<Node>;
   readonly #podLister: Lister<Pod>;
-  /** By node name: since when we miss it. */
+  /** When each node was first observed missing, by name. */
   #missingSince = new Map<string, number>();
-  /** By pod uid: since when we see it stranded. */
+  /** When each pod was first observed stranded, by uid. */
   #strandedSince = new Map<string, number>();
 
   constructor(context: ControllerContext) {
@@ -71,7 +71,7 @@ class PodCollector {
     });
   }
 
-  /** By the server's word: the cache of nodes may be behind that of pods. */
+  /** Confirms with the server that a node is gone, because the node cache may lag the pod cache. */
   async #isGone(nodeName: string): Promise<boolean> {
     try {
       await this.#context.client.resource(nodeResource).get(nodeName);
@@ -83,7 +83,7 @@ class PodCollector {
   }
 }
 
-/** Keeps the time of those that were there before, forgets the others. */
+/** Returns the first-seen time of each name, keeping earlier times and dropping names that are absent. */
 function timestamps(
   names: readonly string[],
   before: ReadonlyMap<string, number>,

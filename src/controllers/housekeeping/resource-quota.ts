@@ -18,11 +18,11 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { workOff } from '../reconcile-loop.ts';
 
 const workers = 5;
-/** All are counted again so often: what clients define is counted only when it goes, or then. */
+/** Interval of the full recount. Otherwise, custom resources are recounted only when one is deleted. */
 const recountMillis = 300_000;
-/** Much may go at once; it is counted once. */
+/** Delay that coalesces a burst of deletions into one recount. */
 const settleMillis = 100;
-/** Of others it is enough to know that they are there. */
+/** Resources whose usage depends on their content. Others are only counted, so their metadata is enough. */
 const countedByContent: ReadonlySet<string> = new Set([
   '/pods',
   '/services',
@@ -31,9 +31,9 @@ const countedByContent: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Counts what the objects of a namespace use of its quotas. The API server has charged all that was written; this finds what is used
- * no more. It reads the quota first, then what there is, and writes only if nothing was charged in between: what is written with
- * its charge in one transaction can then not be missed.
+ * Recalculates the usage of resource quotas. The API server charges usage on every write, and this controller
+ * releases what is no longer used. It reads the quota, then the objects, and writes only if the quota is
+ * unchanged. It therefore cannot miss an object that was written in one transaction with its charge.
  */
 export const resourceQuota: Controller = {
   name: 'resourcequota-controller',
@@ -85,7 +85,7 @@ async function reconcile(context: ControllerContext, queue: WorkQueue, key: Obje
   const client = context.client.resource(resourceQuotas);
   const [namespace = '', name = ''] = key.split('/');
   try {
-    // Its role has no get.
+    // Use list, because the controller's role does not allow get.
     const { items } = await client.list({ namespace, fieldSelector: `metadata.name=${name}` });
     const [quota] = items;
     if (quota === undefined) return;
@@ -98,7 +98,7 @@ async function reconcile(context: ControllerContext, queue: WorkQueue, key: Obje
   }
 }
 
-/** By each name that the quota limits and that something served counts for. */
+/** Returns the usage of each limit in the quota to which a served resource contributes. */
 async function usedOf(
   context: ControllerContext,
   quota: ResourceQuota,
@@ -121,7 +121,7 @@ async function usedOf(
   return Object.fromEntries([...totals].map(([each, amount]) => [each, formatQuantity(amount)]));
 }
 
-/** From the server, not from a cache: as new as the quota at least. */
+/** Lists from the server instead of a cache, so that the objects are at least as recent as the quota. */
 async function objectsOf(
   { client }: ControllerContext,
   ref: ServedRef,

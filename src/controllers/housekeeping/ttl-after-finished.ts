@@ -8,7 +8,7 @@ import { enqueueFrom } from '../triggers.ts';
 
 const workers = 5;
 
-/** Deletes jobs that have ended, with their pods, so long after their end as they say. */
+/** Deletes finished Jobs and their pods once `ttlSecondsAfterFinished` has passed. */
 export const ttlAfterFinished: Controller = reconcilingController(
   'ttl-after-finished-controller',
   workers,
@@ -22,7 +22,7 @@ export const ttlAfterFinished: Controller = reconcilingController(
       if (leftMillis > 0) return queue.addAfter(key, leftMillis);
       const { name, namespace = '', uid, resourceVersion } = job.metadata;
       try {
-        // Its time to live may have been changed meanwhile.
+        // The precondition fails if the TTL has been changed in the meantime.
         const options = { namespace, uid, resourceVersion, propagationPolicy: 'Foreground' as const };
         await client.resource(jobs).delete(name, options);
       } catch (error) {
@@ -32,7 +32,7 @@ export const ttlAfterFinished: Controller = reconcilingController(
   },
 );
 
-/** When it is to go, in wall time. */
+/** Returns the wall-clock time at which the Job expires, or undefined if it does not. */
 function endOf({ spec, status, metadata }: Job): number | undefined {
   if (spec.ttlSecondsAfterFinished === undefined || metadata.deletionTimestamp !== undefined)
     return undefined;

@@ -19,8 +19,8 @@ const [namespace, name] = ['kube-public', 'cluster-info'];
 const signaturePrefix = 'jws-kubeconfig-';
 
 /**
- * Signs what strangers may read of the cluster (its address and authority, in the ConfigMap kube-public/cluster-info) with each token by
- * which machines join: who was given one sees by it that he is told the truth.
+ * Signs the public kube-public/cluster-info ConfigMap, which holds the cluster's address and CA, with each
+ * bootstrap token. A joining host can then verify it with its token.
  */
 export const bootstrapSigner: Controller = reconcilingController(
   'bootstrap-signer-controller',
@@ -48,7 +48,7 @@ export const bootstrapSigner: Controller = reconcilingController(
   'bootstrap-signer',
 );
 
-/** A signature by the token's secret without what it signs (RFC 7515, appendix F). */
+/** Returns a detached JWS signature, keyed by the token's secret (RFC 7515, appendix F). */
 export function signatureOf(content: string, { id, secret }: Pick<BootstrapToken, 'id' | 'secret'>): string {
   const header = encodeBase64Url(encodeUtf8(JSON.stringify({ alg: 'HS256', kid: id })));
   const signed = encodeUtf8(`${header}.${encodeBase64Url(encodeUtf8(content))}`);

@@ -8,13 +8,13 @@ import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
 
-/** Gives roles that gather others their rules: `view` has what every role has that is labelled for it. */
+/** Fills aggregated ClusterRoles, such as `view`, with the rules of the roles that match their selectors. */
 export const clusterRoleAggregation: Controller = reconcilingController(
   'clusterrole-aggregation-controller',
   1,
   ({ client, informers }, queue) => {
     const informer = informers.get(clusterRoles);
-    // Any role may belong to any that gathers, and there are few.
+    // Any role can affect any aggregated role, and there are few of those, so enqueue them all.
     const gathering = (): readonly string[] =>
       informer.lister.list().flatMap((role) => (role.aggregationRule === undefined ? [] : [keyOf(role)]));
     const roles = enqueueFrom(informer, queue, gathering);
@@ -28,7 +28,7 @@ export const clusterRoleAggregation: Controller = reconcilingController(
   },
 );
 
-/** Each rule once, in the order of the roles' names. */
+/** Returns the deduplicated rules of the selected roles, in order of role name. */
 export function gatheredRules(role: ClusterRole, all: readonly ClusterRole[]): readonly PolicyRule[] {
   const others = all
     .filter(({ metadata }) => metadata.name !== role.metadata.name)

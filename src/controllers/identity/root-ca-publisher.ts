@@ -9,12 +9,12 @@ const description =
   'Contains a CA bundle that can be used to verify the kube-apiserver when using internal endpoints such as the internal service IP or ' +
   'kubernetes.default.svc. No other usage is guaranteed across distributions of Kubernetes clusters.';
 
-/** Puts the authority that the API server's certificate is from into every namespace: pods know by it that it is the API server. */
+/** Publishes the API server's CA in every namespace, so that pods can verify the API server. */
 export const rootCaPublisher: Controller = reconcilingController(
   'root-ca-certificate-publisher-controller',
   1,
   ({ client, informers, rootCa }, queue) => {
-    // Somebody else publishes it then, or nobody needs it.
+    // Without a CA, it is either published by something else or not needed.
     if (rootCa === undefined) return async () => {};
     const spaces = enqueueFrom(informers.get(namespaces), queue);
     const published = informers.get(configMaps, { fieldSelector: `metadata.name=${name}` });

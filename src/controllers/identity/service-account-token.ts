@@ -15,7 +15,7 @@ import { enqueueFrom } from '../triggers.ts';
 const nameAnnotation = 'kubernetes.io/service-account.name';
 const uidAnnotation = 'kubernetes.io/service-account.uid';
 
-/** Puts a token into each Secret that asks for one of a service account, and deletes the Secret when there is no such account. */
+/** Populates service account token Secrets, and deletes those whose account does not exist. */
 export const serviceAccountToken: Controller = reconcilingController(
   'serviceaccount-token-controller',
   1,
@@ -52,7 +52,7 @@ export const serviceAccountToken: Controller = reconcilingController(
   asManager,
 );
 
-/** M3: the server is asked, and another account of the same name is not the one. */
+/** Gets the Secret's account from the server and checks its uid (M3 in controller-manager.ts). */
 async function accountOf({ metadata }: Secret, client: ApiClient): Promise<ServiceAccount | undefined> {
   const { [nameAnnotation]: name = '', [uidAnnotation]: uid = '' } = metadata.annotations ?? {};
   try {

@@ -7,7 +7,7 @@ import { enqueueFrom } from '../triggers.ts';
 const workers = 1;
 const name = 'default';
 
-/** Makes the account that pods have who name none, in every namespace. */
+/** Creates the `default` service account in every namespace. */
 export const serviceAccount: Controller = reconcilingController(
   'serviceaccount-controller',
   workers,

@@ -9,7 +9,7 @@ import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
 
-/** Deletes tokens of machines that join, once they have expired. */
+/** Deletes expired bootstrap tokens. */
 export const tokenCleaner: Controller = reconcilingController(
   'token-cleaner-controller',
   1,
@@ -24,7 +24,7 @@ export const tokenCleaner: Controller = reconcilingController(
       if (leftMillis > 0) return queue.addAfter(key, leftMillis);
       const { name, uid, resourceVersion } = secret.metadata;
       try {
-        // Somebody may have prolonged it just now.
+        // The precondition fails if the token has just been extended.
         await client.resource(secrets).delete(name, { namespace, uid, resourceVersion });
       } catch (error) {
         if (!isApiError(error, 'NotFound')) throw error;

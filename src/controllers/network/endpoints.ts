@@ -14,13 +14,15 @@ import { headlessLabel, portsOf } from './endpointslice-decision.ts';
 import { ServicesOfPods } from './services-of-pods.ts';
 
 const workers = 5;
-/** One object holds no more; who needs all reads slices. */
+/**
+ * Maximum number of addresses in an Endpoints object. Clients that need all of them must use EndpointSlices.
+ */
 const addressesMax = 1000;
 const overCapacity = 'endpoints.kubernetes.io/over-capacity';
 export const endpointsManagedByLabel = 'endpoints.kubernetes.io/managed-by';
 export const endpointsManagedBy = 'endpoint-controller';
 
-/** Says what the endpointslice controller says in the older form, all in one object, for clients that know no other. */
+/** Maintains the legacy Endpoints object of each Service, for clients that do not use EndpointSlices. */
 export const endpoints: Controller = reconcilingController(
   'endpoints-controller',
   workers,
@@ -35,7 +37,7 @@ export const endpoints: Controller = reconcilingController(
       const existing = lister.get(key);
       if (service === undefined) {
         if (existing === undefined || services.has(key)) return;
-        // Somebody's own are his to delete.
+        // Do not delete Endpoints that a user created.
         if (existing.metadata.labels?.[endpointsManagedByLabel] !== endpointsManagedBy) return;
         const { name, namespace = '', uid } = existing.metadata;
         try {
@@ -75,7 +77,7 @@ function isSame(a: Endpoints, b: NewObject<Endpoints>): boolean {
   );
 }
 
-/** Ready ones first where not all have room. */
+/** Builds the subsets. If they must be truncated, ready addresses take precedence. */
 function subsetsOf(
   service: Service,
   pods: readonly Pod[],

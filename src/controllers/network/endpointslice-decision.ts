@@ -16,12 +16,12 @@ import {
 export const managedBy = 'endpointslice-controller.k8s.io';
 export const headlessLabel = 'service.kubernetes.io/headless';
 
-/** Where a node is: `topology.kubernetes.io/zone`. */
+/** Returns a node's `topology.kubernetes.io/zone` label. */
 export type ZoneOf = (nodeName: string) => string | undefined;
 
 /**
- * The fewest writes that make `slices` (those of this service that we manage) say what its pods are. Pods that resolve a named port
- * differently go to different slices, and so do the addresses of each family that the service has.
+ * Returns the minimal changes that make the Service's managed `slices` match its pods. Each IP family, and
+ * each resolution of the named ports, gets its own slices.
  */
 export function reconcileSlices(
   service: Service,
@@ -58,12 +58,12 @@ export function reconcileSlices(
   return sliceChanges(template, [...groups.values()], slices);
 }
 
-/** The ports behind which the pod serves the service. One whose name the pod does not have is left out. */
+/** Resolves the Service's ports for a pod. A named port that the pod lacks is omitted. */
 export function portsOf(service: Service, pod: Pod): SlicePorts {
   return (service.spec.ports ?? []).flatMap((port) => resolvePort(port, pod));
 }
 
-/** A service from before there were two has the family of its address. */
+/** Returns the Service's IP families. A Service that predates dual stack has the family of its cluster IP. */
 function familiesOf({ spec }: Service): readonly IpFamily[] {
   if (spec.ipFamilies !== undefined && spec.ipFamilies.length > 0) return spec.ipFamilies;
   return [ipOf(spec.clusterIP ?? '')?.family ?? 'IPv4'];
@@ -84,7 +84,7 @@ function endpointOf(service: Service, pod: Pod, family: IpFamily, zoneOf: ZoneOf
   return {
     addresses: [address],
     conditions: { ready, serving, terminating },
-    // Its own name in the cluster's DNS: `web-0.web`.
+    // The pod's host name in the cluster DNS, as in `web-0.web`.
     ...(hostname !== undefined && subdomain === service.metadata.name && { hostname }),
     ...(nodeName !== undefined && { nodeName }),
     ...(zone !== undefined && { zone }),
@@ -93,7 +93,7 @@ function endpointOf(service: Service, pod: Pod, family: IpFamily, zoneOf: ZoneOf
   };
 }
 
-/** For whom the endpoint is meant, where the service wants its clients served from nearby. */
+/** Returns the topology hints for an endpoint, if the Service sets `trafficDistribution`. */
 function hintsOf(
   { spec }: Service,
   nodeName: string | undefined,

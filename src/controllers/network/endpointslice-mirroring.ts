@@ -19,10 +19,13 @@ import {
 const workers = 5;
 const managedBy = 'endpointslicemirroring-controller.k8s.io';
 const skipLabel = 'endpointslice.kubernetes.io/skip-mirror';
-/** Locks that were kept in endpoints, from before there were leases. */
+/** Marks Endpoints that serve as legacy leader election locks. */
 const leaderAnnotation = 'control-plane.alpha.kubernetes.io/leader';
 
-/** Says in slices what somebody wrote into the Endpoints of a service without a selector: proxies read only slices. */
+/**
+ * Mirrors the user-managed Endpoints of Services without a selector to EndpointSlices, because proxies read
+ * only slices.
+ */
 export const endpointSliceMirroring: Controller = reconcilingController(
   'endpointslice-mirroring-controller',
   workers,
@@ -49,7 +52,7 @@ export const endpointSliceMirroring: Controller = reconcilingController(
   'endpointslicemirroring-controller',
 );
 
-/** The fewest writes that make `slices` say what `endpoints` does. */
+/** Returns the minimal changes that make `slices` match `endpoints`. */
 export function mirror(endpoints: Endpoints, slices: readonly EndpointSlice[]): SliceChanges {
   const groups = new Map<
     string,

@@ -8,14 +8,14 @@ import { ServicesOfPods } from './services-of-pods.ts';
 const workers = 5;
 const zoneLabel = 'topology.kubernetes.io/zone';
 
-/** Writes down which pods stand behind each Service that has a selector. */
+/** Maintains the EndpointSlices of each Service that has a selector. */
 export const endpointSlice: Controller = reconcilingController(
   'endpointslice-controller',
   workers,
   (context, queue) => {
     const slices = new ManagedSlices(context, queue, managedBy);
     const services = new ServicesOfPods(context, queue, (key) => slices.forget(key));
-    // Where nodes are changes with no pod, and hardly ever.
+    // Node changes trigger no reconcile, because a node's zone almost never changes.
     const nodes = context.informers.get(nodeResource).lister;
     const zoneOf = (name: string): string | undefined => nodes.get(name)?.metadata.labels?.[zoneLabel];
     return async (key) => {

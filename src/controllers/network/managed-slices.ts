@@ -8,7 +8,7 @@ import type { ControllerContext } from '../controller.ts';
 import { expectationExpiryMillis, Expectations } from '../expectations.ts';
 import { managedByLabel, serviceNameLabel, type SliceChanges } from './slice-changes.ts';
 
-/** The slices that one controller has made, by the keys of their services. */
+/** The EndpointSlices that one controller manages, by Service key. */
 export class ManagedSlices {
   readonly #context: ControllerContext;
   readonly #queue: WorkQueue;
@@ -16,7 +16,7 @@ export class ManagedSlices {
   readonly #expectations: Expectations;
   readonly #lister: Lister<EndpointSlice>;
 
-  /** What changes in a slice brings its service's key into `queue`. */
+  /** Adds a Service's key to `queue` whenever one of its slices changes. */
   constructor(context: ControllerContext, queue: WorkQueue, managedBy: string) {
     this.#context = context;
     this.#queue = queue;
@@ -32,7 +32,10 @@ export class ManagedSlices {
     });
   }
 
-  /** undefined: the cache does not show yet what was written last (M2); the key comes back when it does. */
+  /**
+   * Returns the Service's slices, or undefined if the cache does not reflect the last writes yet (M2 in
+   * controller-manager.ts). The key is then requeued.
+   */
   of(key: ObjectKey): readonly EndpointSlice[] | undefined {
     if (!this.#expectations.satisfied(key)) {
       this.#queue.addAfter(key, expectationExpiryMillis);
@@ -73,7 +76,7 @@ export class ManagedSlices {
     this.#queue.add(key);
   }
 
-  /** The service whose slice this is, if it is one of ours. */
+  /** Returns the key of the slice's Service, if this controller manages the slice. */
   #serviceOf({ metadata }: EndpointSlice): ObjectKey | undefined {
     const { labels = {}, namespace = '' } = metadata;
     if (labels[managedByLabel] !== this.#managedBy) return undefined;

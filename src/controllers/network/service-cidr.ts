@@ -13,16 +13,16 @@ import { enqueueFrom } from '../triggers.ts';
 
 const workers = 5;
 const finalizer = 'networking.k8s.io/service-cidr-finalizer';
-/** After the deletion: by then no API server gives out its addresses any more. */
+/** Time after deletion by which all API servers have stopped allocating from the range. */
 const graceMillis = 10_000;
 
-/** Says of blocks of Services' addresses that they are ready, and keeps those that are deleted as long as a Service has one of theirs. */
+/** Marks ServiceCIDRs as ready, and blocks their deletion while an allocated address depends on them. */
 export const serviceCidr: Controller = reconcilingController(
   'service-cidr-controller',
   workers,
   ({ client, informers, platform: { clock } }, queue) => {
     const informer = informers.get(serviceCidrs);
-    // They may go with whatever else comes or goes.
+    // Any change to ranges or addresses may allow a terminating range to be deleted.
     const leaving = (): readonly string[] =>
       informer.lister.list().flatMap((range) => (range.metadata.deletionTimestamp ? [keyOf(range)] : []));
     const ranges = enqueueFrom(informer, queue, (range) => [keyOf(range), ...leaving()]);
@@ -40,7 +40,7 @@ export const serviceCidr: Controller = reconcilingController(
       if (range === undefined) return;
       const { deletionTimestamp, finalizers = [] } = range.metadata;
       if (deletionTimestamp === undefined) {
-        // That change brings it back here.
+        // The update requeues the range.
         if (!finalizers.includes(finalizer)) return addFinalizer(resource, range, finalizer);
         return tell(range, 'True', '', 'Kubernetes Service CIDR is ready');
       }
@@ -57,7 +57,7 @@ export const serviceCidr: Controller = reconcilingController(
   'service-cidrs-controller',
 );
 
-/** Whether an address would be in no block without this one. */
+/** Reports whether some address is covered only by this range. */
 export function isNeeded(
   range: ServiceCidr,
   all: readonly ServiceCidr[],

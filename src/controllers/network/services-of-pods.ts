@@ -8,7 +8,10 @@ import type { WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../controller.ts';
 import { selectsLabels } from '../ownership.ts';
 
-/** Services that select pods. Each comes into the queue with whatever changes in it, or in a pod that it selects or did. */
+/**
+ * Tracks the Services that select pods. A Service is enqueued when it changes, or a pod that it selects or
+ * selected does.
+ */
 export class ServicesOfPods {
   readonly #services: Lister<Service>;
   readonly #pods: Lister<Pod>;
@@ -37,7 +40,7 @@ export class ServicesOfPods {
     });
   }
 
-  /** undefined: there is none, or nobody but its owner knows its endpoints. */
+  /** Returns the Service, or undefined if it does not exist or its endpoints are not derived from pods. */
   get(key: ObjectKey): Service | undefined {
     const service = this.#services.get(key);
     if (service === undefined || service.spec.selector === undefined) return undefined;

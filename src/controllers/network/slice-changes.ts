@@ -15,26 +15,28 @@ export interface SliceChanges {
 export type AddressType = EndpointSlice['addressType'];
 export type SlicePorts = NonNullable<EndpointSlice['ports']>;
 
-/** Endpoints that stand in the same slices: of one family, and with the same ports. */
+/** Endpoints that can share a slice, because they have the same address type and ports. */
 export interface SliceGroup {
   readonly addressType: AddressType;
   readonly ports: SlicePorts;
-  /** By what they are: a pod's uid, an address. */
+  /** Endpoints by identity: a pod's uid or an address. */
   readonly endpoints: ReadonlyMap<string, Endpoint>;
 }
 
-/** What all slices of one service have in common. */
+/** The fields that all slices of one Service share. */
 export interface SliceTemplate {
   readonly service: string;
   readonly namespace: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly owner: OwnerReference;
-  /** Families of which there is always a slice: without endpoints it says that there are none. */
+  /** Address types that always have a slice, even an empty placeholder. */
   readonly kept: readonly AddressType[];
   keyOf(endpoint: Endpoint): string;
 }
 
-/** What endpoints must share to stand in one slice, whatever the order of their JSON's keys. */
+/**
+ * Returns a key that is equal for slices with the same address type and ports, regardless of JSON key order.
+ */
 export function groupKey({ addressType, ports }: Pick<EndpointSlice, 'addressType' | 'ports'>): string {
   const list = (ports ?? []).map(({ name, protocol, port, appProtocol }) => [
     name ?? '',
@@ -45,7 +47,7 @@ export function groupKey({ addressType, ports }: Pick<EndpointSlice, 'addressTyp
   return JSON.stringify([addressType, list]);
 }
 
-/** The fewest writes that make `slices`, which are all of this template, say what `groups` has. Endpoints stay in the slice they are in. */
+/** Returns the minimal changes that make `slices` match `groups`. Existing endpoints stay in their slice. */
 export function sliceChanges(
   template: SliceTemplate,
   groups: readonly SliceGroup[],
@@ -60,7 +62,7 @@ export function sliceChanges(
       const id = template.keyOf(old);
       const endpoint = left?.get(id);
       if (endpoint !== undefined) endpoints.push(endpoint);
-      // Taken: another slice that has it too, made from a stale cache, loses it.
+      // Claim the endpoint, so that a duplicate in another slice, created from a stale cache, is dropped.
       left?.delete(id);
     }
     return { slice, key, endpoints };
@@ -70,7 +72,7 @@ export function sliceChanges(
     const key = groupKey(group);
     const rest = [...(wanted.get(key)?.values() ?? [])];
     const own = drafts.filter((draft) => draft.key === key);
-    // What has some is filled first, then what became empty, before another is made.
+    // Fill non-empty slices first, then emptied ones, before creating new ones.
     for (const { endpoints } of own.toSorted(
       (a, b) => Number(b.endpoints.length > 0) - Number(a.endpoints.length > 0),
     ))

@@ -1,23 +1,26 @@
 import { ipOf, ipText, parseCidr, type IpFamily } from '../../api/formats/ip.ts';
 import { must } from '../../base/assert.ts';
 
-/** kube-controller-manager's `--node-cidr-mask-size-ipv4` and `…-ipv6`: so many bits of an address say which node it is on. */
+/** Prefix length of a node's CIDR: kube-controller-manager's `--node-cidr-mask-size-ipv4` and `-ipv6`. */
 const nodeBits: Readonly<Record<IpFamily, number>> = { IPv4: 24, IPv6: 64 };
-/** More nodes than that no cluster has; a pool of IPv6 could have any number of blocks. */
+/** Caps the pool at more blocks than any cluster has nodes, because an IPv6 range can have vastly more. */
 const blocksMax = 65_536;
 
-/** A range of pod addresses, cut into one block for each node. */
+/** Allocates per-node blocks from a pod CIDR. */
 export class CidrPool {
   readonly #family: IpFamily;
   readonly #base: bigint;
   readonly #blockBits: number;
   readonly #hostBits: bigint;
   readonly #count: number;
-  /** How many nodes have a part of a block: of two that were given the same one by others, one may go. */
+  /**
+   * Reference counts by block index. Externally assigned CIDRs may overlap, so a block can have several
+   * users.
+   */
   readonly #users = new Map<number, number>();
   #next = 0;
 
-  /** A range that is smaller than a node's block is one block. @throws AssertionError if `cidr` is none: who takes the flag checks it */
+  /** A range smaller than a node's block forms one block. @throws AssertionError if `cidr` is invalid */
   constructor(cidr: string) {
     const { family, base, bits, length } = must(blockOf(cidr), () => `no range of addresses: ${cidr}`);
     this.#family = family;
@@ -61,7 +64,7 @@ export class CidrPool {
     return `${ipText({ family: this.#family, value })}/${this.#blockBits}`;
   }
 
-  /** The blocks that `cidr` has a part of: nodes may have brought theirs, of any size. */
+  /** Yields the blocks that `cidr` overlaps. A node may have a preassigned CIDR of any size. */
   *#blocksOf(cidr: string): Iterable<number> {
     const block = blockOf(cidr);
     if (block?.family !== this.#family) return;

@@ -3,20 +3,20 @@ import { isNodeReady } from '../../api/nodes/node-state.ts';
 import { isRidOfPods } from './node-health.ts';
 
 /**
- * How fast pods may be driven from nodes that are silent or not ready, zone by zone (node_lifecycle_controller.go). When much fails at once
- * the network is more likely broken than the nodes, and moving all their pods would do more harm than waiting.
+ * Rate-limits evictions from unhealthy nodes, per zone (node_lifecycle_controller.go). When many nodes fail
+ * at once, the network is the likelier cause, and moving all their pods would do more harm than waiting.
  */
 
-/** A zone is in trouble when at least so many of its nodes are down, and such a part of them. */
+/** A zone is partially disrupted when at least this many of its nodes, and this fraction, are down. */
 const downCountMin = 3;
 const downPartMin = 0.55;
-/** In a zone in trouble that is no larger nobody is evicted. */
+/** Evictions stop in a partially disrupted zone with at most this many nodes. */
 const smallZoneMax = 50;
 
-/** Nodes in a second. */
+/** Eviction rates in nodes per second. */
 export interface EvictionRates {
   readonly usual: number;
-  /** In a large zone that is in trouble. */
+  /** The rate for a large zone that is partially disrupted. */
   readonly secondary: number;
 }
 
@@ -27,7 +27,7 @@ interface Zone {
 
 export class EvictionPace {
   readonly #rates: EvictionRates;
-  /** By zone: when the next node may lose its pods. */
+  /** The earliest time of the next eviction, by zone. */
   readonly #nextMillis = new Map<string, number>();
 
   constructor(rates: EvictionRates) {
@@ -35,8 +35,9 @@ export class EvictionPace {
   }
 
   /**
-   * The nodes whose pods go now or are going already. None when every zone is down: then it is we who are cut off, and what has begun is
-   * called off.
+   * Returns the nodes whose pods should be, or already are being, evicted. If every zone is down, the
+   * controller is probably the one that is partitioned, so the result is empty and ongoing evictions are
+   * cancelled.
    */
   choose(nodes: readonly Node[], silent: ReadonlySet<string>, nowMillis: number): ReadonlySet<string> {
     const isDown = (node: Node): boolean => !isNodeReady(node) || silent.has(node.metadata.name);
@@ -58,7 +59,10 @@ export class EvictionPace {
     return chosen;
   }
 
-  /** A zone that is down as a whole is given up like a single node: others are there for its pods. */
+  /**
+   * Returns a zone's eviction rate. A fully disrupted zone uses the normal rate, because other zones can take
+   * its pods.
+   */
   #rateOf({ count, downCount }: Zone): number {
     const isInTrouble = downCount < count && downCount >= downCountMin && downCount / count >= downPartMin;
     if (!isInTrouble) return this.#rates.usual;

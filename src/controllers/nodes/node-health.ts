@@ -5,15 +5,15 @@ import type { Node, Taint } from '../../api/types/node.ts';
 export const notReadyTaint = 'node.kubernetes.io/not-ready';
 export const unreachableTaint = 'node.kubernetes.io/unreachable';
 
-/** The last sign of life of a node, and when we saw it by our own monotonic clock. */
+/** A node's last heartbeat, and when it was observed by the local monotonic clock. */
 export interface Heartbeat {
   readonly uid: string;
-  /** What the node wrote; only whether it differs is asked, never what it says. */
+  /** The timestamps that the node wrote. They are only compared for changes, never interpreted. */
   readonly sign: string;
   readonly seenMillis: number;
 }
 
-/** The heartbeat after another look: a node that wrote something new is alive now. */
+/** Returns the updated heartbeat. Any change to the node's timestamps counts as a heartbeat now. */
 export function observeHeartbeat(
   before: Heartbeat | undefined,
   node: Node,
@@ -30,7 +30,7 @@ export interface HealthLimits {
   readonly startupGraceMillis: number;
 }
 
-/** Whether the node has been silent for too long. */
+/** Reports whether the node has exceeded its grace period without a heartbeat. */
 export function isSilent(node: Node, heartbeat: Heartbeat, nowMillis: number, limits: HealthLimits): boolean {
   const hasReported = conditionOf(node, 'Ready') !== undefined;
   return nowMillis - heartbeat.seenMillis > (hasReported ? limits.graceMillis : limits.startupGraceMillis);
@@ -38,7 +38,7 @@ export function isSilent(node: Node, heartbeat: Heartbeat, nowMillis: number, li
 
 const reportedConditions = ['Ready', 'MemoryPressure', 'DiskPressure', 'PIDPressure'] as const;
 
-/** The conditions of a node that fell silent: nothing is known any more. Undefined if that is written already. */
+/** Returns the conditions of an unresponsive node, set to Unknown. Returns undefined if they already are. */
 export function silentConditions(node: Node, nowTime: string): readonly Condition[] | undefined {
   const before = node.status?.conditions ?? [];
   const unknown = reportedConditions.map((type): Condition => {
@@ -61,7 +61,7 @@ export function silentConditions(node: Node, nowTime: string): readonly Conditio
   return [...unknown, ...others];
 }
 
-/** A condition whose status repels new pods, by the key of its taint. */
+/** Condition type, status and the key of the NoSchedule taint that they cause. */
 const taintOfCondition: readonly (readonly [string, Condition['status'], string])[] = [
   ['Ready', 'False', notReadyTaint],
   ['Ready', 'Unknown', unreachableTaint],
@@ -79,8 +79,8 @@ const ownNoSchedule: ReadonlySet<string> = new Set([
 const ownNoExecute: ReadonlySet<string> = new Set([notReadyTaint, unreachableTaint]);
 
 /**
- * The taints that the node's conditions ask for; taints of others are kept. Without `evict` no NoExecute is
- * among them: pods stay where they are. Undefined if they are written already.
+ * Returns the taints that the node's conditions require, preserving unrelated ones, or undefined if nothing
+ * changes. NoExecute taints are included only with `evict`.
  */
 export function nextTaints(node: Node, evict: boolean, nowTime: string): readonly Taint[] | undefined {
   const before = node.spec.taints ?? [];
@@ -102,7 +102,7 @@ export function nextTaints(node: Node, evict: boolean, nowTime: string): readonl
   return kept.length === before.length && added.length === 0 ? undefined : [...kept, ...added];
 }
 
-/** Whether its conditions have brought it a taint that no pod may stay beside. */
+/** Reports whether the node has a not-ready or unreachable NoExecute taint. */
 export function isRidOfPods({ spec }: Node): boolean {
   return (spec.taints ?? []).some(({ key, effect }) => effect === 'NoExecute' && ownNoExecute.has(key));
 }

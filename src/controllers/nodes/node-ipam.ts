@@ -7,12 +7,12 @@ import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { CidrPool } from './cidr-pool.ts';
 
-/** One: what it gave to one node it must know before it looks for another's. */
+/** One worker, so that each allocation sees all earlier ones. */
 const workers = 1;
-/** When all blocks are taken; a node that goes frees its own. */
+/** Retry interval when the pool is exhausted. Deleting a node frees its blocks. */
 const retryMillis = 30_000;
 
-/** Gives each node that has none its part of the pods' addresses, one block of each family. */
+/** Allocates a pod CIDR of each IP family to every node that has none. */
 export const nodeIpam: Controller = reconcilingController(
   'node-ipam-controller',
   workers,
@@ -20,8 +20,8 @@ export const nodeIpam: Controller = reconcilingController(
     if (clusterCidrs.length === 0) return async () => {};
     const pools = clusterCidrs.map((cidr) => new CidrPool(cidr));
     /**
-     * By uid: what counts as taken. Complete from the start: informers list what the server has once we lead, and the one who led before
-     * can write no more.
+     * Allocated CIDRs by node uid. The map is complete from the start, because informers list after
+     * leadership begins and the previous leader is fenced.
      */
     const taken = new Map<string, readonly string[]>();
     const settle = ({ metadata }: Node, cidrs: readonly string[]): void => {
@@ -49,7 +49,7 @@ export const nodeIpam: Controller = reconcilingController(
       const node = informer.lister.get(key);
       if (node === undefined || cidrsOf(node).length > 0) return;
       const previous = node.metadata.annotations?.[previousPodCidrAnnotation];
-      // Once chosen they are this node's, whatever becomes of the write: its outcome may be unknown.
+      // Reuse an earlier choice for this node, because the outcome of its write may be unknown.
       const chosen = taken.get(node.metadata.uid) ?? pools.map((pool) => pool.choose(previous));
       const podCIDRs = chosen.filter((cidr) => cidr !== undefined);
       if (podCIDRs.length < pools.length) {

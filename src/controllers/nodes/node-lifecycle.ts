@@ -17,9 +17,11 @@ import { forEachParallel, reportFailure } from '../reconcile-loop.ts';
 const heartbeatNamespace = 'kube-node-lease';
 
 /**
- * Judges every node by its heartbeats and writes the verdict: Ready=Unknown, taints that repel or evict,
- * and Ready=False on its pods. When no node at all is healthy the fault is more likely ours (or the
- * store's), so nobody is evicted then, and everyone has a full grace period afterwards. Otherwise pods leave node by node.
+ * Monitors node heartbeats. For an unresponsive node it sets Ready=Unknown, adds taints and marks its pods
+ * not ready. Evictions are rate-limited.
+ *
+ * If no node is healthy, the control plane or the store is the likelier cause. Nothing is evicted then, and
+ * every node gets a full grace period afterwards.
  */
 export const nodeLifecycle: Controller = {
   name: 'node-lifecycle-controller',
@@ -125,7 +127,7 @@ class NodeMonitor {
     );
   }
 
-  /** A kubelet that is silent cannot say that its pods are not reachable. */
+  /** Marks pods as not ready, because their unresponsive kubelet cannot. */
   async #markNotReady(pods: readonly Pod[]): Promise<void> {
     const now = this.#now();
     await forEachParallel(pods.filter(isPodReady), async (pod) => {

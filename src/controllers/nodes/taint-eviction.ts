@@ -14,7 +14,7 @@ import { stayMillis } from './tolerations.ts';
 const workers = 8;
 const cause = { reason: 'DeletionByTaintManager', message: 'Taint manager: deleting due to NoExecute taint' };
 
-/** Deletes pods from nodes whose NoExecute taints they do not tolerate, or no longer. */
+/** Deletes pods that do not tolerate their node's NoExecute taints, or whose toleration has expired. */
 export const taintEviction: Controller = reconcilingController(
   'taint-eviction-controller',
   workers,
@@ -30,7 +30,7 @@ class TaintEvictor {
   readonly #context: ControllerContext;
   readonly #nodeLister: Lister<Node>;
   readonly #podLister: Lister<Pod>;
-  /** By pod key: since when, by our own clock, a pod stands beside a taint. */
+  /** When each pod was first observed on a tainted node, by pod key and the local monotonic clock. */
   readonly #since = new Map<string, { readonly uid: string; readonly millis: number }>();
 
   constructor(context: ControllerContext, queue: WorkQueue) {

@@ -2,14 +2,16 @@ import { tolerates } from '../../api/nodes/toleration.ts';
 import type { Taint, Toleration } from '../../api/types/node.ts';
 import { notReadyTaint, unreachableTaint } from './node-health.ts';
 
-/** What the DefaultTolerationSeconds admission gives. */
+/** The toleration that the DefaultTolerationSeconds admission plugin adds. */
 const defaultTolerationSeconds = 300;
 
 /**
- * How long a pod may stay beside these taints: 0 is not at all, undefined is for ever. Each NoExecute taint
- * must be tolerated, and the shortest toleration counts (tainteviction's getMinTolerationTime).
+ * Returns how long a pod may stay on a node with these taints: 0 means evict now, and undefined means
+ * indefinitely. Every NoExecute taint must be tolerated, and the shortest toleration applies (tainteviction's
+ * getMinTolerationTime).
  *
- * `defaultMillis` is what the default toleration is worth, and what a pod without one is given.
+ * `defaultMillis` replaces the default toleration for node health taints, and also applies to pods without
+ * one.
  */
 export function stayMillis(
   tolerations: readonly Toleration[],

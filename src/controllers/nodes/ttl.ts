@@ -6,7 +6,7 @@ import { reconcilingController } from '../reconcile-loop.ts';
 
 const annotation = 'node.alpha.kubernetes.io/ttl';
 
-/** From how many nodes on, and up to how many, kubelets keep objects so long. They overlap, so that one node does not change all others. */
+/** The TTL for each range of cluster sizes. The ranges overlap, so that one node cannot make the TTL flap. */
 const sizes: readonly { readonly min: number; readonly max: number; readonly seconds: number }[] = [
   { min: 0, max: 100, seconds: 0 },
   { min: 90, max: 500, seconds: 15 },
@@ -15,7 +15,10 @@ const sizes: readonly { readonly min: number; readonly max: number; readonly sec
   { min: 1800, max: Infinity, seconds: 300 },
 ];
 
-/** Tells kubelets how long they may take ConfigMaps and Secrets for unchanged: the longer, the more nodes there are. */
+/**
+ * Annotates nodes with the time for which kubelets may cache ConfigMaps and Secrets. It grows with the
+ * cluster.
+ */
 export const ttl: Controller = reconcilingController('ttl-controller', 5, ({ client, informers }, queue) => {
   const informer = informers.get(nodeResource);
   const counted = new Set<string>();
@@ -50,7 +53,7 @@ export const ttl: Controller = reconcilingController('ttl-controller', 5, ({ cli
   };
 });
 
-/** The size of a cluster that had one and has so many nodes now. */
+/** Returns the index in `sizes` for the new node count, starting from the current index. */
 export function nextSize(size: number, nodeCount: number): number {
   let next = size;
   while (nodeCount > sizes[next]!.max) next++;
