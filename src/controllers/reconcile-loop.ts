@@ -52,7 +52,7 @@ async function work(queue: WorkQueue, reconcile: Reconcile, context: ControllerC
       await reconcile(key);
       queue.forget(key);
     } catch (error) {
-      reportFailure(context, 'reconcile failed, will try again', error, { key });
+      reportFailure(context, 'reconcile failed, retrying', error, { key });
       queue.addRateLimited(key);
     }
     queue.done(key);

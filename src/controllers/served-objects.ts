@@ -96,8 +96,7 @@ export class ServedObjects {
       try {
         this.#follow((await discoverResources(this.#client)).served);
       } catch (error) {
-        if (isRefusal(error))
-          this.#logger.debug('resources not discovered, will try again', { error: error.message });
+        if (isRefusal(error)) this.#logger.debug('discovery failed, retrying', { error: error.message });
         else this.#platform.containment.contain('background-task', error, { task: 'discovery' });
         pauseMillis = this.#timing.informerBackoff.baseMillis;
       }

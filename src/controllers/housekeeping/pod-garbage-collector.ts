@@ -22,7 +22,7 @@ export const podGarbageCollector: Controller = {
         try {
           await collector.collect();
         } catch (error) {
-          reportFailure(context, 'pods not collected', error);
+          reportFailure(context, 'failed to collect pods', error);
         }
       }
     };
@@ -63,7 +63,7 @@ class PodCollector {
     const givenUp = new Set(olderThan(this.#strandedSince, nowMillis - giveUpMillis));
     await forEachParallel(podsToCollect({ pods, nodes, missingNodes, givenUp }), async ({ pod, reason }) => {
       const { name, namespace = '' } = pod.metadata;
-      logger.info('deleting pod by force', { pod: name, namespace, reason });
+      logger.info('force-deleting pod', { pod: name, namespace, reason });
       await disruptPod(this.#context, pod, {
         isForced: true,
         ...(reason === 'NodeGone' && { cause: nodeGone }),

@@ -22,7 +22,7 @@ export class CidrPool {
 
   /** A range smaller than a node's block forms one block. @throws AssertionError if `cidr` is invalid */
   constructor(cidr: string) {
-    const { family, base, bits, length } = must(blockOf(cidr), () => `no range of addresses: ${cidr}`);
+    const { family, base, bits, length } = must(blockOf(cidr), () => `invalid CIDR: ${cidr}`);
     this.#family = family;
     this.#base = base;
     this.#blockBits = Math.max(bits, nodeBits[family]);
