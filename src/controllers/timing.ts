@@ -1,6 +1,6 @@
 import { reflectorBackoff } from '../client/backoff.ts';
 import type { BackoffOptions } from '../client/backoff.ts';
-import type { EvictionRates } from './nodes/eviction-pace.ts';
+import type { EvictionRates } from './nodes/eviction-limiter.ts';
 
 /** How fast the cluster gives up on what it no longer hears of. A pair of profiles, or one's own. */
 export interface ControllerTiming {

@@ -8,7 +8,7 @@ import type { ResourceClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
 import { leases, nodes as nodeResource, pods as podResource } from '../../client/resources.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
-import { EvictionPace } from './eviction-pace.ts';
+import { EvictionPace } from './eviction-limiter.ts';
 import { isSilent, nextTaints, observeHeartbeat, silentConditions } from './node-health.ts';
 import type { Heartbeat } from './node-health.ts';
 import { isPodReady } from '../../api/pods/state.ts';

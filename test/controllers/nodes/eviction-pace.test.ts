@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import type { Node } from '../../../src/api/types/node.ts';
-import { EvictionPace } from '../../../src/controllers/nodes/eviction-pace.ts';
+import { EvictionPace } from '../../../src/controllers/nodes/eviction-limiter.ts';
 import { node } from '../builders.ts';
 
 /** Nodes of a zone, the first `down` of which are not ready. */
