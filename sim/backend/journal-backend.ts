@@ -45,16 +45,16 @@ const commitBytesMax = 2 * 1024 * 1024;
 
 /** Opens journal backends on a platform's disk. */
 export class JournalBackends implements Backends {
-  readonly #world: { readonly disk: Disk; readonly clock: Clock };
+  readonly #platform: { readonly disk: Disk; readonly clock: Clock };
   readonly #options: JournalBackendOptions;
 
-  constructor(world: { readonly disk: Disk; readonly clock: Clock }, options: JournalBackendOptions = {}) {
-    this.#world = world;
+  constructor(platform: { readonly disk: Disk; readonly clock: Clock }, options: JournalBackendOptions = {}) {
+    this.#platform = platform;
     this.#options = options;
   }
 
   async open(directory: string): Promise<JournalBackend> {
-    const { disk, clock } = this.#world;
+    const { disk, clock } = this.#platform;
     const options = { segmentBytes: this.#options.checkpointBytes ?? checkpointBytesDefault };
     if (!(await Wal.exists(disk, directory))) {
       const wal = await Wal.create(disk, directory, { ...options, metadata: encodeUtf8('journal 1') });
@@ -126,8 +126,8 @@ export class JournalBackend implements Backend {
     return this.#memory.values(prefix);
   }
 
-  put(main: number, sub: number, made: Uint8Array): void {
-    const record = this.#records?.share(main, sub, made) ?? made;
+  put(main: number, sub: number, bytes: Uint8Array): void {
+    const record = this.#records?.share(main, sub, bytes) ?? bytes;
     this.#memory.put(main, sub, record);
     this.#step.push({ type: 'put', main, sub, record });
   }

@@ -25,9 +25,9 @@ export class SharedBytes {
    * copy.
    */
   share(main: number, part: number, bytes: Uint8Array): Uint8Array {
-    const place = main % revisionsMax;
-    let revision = this.#revisions[place];
-    if (revision?.main !== main) this.#revisions[place] = revision = { main, parts: [] };
+    const slot = main % revisionsMax;
+    let revision = this.#revisions[slot];
+    if (revision?.main !== main) this.#revisions[slot] = revision = { main, parts: [] };
     const other = revision.parts[part];
     if (other !== undefined && equalBytes(other, bytes)) return other;
     return (revision.parts[part] = bytes.length < largeBytes ? bytes : compactBytes(bytes));

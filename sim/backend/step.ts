@@ -17,7 +17,7 @@ export type StepOperation =
 
 const kinds = { put: 1, delete: 2, set: 3, unset: 4 } as const;
 const headerBytes = 17;
-const nothing = new Uint8Array(0);
+const noBytes = new Uint8Array(0);
 const slab = new Slab();
 const encodeName = memoized({ lengthMax: 64 }, encodeUtf8);
 const header = new Uint8Array(headerBytes);
@@ -52,7 +52,7 @@ export function encodeStep(operations: readonly StepOperation[]): Uint8Array {
 }
 
 function nameOf(operation: StepOperation): Uint8Array {
-  return operation.type === 'value' ? encodeName(operation.name) : nothing;
+  return operation.type === 'value' ? encodeName(operation.name) : noBytes;
 }
 
 function kindOf(operation: StepOperation): number {
@@ -65,9 +65,9 @@ function contentsOf(operation: StepOperation): Uint8Array {
     case 'put':
       return operation.record;
     case 'delete':
-      return nothing;
+      return noBytes;
     case 'value':
-      return operation.value ?? nothing;
+      return operation.value ?? noBytes;
     default:
       return unreachable(operation);
   }
@@ -86,7 +86,7 @@ export function decodeStep(bytes: Uint8Array): StepOperation[] {
     const contents = bytes.slice(at + headerBytes, end);
     at = end;
     if (kind === kinds.put) operations.push({ type: 'put', main, sub, record: contents });
-    else if (kind === kinds.delete) operations.push({ type: 'delete', main, sub, before: nothing });
+    else if (kind === kinds.delete) operations.push({ type: 'delete', main, sub, before: noBytes });
     else {
       assert(kind === kinds.set || kind === kinds.unset, () => `unknown operation kind: ${kind}`);
       const name = decodeUtf8(contents.subarray(0, sub));

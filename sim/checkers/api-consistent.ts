@@ -17,29 +17,29 @@ export class ApiConsistent implements Checker {
   /** For each client, the minimum revision of its next list. */
   readonly #bounds = new Map<string, number>();
 
-  observe(seen: Observation): Violation | undefined {
-    switch (seen.type) {
+  observe(observation: Observation): Violation | undefined {
+    switch (observation.type) {
       case 'object-changed': {
-        const { kind, metadata } = seen.object;
+        const { kind, metadata } = observation.object;
         if (kind !== 'ConfigMap') return undefined;
         const key = `${metadata.namespace}/${metadata.name}`;
         const versions = this.#maps.get(key) ?? [];
         this.#maps.set(key, versions);
-        const version = seen.change === 'DELETED' ? undefined : seen.revision;
-        versions.push({ revision: seen.revision, version });
+        const version = observation.change === 'DELETED' ? undefined : observation.revision;
+        versions.push({ revision: observation.revision, version });
         return undefined;
       }
       case 'api-wrote':
-        this.#newestWrite = Math.max(this.#newestWrite, seen.revision);
+        this.#newestWrite = Math.max(this.#newestWrite, observation.revision);
         return undefined;
       case 'api-asked':
-        this.#bounds.set(seen.client, seen.atLeast ?? this.#newestWrite);
+        this.#bounds.set(observation.client, observation.atLeast ?? this.#newestWrite);
         return undefined;
       case 'api-seen': {
-        const problem = this.#problem(seen);
+        const problem = this.#check(observation);
         if (problem === undefined) return undefined;
-        const message = `the ${seen.how} of ${seen.client} at revision ${seen.revision} ${problem}`;
-        return { checker: this.name, atMillis: seen.atMillis, message };
+        const message = `the ${observation.how} of ${observation.client} at revision ${observation.revision} ${problem}`;
+        return { checker: this.name, atMillis: observation.atMillis, message };
       }
       default:
         return undefined;
@@ -50,7 +50,7 @@ export class ApiConsistent implements Checker {
     return undefined;
   }
 
-  #problem({
+  #check({
     client,
     how,
     namespace,
@@ -63,11 +63,11 @@ export class ApiConsistent implements Checker {
     for (const [key, versions] of this.#maps) {
       if (!key.startsWith(`${namespace}/`)) continue;
       const name = key.slice(namespace.length + 1);
-      const real = versions.findLast((one) => one.revision <= revision)?.version;
-      const shown = objects.get(name);
-      if (shown !== undefined) found++;
-      if (shown === real) continue;
-      return `shows ${versionText(shown)} of ${name}, where the store had ${versionText(real)}`;
+      const expected = versions.findLast((one) => one.revision <= revision)?.version;
+      const actual = objects.get(name);
+      if (actual !== undefined) found++;
+      if (actual === expected) continue;
+      return `shows ${versionText(actual)} of ${name}, where the store had ${versionText(expected)}`;
     }
     return found === objects.size ? undefined : 'contains an object that was never written';
   }

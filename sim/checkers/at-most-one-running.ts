@@ -1,6 +1,6 @@
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-interface Place {
+interface Placement {
   readonly node: string;
   readonly since: number;
 }
@@ -13,18 +13,18 @@ export class AtMostOneRunning implements Checker {
   readonly name = 'at-most-one-running';
   readonly sees: readonly FactType[] = ['process-changed'];
   /** Keyed by pod, then by node and PID. */
-  readonly #running = new Map<string, Map<string, Place>>();
+  readonly #running = new Map<string, Map<string, Placement>>();
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type !== 'process-changed') return undefined;
-    const { pod, node, pid, atMillis } = seen;
-    const running = this.#running.get(pod) ?? new Map<string, Place>();
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type !== 'process-changed') return undefined;
+    const { pod, node, pid, atMillis } = observation;
+    const running = this.#running.get(pod) ?? new Map<string, Placement>();
     this.#running.set(pod, running);
-    if (seen.change === 'ended') {
+    if (observation.change === 'ended') {
       running.delete(`${node} ${pid}`);
       return undefined;
     }
-    const elsewhere = [...running.values()].find((place) => place.node !== node);
+    const elsewhere = [...running.values()].find((placement) => placement.node !== node);
     running.set(`${node} ${pid}`, { node, since: atMillis });
     if (elsewhere === undefined) return undefined;
     const message = `${pod} started on ${node} at ${atMillis.toFixed(0)} ms while still running on ${elsewhere.node} (since ${elsewhere.since.toFixed(0)} ms)`;

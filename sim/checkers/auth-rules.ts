@@ -10,7 +10,7 @@ interface Grant {
 }
 
 /** The etcd permission types that allow writes: WRITE and READWRITE. */
-const writing: ReadonlySet<number> = new Set([1, 2]);
+const writePermissions: ReadonlySet<number> = new Set([1, 2]);
 const root = 'root';
 
 /**
@@ -26,20 +26,22 @@ export class AuthRules implements Checker {
   #enabled = false;
   #revision = 1;
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type !== 'request-applied') return undefined;
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type !== 'request-applied') return undefined;
     const message = this.#enabled
-      ? this.#judge(seen.request, seen.auth, seen.events, seen.revision)
+      ? this.#check(observation.request, observation.auth, observation.events, observation.revision)
       : undefined;
-    if (seen.request.type === 'auth') this.#apply(seen.request.request, seen.auth);
-    return message === undefined ? undefined : { checker: this.name, atMillis: seen.atMillis, message };
+    if (observation.request.type === 'auth') this.#apply(observation.request.request, observation.auth);
+    return message === undefined
+      ? undefined
+      : { checker: this.name, atMillis: observation.atMillis, message };
   }
 
   finish(): undefined {
     return undefined;
   }
 
-  #judge(
+  #check(
     request: Request,
     auth: RequestAuth | undefined,
     events: readonly Event[],
@@ -67,7 +69,7 @@ export class AuthRules implements Checker {
     if (this.#isRoot(username)) return true;
     return [...(this.#users.get(username) ?? [])].some((role) =>
       (this.#roles.get(role) ?? []).some(
-        (grant) => writing.has(grant.type) && reaches(grant.key, grant.rangeEnd, key),
+        (grant) => writePermissions.has(grant.type) && rangeContains(grant.key, grant.rangeEnd, key),
       ),
     );
   }
@@ -134,16 +136,18 @@ export class AuthRules implements Checker {
       }
       case 'role-revoke-permission': {
         const grants = this.#roles.get(request.name) ?? [];
-        const kept = grants.filter((one) => one.key !== request.key || one.rangeEnd !== request.rangeEnd);
-        if (kept.length === grants.length) return false;
-        this.#roles.set(request.name, kept);
+        const remaining = grants.filter(
+          (one) => one.key !== request.key || one.rangeEnd !== request.rangeEnd,
+        );
+        if (remaining.length === grants.length) return false;
+        this.#roles.set(request.name, remaining);
         return true;
       }
     }
   }
 }
 
-function reaches(from: string, rangeEnd: string, key: string): boolean {
+function rangeContains(from: string, rangeEnd: string, key: string): boolean {
   if (rangeEnd === '') return key === from;
   return key >= from && (rangeEnd === '\0' || key < rangeEnd);
 }

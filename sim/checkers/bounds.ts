@@ -27,6 +27,6 @@ export const bounds = {
 
 export type Bounds = Readonly<Partial<Record<keyof typeof bounds, unknown>>>;
 
-export function judgesOf(chosen: Bounds): readonly Checker[] {
+export function boundCheckers(chosen: Bounds): readonly Checker[] {
   return Object.entries(chosen).map(([name, value]) => bounds[name as keyof typeof bounds].judge(value));
 }

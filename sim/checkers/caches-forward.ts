@@ -10,9 +10,9 @@ export class CachesForward implements Checker {
   readonly sees: readonly FactType[] = ['cache-moved'];
   readonly #newest = new Map<string, { readonly version: number; readonly atMillis: number }>();
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type !== 'cache-moved') return undefined;
-    const { cache, resourceVersion, relisted, atMillis } = seen;
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type !== 'cache-moved') return undefined;
+    const { cache, resourceVersion, relisted, atMillis } = observation;
     const newest = this.#newest.get(cache);
     this.#newest.set(cache, { version: resourceVersion, atMillis });
     if (relisted || newest === undefined || resourceVersion >= newest.version) return undefined;

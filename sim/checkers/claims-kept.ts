@@ -12,16 +12,16 @@ export class ClaimsKept implements Checker {
   /** Existing claims by UID, each with its volume if it is bound. */
   readonly #claims = new Map<string, { readonly name: string; readonly volume: string }>();
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type !== 'object-changed') return undefined;
-    const { object, change, atMillis } = seen;
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type !== 'object-changed') return undefined;
+    const { object, change, atMillis } = observation;
     const problem =
       object.kind === 'PersistentVolumeClaim'
-        ? this.#noteClaim(object as PersistentVolumeClaim, change === 'DELETED')
+        ? this.#checkClaim(object as PersistentVolumeClaim, change === 'DELETED')
         : object.kind === 'PersistentVolume' && change === 'DELETED'
-          ? this.#lossOf(object.metadata.name, 'was deleted')
+          ? this.#checkLoss(object.metadata.name, 'was deleted')
           : object.kind === 'Pod' && change !== 'DELETED'
-            ? this.#noteCleaner(object)
+            ? this.#checkCleanupPod(object)
             : undefined;
     return problem === undefined ? undefined : { checker: this.name, atMillis, message: problem };
   }
@@ -30,7 +30,7 @@ export class ClaimsKept implements Checker {
     return undefined;
   }
 
-  #noteClaim({ metadata, spec }: PersistentVolumeClaim, isGone: boolean): string | undefined {
+  #checkClaim({ metadata, spec }: PersistentVolumeClaim, isGone: boolean): string | undefined {
     const { uid, name, namespace = '' } = metadata;
     const volume = spec.volumeName ?? '';
     const before = this.#claims.get(uid)?.volume ?? '';
@@ -47,12 +47,14 @@ export class ClaimsKept implements Checker {
   }
 
   /** Detects a cleanup pod. A PersistentVolume owns a pod only to have its data removed. */
-  #noteCleaner({ metadata }: ApiObject): string | undefined {
+  #checkCleanupPod({ metadata }: ApiObject): string | undefined {
     const volume = metadata.ownerReferences?.find(({ kind }) => kind === 'PersistentVolume')?.name;
-    return volume === undefined ? undefined : this.#lossOf(volume, `is being scrubbed by ${metadata.name}`);
+    return volume === undefined
+      ? undefined
+      : this.#checkLoss(volume, `is being scrubbed by ${metadata.name}`);
   }
 
-  #lossOf(lost: string, how: string): string | undefined {
+  #checkLoss(lost: string, how: string): string | undefined {
     const owner = [...this.#claims.values()].find(({ volume }) => volume === lost);
     return owner && `${lost} ${how} while bound to ${owner.name}`;
   }

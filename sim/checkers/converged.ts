@@ -9,19 +9,19 @@ import { FinalState } from './final-state.ts';
 export class Converged extends FinalState {
   override readonly name = 'converged';
   readonly #store: () => StoreHosts;
-  readonly #harmed: ReadonlySet<Host>;
+  readonly #damaged: ReadonlySet<Host>;
 
-  constructor(store: () => StoreHosts, harmed: ReadonlySet<Host>) {
+  constructor(store: () => StoreHosts, damaged: ReadonlySet<Host>) {
     super();
     this.#store = store;
-    this.#harmed = harmed;
+    this.#damaged = damaged;
   }
 
   protected override difference(): string | undefined {
     const store = this.#store();
     let first: { readonly name: string; readonly state: string; readonly applied: number } | undefined;
     for (const host of store.hosts) {
-      if (this.#harmed.has(host)) continue;
+      if (this.#damaged.has(host)) continue;
       const member = store.member(host);
       if (member === undefined) return `${host.name} is not running`;
       const { name } = host;

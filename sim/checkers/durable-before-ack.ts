@@ -22,23 +22,23 @@ export class DurableBeforeAck implements Checker {
   readonly #logs = new MemberLogs();
   readonly #hardStates = new Map<MemberId, HardState>();
   /** The configurations before and after the latest membership change. */
-  #before: ConfState | undefined;
-  #now: ConfState | undefined;
+  #previousConf: ConfState | undefined;
+  #currentConf: ConfState | undefined;
   #newestApplied = 0;
 
-  observe(seen: Observation): Violation | undefined {
-    this.#logs.observe(seen);
-    switch (seen.type) {
+  observe(observation: Observation): Violation | undefined {
+    this.#logs.observe(observation);
+    switch (observation.type) {
       case 'log-opened':
-        if (seen.hardState === undefined) this.#hardStates.delete(seen.member);
-        else this.#hardStates.set(seen.member, seen.hardState);
-        this.#now ??= seen.snapshot.confState;
+        if (observation.hardState === undefined) this.#hardStates.delete(observation.member);
+        else this.#hardStates.set(observation.member, observation.hardState);
+        this.#currentConf ??= observation.snapshot.confState;
         return undefined;
       case 'hard-state-saved':
-        this.#hardStates.set(seen.member, seen.hardState);
+        this.#hardStates.set(observation.member, observation.hardState);
         return undefined;
       case 'message-sent': {
-        const { message, member, atMillis } = seen;
+        const { message, member, atMillis } = observation;
         if (message.type === 'MsgAppResp' && !message.reject) {
           const { lastIndex } = this.#logs.of(member);
           if (message.index <= lastIndex) return undefined;
@@ -48,15 +48,15 @@ export class DurableBeforeAck implements Checker {
           );
         }
         if (message.type === 'MsgVoteResp' && !message.reject) {
-          return this.#violation(atMillis, this.#judgeVote(member, message));
+          return this.#violation(atMillis, this.#checkVote(member, message));
         }
         return undefined;
       }
       case 'entry-applied':
         return this.#violation(
-          seen.atMillis,
-          this.#judgeApplied(seen.member, seen.entry) ??
-            this.#judgeCommit(seen.member, seen.entry, seen.confState),
+          observation.atMillis,
+          this.#checkApplied(observation.member, observation.entry) ??
+            this.#checkCommit(observation.member, observation.entry, observation.confState),
         );
       default:
         return undefined;
@@ -67,7 +67,7 @@ export class DurableBeforeAck implements Checker {
     return undefined;
   }
 
-  #judgeVote(member: MemberId, { term, to }: MsgVoteResp): string | undefined {
+  #checkVote(member: MemberId, { term, to }: MsgVoteResp): string | undefined {
     const durable = this.#hardStates.get(member);
     if (durable?.term === term && durable.vote === to) return undefined;
     const instead =
@@ -80,7 +80,7 @@ export class DurableBeforeAck implements Checker {
   /**
    * Checks that an entry is locally durable when it is applied, which is when the client gets its response.
    */
-  #judgeApplied(member: MemberId, { index, term }: Entry): string | undefined {
+  #checkApplied(member: MemberId, { index, term }: Entry): string | undefined {
     const log = this.#logs.of(member);
     if (log.holds(index, term)) return undefined;
     const instead = log.at(index) === undefined ? 'nothing' : `an entry of term ${log.at(index)}`;
@@ -88,18 +88,20 @@ export class DurableBeforeAck implements Checker {
   }
 
   /** Checks that an entry is durable on a majority when the first member applies it. */
-  #judgeCommit(member: MemberId, { index, term, type }: Entry, confState?: ConfState): string | undefined {
+  #checkCommit(member: MemberId, { index, term, type }: Entry, confState?: ConfState): string | undefined {
     if (index <= this.#newestApplied) return undefined;
     this.#newestApplied = index;
     // An entry that precedes a membership change may still be committed by the previous configuration.
-    const sayers = [this.#now, this.#before].filter((one) => one !== undefined);
+    const configurations = [this.#currentConf, this.#previousConf].filter((one) => one !== undefined);
     if (type === 'conf-change') {
-      this.#before = this.#now;
-      this.#now = confState;
-    } else this.#now ??= confState;
-    const ones = sayers.map((one) => missingMajority(one, (each) => this.#logs.of(each).holds(index, term)));
-    if (ones.length === 0 || ones.some((one) => one === undefined)) return undefined;
-    const { have, of } = ones[0]!;
+      this.#previousConf = this.#currentConf;
+      this.#currentConf = confState;
+    } else this.#currentConf ??= confState;
+    const shortfalls = configurations.map((one) =>
+      missingMajority(one, (each) => this.#logs.of(each).holds(index, term)),
+    );
+    if (shortfalls.length === 0 || shortfalls.some((one) => one === undefined)) return undefined;
+    const { have, of } = shortfalls[0]!;
     return `${member} applied entry ${index} of term ${term} without a durable majority: of ${of} members, only ${have.join(', ') || 'none'} had it on disk`;
   }
 

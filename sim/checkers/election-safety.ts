@@ -7,13 +7,13 @@ export class ElectionSafety implements Checker {
   readonly sees: readonly FactType[] = ['role-changed'];
   readonly #leaders = new Map<Term, MemberId>();
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type !== 'role-changed' || seen.role !== 'leader') return undefined;
-    const leader = this.#leaders.get(seen.term);
-    this.#leaders.set(seen.term, leader ?? seen.member);
-    if (leader === undefined || leader === seen.member) return undefined;
-    const message = `term ${seen.term} has two leaders: ${leader} and ${seen.member}`;
-    return { checker: this.name, atMillis: seen.atMillis, message };
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type !== 'role-changed' || observation.role !== 'leader') return undefined;
+    const leader = this.#leaders.get(observation.term);
+    this.#leaders.set(observation.term, leader ?? observation.member);
+    if (leader === undefined || leader === observation.member) return undefined;
+    const message = `term ${observation.term} has two leaders: ${leader} and ${observation.member}`;
+    return { checker: this.name, atMillis: observation.atMillis, message };
   }
 
   finish(): undefined {

@@ -10,18 +10,18 @@ export class HashKvEqual implements Checker {
   readonly sees: readonly FactType[] = ['kv-hashed'];
   readonly #first = new Map<string, { readonly member: MemberId; readonly hash: number }>();
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type !== 'kv-hashed') return undefined;
-    const { member, revision, compactRevision, hash } = seen;
-    const place = `${revision}/${compactRevision}`;
-    const first = this.#first.get(place);
-    if (first === undefined) this.#first.set(place, { member, hash });
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type !== 'kv-hashed') return undefined;
+    const { member, revision, compactRevision, hash } = observation;
+    const key = `${revision}/${compactRevision}`;
+    const first = this.#first.get(key);
+    if (first === undefined) this.#first.set(key, { member, hash });
     if (first === undefined || first.hash === hash) return undefined;
     const compacted = compactRevision > 0 ? `compacted at ${compactRevision}` : 'never compacted';
     const message =
       `the histories of ${first.member} and ${member} differ: at revision ${revision}, ${compacted}, ` +
       `HashKV is ${first.hash} and ${hash}`;
-    return { checker: this.name, atMillis: seen.atMillis, message };
+    return { checker: this.name, atMillis: observation.atMillis, message };
   }
 
   finish(): undefined {

@@ -18,16 +18,16 @@ export interface KvView {
 
 /** An operation's expected response (without the revision) and its writes, in a given state. */
 export interface KvEffect {
-  readonly answer: KvAnswer;
+  readonly response: KvResponse;
   readonly writes: readonly KvWrite[];
 }
 
-export type KvAnswer = {
+export type KvResponse = {
   [type in KnownOutcome['type']]: Omit<KnownOutcome & { readonly type: type }, 'revision'>;
 }[KnownOutcome['type']];
 type KnownOutcome = Exclude<KvOutcome, { readonly type: 'unknown' | 'refused' }>;
 
-const nothing: KvFound = { value: undefined, modRevision: 0 };
+const notFound: KvFound = { value: undefined, modRevision: 0 };
 
 /**
  * The reference model of the store: returns the response and writes of `operation` in `state`. It shares no
@@ -36,37 +36,37 @@ const nothing: KvFound = { value: undefined, modRevision: 0 };
 export function effectOf(state: KvView, operation: KvOperation, revision = 0): KvEffect {
   switch (operation.type) {
     case 'get':
-      return { answer: { type: 'got', ...(state.get(operation.key) ?? nothing) }, writes: [] };
+      return { response: { type: 'got', ...(state.get(operation.key) ?? notFound) }, writes: [] };
     case 'put':
-      return { answer: { type: 'put' }, writes: [{ key: operation.key, value: operation.value }] };
+      return { response: { type: 'put' }, writes: [{ key: operation.key, value: operation.value }] };
     case 'cas': {
       const { key, from, to } = operation;
       const succeeded = state.get(key)?.value === from;
-      return { answer: { type: 'cas', succeeded }, writes: succeeded ? [{ key, value: to }] : [] };
+      return { response: { type: 'cas', succeeded }, writes: succeeded ? [{ key, value: to }] : [] };
     }
     case 'delete': {
       const { key } = operation;
-      if (state.get(key) === undefined) return { answer: { type: 'deleted', count: 0 }, writes: [] };
-      return { answer: { type: 'deleted', count: 1 }, writes: [{ key, value: undefined }] };
+      if (state.get(key) === undefined) return { response: { type: 'deleted', count: 0 }, writes: [] };
+      return { response: { type: 'deleted', count: 1 }, writes: [{ key, value: undefined }] };
     }
     case 'range': {
       const all = state.range(operation.key, operation.rangeEnd);
       const limit = operation.limit || all.length;
       const pairs = operation.countOnly === true ? [] : all.slice(0, limit);
       const more = operation.countOnly !== true && limit < all.length;
-      return { answer: { type: 'ranged', pairs, count: all.length, more }, writes: [] };
+      return { response: { type: 'ranged', pairs, count: all.length, more }, writes: [] };
     }
     case 'txn': {
       const { compare, success, failure } = operation;
       const succeeded = compare.every(({ key, value }) => state.get(key)?.value === value);
-      const { results, writes } = walk(state, succeeded ? success : failure, revision);
-      return { answer: { type: 'txn', succeeded, results }, writes };
+      const { results, writes } = runSteps(state, succeeded ? success : failure, revision);
+      return { response: { type: 'txn', succeeded, results }, writes };
     }
   }
 }
 
 /** Runs the steps of a transaction. Each step sees the effects of the earlier ones. */
-function walk(
+function runSteps(
   state: KvView,
   steps: readonly KvStep[],
   revision: number,
@@ -78,7 +78,7 @@ function walk(
     const { key } = step;
     switch (step.type) {
       case 'get':
-        return { type: 'got', ...(now(key) ?? nothing) };
+        return { type: 'got', ...(now(key) ?? notFound) };
       case 'put':
         written.set(key, { value: step.value, modRevision: revision });
         writes.push({ key, value: step.value });
@@ -98,33 +98,33 @@ function walk(
  * Describes how an outcome differs from the expected response, or returns undefined if it matches. If
  * `withRevisions` is false, only values are compared.
  */
-export function answerProblem(
-  expected: KvAnswer,
+export function checkResponse(
+  expected: KvResponse,
   { outcome }: Pick<KvCall, 'outcome'>,
   withRevisions: boolean,
 ): string | undefined {
   switch (outcome.type) {
     case 'got':
-      return expected.type === 'got' ? foundProblem(expected, outcome, withRevisions) : wrongKind;
+      return expected.type === 'got' ? checkFound(expected, outcome, withRevisions) : wrongKind;
     case 'put':
       return expected.type === 'put' ? undefined : wrongKind;
     case 'cas':
       if (expected.type !== 'cas') return wrongKind;
-      return successProblem(expected.succeeded, outcome.succeeded);
+      return checkSuccess(expected.succeeded, outcome.succeeded);
     case 'deleted':
       if (expected.type !== 'deleted') return wrongKind;
       return outcome.count === expected.count
         ? undefined
         : `it deleted ${outcome.count} keys instead of ${expected.count}`;
     case 'ranged':
-      return expected.type === 'ranged' ? rangeProblem(expected, outcome, withRevisions) : wrongKind;
+      return expected.type === 'ranged' ? checkRange(expected, outcome, withRevisions) : wrongKind;
     case 'txn': {
       if (expected.type !== 'txn') return wrongKind;
-      const problem = successProblem(expected.succeeded, outcome.succeeded);
+      const problem = checkSuccess(expected.succeeded, outcome.succeeded);
       if (problem !== undefined) return problem;
       if (outcome.results.length !== expected.results.length) return wrongKind;
       for (const [i, result] of outcome.results.entries()) {
-        const stepProblem = stepResultProblem(expected.results[i]!, result, withRevisions);
+        const stepProblem = checkStepResult(expected.results[i]!, result, withRevisions);
         if (stepProblem !== undefined) return `in step ${i + 1}, ${stepProblem}`;
       }
       return undefined;
@@ -136,19 +136,19 @@ export function answerProblem(
 
 const wrongKind = 'the response type does not match the request';
 
-function foundProblem(expected: KvFound, got: KvFound, withRevisions: boolean): string | undefined {
+function checkFound(expected: KvFound, got: KvFound, withRevisions: boolean): string | undefined {
   if (got.value === expected.value && (!withRevisions || got.modRevision === expected.modRevision))
     return undefined;
   return `it returned ${showFound(got)} instead of ${showFound(expected)}`;
 }
 
-function successProblem(expected: boolean, got: boolean): string | undefined {
+function checkSuccess(expected: boolean, got: boolean): string | undefined {
   if (expected === got) return undefined;
   return got ? 'it succeeded although its condition did not hold' : 'it failed although its condition held';
 }
 
-function rangeProblem(
-  expected: KvAnswer & { readonly type: 'ranged' },
+function checkRange(
+  expected: KvResponse & { readonly type: 'ranged' },
   got: KvOutcome & { readonly type: 'ranged' },
   withRevisions: boolean,
 ): string | undefined {
@@ -156,25 +156,26 @@ function rangeProblem(
   if (got.more !== expected.more)
     return `it said that there ${got.more ? 'is more' : 'is no more'}, which is wrong`;
   for (let i = 0; i < Math.max(got.pairs.length, expected.pairs.length); i++) {
-    const mine = got.pairs[i];
-    const theirs = expected.pairs[i];
+    const actualPair = got.pairs[i];
+    const expectedPair = expected.pairs[i];
     const same =
-      mine !== undefined &&
-      theirs !== undefined &&
-      mine.key === theirs.key &&
-      mine.value === theirs.value &&
-      (!withRevisions || mine.modRevision === theirs.modRevision);
-    if (!same) return `it returned ${showPair(mine)} as pair ${i + 1} instead of ${showPair(theirs)}`;
+      actualPair !== undefined &&
+      expectedPair !== undefined &&
+      actualPair.key === expectedPair.key &&
+      actualPair.value === expectedPair.value &&
+      (!withRevisions || actualPair.modRevision === expectedPair.modRevision);
+    if (!same)
+      return `it returned ${showPair(actualPair)} as pair ${i + 1} instead of ${showPair(expectedPair)}`;
   }
   return undefined;
 }
 
-function stepResultProblem(
+function checkStepResult(
   expected: KvStepResult,
   got: KvStepResult,
   withRevisions: boolean,
 ): string | undefined {
-  if (got.type === 'got' && expected.type === 'got') return foundProblem(expected, got, withRevisions);
+  if (got.type === 'got' && expected.type === 'got') return checkFound(expected, got, withRevisions);
   if (got.type === 'deleted' && expected.type === 'deleted') {
     return got.count === expected.count
       ? undefined

@@ -9,7 +9,7 @@ import type { KvView } from './kv-model.ts';
 export class KvReplay implements KvView {
   readonly #found = new Map<string, KvFound>();
   readonly #order: string[] = [];
-  readonly #placed = new Set<string>();
+  readonly #indexed = new Set<string>();
 
   get(key: string): KvFound | undefined {
     return this.#found.get(key);
@@ -17,7 +17,7 @@ export class KvReplay implements KvView {
 
   range(key: string, rangeEnd: string): readonly KvPair[] {
     const pairs: KvPair[] = [];
-    for (let i = this.#placeOf(key); i < this.#order.length; i++) {
+    for (let i = this.#indexOf(key); i < this.#order.length; i++) {
       const name = this.#order[i]!;
       if (rangeEnd !== '\0' && name >= rangeEnd) break;
       const found = this.#found.get(name);
@@ -33,15 +33,15 @@ export class KvReplay implements KvView {
       if (value === undefined) this.#found.delete(key);
       else {
         this.#found.set(key, { value, modRevision: revision });
-        if (this.#placed.has(key)) continue;
-        this.#placed.add(key);
-        this.#order.splice(this.#placeOf(key), 0, key);
+        if (this.#indexed.has(key)) continue;
+        this.#indexed.add(key);
+        this.#order.splice(this.#indexOf(key), 0, key);
       }
     }
   }
 
   /** Returns the index at which `key` is, or would be inserted. */
-  #placeOf(key: string): number {
+  #indexOf(key: string): number {
     let low = 0;
     let high = this.#order.length;
     while (low < high) {

@@ -8,7 +8,7 @@ import {
   type KvOperation,
   type KvPair,
 } from '../history/kv-history.ts';
-import { answerProblem, effectOf, type KvView } from './kv-model.ts';
+import { checkResponse, effectOf, type KvView } from './kv-model.ts';
 import { findLinearization, type Linearization, type SequentialModel, type TimedCall } from './wgl.ts';
 
 /** An operation that the search orders: a client call, or a lease expiry, which may happen at any time. */
@@ -44,11 +44,11 @@ export function searchKv(calls: readonly KvCall[], stepsMax: number): string | u
  * stale are excluded.
  */
 export function partitionsOf(calls: readonly KvCall[]): readonly KvPartition[] {
-  const judged = calls.filter(
+  const checked = calls.filter(
     ({ operation, outcome }) => outcome.type !== 'refused' && !mayBeStale(operation),
   );
   // A range also counts as touching its first key, so that ranges over unwritten keys are checked too.
-  const keys = [...new Set(judged.flatMap(({ operation }) => keysOf(operation)))].toSorted(compareStrings);
+  const keys = [...new Set(checked.flatMap(({ operation }) => keysOf(operation)))].toSorted(compareStrings);
   const groups = new Groups();
   for (const key of keys) groups.join(key, key);
   const touchedBy = (operation: KvOperation): readonly string[] =>
@@ -59,7 +59,7 @@ export function partitionsOf(calls: readonly KvCall[]): readonly KvPartition[] {
       : keysOf(operation);
   const leases = new Map<bigint, { readonly key: string; readonly callTime: number }>();
   const touched = new Map<KvCall, string>();
-  for (const call of judged) {
+  for (const call of checked) {
     const { operation } = call;
     const [first, ...others] = touchedBy(operation);
     // The range is empty because its end is not after its start.
@@ -113,7 +113,7 @@ class Groups {
   }
 }
 
-interface Held {
+interface StoredValue {
   readonly value: string;
   readonly lease: bigint | undefined;
 }
@@ -121,12 +121,16 @@ interface Held {
 /** An immutable state of a partition's keys, indexed by their position in the partition. */
 export class SearchState implements KvView {
   readonly #keys: readonly string[];
-  readonly #held: readonly (Held | undefined)[];
+  readonly #held: readonly (StoredValue | undefined)[];
   /** Leases that have ended. A put with one of them cannot succeed. */
   readonly #ended: readonly bigint[];
   #name: string | undefined;
 
-  constructor(keys: readonly string[], held: readonly (Held | undefined)[], ended: readonly bigint[] = []) {
+  constructor(
+    keys: readonly string[],
+    held: readonly (StoredValue | undefined)[],
+    ended: readonly bigint[] = [],
+  ) {
     this.#keys = keys;
     this.#held = held;
     this.#ended = ended;
@@ -162,7 +166,7 @@ export class SearchState implements KvView {
     return pairs;
   }
 
-  with(changes: readonly { readonly key: string; readonly held: Held | undefined }[]): SearchState {
+  with(changes: readonly { readonly key: string; readonly held: StoredValue | undefined }[]): SearchState {
     if (changes.length === 0) return this;
     const next = [...this.#held];
     for (const { key, held } of changes) next[this.#keys.indexOf(key)] = held;
@@ -196,8 +200,8 @@ export function modelOf(keys: readonly string[]): SequentialModel<SearchState, S
       const { operation, outcome } = searched.call;
       const lease = operation.type === 'put' ? operation.lease : undefined;
       if (lease !== undefined && state.hasEnded(lease)) return outcome.type === 'unknown' ? state : undefined;
-      const { answer, writes } = effectOf(state, operation);
-      if (outcome.type !== 'unknown' && answerProblem(answer, searched.call, false) !== undefined)
+      const { response: answer, writes } = effectOf(state, operation);
+      if (outcome.type !== 'unknown' && checkResponse(answer, searched.call, false) !== undefined)
         return undefined;
       return state.with(
         writes.map(({ key, value }) => ({ key, held: value === undefined ? undefined : { value, lease } })),

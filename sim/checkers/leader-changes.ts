@@ -14,12 +14,12 @@ export class LeaderChanges implements Checker {
     this.#max = max;
   }
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type !== 'role-changed' || seen.role !== 'leader') return undefined;
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type !== 'role-changed' || observation.role !== 'leader') return undefined;
     this.#elected++;
     if (this.#elected <= this.#max) return undefined;
-    const message = `${seen.member} was elected in term ${seen.term}: leader change ${this.#elected} exceeds the limit of ${this.#max}`;
-    return { checker: this.name, atMillis: seen.atMillis, message };
+    const message = `${observation.member} was elected in term ${observation.term}: leader change ${this.#elected} exceeds the limit of ${this.#max}`;
+    return { checker: this.name, atMillis: observation.atMillis, message };
   }
 
   finish(): undefined {

@@ -22,19 +22,19 @@ export class LeaderCompleteness implements Checker {
   /** The highest term with an observed leader. A leader is always observed before it commits anything. */
   #newestTerm = 0 as Term;
 
-  observe(seen: Observation): Violation | undefined {
-    this.#logs.observe(seen);
-    switch (seen.type) {
+  observe(observation: Observation): Violation | undefined {
+    this.#logs.observe(observation);
+    switch (observation.type) {
       case 'entry-applied': {
-        const { index, term } = seen.entry;
+        const { index, term } = observation.entry;
         if (index <= (this.#committed.at(-1)?.index ?? 0)) return undefined;
         this.#committed.push({ index, term, by: Math.max(term, this.#newestTerm) as Term });
         return undefined;
       }
       case 'role-changed':
-        if (seen.role !== 'leader') return undefined;
-        this.#newestTerm = Math.max(this.#newestTerm, seen.term) as Term;
-        return this.#judge(seen.member, seen.term, seen.atMillis);
+        if (observation.role !== 'leader') return undefined;
+        this.#newestTerm = Math.max(this.#newestTerm, observation.term) as Term;
+        return this.#check(observation.member, observation.term, observation.atMillis);
       default:
         return undefined;
     }
@@ -44,7 +44,7 @@ export class LeaderCompleteness implements Checker {
     return undefined;
   }
 
-  #judge(member: MemberId, term: Term, atMillis: number): Violation | undefined {
+  #check(member: MemberId, term: Term, atMillis: number): Violation | undefined {
     const log = this.#logs.of(member);
     // Walk back from the newest entry to the snapshot. A leader with a slow disk may be observed only after
     // later leaders have committed entries, so those entries are skipped.

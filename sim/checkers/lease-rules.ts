@@ -9,9 +9,9 @@ interface Lease {
   /**
    * The simulation time before which the lease must not expire, from the latest TTL that a client received.
    */
-  promisedUntil: number;
+  guaranteedUntil: number;
   /** Describes the grant or renewal behind that time, for violation messages. */
-  promise: string;
+  guarantee: string;
   readonly keys: Set<string>;
   /** Whether a client has requested its revocation. */
   revoking: boolean;
@@ -45,21 +45,28 @@ export class LeaseRules implements Checker {
     this.#ends = options.ends ?? 'seen';
   }
 
-  observe(seen: Observation): Violation | undefined {
-    switch (seen.type) {
+  observe(observation: Observation): Violation | undefined {
+    switch (observation.type) {
       case 'lease-call':
-        this.#calls.set(seen.client, { call: seen.call, lease: seen.lease, atMillis: seen.atMillis });
-        if (seen.call === 'revoke') this.#lease(seen.lease).revoking = true;
+        this.#calls.set(observation.client, {
+          call: observation.call,
+          lease: observation.lease,
+          atMillis: observation.atMillis,
+        });
+        if (observation.call === 'revoke') this.#lease(observation.lease).revoking = true;
         return undefined;
       case 'lease-return':
-        return this.#violation(seen.atMillis, this.#returned(seen.client, seen.outcome, seen.atMillis));
-      case 'revision-applied':
-        return this.#violation(seen.atMillis, this.#changed(seen.events));
-      case 'request-applied':
-        if (seen.request.type !== 'lease-revoke') return undefined;
         return this.#violation(
-          seen.atMillis,
-          this.#ended(seen.request.id, seen.events, seen.revision, seen.atMillis),
+          observation.atMillis,
+          this.#returned(observation.client, observation.outcome, observation.atMillis),
+        );
+      case 'revision-applied':
+        return this.#violation(observation.atMillis, this.#changed(observation.events));
+      case 'request-applied':
+        if (observation.request.type !== 'lease-revoke') return undefined;
+        return this.#violation(
+          observation.atMillis,
+          this.#ended(observation.request.id, observation.events, observation.revision, observation.atMillis),
         );
       default:
         return undefined;
@@ -88,7 +95,7 @@ export class LeaseRules implements Checker {
     const since = called.atMillis.toFixed(0);
     if (outcome.type === 'granted') {
       const { lease, ttlSeconds } = outcome;
-      this.#promise(
+      this.#extendGuarantee(
         lease,
         called.atMillis,
         ttlSeconds,
@@ -100,14 +107,14 @@ export class LeaseRules implements Checker {
     const lease = this.#lease(called.lease);
     if (outcome.ttlSeconds === 0) {
       if (lease.endedAt !== undefined || lease.revoking) return undefined;
-      if (this.#ends === 'told') return this.#toldGone(lease, client, atMillis);
+      if (this.#ends === 'told') return this.#reportedGone(lease, client, atMillis);
       return `lease ${lease.id} was reported gone to ${client} at ${atMillis.toFixed(0)} ms, but no revocation was applied`;
     }
     if (lease.endedAt !== undefined && lease.endedAt < called.atMillis) {
       return `${client} renewed lease ${lease.id} at ${since} ms, but it had already ended at ${lease.endedAt.toFixed(0)} ms`;
     }
     const { ttlSeconds } = outcome;
-    this.#promise(
+    this.#extendGuarantee(
       called.lease,
       called.atMillis,
       ttlSeconds,
@@ -116,18 +123,18 @@ export class LeaseRules implements Checker {
     return undefined;
   }
 
-  #toldGone(lease: Lease, client: string, atMillis: number): string | undefined {
+  #reportedGone(lease: Lease, client: string, atMillis: number): string | undefined {
     lease.endedAt = atMillis;
-    if (atMillis >= lease.promisedUntil) return undefined;
-    return `lease ${lease.id} was reported gone to ${client} at ${atMillis.toFixed(0)} ms without being revoked, but it was ${lease.promise} and must not expire before ${lease.promisedUntil.toFixed(0)} ms`;
+    if (atMillis >= lease.guaranteedUntil) return undefined;
+    return `lease ${lease.id} was reported gone to ${client} at ${atMillis.toFixed(0)} ms without being revoked, but it was ${lease.guarantee} and must not expire before ${lease.guaranteedUntil.toFixed(0)} ms`;
   }
 
-  #promise(id: LeaseId, fromMillis: number, ttlSeconds: number, promise: string): void {
+  #extendGuarantee(id: LeaseId, fromMillis: number, ttlSeconds: number, guarantee: string): void {
     const lease = this.#lease(id);
     const until = fromMillis + (ttlSeconds * 1000) / clockRateMax;
-    if (until <= lease.promisedUntil) return;
-    lease.promisedUntil = until;
-    lease.promise = promise;
+    if (until <= lease.guaranteedUntil) return;
+    lease.guaranteedUntil = until;
+    lease.guarantee = guarantee;
   }
 
   #changed(events: readonly Event[]): string | undefined {
@@ -162,8 +169,8 @@ export class LeaseRules implements Checker {
     if (left !== undefined) {
       return `lease ${id} ended at revision ${revision}, which deletes ${events.length} keys, but its key ${left} still exists`;
     }
-    if (lease.revoking || atMillis >= lease.promisedUntil) return undefined;
-    return `lease ${id} expired at ${atMillis.toFixed(0)} ms, but it was ${lease.promise} and must not expire before ${lease.promisedUntil.toFixed(0)} ms`;
+    if (lease.revoking || atMillis >= lease.guaranteedUntil) return undefined;
+    return `lease ${id} expired at ${atMillis.toFixed(0)} ms, but it was ${lease.guarantee} and must not expire before ${lease.guaranteedUntil.toFixed(0)} ms`;
   }
 
   #lease(id: LeaseId): Lease {
@@ -171,8 +178,8 @@ export class LeaseRules implements Checker {
     if (lease === undefined) {
       lease = {
         id,
-        promisedUntil: 0,
-        promise: 'never granted',
+        guaranteedUntil: 0,
+        guarantee: 'never granted',
         keys: new Set(),
         revoking: false,
         endedAt: undefined,

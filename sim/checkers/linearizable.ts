@@ -5,7 +5,7 @@ import { searchKv } from './kv-search.ts';
 import { checkRevisions } from './revision-order.ts';
 
 /** Kubernetes objects are covered by other checkers. */
-const notJudged = '/registry/';
+const ignoredPrefix = '/registry/';
 
 /**
  * Checks at the end of the run that the clients' history is linearizable, in two independent ways: by
@@ -16,7 +16,7 @@ export class Linearizable implements Checker {
   readonly name = 'linearizable';
   readonly sees: readonly FactType[] = ['client-call', 'client-return', 'revision-applied'];
   readonly #history = new KvHistory();
-  readonly #truth = new Map<number, readonly KvWrite[]>();
+  readonly #storeHistory = new Map<number, readonly KvWrite[]>();
   readonly #stepsMax: number;
   #newestRevision = 0;
 
@@ -24,23 +24,23 @@ export class Linearizable implements Checker {
     this.#stepsMax = options.stepsMax ?? 300_000;
   }
 
-  observe(seen: Observation): undefined {
-    switch (seen.type) {
+  observe(observation: Observation): undefined {
+    switch (observation.type) {
       case 'client-call':
-        this.#history.call(seen.client, seen.operation, seen.atMillis, seen.node);
+        this.#history.call(observation.client, observation.operation, observation.atMillis, observation.node);
         break;
       case 'client-return':
-        this.#history.return(seen.client, seen.outcome);
+        this.#history.return(observation.client, observation.outcome);
         break;
       case 'revision-applied': {
-        if (seen.revision <= this.#newestRevision) break;
-        this.#newestRevision = seen.revision;
+        if (observation.revision <= this.#newestRevision) break;
+        this.#newestRevision = observation.revision;
         const writes: KvWrite[] = [];
-        for (const { type, kv } of seen.events) {
-          if (kv.key.startsWith(notJudged)) continue;
+        for (const { type, kv } of observation.events) {
+          if (kv.key.startsWith(ignoredPrefix)) continue;
           writes.push({ key: kv.key, value: type === 'delete' ? undefined : decodeUtf8(kv.value) });
         }
-        if (writes.length > 0) this.#truth.set(seen.revision, writes);
+        if (writes.length > 0) this.#storeHistory.set(observation.revision, writes);
         break;
       }
       default:
@@ -51,7 +51,7 @@ export class Linearizable implements Checker {
   finish(atMillis: number): Violation | undefined {
     const { calls } = this.#history;
     const message =
-      checkRevisions(calls, this.#newestRevision === 0 ? undefined : this.#truth) ??
+      checkRevisions(calls, this.#newestRevision === 0 ? undefined : this.#storeHistory) ??
       searchKv(calls, this.#stepsMax);
     return message === undefined ? undefined : { checker: this.name, atMillis, message };
   }

@@ -24,39 +24,39 @@ export function healCore(world: World, store: StoreHosts): readonly Host[] {
   const rest = hosts.filter((host) => !world.atlas.harmed.has(host));
   // With membership changes the set of voters is not known here, so heal all undamaged members.
   const size = store.changes ? rest.length : Math.floor(hosts.length / 2) + 1;
-  const core = drawCore(random, rest, size);
-  const well = [...core, ...world.hosts.filter((host) => !hosts.includes(host))];
+  const core = pickCore(random, rest, size);
+  const healthy = [...core, ...world.hosts.filter((host) => !hosts.includes(host))];
   for (const host of core) {
     world.clearFaults(host);
-    for (const other of well) if (other !== host) world.heal(host, other);
+    for (const other of healthy) if (other !== host) world.heal(host, other);
     if (!host.isUp) host.restart();
   }
   return core;
 }
 
 /** Returns `size` random hosts, in the order in which they were picked. */
-export function drawCore<T>(random: RandomStream, hosts: readonly T[], size: number): readonly T[] {
+export function pickCore<T>(random: RandomStream, hosts: readonly T[], size: number): readonly T[] {
   const rest = [...hosts];
   const core: T[] = [];
   while (core.length < size) core.push(...rest.splice(random.integer(rest.length), 1));
   return core;
 }
 
-const lookAfterMillis = 500;
+const restartIntervalMillis = 500;
 
 /**
  * Periodically restarts hosts that are down, because a disk operation issued before the faults were cleared
  * can still fail and stop its member.
  */
-export function lookAfter(world: World, hosts: () => readonly Host[]): void {
-  world.schedule(lookAfterMillis, 'look after', () => {
+export function restartDownHosts(world: World, hosts: () => readonly Host[]): void {
+  world.schedule(restartIntervalMillis, 'look after', () => {
     for (const host of hosts()) if (!host.isUp) host.restart();
-    lookAfter(world, hosts);
+    restartDownHosts(world, hosts);
   });
 }
 
 /** Clears all faults and restarts the members that are down. */
-export function healEveryone(world: World, { hosts }: StoreHosts): void {
+export function healAllMembers(world: World, { hosts }: StoreHosts): void {
   world.healAll();
   for (const host of hosts) {
     world.clearFaults(host);
@@ -86,7 +86,7 @@ export async function awaitProgress(
     if (overdue())
       return `${names} are healthy and connected, but acknowledged no write within ${withinMillis} ms`;
     for (const host of core) {
-      if (await writes(platform, store, host)) applied = store.member(host)?.applied;
+      if (await tryWrite(platform, store, host)) applied = store.member(host)?.applied;
       if (applied !== undefined) break;
     }
     if (applied === undefined) await clock.sleep(retryMillis);
@@ -107,7 +107,7 @@ export async function awaitProgress(
 }
 
 /** Reports whether the member responds to a write. */
-async function writes(platform: Platform, store: StoreHosts, host: Host): Promise<boolean> {
+async function tryWrite(platform: Platform, store: StoreHosts, host: Host): Promise<boolean> {
   let etcd: Awaited<ReturnType<typeof connectEtcd>> | undefined;
   try {
     etcd = await connectEtcd(platform.network.links, store.etcdAddress(host));

@@ -3,7 +3,7 @@ import { hashBytes } from '../core/hash.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 import { MemberLogs } from './member-log.ts';
 
-interface Known {
+interface KnownEntry {
   readonly member: MemberId;
   readonly term: Term;
   readonly dataHash: number;
@@ -19,18 +19,18 @@ export class LogMatching implements Checker {
   readonly name = 'log-matching';
   readonly sees: readonly FactType[] = MemberLogs.sees;
   /** For each index, one item per term that had an entry there. */
-  readonly #known: Known[][] = [];
+  readonly #known: KnownEntry[][] = [];
   readonly #logs = new MemberLogs();
 
-  observe(seen: Observation): Violation | undefined {
-    this.#logs.observe(seen);
-    if (seen.type !== 'log-opened' && seen.type !== 'entries-saved') return undefined;
-    const { member, entries } = seen;
+  observe(observation: Observation): Violation | undefined {
+    this.#logs.observe(observation);
+    if (observation.type !== 'log-opened' && observation.type !== 'entries-saved') return undefined;
+    const { member, entries } = observation;
     const before = entries[0] && this.#logs.of(member).at((entries[0].index - 1) as Index);
     let previousTerm = before === 'covered' ? undefined : before;
     for (const entry of entries) {
       const message = this.#compare(member, entry, previousTerm);
-      if (message !== undefined) return { checker: this.name, atMillis: seen.atMillis, message };
+      if (message !== undefined) return { checker: this.name, atMillis: observation.atMillis, message };
       previousTerm = entry.term;
     }
     return undefined;
@@ -45,11 +45,11 @@ export class LogMatching implements Checker {
     { index, term, data }: Entry,
     previousTerm: Term | undefined,
   ): string | undefined {
-    const rivals = (this.#known[index] ??= []);
+    const candidates = (this.#known[index] ??= []);
     const dataHash = hashBytes(data);
-    const known = rivals.find((one) => one.term === term);
+    const known = candidates.find((one) => one.term === term);
     if (known === undefined) {
-      rivals.push({ member, term, dataHash, previousTerm });
+      candidates.push({ member, term, dataHash, previousTerm });
       return undefined;
     }
     if (known.dataHash !== dataHash) {

@@ -41,25 +41,25 @@ export class MemberLog {
   }
 }
 
-const nothing = new MemberLog({ index: 0 as Index, term: 0 as Term });
+const emptyLog = new MemberLog({ index: 0 as Index, term: 0 as Term });
 
 /** The durable logs of all members. */
 export class MemberLogs {
   static readonly sees: readonly FactType[] = ['log-opened', 'snapshot-saved', 'entries-saved'];
   readonly #logs = new Map<MemberId, MemberLog>();
 
-  observe(seen: Observation): void {
-    switch (seen.type) {
+  observe(observation: Observation): void {
+    switch (observation.type) {
       case 'log-opened':
-        this.#logs.set(seen.member, new MemberLog(seen.snapshot, seen.entries));
+        this.#logs.set(observation.member, new MemberLog(observation.snapshot, observation.entries));
         return;
       case 'snapshot-saved':
-        this.#logs.set(seen.member, new MemberLog(seen.metadata));
+        this.#logs.set(observation.member, new MemberLog(observation.metadata));
         return;
       case 'entries-saved': {
-        const log = this.#logs.get(seen.member);
-        if (log !== undefined) log.append(seen.entries);
-        else this.#logs.set(seen.member, new MemberLog(nothing.snapshot, seen.entries));
+        const log = this.#logs.get(observation.member);
+        if (log !== undefined) log.append(observation.entries);
+        else this.#logs.set(observation.member, new MemberLog(emptyLog.snapshot, observation.entries));
         return;
       }
       default:
@@ -67,6 +67,6 @@ export class MemberLogs {
   }
 
   of(member: MemberId): MemberLog {
-    return this.#logs.get(member) ?? nothing;
+    return this.#logs.get(member) ?? emptyLog;
   }
 }

@@ -23,28 +23,38 @@ export class Monotonic implements Checker {
   readonly #progress = new Map<MemberId, Progress>();
   readonly #durable = new Map<MemberId, HardState>();
 
-  observe(seen: Observation): Violation | undefined {
-    switch (seen.type) {
+  observe(observation: Observation): Violation | undefined {
+    switch (observation.type) {
       case 'log-opened':
-        this.#progress.delete(seen.member);
+        this.#progress.delete(observation.member);
         // The disk may have been wiped or swapped, so take its contents as the new baseline.
-        if (seen.hardState === undefined) this.#durable.delete(seen.member);
-        else this.#durable.set(seen.member, seen.hardState);
+        if (observation.hardState === undefined) this.#durable.delete(observation.member);
+        else this.#durable.set(observation.member, observation.hardState);
         return undefined;
       case 'hard-state-saved': {
-        const { member, hardState } = seen;
+        const { member, hardState } = observation;
         const last = this.#durable.get(member);
         this.#durable.set(member, hardState);
         if (last === undefined) return undefined;
         return (
-          this.#back(seen, 'its durable term', last.term, hardState.term) ??
-          this.#back(seen, 'its durable commit index', last.commit, hardState.commit)
+          this.#checkNotLower(observation, 'its durable term', last.term, hardState.term) ??
+          this.#checkNotLower(observation, 'its durable commit index', last.commit, hardState.commit)
         );
       }
       case 'entry-applied':
-        return this.#advance(seen, seen.entry.index, seen.entry.term, seen.revision);
+        return this.#advance(
+          observation,
+          observation.entry.index,
+          observation.entry.term,
+          observation.revision,
+        );
       case 'snapshot-installed':
-        return this.#advance(seen, seen.index, this.#progress.get(seen.member)?.term ?? 0, seen.revision);
+        return this.#advance(
+          observation,
+          observation.index,
+          this.#progress.get(observation.member)?.term ?? 0,
+          observation.revision,
+        );
       default:
         return undefined;
     }
@@ -55,27 +65,27 @@ export class Monotonic implements Checker {
   }
 
   #advance(
-    seen: Observation & { readonly member: MemberId },
+    observation: Observation & { readonly member: MemberId },
     index: number,
     term: number,
     revision: number,
   ): Violation | undefined {
-    const last = this.#progress.get(seen.member);
+    const last = this.#progress.get(observation.member);
     if (last === undefined) {
-      this.#progress.set(seen.member, { index, term, revision });
+      this.#progress.set(observation.member, { index, term, revision });
       return undefined;
     }
     const violation =
-      this.#back(seen, 'its applied index', last.index, index) ??
-      this.#back(seen, 'its applied term', last.term, term) ??
-      this.#back(seen, "its store's revision", last.revision, revision);
+      this.#checkNotLower(observation, 'its applied index', last.index, index) ??
+      this.#checkNotLower(observation, 'its applied term', last.term, term) ??
+      this.#checkNotLower(observation, "its store's revision", last.revision, revision);
     last.index = index;
     last.term = term;
     last.revision = revision;
     return violation;
   }
 
-  #back(
+  #checkNotLower(
     { member, atMillis }: { readonly member: MemberId; readonly atMillis: number },
     what: string,
     from: number,

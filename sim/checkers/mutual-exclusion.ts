@@ -2,7 +2,7 @@ import { decodeUtf8 } from '../../src/base/bytes.ts';
 import type { Event } from '../../src/mvcc/types.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-interface Turn {
+interface Acquisition {
   readonly holder: string;
   readonly fence: number;
 }
@@ -17,28 +17,33 @@ export class MutualExclusion implements Checker {
   readonly name = 'mutual-exclusion';
   readonly sees: readonly FactType[] = ['lock-acquired', 'revision-applied'];
   /** The existing keys under each lock, with their create revisions. */
-  readonly #standing = new Map<string, Map<string, number>>();
+  readonly #lockKeys = new Map<string, Map<string, number>>();
   readonly #guarded = new Map<
     string,
     { readonly value: string; readonly fence: number; readonly revision: number }
   >();
 
-  observe(seen: Observation): Violation | undefined {
+  observe(observation: Observation): Violation | undefined {
     const message =
-      seen.type === 'revision-applied'
-        ? this.#changed(seen.events)
-        : seen.type === 'lock-acquired'
-          ? this.#acquired(seen.lock, seen)
+      observation.type === 'revision-applied'
+        ? this.#changed(observation.events)
+        : observation.type === 'lock-acquired'
+          ? this.#acquired(observation.lock, observation)
           : undefined;
-    return message === undefined ? undefined : { checker: this.name, atMillis: seen.atMillis, message };
+    return message === undefined
+      ? undefined
+      : { checker: this.name, atMillis: observation.atMillis, message };
   }
 
   finish(): undefined {
     return undefined;
   }
 
-  #acquired(lock: string, { holder, fence, key }: Turn & { readonly key: string }): string | undefined {
-    for (const [other, created] of this.#standing.get(lock) ?? []) {
+  #acquired(
+    lock: string,
+    { holder, fence, key }: Acquisition & { readonly key: string },
+  ): string | undefined {
+    for (const [other, created] of this.#lockKeys.get(lock) ?? []) {
       if (created < fence) {
         return `${holder} acquired ${lock} with ${key} of revision ${fence}, but the older key ${other} of revision ${created} still exists`;
       }
@@ -52,10 +57,10 @@ export class MutualExclusion implements Checker {
     for (const { type, kv } of events) {
       const lock = lockOf(kv.key);
       if (lock !== undefined) {
-        const standing = this.#standing.get(lock) ?? new Map<string, number>();
-        this.#standing.set(lock, standing);
-        if (type === 'delete') standing.delete(kv.key);
-        else standing.set(kv.key, kv.createRevision);
+        const keys = this.#lockKeys.get(lock) ?? new Map<string, number>();
+        this.#lockKeys.set(lock, keys);
+        if (type === 'delete') keys.delete(kv.key);
+        else keys.set(kv.key, kv.createRevision);
       }
       if (type === 'delete' || !kv.key.startsWith(guardedPrefix)) continue;
       const value = decodeUtf8(kv.value);

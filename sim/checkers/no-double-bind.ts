@@ -7,10 +7,10 @@ export class NoDoubleBind implements Checker {
   readonly sees: readonly FactType[] = ['object-changed'];
   readonly #nodes = new Map<string, string>();
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type !== 'object-changed' || seen.object.kind !== 'Pod') return undefined;
-    const { metadata, spec } = seen.object as Pod;
-    if (seen.change === 'DELETED') {
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type !== 'object-changed' || observation.object.kind !== 'Pod') return undefined;
+    const { metadata, spec } = observation.object as Pod;
+    if (observation.change === 'DELETED') {
       this.#nodes.delete(metadata.uid);
       return undefined;
     }
@@ -18,7 +18,7 @@ export class NoDoubleBind implements Checker {
     if (spec.nodeName !== undefined && spec.nodeName !== '') this.#nodes.set(metadata.uid, spec.nodeName);
     if (bound === undefined || bound === spec.nodeName) return undefined;
     const message = `pod ${metadata.namespace}/${metadata.name} was bound to ${bound} and is now on ${spec.nodeName ?? 'no node'}`;
-    return { checker: this.name, atMillis: seen.atMillis, message };
+    return { checker: this.name, atMillis: observation.atMillis, message };
   }
 
   finish(): undefined {

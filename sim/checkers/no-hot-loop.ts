@@ -6,7 +6,7 @@ const windowMillis = 5000;
 const changesPerGroupMax = 50;
 const changesPerObjectMax = 10;
 /** Kinds that change continuously because of heartbeats and status reports. */
-const restless: ReadonlySet<string> = new Set(['Lease', 'Node']);
+const heartbeatKinds: ReadonlySet<string> = new Set(['Lease', 'Node']);
 
 interface Group {
   /** Times of the changes in the window, oldest first. */
@@ -23,34 +23,38 @@ export class NoHotLoop implements Checker {
   readonly sees: readonly FactType[] = ['object-changed'];
   readonly #groups = new Map<string, Group>();
   /** For each owner UID, the times in the window at which its dependents changed. */
-  readonly #below = new Map<string, number[]>();
+  readonly #dependentChanges = new Map<string, number[]>();
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type !== 'object-changed' || restless.has(seen.object.kind)) return undefined;
-    const group = this.#groupOf(seen.object);
-    const { uid, name, ownerReferences = [] } = seen.object.metadata;
-    if (seen.change === 'DELETED') group.alive.delete(uid);
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type !== 'object-changed' || heartbeatKinds.has(observation.object.kind))
+      return undefined;
+    const group = this.#groupOf(observation.object);
+    const { uid, name, ownerReferences = [] } = observation.object.metadata;
+    if (observation.change === 'DELETED') group.alive.delete(uid);
     else group.alive.add(uid);
-    group.times.push(seen.atMillis);
-    const isOver = (atMillis: number): boolean => atMillis < seen.atMillis - windowMillis;
-    while (isOver(group.times[0]!)) group.times.shift();
-    for (const { uid: owner } of ownerReferences) this.#countBelow(owner, seen.atMillis, isOver);
+    group.times.push(observation.atMillis);
+    const isExpired = (atMillis: number): boolean => atMillis < observation.atMillis - windowMillis;
+    while (isExpired(group.times[0]!)) group.times.shift();
+    for (const { uid: owner } of ownerReferences)
+      this.#countDependentChange(owner, observation.atMillis, isExpired);
     // An owner reports on its dependents, so each of their changes explains one change of the owner.
-    const explained = (this.#below.get(uid) ?? []).filter((atMillis) => !isOver(atMillis)).length;
+    const explained = (this.#dependentChanges.get(uid) ?? []).filter(
+      (atMillis) => !isExpired(atMillis),
+    ).length;
     const max = changesPerGroupMax + changesPerObjectMax * group.alive.size + explained;
     if (group.times.length <= max) return undefined;
     const [owner] = ownerReferences;
     const message =
-      `${group.times.length} changes in ${windowMillis} ms to the ${seen.object.kind} objects of ` +
+      `${group.times.length} changes in ${windowMillis} ms to the ${observation.object.kind} objects of ` +
       `${owner === undefined ? name : `${owner.kind} ${owner.name}`}, of which ${group.alive.size} exist`;
-    return { checker: this.name, atMillis: seen.atMillis, message };
+    return { checker: this.name, atMillis: observation.atMillis, message };
   }
 
-  #countBelow(owner: string, atMillis: number, isOver: (atMillis: number) => boolean): void {
-    const times = this.#below.get(owner) ?? [];
-    this.#below.set(owner, times);
+  #countDependentChange(owner: string, atMillis: number, isExpired: (atMillis: number) => boolean): void {
+    const times = this.#dependentChanges.get(owner) ?? [];
+    this.#dependentChanges.set(owner, times);
     times.push(atMillis);
-    while (isOver(times[0]!)) times.shift();
+    while (isExpired(times[0]!)) times.shift();
   }
 
   finish(): undefined {

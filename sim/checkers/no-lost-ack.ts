@@ -10,29 +10,29 @@ export class NoLostAck implements Checker {
   readonly name = 'no-lost-ack';
   readonly sees: readonly FactType[] = ['revision-applied', 'client-call', 'client-return'];
   readonly #calls = new KvHistory();
-  readonly #truth = new TrueHistory();
+  readonly #storeHistory = new TrueHistory();
 
-  observe(seen: Observation): Violation | undefined {
-    switch (seen.type) {
+  observe(observation: Observation): Violation | undefined {
+    switch (observation.type) {
       case 'revision-applied': {
-        const difference = this.#truth.add(seen.revision, seen.events);
+        const difference = this.#storeHistory.add(observation.revision, observation.events);
         if (difference === undefined) return undefined;
-        const message = `${seen.member} has ${difference} in revision ${seen.revision}`;
-        return { checker: this.name, atMillis: seen.atMillis, message };
+        const message = `${observation.member} has ${difference} in revision ${observation.revision}`;
+        return { checker: this.name, atMillis: observation.atMillis, message };
       }
       case 'client-call':
-        this.#calls.call(seen.client, seen.operation, seen.atMillis, seen.node);
+        this.#calls.call(observation.client, observation.operation, observation.atMillis, observation.node);
         return undefined;
       case 'client-return': {
-        const call = this.#calls.return(seen.client, seen.outcome);
-        if (call === undefined || !('revision' in seen.outcome)) return undefined;
-        const { revision } = seen.outcome;
+        const call = this.#calls.return(observation.client, observation.outcome);
+        if (call === undefined || !('revision' in observation.outcome)) return undefined;
+        const { revision } = observation.outcome;
         const lost = writesTold(call).find((write) => !this.#holds(revision, write));
         if (lost === undefined) return undefined;
         const what =
           lost.value === undefined ? `no delete of ${lost.key}` : `no "${lost.value}" in ${lost.key}`;
         const message = `${describeCall(call)} was acknowledged at revision ${revision}, but that revision has ${what}`;
-        return { checker: this.name, atMillis: seen.atMillis, message };
+        return { checker: this.name, atMillis: observation.atMillis, message };
       }
       default:
         return undefined;
@@ -44,7 +44,7 @@ export class NoLostAck implements Checker {
   }
 
   #holds(revision: number, { key, value }: KvWrite): boolean {
-    return (this.#truth.at(revision) ?? []).some(
+    return (this.#storeHistory.at(revision) ?? []).some(
       ({ type, kv }) =>
         kv.key === key && (value === undefined ? type === 'delete' : decodeUtf8(kv.value) === value),
     );

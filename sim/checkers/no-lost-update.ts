@@ -9,11 +9,11 @@ export class NoLostUpdate implements Checker {
   readonly sees: readonly FactType[] = ['object-changed'];
   readonly #counts = new Map<string, number>();
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type !== 'object-changed' || seen.object.kind !== 'ConfigMap') return undefined;
-    const { data, metadata } = seen.object as ConfigMap;
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type !== 'object-changed' || observation.object.kind !== 'ConfigMap') return undefined;
+    const { data, metadata } = observation.object as ConfigMap;
     if (data?.['count'] === undefined) return undefined;
-    if (seen.change === 'DELETED') {
+    if (observation.change === 'DELETED') {
       this.#counts.delete(metadata.uid);
       return undefined;
     }
@@ -21,8 +21,8 @@ export class NoLostUpdate implements Checker {
     const count = Number(data['count']);
     this.#counts.set(metadata.uid, count);
     if (count === before + 1) return undefined;
-    const message = `lost update: ${metadata.name} went from ${before} to ${count} at revision ${seen.revision}; the write was based on a stale read`;
-    return { checker: this.name, atMillis: seen.atMillis, message };
+    const message = `lost update: ${metadata.name} went from ${before} to ${count} at revision ${observation.revision}; the write was based on a stale read`;
+    return { checker: this.name, atMillis: observation.atMillis, message };
   }
 
   finish(): undefined {

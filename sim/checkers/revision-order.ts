@@ -7,7 +7,7 @@ import {
   type KvCall,
   type KvWrite,
 } from '../history/kv-history.ts';
-import { answerProblem, effectOf } from './kv-model.ts';
+import { checkResponse, effectOf } from './kv-model.ts';
 import { KvReplay } from './kv-replay.ts';
 
 /** The store's actual history: the writes of each revision. */
@@ -90,7 +90,7 @@ function checkReplay(calls: readonly KvCall[], truth: Truth | undefined): string
     const { call, place, writes } = one;
     if (!writes) {
       playUpTo(place);
-      const problem = answerProblem(effectOf(state, call.operation).answer, call, true);
+      const problem = checkResponse(effectOf(state, call.operation).response, call, true);
       if (problem !== undefined) return `${describeCall(call)} read revision ${place}, but ${problem}`;
       continue;
     }
@@ -100,7 +100,7 @@ function checkReplay(calls: readonly KvCall[], truth: Truth | undefined): string
     writer = one;
     playUpTo(place - 1);
     const effect = effectOf(state, call.operation, place);
-    const problem = answerProblem(effect.answer, call, true);
+    const problem = checkResponse(effect.response, call, true);
     if (problem !== undefined) return `${describeCall(call)} created revision ${place}, but ${problem}`;
     if (truth === undefined) state.apply(effect.writes, place);
     else {

@@ -1,5 +1,5 @@
 import type { PodsRunning } from '../checkers/pods-running.ts';
-import { drawCore } from '../checkers/liveness.ts';
+import { pickCore } from '../checkers/liveness.ts';
 import type { Violation } from '../cluster/observations.ts';
 import type { Expectations } from '../scenario/scenario.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
@@ -18,7 +18,7 @@ const hashMillisMax = 2000;
  */
 export function healCore(cluster: LiveCluster): readonly RealMember[] {
   const { members, hosts } = cluster;
-  const core = drawCore(cluster.random.stream('liveness'), members, Math.floor(members.length / 2) + 1);
+  const core = pickCore(cluster.random.stream('liveness'), members, Math.floor(members.length / 2) + 1);
   const healthy = [...core, ...hosts.filter((host) => !members.some((member) => member === host))];
   for (const host of core) {
     for (const other of healthy) if (other !== host) cluster.heal(host, other);

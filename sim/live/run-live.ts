@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { ScenarioError } from '../actions/action.ts';
 import type { GroundHost } from '../actions/fault-target.ts';
-import { judgesOf } from '../checkers/bounds.ts';
+import { boundCheckers } from '../checkers/bounds.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import { Hindsight } from '../checkers/offline/offline-checker.ts';
 import { judgesForReal } from '../checkers/offline/supported-checkers.ts';
@@ -136,7 +136,7 @@ class LiveRun {
       process.off('exit', killAll);
     }
     this.#progress('judging');
-    this.#check([...judges, ...judgesOf(expect.bounds)]);
+    this.#check([...judges, ...boundCheckers(expect.bounds)]);
     const violations = this.#violations
       .map((violation) => ({ ...violation, message: cluster.view.withNames(violation.message) }))
       .toSorted((a, b) => a.atMillis - b.atMillis);

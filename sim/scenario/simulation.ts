@@ -2,7 +2,7 @@ import { AssertionError, must } from '../../src/base/assert.ts';
 import type { DecisionRecord } from '../../src/scheduler/cycle/decision-record.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { ScenarioError } from '../actions/action.ts';
-import { judgesOf } from '../checkers/bounds.ts';
+import { boundCheckers } from '../checkers/bounds.ts';
 import { Converged } from '../checkers/converged.ts';
 import { OfRelease } from '../checkers/cluster-release.ts';
 import { PodsRunning } from '../checkers/pods-running.ts';
@@ -12,7 +12,7 @@ import { observeApiClient, observeProcesses, observeStoreClient } from '../clust
 import { Cluster } from '../cluster/cluster.ts';
 import type { Engine, RunFailure, RunResult } from '../core/event-loop.ts';
 import { withRaftTrace } from '../history/raft-trace.ts';
-import { awaitProgress, healCore, healEveryone, lookAfter } from '../checkers/liveness.ts';
+import { awaitProgress, healCore, healAllMembers, restartDownHosts } from '../checkers/liveness.ts';
 import { observeMembers } from '../cluster/member-observations.ts';
 import { ObservationBus, type Checker, type Violation } from '../cluster/observations.ts';
 import { Probes } from '../probes/probes.ts';
@@ -169,7 +169,7 @@ class Simulation {
     }
     const always: Checker[] = [
       ...scenario.expect.always.map((name) => checkers[name]()),
-      ...judgesOf(scenario.expect.bounds),
+      ...boundCheckers(scenario.expect.bounds),
     ];
     for (const { moment } of scenario.timeline) {
       if (moment.type !== 'when' || moment.condition.type !== 'pods-running') continue;
@@ -274,11 +274,11 @@ class Simulation {
     if (livenessMillis !== undefined) {
       const core = healCore(world, store);
       let healthy = core;
-      lookAfter(world, () => healthy);
+      restartDownHosts(world, () => healthy);
       platform.logger.info('a core heals', { hosts: core.map(({ name }) => name).join(' ') });
       const message = await awaitProgress(platform, store, core, livenessMillis);
       if (message !== undefined) this.#stuck = { checker: 'liveness', atMillis: world.now, message };
-      healEveryone(world, store);
+      healAllMembers(world, store);
       healthy = store.hosts;
     }
     this.#playedAtMillis = world.now;

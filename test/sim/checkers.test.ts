@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import { index, memberId, noMember, term, type Entry } from '../../src/raft/types.ts';
-import { judgesOf, type Bounds } from '../../sim/checkers/bounds.ts';
+import { boundCheckers, type Bounds } from '../../sim/checkers/bounds.ts';
 import { DurableBeforeAck } from '../../sim/checkers/durable-before-ack.ts';
 import { ElectionSafety } from '../../sim/checkers/election-safety.ts';
 import { HashKvEqual } from '../../sim/checkers/hash-kv-equal.ts';
@@ -46,7 +46,7 @@ const hashes = (member: typeof a, at: number, hash: string): Fact => ({
 
 describe('bounds', () => {
   const judge = (bound: Bounds, ...facts: (Fact | number)[]): string | undefined =>
-    verdict(judgesOf(bound)[0]!, facts);
+    verdict(boundCheckers(bound)[0]!, facts);
 
   it('store-lists: within ten seconds', () => {
     const lists: Fact = { type: 'store-listed', server: 'server-1' };
