@@ -4,39 +4,39 @@ import type { RandomStream } from '../core/random-streams.ts';
 
 export const sectorBytes = 512;
 const pageBytes = 4096;
-/** Pages of a growing file are made so many at once: one, two, four …, up to this. */
+/** A growing file allocates pages in slabs that double in size up to this many pages. */
 const pagesPerSlabMax = 64;
-/** Of a new file: every program of the dock is root. */
+/** Default access of a new file. Every simulated program runs as root. */
 export const firstAccess: FileAccess = { mode: 0o600, user: 0, group: 0 };
-/** Never written to. */
+/** Shared, and never modified. */
 const zeroSector = new Uint8Array(sectorBytes);
 const noSlab = new Uint8Array(0);
-/** Copies of sectors that nobody holds any more, to be used again: each write of a log needs one until its sync. */
+/** Pool of unused sector buffers. Every log write needs one until it is synced. */
 const spareSectors: Uint8Array[] = [];
 const spareSectorsMax = 4096;
 
 /**
- * A file's contents: what readers see (the page cache) and, for each sector changed since the last sync, what
- * the platter still holds. Costs are proportional to the bytes written, never to the size of the file.
+ * A file's contents: the page cache that readers see and, for each sector changed since the last sync, its
+ * old durable contents. Cost is proportional to the bytes written, not to the size of the file.
  */
 export class FileInode {
   readonly type = 'file';
   access = firstAccess;
   #sizeBytes = 0;
-  /** Content by page; a missing page is zeros. */
+  /** Contents by page number. A missing page is all zeros. */
   readonly #pages = new Map<number, Uint8Array>();
-  /** Pages made ahead: zeros from `#slabUsed` on. */
+  /** Preallocated pages, unused from `#slabUsed` on. */
   #slab: Uint8Array = noSlab;
   #slabUsed = 0;
-  /** Old durable content of each dirty sector. */
+  /** The old durable contents of each dirty sector. */
   #dirty = new Map<number, Uint8Array>();
   #durableSizeBytes = 0;
   /**
-   * Sectors a failed sync dropped from the cache's books: no later sync will write them (fsyncgate, 2018) unless
-   * they are written to again.
+   * Sectors that a failed sync marked clean. No later sync writes them unless they are modified again
+   * (fsyncgate, 2018).
    */
   readonly #forsaken = new Map<number, Uint8Array>();
-  /** Sectors of which the platter holds something else than the page cache: the work of misdirected writes. */
+  /** Sectors whose durable contents differ from the page cache because of misdirected writes. */
   readonly #misplaced = new Map<number, { readonly bytes: Uint8Array; readonly sparesTail: boolean }>();
   #lastWriteOffset = 0;
   #tailOffset = 0;
@@ -50,17 +50,20 @@ export class FileInode {
     return this.#dirty.size;
   }
 
-  /** Ascending in the order in which they became dirty. */
+  /** Returns the dirty sectors in the order in which they became dirty. */
   dirtySectors(): readonly number[] {
     return [...this.#dirty.keys()];
   }
 
-  /** Behind these there are only zeros that were written ahead. */
+  /** Length of the file without trailing preallocated zeros. */
   get contentsBytes(): number {
     return this.#contentsBytes;
   }
 
-  /** Where the last synced write of contents began: after a crash it may be the last that is there, whatever was written since. */
+  /**
+   * Offset of the last synced write other than padding. After a crash, it may be the last write that
+   * survives.
+   */
   get tailOffset(): number {
     return this.#tailOffset;
   }
@@ -100,18 +103,19 @@ export class FileInode {
     this.#contentsBytes = Math.min(this.#contentsBytes, length);
   }
 
-  /** Everything written so far is durable, except what a failed sync has forsaken. */
+  /** Makes all writes durable, except sectors that a failed sync dropped. */
   sync(): void {
     for (const old of this.#dirty.values()) {
       if (old !== zeroSector && spareSectors.length < spareSectorsMax) spareSectors.push(old);
     }
-    // `clear` would call into the runtime, and make its new table among the old objects.
+    // A new Map is faster than `clear`, which calls into the runtime and allocates its table in the old
+    // generation.
     this.#dirty = new Map();
     this.#durableSizeBytes = this.#sizeBytes;
     this.#tailOffset = this.#lastWriteOffset;
   }
 
-  /** A failed sync: the kernel marks the pages clean, and they will never reach the platter. */
+  /** Simulates a failed sync: the kernel marks the dirty pages clean without writing them. */
   forsake(): void {
     for (const [sector, old] of this.#dirty) {
       if (!this.#forsaken.has(sector)) this.#forsaken.set(sector, old);
@@ -120,9 +124,10 @@ export class FileInode {
   }
 
   /**
-   * Power is lost: each dirty sector keeps its new content with probability `keptProbability`, or falls back to
-   * its old one; with `tornProbability` what was being changed in it is garbage. What a write did not touch stands
-   * even then: the power-safe overwrite that SQLite and etcd's log rely on. A grown or cut size may or may not have got through.
+   * Simulates power loss. With `tornProbability`, a dirty sector's modified bytes become garbage. Otherwise
+   * it keeps its new contents with `keptProbability`, or reverts. Bytes that no write touched always survive,
+   * which is the powersafe overwrite that SQLite and etcd's WAL rely on. An unsynced size change may or may
+   * not survive.
    */
   losePower(
     random: RandomStream,
@@ -148,7 +153,7 @@ export class FileInode {
     if (this.#sizeBytes !== this.#durableSizeBytes && !random.chance(faults.keptProbability)) {
       this.#sizeBytes = this.#durableSizeBytes;
     }
-    // Beyond the end there are only zeros, whatever the sectors there went through.
+    // Everything beyond the end of the file must read as zeros.
     const lastPage = Math.floor(this.#sizeBytes / pageBytes);
     for (const page of this.#pages.keys()) if (page > lastPage) this.#pages.delete(page);
     this.#zero(this.#sizeBytes, (lastPage + 1) * pageBytes);
@@ -160,10 +165,11 @@ export class FileInode {
   }
 
   /**
-   * The platter keeps the old contents of a dirty sector although its sync succeeds: the write went elsewhere. With
-   * `sparesTail` it is as if nothing had happened while it is part of what was written last.
+   * Makes a dirty sector keep its old durable contents although its sync succeeds, because the write was
+   * misdirected. With `sparesTail`, this has no effect while the sector is part of the file's most recent
+   * write.
    *
-   * @returns what was written
+   * @returns the misdirected contents
    */
   misplace(sector: number, sparesTail: boolean): Uint8Array {
     const old = this.#dirty.get(sector)?.slice() ?? zeroSector;
@@ -171,12 +177,12 @@ export class FileInode {
     return this.#sector(sector);
   }
 
-  /** The platter holds `bytes` in a sector, whatever the page cache shows. */
+  /** Overwrites a sector's durable contents without changing the page cache. */
   receive(sector: number, bytes: Uint8Array, sparesTail: boolean): void {
     this.#misplaced.set(sector, { bytes, sparesTail });
   }
 
-  /** A file of its own with what is durable of this one. */
+  /** Returns an independent copy of the durable contents. */
   copy(): FileInode {
     const copy = new FileInode();
     copy.access = this.access;
@@ -191,7 +197,7 @@ export class FileInode {
     return copy;
   }
 
-  /** Rot: the durable content of a byte changes behind everyone's back. */
+  /** Silently flips one stored bit. */
   flipBit(offset: number, bit: number): void {
     const byte = this.read(offset, 1);
     if (byte.length === 1) this.#put(offset, Uint8Array.of(byte[0]! ^ (1 << bit)));
@@ -199,7 +205,7 @@ export class FileInode {
 
   #remember(from: number, to: number): void {
     for (let sector = Math.floor(from / sectorBytes); sector * sectorBytes < to; sector++) {
-      // What is written again is right again.
+      // Rewriting a sector repairs it.
       if (this.#misplaced.size > 0) this.#misplaced.delete(sector);
       if (this.#dirty.has(sector)) continue;
       this.#dirty.set(sector, this.#forsaken.get(sector) ?? this.#sector(sector));
@@ -207,13 +213,13 @@ export class FileInode {
     }
   }
 
-  /** Garbage in the place of every byte that differs from the durable one. */
+  /** Returns the sector with garbage in place of every byte that differs from the durable contents. */
   #torn(sector: number, old: Uint8Array, random: RandomStream): Uint8Array {
     const written = this.#sector(sector);
     return random.bytes(sectorBytes).map((garbage, i) => (written[i] === old[i] ? old[i]! : garbage));
   }
 
-  /** A copy of a sector; sectors beyond the end share one of zeros. */
+  /** Returns a copy of a sector, or the shared zero sector if it was never written. */
   #sector(sector: number): Uint8Array {
     const start = sector * sectorBytes;
     const page = this.#pages.get(Math.floor(start / pageBytes));
@@ -232,7 +238,7 @@ export class FileInode {
       let page = this.#pages.get(index);
       const part = count === bytes.length ? bytes : bytes.subarray(done, done + count);
       done += count;
-      // Zeros ahead of a log take no memory.
+      // Preallocated zeros need no memory.
       if (page === undefined && part[0] === 0 && isZero(part)) continue;
       if (page === undefined) this.#pages.set(index, (page = this.#newPage()));
       page.set(part, within);
@@ -261,8 +267,9 @@ export class FileInode {
 }
 
 /**
- * V8 looks for garbage in the whole heap whenever ArrayBuffers have grown by 64 MB, for they might hang on it. A cluster's disks grow
- * by that in a moment. Shared memory does not count; a browser may have none.
+ * Allocates shared memory if it is available, which it may not be in a browser. V8 runs a full garbage
+ * collection whenever ArrayBuffers have grown by 64 MB, which a cluster's disks do quickly. Shared memory
+ * does not count towards that limit.
  */
 function memoryOutsideTheHeap(bytes: number): Uint8Array {
   return new Uint8Array(
@@ -270,7 +277,7 @@ function memoryOutsideTheHeap(bytes: number): Uint8Array {
   );
 }
 
-/** Zeros ahead of a log: judged by the beginning, for a write costs enough as it is. */
+/** Reports whether a write is zero padding. For speed, it inspects only the first 16 bytes. */
 function isPadding(bytes: Uint8Array): boolean {
   for (let i = 0; i < bytes.length && i < 16; i++) if (bytes[i] !== 0) return false;
   return true;

@@ -6,7 +6,7 @@ import { parts, type FileSystem } from './file-system.ts';
 import type { HostDisk } from './host-disk.ts';
 import type { FileInode } from './inode.ts';
 
-/** The disk as one life of its host sees it. */
+/** One incarnation's view of its host's disk. */
 export class SimulatedDisk implements Disk {
   readonly #life: Incarnation;
   readonly #host: HostDisk;
@@ -40,7 +40,7 @@ export class SimulatedDisk implements Disk {
     return this.#names('rename', (fs) => {
       const replacedBytes = fs.sizeOf(to);
       fs.rename(from, to);
-      // Onto itself it replaces nothing.
+      // Renaming a file onto itself replaces nothing.
       if (!fs.exists(from)) this.#host.usedBytes -= replacedBytes;
     });
   }
@@ -166,7 +166,7 @@ class SimulatedFile implements DiskFile {
 
 type OperationKind = Parameters<HostDisk['millis']>[0];
 
-/** Does something after the time that the disk takes for it. Of what the dead ask for it hears nothing. */
+/** Runs `act` after the disk's latency. Requests of an ended incarnation do not affect the disk. */
 function later<T>(
   life: Incarnation,
   host: HostDisk,

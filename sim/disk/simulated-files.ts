@@ -3,10 +3,10 @@ import type { Incarnation } from '../core/incarnation.ts';
 import type { FileSystem } from './file-system.ts';
 import type { HostDisk } from './host-disk.ts';
 
-/** More than any story makes. */
+/** The reported inode capacity, which is more than any scenario uses. */
 const filesMax = 1_000_000;
 
-/** Links, owners and room on a host's disk, as one life sees them. */
+/** One incarnation's view of the symbolic links, ownership and free space on its host's disk. */
 export class SimulatedFiles implements Files {
   readonly #life: Incarnation;
   readonly #host: HostDisk;

@@ -1,15 +1,18 @@
 import type { KvFound, KvOperation, KvOutcome, KvStep, KvStepResult } from './kv-history.ts';
 
 /**
- * sim/history/: what clients did, for checkers and people outside: `history.jsonl`, Jepsen's EDN, porcupine's operations;
- * and Raft's steps as etcd-raft's trace validation reads them.
+ * Exports histories for external checkers: client operations as `history.jsonl`, Jepsen's EDN and Porcupine's
+ * operations, and Raft steps for etcd-raft's trace validation.
  *
- * Boundary: turns observations into text. Judges nothing, and the formats are nobody else's business in here.
+ * This directory only converts observations to these formats. It checks nothing, and no other directory
+ * depends on the formats.
  *
- * Invariants
- *   H1  Events come in the order in which they happened; `index` counts them without gaps.
- *   H2  A process has one operation outstanding, and none after one whose outcome is unknown: its number is never used again.
- *   H3  `ok` took effect, `fail` did not, `info` may have or may still; an invocation without a return is open.
+ * Invariants:
+ * - H1: Events are in the order in which they happened, and `index` numbers them without gaps.
+ * - H2: A process has at most one outstanding operation. After an unknown outcome, its number is never
+ *   reused.
+ * - H3: `ok` took effect, `fail` did not, and `info` may have or may later. An invocation without a return is
+ *   open.
  */
 export interface HistoryEvent {
   readonly index: number;
@@ -17,12 +20,12 @@ export interface HistoryEvent {
   readonly process: number;
   readonly type: 'invoke' | 'ok' | 'fail' | 'info';
   readonly operation: KvOperation;
-  /** Absent on invocations. */
+  /** Unset for invocations. */
   readonly outcome?: KvOutcome;
   readonly node?: string;
 }
 
-/** Jepsen's word for an operation. */
+/** Returns Jepsen's name (`:f`) for an operation. */
 export function functionOf({ type }: KvOperation): string {
   switch (type) {
     case 'get':
@@ -34,10 +37,10 @@ export function functionOf({ type }: KvOperation): string {
   }
 }
 
-/** What a key, a step or an operation holds, in words that JSON and EDN share. */
+/** A value that both JSON and EDN can represent. */
 export type Plain = null | boolean | number | string | readonly Plain[];
 
-/** The key that an event is about: of a range its two ends, of a transaction none. */
+/** Returns an operation's key: both ends for a range, and null for a transaction. */
 export function keyOf(operation: KvOperation): Plain {
   switch (operation.type) {
     case 'txn':
@@ -49,7 +52,7 @@ export function keyOf(operation: KvOperation): Plain {
   }
 }
 
-/** What an event says: what is asked for, or what came back. */
+/** Returns an event's value: the operation's arguments or its result. */
 export function valueOf({ type, operation, outcome }: HistoryEvent): Plain {
   switch (operation.type) {
     case 'get':
@@ -72,7 +75,7 @@ export function valueOf({ type, operation, outcome }: HistoryEvent): Plain {
   }
 }
 
-/** Elle's: `["r", key, value]` and `["w", key, value]`; a delete writes nothing. */
+/** Returns Elle's micro-operation, `["r", key, value]` or `["w", key, value]`. A delete writes null. */
 function microOperation(step: KvStep, result: KvStepResult | undefined): Plain {
   switch (step.type) {
     case 'get':

@@ -1,6 +1,6 @@
 import { functionOf, keyOf, valueOf, type HistoryEvent } from './history-event.ts';
 
-/** `history.jsonl`: one object per line, the first event first. */
+/** Formats events as `history.jsonl`: one JSON object per line, in order. */
 export function historyLines(events: readonly HistoryEvent[]): string {
   return events.map((event) => `${historyLine(event)}\n`).join('');
 }

@@ -11,7 +11,7 @@ interface Outstanding {
   readonly node?: string;
 }
 
-/** Keeps what clients of the key-value store asked and were told. It looks, and judges nothing. */
+/** Records the calls and responses of key-value clients. It reports no violations. */
 export class HistoryRecorder implements Checker {
   readonly name = 'history';
   readonly sees: readonly FactType[] = ['client-call', 'client-return'];
@@ -45,7 +45,10 @@ export class HistoryRecorder implements Checker {
   }
 }
 
-/** A swap that found another value took no effect: to Jepsen's models that is a failure. */
+/**
+ * Maps an outcome to an event type. A CAS that found another value had no effect, so Jepsen's models treat it
+ * as failed.
+ */
 function typeOf(outcome: KvOutcome): HistoryEvent['type'] {
   switch (outcome.type) {
     case 'unknown':

@@ -1,8 +1,9 @@
 import { functionOf, keyOf, valueOf, type HistoryEvent, type Plain } from './history-event.ts';
 
 /**
- * Jepsen's history: one map per line, as `jepsen.store` writes `history.edn`. A value is a tuple of its key and what is in it
- * (jepsen.independent), so that Knossos judges key by key; of a transaction it is Elle's micro-operations.
+ * Formats events as Jepsen's `history.edn` (`jepsen.store`), one map per line. Each value is a [key value]
+ * tuple (jepsen.independent), so that Knossos checks each key separately. A transaction's value is a list of
+ * Elle micro-operations.
  */
 export function jepsenEdn(events: readonly HistoryEvent[]): string {
   return events.map((event) => `${ednLine(event)}\n`).join('');
@@ -15,7 +16,7 @@ function ednLine(event: HistoryEvent): string {
   return `{:process ${process}, :type :${type}, :f :${functionOf(operation)}, :value ${told}, :time ${timeNanos}, :index ${index}}`;
 }
 
-/** A word of EDN's own: `:r`. */
+/** An EDN keyword, such as `:r`. */
 class Keyword {
   readonly name: string;
 
@@ -38,6 +39,6 @@ function edn(value: Edn): string {
   if (value === null) return 'nil';
   if (value instanceof Keyword) return `:${value.name}`;
   if (Array.isArray(value)) return `[${value.map(edn).join(' ')}]`;
-  // EDN's strings, numbers and booleans are written as JSON's.
+  // EDN uses JSON's syntax for strings, numbers and booleans.
   return JSON.stringify(value);
 }

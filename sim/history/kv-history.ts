@@ -1,40 +1,40 @@
-/** Operations of a client of the store, as it sees them. Values of puts are unique in a run. */
+/** An operation of a store client. Written values are unique within a run. */
 export type KvOperation =
   | ({ readonly type: 'get'; readonly key: string } & KvReadOptions)
   | { readonly type: 'put'; readonly key: string; readonly value: string; readonly lease?: bigint }
-  /** Puts `to` if the key holds `from`; `undefined`: if there is no such key. */
+  /** Puts `to` if the key's value is `from`. An undefined `from` requires that the key does not exist. */
   | { readonly type: 'cas'; readonly key: string; readonly from: string | undefined; readonly to: string }
   | { readonly type: 'delete'; readonly key: string }
   | ({
       readonly type: 'range';
       readonly key: string;
       readonly rangeEnd: string;
-      /** Most pairs to return; 0 or absent: all. */
+      /** Maximum number of pairs to return. 0 or unset means no limit. */
       readonly limit?: number;
       readonly countOnly?: boolean;
     } & KvReadOptions)
   | {
       readonly type: 'txn';
-      /** All must hold for `success`, else it is `failure`. */
+      /** `success` runs if all comparisons hold; otherwise `failure` runs. */
       readonly compare: readonly KvCompare[];
       readonly success: readonly KvStep[];
       readonly failure: readonly KvStep[];
     };
 
 export interface KvReadOptions {
-  /** From the member's own state, which may be behind. */
+  /** Reads the member's local state, which may be stale. */
   readonly serializable?: boolean;
-  /** Read the past, as it was at this revision. */
+  /** Reads the state at this past revision. */
   readonly revision?: number;
 }
 
-/** The key holds `value`; `undefined`: there is no such key. */
+/** Holds if the key has `value`. An undefined `value` requires that the key does not exist. */
 export interface KvCompare {
   readonly key: string;
   readonly value: string | undefined;
 }
 
-/** One step of a transaction; no key is written twice. */
+/** One step of a transaction. A transaction never writes a key twice. */
 export type KvStep =
   | { readonly type: 'get'; readonly key: string }
   | { readonly type: 'put'; readonly key: string; readonly value: string }
@@ -47,8 +47,8 @@ export interface KvPair {
 }
 
 /**
- * What came back. `unknown`: the operation may have taken effect, now or later. `refused`: it did not.
- * `revision` is the response header's.
+ * The result of an operation. With `unknown`, it may have taken effect or may do so later. With `refused`, it
+ * had no effect. `revision` comes from the response header.
  */
 export type KvOutcome =
   | { readonly type: 'unknown' }
@@ -61,7 +61,7 @@ export type KvOutcome =
       readonly type: 'ranged';
       readonly revision: number;
       readonly pairs: readonly KvPair[];
-      /** All keys in the range, whatever the limit. */
+      /** Number of keys in the range, regardless of the limit. */
       readonly count: number;
       readonly more: boolean;
     }
@@ -72,7 +72,7 @@ export type KvOutcome =
       readonly results: readonly KvStepResult[];
     };
 
-/** `modRevision` 0: there is no such key. */
+/** The result of reading a key. `modRevision` is 0 if the key does not exist. */
 export interface KvFound {
   readonly value: string | undefined;
   readonly modRevision: number;
@@ -83,27 +83,33 @@ export type KvStepResult =
   | { readonly type: 'put' }
   | { readonly type: 'deleted'; readonly count: number };
 
-/** A change of one key. `value` undefined: it was deleted. */
+/** A change of one key. An undefined `value` is a deletion. */
 export interface KvWrite {
   readonly key: string;
   readonly value: string | undefined;
 }
 
-/** A call and what came of it. Times are positions in the one order of all calls and returns of the run. */
+/**
+ * A call and its outcome. `callTime` and `returnTime` are positions in the total order of the run's calls and
+ * returns.
+ */
 export interface KvCall {
   readonly client: string;
   readonly operation: KvOperation;
   readonly callTime: number;
   readonly callMillis: number;
-  /** The member that it was sent to, where that is known. */
+  /** The member that the call was sent to, if known. */
   readonly node?: string;
-  /** Infinity until it returned, and for ever if the outcome is unknown: it may take effect at any time. */
+  /**
+   * Infinity until the call returns. It stays so if the outcome is unknown, because the call may take effect
+   * at any time.
+   */
   returnTime: number;
   returnMillis?: number;
   outcome: KvOutcome;
 }
 
-/** Pairs the calls and returns of clients that have one call outstanding each. */
+/** Matches calls with their returns. Each client has at most one outstanding call. */
 export class KvHistory {
   readonly calls: KvCall[] = [];
   readonly #outstanding = new Map<string, KvCall>();
@@ -123,7 +129,7 @@ export class KvHistory {
     this.#outstanding.set(client, call);
   }
 
-  /** Returns the call that ended. */
+  /** Records a return and returns the completed call. */
   return(client: string, outcome: KvOutcome, atMillis?: number): KvCall | undefined {
     const call = this.#outstanding.get(client);
     this.#outstanding.delete(client);
@@ -138,19 +144,21 @@ export class KvHistory {
 
 const unknown: KvOutcome = { type: 'unknown' };
 
-/** The revision that a call was answered with; undefined if it was not, or refused. */
+/**
+ * Returns the revision in a call's response, or undefined if the call was rejected or its outcome is unknown.
+ */
 export function revisionOf({ outcome }: KvCall): number | undefined {
   return outcome.type === 'unknown' || outcome.type === 'refused' ? undefined : outcome.revision;
 }
 
-/** The keys that an operation names; a range names where it begins. */
+/** Returns the keys that an operation names. For a range, that is its start key. */
 export function keysOf(operation: KvOperation): readonly string[] {
   if (operation.type !== 'txn') return [operation.key];
   const { compare, success, failure } = operation;
   return [...compare, ...success, ...failure].map(({ key }) => key);
 }
 
-/** The values that an operation would write, on any branch. */
+/** Returns the values that an operation could write, on either branch. */
 export function valuesOf(operation: KvOperation): readonly KvWrite[] {
   switch (operation.type) {
     case 'put':
@@ -166,7 +174,7 @@ export function valuesOf(operation: KvOperation): readonly KvWrite[] {
   }
 }
 
-/** What a client was told that it changed. */
+/** Returns the writes that a call's response acknowledged. */
 export function writesTold({
   operation,
   outcome,
@@ -200,7 +208,7 @@ function stepsTold(steps: readonly KvStep[], results: readonly KvStepResult[]): 
   });
 }
 
-/** For sentences: `the put of /kv/1 by client-2.0 at 12.345 ms`. */
+/** Describes a call for violation messages: `the put of /kv/1 by client-2.0 at 12.345 ms`. */
 export function describeCall({ client, operation, callMillis, node }: KvCall): string {
   const of =
     operation.type === 'txn'

@@ -13,12 +13,12 @@ interface Operation {
   readonly Return: number;
 }
 
-/** Where an outcome is unknown the call may take effect whenever it likes: a return behind all others. */
+/** The return time of a call with an unknown outcome, which may take effect at any time. */
 const never = Number.MAX_SAFE_INTEGER;
 
 /**
- * porcupine's `[]Operation` (checker.go), in the order of calls; refused ones took no effect and are left out. `Call` and
- * `Return` are the events' indexes: their order, without moments that are the same.
+ * Formats events as Porcupine's `[]Operation` (checker.go), in call order. Rejected calls had no effect and
+ * are omitted. `Call` and `Return` are event indexes, so no two times are equal.
  */
 export function porcupineJson(events: readonly HistoryEvent[]): string {
   const calls = new Map<number, HistoryEvent>();

@@ -5,47 +5,54 @@ import type { Incarnation, EndReason, IncarnationResource } from '../core/incarn
 import type { Breakable, Path, Stalled } from './path.ts';
 import { estimateBytes } from './plain-data.ts';
 
-/** What an end of a connection hears. */
+/** Callbacks of one end of a connection. */
 export interface EndEvents {
-  /** The next item of the other end, in order. */
+  /** Called with each item from the peer, in order. */
   item(item: unknown): void;
-  /** Called once, last. No code: the other end closed, after everything it sent. */
+  /**
+   * Called once, as the last callback. An undefined `code` means that the peer closed cleanly after all its
+   * items.
+   */
   closed(code: NetworkErrorCode | undefined, reason: string): void;
 }
 
 const fin = Symbol('fin');
 
-/** Longest random wait for the retransmission that follows a healed outage. */
+/** Upper bound of the random delay before the first retransmission after an outage. */
 const resumeMillisMax = 1_000;
 
 /**
- * One end of a TCP-like connection, in one life: items in order and without gaps, or the connection breaks.
- * Links, streams and HTTP are made of it, so they share one model of cuts, loss, crashes and resets.
+ * One end of a TCP-like connection, owned by one incarnation. Items arrive in order and without gaps, or the
+ * connection breaks. Links, streams and HTTP are built on it, so they share one model of cuts, loss, crashes
+ * and resets.
  *
- * Items pass by reference. An item's arrival is an event of the receiving life, so a paused receiver takes it
- * later and a dead one never.
+ * Items are passed by reference. Each arrival is an event of the receiving incarnation, so it is delayed if
+ * the receiver is paused and dropped if the receiver has ended.
  */
 export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
   readonly life: Incarnation;
-  /** The way to the other end. */
+  /** The path to the peer. */
   readonly path: Path;
   #peer: ConnectionEnd | undefined;
   #events: EndEvents | undefined;
   #open = true;
   #told = false;
-  /** Sent and not arrived. One arrival event is under way per item; each takes whatever is at the head. */
+  /**
+   * Items that were sent and have not arrived. Each has one pending arrival event, which delivers the head of
+   * the queue.
+   */
   readonly #inFlight = new Fifo<unknown>();
-  /** The sizes of the first of them, as far as somebody wanted to know, and their sum. */
+  /** Sizes of the first in-flight items, computed on demand, and their sum. */
   readonly #sizes = new Fifo<number>();
   #sizedBytes = 0;
-  /** What the tap calls them, when one listens. */
+  /** The tap's IDs for the in-flight items, if a listener is set. */
   readonly #packets = new Fifo<number>();
   #lastArrivalMillis = 0;
   #lossCount = 0;
   #blockedUntilMillis = 0;
   #stalledArrivals = 0;
   #breakTimer: Timer | undefined;
-  /** Something is on its way to an end that is no more. */
+  /** Whether a packet is in flight to a peer that no longer exists. */
   #probing = false;
 
   constructor(life: Incarnation, path: Path) {
@@ -55,7 +62,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     path.attach(this);
   }
 
-  /** Joins two new ends. */
+  /** Connects two new ends to each other. */
   static join(a: ConnectionEnd, b: ConnectionEnd): void {
     a.#peer = b;
     b.#peer = a;
@@ -65,7 +72,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     this.#events = events;
   }
 
-  /** Whether the other end has accepted. */
+  /** Whether the peer has accepted the connection. */
   get isJoined(): boolean {
     return this.#peer !== undefined;
   }
@@ -74,7 +81,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     return this.#open && this.life.alive;
   }
 
-  /** An estimate of what was sent and has not arrived. Each item is looked at once, however often this is asked. */
+  /** Estimates the bytes in flight. Each item is measured only once. */
   inFlightBytes(): number {
     while (this.#sizes.size < this.#inFlight.size) {
       const bytes = estimateBytes(this.#inFlight.at(this.#sizes.size));
@@ -89,12 +96,12 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     this.#push(item);
   }
 
-  /** The connection did not come about. */
+  /** Fails a connection attempt. */
   fail(code: NetworkErrorCode, reason: string): void {
     if (this.isOpen) this.#shut(code, reason);
   }
 
-  /** Takes nothing more; the other end hears of it after everything sent before. Idempotent. */
+  /** Closes this end. The peer is notified after it has received all earlier items. It is idempotent. */
   close(reason = 'closed'): void {
     if (!this.isOpen) return;
     if (this.#peer !== undefined) this.#push(fin);
@@ -102,7 +109,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     this.#shut(undefined, reason);
   }
 
-  /** Breaks at once, here and, after a packet's way, there. Idempotent. */
+  /** Breaks this end immediately, and resets the peer after the path's latency. It is idempotent. */
   destroy(code: NetworkErrorCode, reason: string): void {
     if (!this.isOpen) return;
     this.#abandon();
@@ -110,7 +117,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     this.resetPeer();
   }
 
-  /** This end is no more and says nothing: the other one is half open until it sends, or wonders at the silence. */
+  /** Drops this end without notifying the peer, which stays half-open until it sends data or times out. */
   forget(): void {
     if (!this.isOpen) return;
     this.path.hits.hit('connection-forgotten');
@@ -119,7 +126,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     this.#resetPeer(this.path.options.silenceNoticedMillis);
   }
 
-  /** Tells the other end that this one is gone. */
+  /** Sends a reset to the peer. */
   resetPeer(): void {
     this.#resetPeer(this.path.delayMillis());
   }
@@ -142,7 +149,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     this.#resetPeer(this.path.delayMillis() + noticeMillis);
   }
 
-  /** The path healed: the next retransmission comes after its backoff, which grew with the outage. */
+  /** Resumes after the path has healed. The retransmission backoff grows with the length of the outage. */
   resume(outageMillis: number): void {
     this.#disarmBreak();
     const arrivals = this.#stalledArrivals;
@@ -174,7 +181,10 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
 
   readonly #onArrival = (): void => this.#arrive();
 
-  /** Who sends to an end that died without a word hears a reset from its kernel, if there is one by now, or nothing. */
+  /**
+   * Handles a send to a peer that died silently. Its kernel responds with a reset if it is running and
+   * reachable.
+   */
   #probe(): void {
     if (this.#probing || !this.isOpen) return;
     this.#probing = true;
@@ -188,7 +198,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     });
   }
 
-  /** Runs in the life of the peer. */
+  /** Delivers the next item. Runs as an event of the peer's incarnation. */
   #arrive(): void {
     const peer = this.#peer!;
     if (this.path.isBlocked) {
@@ -218,12 +228,12 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     const packet = this.#packets.shift();
     if (packet !== undefined && peer.isOpen) this.path.tap.listener?.arrived(packet);
     if (peer.isOpen) {
-      // The acknowledgement cannot come back: the sender will give up although its data arrived.
+      // The acknowledgement cannot return, so the sender times out although its data arrived.
       if (peer.path.isBlocked) this.#armBreak();
       if (item === fin) peer.#shut(undefined, 'closed by the other end');
       else peer.#events?.item(item);
     } else if (item !== fin && this.isOpen) {
-      // Nobody is there any more: the other kernel answers with a reset.
+      // The peer is closed, so its kernel responds with a reset.
       peer.resetPeer();
     }
   }
@@ -242,13 +252,13 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     this.#breakTimer = undefined;
   }
 
-  /** What waits for a cut path will never be sent again. */
+  /** Discards the items that are waiting for a blocked path. */
   #abandon(): void {
     this.#disarmBreak();
     this.path.unstall(this);
   }
 
-  /** This end gives up; the other end hears of it when the path carries a packet again. */
+  /** Times out this end. The peer is reset once the path carries packets again. */
   #timeOut(): void {
     if (!this.isOpen) return;
     this.path.hits.hit('connection-timed-out');
@@ -260,7 +270,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
   #resetPeer(delayMillis: number): void {
     const peer = this.#peer;
     if (peer === undefined) return;
-    // A reset does not overtake what was sent before it.
+    // A reset does not overtake earlier items.
     const waitMillis = Math.max(delayMillis, this.#lastArrivalMillis - this.#nowMillis);
     peer.life.after(waitMillis, 'reset', () => {
       if (!peer.isOpen) return;

@@ -9,24 +9,27 @@ import { ConnectionEnd, type EndEvents } from './connection.ts';
 import type { PacketTap } from './packet-tap.ts';
 import { Path, type NetworkOptions } from './path.ts';
 
-/** A host as the network sees it. */
+/** The network's view of a host. */
 export interface NetworkHost {
   readonly name: string;
-  /** Shown to peers by mutual TLS. */
+  /** The identity that the host presents in mutual TLS. */
   readonly identity: Identity | undefined;
-  /** Without power nothing answers, not even with a refusal. */
+  /** A host without power does not respond at all, not even to refuse a connection. */
   readonly hasPower: boolean;
 }
 
-/** What may listen on a port. A connection to another protocol's port is reset. */
+/** The protocols that a port can serve. A connection with a different protocol is reset. */
 export type Protocol = 'http' | 'links' | 'streams';
 
-/** What a client says first: the whole request of HTTP, nothing yet for the others. */
+/**
+ * The data in a client's first packet. `hello` is the whole request for HTTP; other protocols send no payload
+ * yet.
+ */
 export interface Caller {
   readonly protocol: Protocol;
   readonly hello: unknown;
   readonly identity: Identity | undefined;
-  /** The address the connection comes from. */
+  /** The connection's source address. */
   readonly remoteHost: string;
 }
 
@@ -37,20 +40,20 @@ const sweepAtLeast = 64;
 interface Binding extends IncarnationResource {
   readonly protocols: readonly Protocol[];
   readonly life: Incarnation;
-  /** The one name or address it listens on; undefined for all of the host's. */
+  /** The name or address that it listens on, or undefined for all addresses of the host. */
   readonly boundTo: string | undefined;
   readonly accept: Acceptor;
   readonly ends: Set<ConnectionEnd>;
-  /** With so many of them those that are closed are looked for. */
+  /** Closed connections are removed from `ends` when it reaches this size. */
   sweepAt: number;
 }
 
 const anyAddress: ReadonlySet<string> = new Set(['', '0.0.0.0', '::']);
 const ephemeralPortMin = 32_768;
-/** First wait before a connection attempt that nobody answered is repeated; doubles each time. */
+/** Initial delay before an unanswered connection attempt is retried. It doubles with each attempt. */
 const synRetryMillis = 1_000;
 
-/** All cables of the world: paths between hosts, what listens where, and how a connection comes to be. */
+/** The simulated network: paths between hosts, listening ports and connection establishment. */
 export class Fabric {
   readonly tap: PacketTap = { listener: undefined };
   readonly #loop: EventLoop;
@@ -87,7 +90,7 @@ export class Fabric {
     this.#hosts.delete(address);
   }
 
-  /** The way from one host to another, with its faults. */
+  /** Returns the path from one host to another. */
   path(from: NetworkHost, to: NetworkHost): Path {
     const name = `${from.name}->${to.name}`;
     let path = this.#paths.get(name);
@@ -99,7 +102,7 @@ export class Fabric {
     return path;
   }
 
-  /** Those that something has gone on, or was done to, so far. */
+  /** Returns the paths that have been used or given faults so far. */
   paths(): Iterable<Path> {
     return this.#paths.values();
   }
@@ -157,8 +160,8 @@ export class Fabric {
   }
 
   /**
-   * Opens a connection. The client's end is usable once `established` was called: on acceptance, at the latest
-   * when the first item arrives. A failure comes as `closed` of `events`, before `established`.
+   * Opens a connection. The client's end is usable once the server has accepted it, and at the latest when
+   * the first item arrives. A failure to connect is reported through the `closed` callback.
    */
   connect(
     life: Incarnation,
@@ -198,10 +201,10 @@ export class Fabric {
         if (!back.isBlocked && !end.isJoined) end.fail(code, reason);
       });
     };
-    // Knocks belong to the callee's kernel, which answers even while its processes are paused.
+    // A SYN is handled by the server's kernel, which responds even while the host's processes are paused.
     const knock = (attempt: number) => {
       if (!end.isOpen) return;
-      // Who asks something with the first packet asks by it; an empty one is of interest to nobody.
+      // Report the first packet to the tap only if it carries a request.
       const packet = client.hello && this.tap.listener?.sent(from.name, to.name, client.hello);
       this.#loop.schedule(undefined, there.travelMillis(client.hello, this.#loop.nowMillis), 'knock', () => {
         if (there.isBlocked || back.isBlocked || !to.hasPower || there.losesPacket()) {
@@ -245,7 +248,7 @@ export class Fabric {
       }
       binding.ends.add(server);
       server.events = binding.accept(server, caller);
-      // The client left while it was knocking.
+      // The client closed its end while it was connecting.
       if (!client.isOpen) client.resetPeer();
     });
   }

@@ -1,12 +1,12 @@
-/** Told of every packet by who wants to draw them. It changes nothing. */
+/** Observes every packet, for visualization. It must not affect the simulation. */
 export interface PacketListener {
-  /** @returns a number for the packet, given back when it arrives */
+  /** @returns an ID for the packet, which is passed to `arrived` */
   sent(from: string, to: string, item: unknown): number;
-  /** One that is never told of was lost, cut off, or came to nobody. */
+  /** Not called for a packet that was lost, was blocked or had no receiver. */
   arrived(packet: number): void;
 }
 
-/** Where a listener is put; shared by all ways of a world. */
+/** Holds the packet listener. All paths of a simulation share one tap. */
 export interface PacketTap {
   listener: PacketListener | undefined;
 }

@@ -4,34 +4,45 @@ import type { NetworkHost } from './fabric.ts';
 import type { PacketTap } from './packet-tap.ts';
 import { estimateBytes } from './plain-data.ts';
 
-/** How packets travel between hosts. All times in virtual milliseconds. */
+/** The network's normal behaviour. All times are in virtual milliseconds. */
 export interface NetworkOptions {
-  /** One-way delay of nearly all packets: uniform between these. */
+  /** Bounds of the uniformly distributed one-way latency of normal packets. */
   readonly latencyMillisMin: number;
   readonly latencyMillisMax: number;
-  /** The share of packets that is slow, and how slow it may be (FoundationDB's sim2: 0.1 %, 100 ms). */
+  /**
+   * The fraction of packets that are slow, and their maximum latency (FoundationDB's sim2 uses 0.1% and 100
+   * ms).
+   */
   readonly slowProbability: number;
   readonly slowMillisMax: number;
-  /** One-way delay within a host. */
+  /** One-way latency within a host. */
   readonly loopbackMillis: number;
-  /** Chance that a packet is lost; TCP sends it again after the retransmission timeout, doubling each time. */
+  /**
+   * Probability that a packet is lost. It is retransmitted after `retransmitMillis`, which doubles with each
+   * loss.
+   */
   readonly lossProbability: number;
   readonly retransmitMillis: number;
   readonly retransmitsMax: number;
-  /** What waits at a narrow path longer than this is dropped by its router, and sent again. */
+  /** A packet that queues longer than this behind a bandwidth limit is dropped and retransmitted. */
   readonly queueMillisMax: number;
   /** Unacknowledged data breaks a connection after this time (TCP_USER_TIMEOUT). */
   readonly brokenAfterMillis: number;
   readonly connectTimeoutMillis: number;
-  /** Peers of a host that lost power notice within this time (the switch says so). */
+  /** Maximum time until the peers of a host that lost power receive a reset. */
   readonly powerLossNoticedMillisMax: number;
-  /** An end that hears nothing from one that is gone without a word gives up after this (the links' pings at sea). */
+  /** Time until a connection to a silently dead peer fails. In production, the links' pings detect this. */
   readonly silenceNoticedMillis: number;
-  /** Chance that a stream's bytes arrive in two pieces: TCP keeps no message boundaries. */
+  /**
+   * Probability that a stream write arrives in two pieces, because TCP does not preserve message boundaries.
+   */
   readonly streamSplitProbability: number;
-  /** Unread bytes a sender may have outstanding per connection. */
+  /** Maximum number of unread bytes that a sender may have outstanding per connection. */
   readonly windowBytes: number;
-  /** Assert that link messages are plain data, and freeze them: nobody may change what was sent. */
+  /**
+   * Asserts that link messages are plain data, and freezes them so that they cannot be modified after
+   * sending.
+   */
   readonly checkMessages: boolean;
 }
 
@@ -54,15 +65,15 @@ export const defaultNetworkOptions: NetworkOptions = {
   checkMessages: false,
 };
 
-/** Faults of the moment in one direction; a scenario sets and clears them. */
+/** The current faults of one path, which a scenario sets and clears. */
 export interface PathFaults {
-  /** In place of the options' while set. */
+  /** Overrides `NetworkOptions.lossProbability` while set. */
   lossProbability: number | undefined;
-  /** In place of the options' latency while set: uniform in [low, high). */
+  /** Overrides the normal latency while set. It is uniform in [low, high). */
   latencyMillis: readonly [low: number, high: number] | undefined;
-  /** Every delay is so many times as long. */
+  /** Multiplies every delay. */
   slowness: number;
-  /** Packets leave one after another at this rate; those behind wait. Undefined: wide enough for all. */
+  /** Bandwidth limit, behind which packets queue. Undefined means unlimited. */
   bytesPerSecond: number | undefined;
 }
 
@@ -73,30 +84,30 @@ const noPathFaults: Readonly<PathFaults> = {
   bytesPerSecond: undefined,
 };
 
-/** Something whose packets wait for a path to heal. */
+/** A sender whose packets are waiting for a path to heal. */
 export interface Stalled {
   resume(outageMillis: number): void;
 }
 
-/** Something that does harm again and again until it is ended. */
+/** A fault that keeps acting on a path until it is cancelled. */
 export interface Spell {
   cancel(): void;
 }
 
 /** One end of a connection that sends on a path. */
 export interface Breakable {
-  /** Breaks, and the other end hears of it. */
+  /** Breaks the connection and resets the peer. */
   destroy(code: 'ECONNRESET', reason: string): void;
-  /** Is no more, and the other end hears nothing. */
+  /** Drops this end without notifying the peer. */
   forget(): void;
 }
 
 /**
- * The way from one host to another: one direction, with its own faults and its own random stream.
+ * One direction of the network between two hosts, with its own faults and random stream.
  *
- * There are no datagrams in drydock: everything travels in TCP's byte streams, which neither duplicate nor reorder. So a
- * path loses packets, which then come late, and it breaks connections; who wants a Raft message twice or out of turn takes
- * the rare branches `peers.twice` and `peers.drop`.
+ * All of drydock's traffic uses TCP streams, which neither duplicate nor reorder data. A path can therefore
+ * only delay packets (a lost packet is retransmitted) and break connections. To duplicate or drop Raft
+ * messages, use the rare branches `peers.twice` and `peers.drop`.
  */
 export class Path {
   readonly options: NetworkOptions;
@@ -106,13 +117,13 @@ export class Path {
   readonly from: NetworkHost;
   readonly to: NetworkHost;
   readonly faults: PathFaults = { ...noPathFaults };
-  /** The connections that send on it. */
+  /** The connection ends that send on this path. */
   readonly #ends = new Set<Breakable>();
   readonly #stalled = new Set<Stalled>();
   readonly #spells = new Set<Spell>();
   #cutAtMillis: number | undefined;
   #clogged = false;
-  /** When the last packet will have left the narrow part. */
+  /** The time at which the last queued packet will have passed the bandwidth limit. */
   #busyUntilMillis = 0;
 
   constructor(
@@ -143,14 +154,14 @@ export class Path {
     return this.#clogged;
   }
 
-  /** Nothing arrives now: it is cut or clogged. */
+  /** Whether the path is cut or clogged, so that no packet arrives. */
   get isBlocked(): boolean {
     return this.#clogged || this.#cutAtMillis !== undefined;
   }
 
   /**
-   * The way of a packet without contents. None takes longer than a connection waits for it: what was sent over a way that was slow
-   * once would otherwise hold up all behind it long after the way has healed.
+   * Samples the latency of an empty packet. It is capped at the connection timeout, because one very slow
+   * packet would otherwise delay all later ones long after the path has healed.
    */
   delayMillis(): number {
     return Math.min(this.#drawMillis(), this.options.brokenAfterMillis);
@@ -169,7 +180,7 @@ export class Path {
     return (most + share * Math.max(0, options.slowMillisMax - most)) * faults.slowness;
   }
 
-  /** The way of `item`, which waits behind those before it where the path is narrow. */
+  /** Samples the latency of `item`, including the time that it queues behind a bandwidth limit. */
   travelMillis(item: unknown, nowMillis: number): number {
     const { bytesPerSecond } = this.faults;
     return bytesPerSecond === undefined || this.loopback
@@ -188,7 +199,7 @@ export class Path {
     if (!this.loopback) this.#cutAtMillis ??= nowMillis;
   }
 
-  /** Takes a cut away; all else stays. */
+  /** Removes a cut. Other faults remain. */
   heal(nowMillis: number): void {
     if (this.#cutAtMillis === undefined) return;
     const outageMillis = nowMillis - this.#cutAtMillis;
@@ -196,7 +207,10 @@ export class Path {
     this.#resume(outageMillis);
   }
 
-  /** Holds every packet until `unclog`. Nothing is lost, but who waits too long for an acknowledgement gives up. */
+  /**
+   * Holds all packets until `unclog`. None is lost, but a sender that waits too long for an acknowledgement
+   * times out.
+   */
   clog(): void {
     if (!this.loopback) this.#clogged = true;
   }
@@ -207,12 +221,12 @@ export class Path {
     this.#resume(0);
   }
 
-  /** Harm that goes on by itself: `mend` ends it. */
+  /** Registers a recurring fault so that `clearFaults` cancels it. */
   addSpell(spell: Spell): void {
     this.#spells.add(spell);
   }
 
-  /** Takes everything away that was ever done to it. */
+  /** Clears all faults of this path. */
   mend(nowMillis: number): void {
     for (const spell of this.#spells) spell.cancel();
     this.#spells.clear();
@@ -222,12 +236,12 @@ export class Path {
     this.heal(nowMillis);
   }
 
-  /** Breaks every connection that sends on it, as a firewall that was restarted does. */
+  /** Resets every connection that sends on this path, as a restarted firewall does. */
   resetConnections(): void {
     for (const end of this.#ends) end.destroy('ECONNRESET', 'the connection was reset on its way');
   }
 
-  /** The sender forgets its connections; the other ends hear nothing and are left half open. */
+  /** Drops the sender's connections without notifying the peers, which are left half-open. */
   forgetConnections(): void {
     for (const end of this.#ends) end.forget();
   }

@@ -1,6 +1,6 @@
 import { assert } from '../../src/base/assert.ts';
 
-/** A guess at the encoded size, for back pressure: near enough, and cheap. */
+/** Cheaply estimates the encoded size of a value, for backpressure. */
 export function estimateBytes(value: unknown): number {
   switch (typeof value) {
     case 'string':
@@ -26,8 +26,8 @@ export function estimateBytes(value: unknown): number {
 }
 
 /**
- * Asserts that a message is what a real link could carry, and freezes it deeply, so that whoever changes it
- * after sending or on receipt is caught at the line that does it.
+ * Asserts that a real link could carry the message, and deep-freezes it so that code that modifies it after
+ * sending or receiving fails at that line.
  */
 export function sealMessage(value: unknown, path = 'message'): void {
   if (typeof value === 'function' || typeof value === 'symbol')

@@ -29,26 +29,29 @@ type ServerItem =
       readonly headers: HttpResponse['headers'];
       readonly cookies: HttpResponse['cookies'];
       readonly body?: Uint8Array;
-      /** What follows is a stream of bytes, both ways. */
+      /** The connection continues as a bidirectional byte stream. */
       readonly isUpgrade?: true;
     }
   | { readonly type: 'chunk'; readonly bytes: Uint8Array }
   | { readonly type: 'end' }
   | { readonly type: 'refused'; readonly code: NetworkErrorCode; readonly reason: string };
 
-/** The client has read so many bytes of the body: the server may send as many more. */
+/** Flow-control credit: the client has read this many body bytes, so the server may send as many more. */
 interface Credit {
   readonly bytes: number;
 }
 
 const timeoutMillisDefault = 30_000;
 
-/** Headers that are sent more than once, as one text each. */
+/** Joins the values of each repeated header into one string. */
 function joined(repeated: HttpRequest['repeated'] = {}): Readonly<Record<string, string>> {
   return Object.fromEntries(Object.entries(repeated).map(([name, values]) => [name, values.join(', ')]));
 }
 
-/** Who shows a certificate, as a listener with those authorities sees him: a name that it does not know vouches for nobody. */
+/**
+ * Returns a client's identity as verified by a listener. Signatures of CAs that the listener does not trust
+ * are ignored.
+ */
 function believed(identity: Identity | undefined, tls: HttpServeOptions['tls']): Identity | undefined {
   if (identity?.signedBy === undefined) return identity;
   const others = typeof tls === 'object' ? tls.otherAuthorities : undefined;
@@ -57,8 +60,8 @@ function believed(identity: Identity | undefined, tls: HttpServeOptions['tls']):
 }
 
 /**
- * HTTP of one life. One connection per request; the request travels with the connection's first packet, as it
- * does on a connection that was kept alive. Bodies pass by reference.
+ * The HTTP client and server of one incarnation. Each request uses its own connection and travels in the
+ * first packet, so its latency matches that of a kept-alive connection. Bodies are passed by reference.
  */
 export class SimulatedHttp implements Http {
   readonly #life: Incarnation;
@@ -66,7 +69,7 @@ export class SimulatedHttp implements Http {
   readonly #fabric: Fabric;
   readonly #identity: Identity | undefined;
 
-  /** `identity` is what requests show. */
+  /** `identity` is the client certificate that requests present. */
   constructor(
     life: Incarnation,
     host: NetworkHost,
@@ -161,7 +164,7 @@ class ServerExchange implements EndEvents {
   #gone = false;
   #answered = false;
   #upgraded: SimulatedStream | undefined;
-  /** Made when somebody asks: few servers want to know. */
+  /** Aborted when the client disconnects. It is created lazily because few handlers use it. */
   #leaving: AbortController | undefined;
 
   constructor(life: Incarnation, end: ConnectionEnd, windowBytes: number) {
@@ -175,7 +178,7 @@ class ServerExchange implements EndEvents {
     this.#end.close();
   }
 
-  /** A rejection of the handler is a bug of the server, by the contract of HttpHandler. */
+  /** Runs the handler. By the contract of HttpHandler, a rejection is a server bug. */
   answer(handle: HttpHandler, request: HttpRequest, caller: Caller): void {
     const { identity, remoteHost } = caller;
     const response = handle({
@@ -250,7 +253,7 @@ class ServerExchange implements EndEvents {
   }
 }
 
-/** The client's side; also the iterator of a streaming body. */
+/** The client side of a request. It is also the iterator of a streaming response body. */
 class ClientExchange implements EndEvents, AsyncIterableIterator<Uint8Array> {
   onHead: () => void = () => {};
   onEnd: () => void = () => {};

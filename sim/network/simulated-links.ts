@@ -6,13 +6,13 @@ import type { ConnectionEnd, EndEvents } from './connection.ts';
 import type { Fabric, NetworkHost } from './fabric.ts';
 import { sealMessage } from './plain-data.ts';
 
-/** The server's first item: the link stands, and this is who accepted it. */
+/** The server's first item, which confirms the link and carries the server's identity. */
 interface Accepted {
   readonly accepted: true;
   readonly identity: Identity | undefined;
 }
 
-/** Message links of one life. Messages pass by reference and are never copied. */
+/** The message links of one incarnation. Messages are passed by reference and never copied. */
 export class SimulatedLinks implements Links {
   readonly #life: Incarnation;
   readonly #host: NetworkHost;

@@ -8,7 +8,7 @@ import { SimulatedHttp } from './simulated-http.ts';
 import { SimulatedLinks } from './simulated-links.ts';
 import { SimulatedStreams } from './simulated-streams.ts';
 
-/** The network as one life sees it. */
+/** One incarnation's view of the network. */
 export class SimulatedNetwork implements Network {
   readonly http: Http;
   readonly links: Links;

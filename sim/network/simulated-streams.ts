@@ -10,15 +10,17 @@ type Item =
   | { readonly type: 'accepted'; readonly remoteHost: string }
   | { readonly type: 'data'; readonly bytes: Uint8Array }
   | { readonly type: 'end' }
-  /** The receiver has consumed so many bytes. */
+  /** A window update: the receiver has consumed this many bytes. */
   | { readonly type: 'window'; readonly bytes: number };
 
-/** What a stream's client says first. */
+/** The data in a stream client's first packet. */
 interface Hello {
   readonly secure: boolean;
 }
 
-/** Byte streams of one life, over connections with a window: a reader that pauses slows its writer. */
+/**
+ * The byte streams of one incarnation. They have a flow-control window, so a paused reader slows the writer.
+ */
 export class SimulatedStreams implements Streams {
   readonly #life: Incarnation;
   readonly #host: NetworkHost;
@@ -70,7 +72,7 @@ export class SimulatedStreams implements Streams {
   }
 }
 
-/** The server's end of a stream; a client that speaks TLS where we do not, or the reverse, is cut off. */
+/** Accepts a stream on the server side. The connection is reset if only one side uses TLS. */
 export function acceptStream(
   end: ConnectionEnd,
   caller: Caller,
@@ -93,13 +95,13 @@ export function acceptStream(
 export class SimulatedStream implements ByteStream, EndEvents {
   readonly remoteHost: string;
   readonly identity: Identity | undefined;
-  /** The receiver gets the very arrays. */
+  /** The receiver gets the written arrays themselves, so the writer must not reuse them. */
   readonly isWrittenOut = false;
   events: StreamEvents | undefined;
   readonly #end: ConnectionEnd;
   readonly #windowBytes: number;
   #creditBytes: number;
-  /** Written, and held back until the reader makes room. */
+  /** Written data that is waiting for window space. */
   readonly #held = new Fifo<Uint8Array>();
   #wantsDrained = false;
   #ending = false;
@@ -108,9 +110,9 @@ export class SimulatedStream implements ByteStream, EndEvents {
   #paused = false;
   #delivering = false;
   #broken = false;
-  /** The other end closed; told once everything that came before is delivered. */
+  /** Whether the peer has closed. The close is reported after all earlier data is delivered. */
   #closing = false;
-  /** Arrived, and not yet delivered. */
+  /** Items that have arrived and are not delivered yet. */
   readonly #arrived = new Fifo<Item>();
 
   constructor(end: ConnectionEnd, remoteHost: string, windowBytes: number, identity?: Identity) {

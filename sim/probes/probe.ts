@@ -1,15 +1,15 @@
 import type { FactType, Observation } from '../cluster/observations.ts';
 
 /**
- * Something that a sweep must come to see sometimes, or it proves little (FoundationDB's CODE_PROBE, Antithesis'
- * Sometimes). One entry in registry.ts.
+ * A situation that a sweep must reach at least sometimes to be meaningful, like FoundationDB's CODE_PROBE and
+ * Antithesis's Sometimes assertions. Probes are listed in registry.ts.
  */
 export interface Probe {
   readonly name: string;
-  /** What must have happened, as a sentence for the one whose sweep never saw it. */
+  /** Describes the situation, for the report of a sweep that never reached it. */
   readonly about: string;
-  /** The facts that it looks at. */
+  /** The fact types that the probe observes. */
   readonly sees: readonly FactType[];
-  /** A new eye for one run. It says true each time it sees what it is after. */
+  /** Creates the detector for one run. It returns true for each observation that matches. */
   begin(): (seen: Observation) => boolean;
 }

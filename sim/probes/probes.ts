@@ -1,7 +1,7 @@
 import type { Checker, FactType, Observation } from '../cluster/observations.ts';
 import { probes } from './registry.ts';
 
-/** All probes at work in one run. */
+/** Runs all probes during one run. */
 export class Probes implements Checker {
   readonly name = 'probes';
   readonly sees: readonly FactType[] = [...new Set(probes.flatMap(({ sees }) => sees))];
@@ -19,7 +19,7 @@ export class Probes implements Checker {
     return undefined;
   }
 
-  /** How often each saw what it is after; those that never did are not in it. */
+  /** Hit counts by probe name. Probes without hits are omitted. */
   get counts(): Readonly<Record<string, number>> {
     return Object.fromEntries(this.#counts);
   }

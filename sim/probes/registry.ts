@@ -3,7 +3,7 @@ import type { MemberId } from '../../src/raft/types.ts';
 import type { FactType, Observation } from '../cluster/observations.ts';
 import type { Probe } from './probe.ts';
 
-/** A probe that needs no memory: it is after one kind of fact, all of them or some. */
+/** Returns a stateless probe that matches facts of one type, optionally filtered by a predicate. */
 function fact<T extends FactType>(
   type: T,
   name: string,
@@ -107,7 +107,7 @@ const versionRaised: Probe = {
   },
 };
 
-/** What every sweep of the store must see. */
+/** The probes that every sweep of the store must hit. */
 export const probes: readonly Probe[] = [
   fact('role-changed', 'leader-elected', 'a leader was elected', ({ role }) => role === 'leader'),
   steppedDown,
