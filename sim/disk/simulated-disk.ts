@@ -73,7 +73,7 @@ export class SimulatedDisk implements Disk {
       const name = parts(directory).join('/');
       const holder = this.#host.locks.get(name);
       if (holder?.alive === true)
-        throw new DiskError('ELOCKED', directory, `${directory} is taken by ${holder.name}`);
+        throw new DiskError('ELOCKED', directory, `${directory} is locked by ${holder.name}`);
       this.#host.locks.set(name, this.#life);
       let released = false;
       return {
@@ -160,7 +160,7 @@ class SimulatedFile implements DiskFile {
 
   #mustBeWritable(): void {
     if (this.#writable) return;
-    throw new DiskError('EACCES', this.path, `${this.path} was opened for reading`);
+    throw new DiskError('EACCES', this.path, `${this.path} is open read-only`);
   }
 }
 

@@ -33,7 +33,10 @@ export class HistoryRecorder implements Checker {
       this.#outstanding.set(client, { process, operation, ...at });
       this.events.push({ index, timeNanos, process, type: 'invoke', operation, ...at });
     } else if (seen.type === 'client-return') {
-      const called = must(this.#outstanding.get(seen.client), 'nothing returns that was not called');
+      const called = must(
+        this.#outstanding.get(seen.client),
+        'a client returned without an outstanding call',
+      );
       this.#outstanding.delete(seen.client);
       this.events.push({ index, timeNanos, ...called, type: typeOf(seen.outcome), outcome: seen.outcome });
     }

@@ -122,7 +122,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     if (!this.isOpen) return;
     this.path.hits.hit('connection-forgotten');
     this.#abandon();
-    this.#shut('ECONNRESET', 'the connection was forgotten here');
+    this.#shut('ECONNRESET', 'the connection was dropped locally');
     this.#resetPeer(this.path.options.silenceNoticedMillis);
   }
 
@@ -193,7 +193,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
       this.#probing = false;
       if (!this.isOpen) return;
       const answered = this.path.to.hasPower && !this.path.isBlocked && !back.isBlocked;
-      if (answered) this.#shut('ECONNRESET', 'the other end is not there any more');
+      if (answered) this.#shut('ECONNRESET', 'the peer no longer exists');
       else this.#armBreak();
     });
   }
@@ -279,7 +279,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
         return;
       }
       peer.path.hits.hit('connection-reset');
-      peer.#shut('ECONNRESET', 'the connection was reset by the other end');
+      peer.#shut('ECONNRESET', 'connection reset by peer');
     });
   }
 

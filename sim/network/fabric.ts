@@ -82,7 +82,10 @@ export class Fabric {
 
   addAddress(host: NetworkHost, address: string): void {
     const owner = this.#hosts.get(address);
-    assert(owner === undefined || owner === host, () => `${address} leads to two hosts`);
+    assert(
+      owner === undefined || owner === host,
+      () => `address ${address} is already assigned to another host`,
+    );
     this.#hosts.set(address, host);
   }
 
@@ -183,7 +186,7 @@ export class Fabric {
     end.events = events;
     const where = `${address.host}:${address.port}`;
     if (to === undefined) {
-      life.after(0, 'no such host', () => end.fail('EHOSTUNREACH', `nothing is known of ${where}`));
+      life.after(0, 'no such host', () => end.fail('EHOSTUNREACH', `no route to ${where}`));
       return end;
     }
     const back = this.path(to, from);
@@ -193,7 +196,7 @@ export class Fabric {
       client.timeoutMillis ?? this.#options.connectTimeoutMillis,
       'connect timeout',
       () => {
-        if (!end.isJoined) end.fail('ETIMEDOUT', `no answer from ${where}`);
+        if (!end.isJoined) end.fail('ETIMEDOUT', `timed out connecting to ${where}`);
       },
     );
     const refuse = (code: NetworkErrorCode, reason: string) => {
@@ -215,11 +218,11 @@ export class Fabric {
         }
         const binding = this.#bindingAt(to, address);
         if (binding === undefined) {
-          refuse('ECONNREFUSED', `nothing listens on ${where}`);
+          refuse('ECONNREFUSED', `connection refused by ${where}`);
           return;
         }
         if (!binding.protocols.includes(protocol)) {
-          refuse('ECONNRESET', `${where} speaks ${binding.protocols.join(' and ')}, not ${protocol}`);
+          refuse('ECONNRESET', `${where} serves ${binding.protocols.join(' and ')}, not ${protocol}`);
           return;
         }
         if (typeof packet === 'number') this.tap.listener?.arrived(packet);

@@ -238,7 +238,7 @@ export class Path {
 
   /** Resets every connection that sends on this path, as a restarted firewall does. */
   resetConnections(): void {
-    for (const end of this.#ends) end.destroy('ECONNRESET', 'the connection was reset on its way');
+    for (const end of this.#ends) end.destroy('ECONNRESET', 'the connection was reset by the network');
   }
 
   /** Drops the sender's connections without notifying the peers, which are left half-open. */

@@ -91,7 +91,7 @@ export class SimulatedHttp implements Http {
         const asks = typeof tls !== 'object' || tls.clientCertificates !== 'none';
         const identity = asks ? believed(caller.identity, tls) : undefined;
         if (typeof tls === 'object' && tls.clientCertificates === 'required' && identity === undefined) {
-          end.destroy('ECONNRESET', 'the server wants a certificate');
+          end.destroy('ECONNRESET', 'the server requires a client certificate');
           return { item: () => {}, closed: () => {} };
         }
         const known: Caller = { ...caller, identity };
@@ -101,7 +101,7 @@ export class SimulatedHttp implements Http {
         const exchange = new ServerExchange(this.#life, end, this.#fabric.options.windowBytes);
         const hello = caller.hello as Hello;
         if ((hello.tls !== 'none') === secure) exchange.answer(handle, hello.request, known);
-        else exchange.refuse(`the server speaks ${secure ? 'TLS' : 'plain HTTP'}`);
+        else exchange.refuse(`the server expects ${secure ? 'TLS' : 'plain HTTP'}`);
         return exchange;
       }),
     );
@@ -118,7 +118,7 @@ export class SimulatedHttp implements Http {
         reject(new NetworkError('ABORTED', 'the request was aborted'));
         return;
       }
-      assert(options.dial === undefined, 'requests of the dock are no bytes: there is no other way for them');
+      assert(options.dial === undefined, 'simulated HTTP requests do not support the dial option');
       const hello: Hello = { request, tls: options.tls === 'none' ? 'none' : 'mutual' };
       const identity = options.tls === 'mutual' ? this.#identity : undefined;
       const timeoutMillis = options.timeoutMillis ?? timeoutMillisDefault;
@@ -131,7 +131,10 @@ export class SimulatedHttp implements Http {
         (end) => {
           const exchange = new ClientExchange(end, resolve, reject, (head) => {
             const stream = new SimulatedStream(end, address.host, this.#fabric.options.windowBytes);
-            stream.events = must(accept, 'a server agrees to an upgrade that was asked for')(stream);
+            stream.events = must(
+              accept,
+              'the server upgraded a connection without an upgrade request',
+            )(stream);
             resolve(head);
             return stream;
           });
@@ -332,7 +335,7 @@ class ClientExchange implements EndEvents, AsyncIterableIterator<Uint8Array> {
   return(): Promise<IteratorResult<Uint8Array>> {
     this.#chunks.clear();
     this.#finish();
-    this.#end.destroy('ABORTED', 'the reader left');
+    this.#end.destroy('ABORTED', 'the client stopped reading the response');
     return Promise.resolve({ done: true, value: emptyBytes });
   }
 

@@ -82,7 +82,7 @@ export function acceptStream(
   accept: (stream: ByteStream) => StreamEvents,
 ): EndEvents {
   if ((caller.hello as Hello).secure !== secure) {
-    end.destroy('ECONNRESET', `the server speaks ${secure ? 'TLS' : 'plain TCP'}`);
+    end.destroy('ECONNRESET', `the server expects ${secure ? 'TLS' : 'plain TCP'}`);
     return { item: () => {}, closed: () => {} };
   }
   const accepted: Item = { type: 'accepted', remoteHost: address.host };
@@ -148,7 +148,7 @@ export class SimulatedStream implements ByteStream, EndEvents {
 
   destroy(): void {
     this.#broken = true;
-    this.#end.destroy('ECONNRESET', 'the stream was destroyed here');
+    this.#end.destroy('ECONNRESET', 'the stream was destroyed locally');
   }
 
   item(item: unknown): void {

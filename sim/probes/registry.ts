@@ -33,7 +33,7 @@ const leaderChangedDuringInstall: Probe = {
 
 const tailReplaced: Probe = {
   name: 'log-tail-replaced',
-  about: 'a follower wrote other entries over ones that it had made durable before',
+  about: 'a follower overwrote entries in its durable log',
   sees: ['log-opened', 'snapshot-saved', 'entries-saved'],
   begin: () => {
     const last = new Map<MemberId, number>();
@@ -51,7 +51,7 @@ const tailReplaced: Probe = {
 
 const watchResumed: Probe = {
   name: 'watch-resumed',
-  about: 'a watch went on from the revision where an earlier one had ended',
+  about: 'a watch resumed from the revision at which an earlier one ended',
   sees: ['watch-ended', 'watch-started'],
   begin: () => {
     let ended = false;
@@ -64,7 +64,7 @@ const watchResumed: Probe = {
 
 const steppedDown: Probe = {
   name: 'leader-stepped-down',
-  about: 'a leader became a follower without having died',
+  about: 'a leader stepped down without restarting',
   sees: ['log-opened', 'role-changed'],
   begin: () => {
     const leading = new Set<MemberId>();
@@ -79,7 +79,7 @@ const steppedDown: Probe = {
 
 const resumedBehindCompaction: Probe = {
   name: 'watch-resumed-behind-compaction',
-  about: 'a watch wanted what was compacted away, and went on behind it',
+  about: 'a watch requested a compacted revision and resumed after it',
   sees: ['watch-ended', 'watch-started'],
   begin: () => {
     let compacted = Infinity;
@@ -94,7 +94,7 @@ const resumedBehindCompaction: Probe = {
 
 const versionRaised: Probe = {
   name: 'version-raised',
-  about: 'the last member was upgraded, and the cluster went on to a newer version',
+  about: 'the cluster version was raised after the last member was upgraded',
   sees: ['request-applied'],
   begin: () => {
     let version: string | undefined;
@@ -115,19 +115,19 @@ export const probes: readonly Probe[] = [
   fact(
     'log-opened',
     'restarted-from-log',
-    'a member came back with entries in its log',
+    'a member restarted with entries in its log',
     ({ entries }) => entries.length > 0,
   ),
   fact(
     'client-return',
     'write-outcome-unknown',
-    'a client never learned what came of its call',
+    "a client's call had an unknown outcome",
     ({ outcome }) => outcome.type === 'unknown',
   ),
   fact(
     'client-return',
     'cas-lost',
-    'a client found another value than it had seen',
+    "a client's compare-and-swap found a different value",
     ({ outcome }) => outcome.type === 'cas' && !outcome.succeeded,
   ),
   leaderChangedDuringInstall,
@@ -135,7 +135,7 @@ export const probes: readonly Probe[] = [
   fact(
     'log-opened',
     'torn-tail-repaired',
-    'a member came back to a log whose last write was torn, and cut it off',
+    'a member truncated a torn write at the end of its log on restart',
     ({ cutBytes = 0 }) => cutBytes > 0,
   ),
   watchResumed,
