@@ -143,7 +143,7 @@ function destroy(fault: DiskFault, host: Host, { world: { atlas } }: Stage, rand
   const { faults } = host.disk;
   if (readRot === undefined && misdirect === undefined && rot === undefined) return;
   if (!atlas.mayDamage(host)) return;
-  faults.harmsTails = atlas.isUnlimited;
+  faults.corruptsTails = atlas.isUnlimited;
   if (readRot !== undefined) faults.readRotProbability = drawShare(readRot, random);
   if (misdirect !== undefined) faults.misdirectProbability = drawShare(misdirect, random);
   if (rot !== undefined) host.disk.rot(rot === 'any' ? '' : rot, !atlas.isUnlimited);

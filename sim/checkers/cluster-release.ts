@@ -4,7 +4,7 @@ import type { StoreHosts } from '../cluster/store-hosts.ts';
 import { FinalState } from './final-state.ts';
 
 /** Checks that, at the end, every member reports the cluster version of the given release. */
-export class OfRelease extends FinalState {
+export class ClusterRelease extends FinalState {
   override readonly name = 'release';
   readonly #store: () => StoreHosts;
   readonly #release: Release;
@@ -17,13 +17,13 @@ export class OfRelease extends FinalState {
 
   protected override difference(): string | undefined {
     const store = this.#store();
-    const wanted = releases[this.#release].etcd;
+    const expected = releases[this.#release].etcd;
     for (const host of store.hosts) {
       const member = store.member(host);
       if (member === undefined) return `${host.name} is not running`;
       const { clusterVersion: version } = member;
-      if (version === undefined || isOlder(version, wanted) || isOlder(wanted, version))
-        return `${host.name} reports that the cluster has ${version === undefined ? 'no version' : `version ${version}`}, expected that of release ${wanted}`;
+      if (version === undefined || isOlder(version, expected) || isOlder(expected, version))
+        return `${host.name} reports that the cluster has ${version === undefined ? 'no version' : `version ${version}`}, expected that of release ${expected}`;
     }
     return undefined;
   }

@@ -1,7 +1,7 @@
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import { describeCall, KvHistory, writesTold, type KvWrite } from '../history/kv-history.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
-import { TrueHistory } from './store-history.ts';
+import { StoreHistory } from './store-history.ts';
 
 /**
  * Checks that a write acknowledged with a revision is, and remains, in the store's history at that revision.
@@ -10,7 +10,7 @@ export class NoLostAck implements Checker {
   readonly name = 'no-lost-ack';
   readonly sees: readonly FactType[] = ['revision-applied', 'client-call', 'client-return'];
   readonly #calls = new KvHistory();
-  readonly #storeHistory = new TrueHistory();
+  readonly #storeHistory = new StoreHistory();
 
   observe(observation: Observation): Violation | undefined {
     switch (observation.type) {

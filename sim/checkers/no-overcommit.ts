@@ -6,7 +6,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 /** Resource amounts in nano-units, so that sums are exact. */
 type Amounts = ReadonlyMap<string, bigint>;
 
-interface Bound {
+interface BoundPod {
   readonly name: string;
   readonly requests: Amounts;
 }
@@ -20,11 +20,11 @@ export class NoOvercommit implements Checker {
   readonly sees: readonly FactType[] = ['object-changed'];
   readonly #allocatable = new Map<string, Amounts>();
   /** Bound pods, keyed by node and then by UID. */
-  readonly #bound = new Map<string, Map<string, Bound>>();
+  readonly #bound = new Map<string, Map<string, BoundPod>>();
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type !== 'object-changed') return undefined;
-    const { object, change } = seen;
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type !== 'object-changed') return undefined;
+    const { object, change } = observation;
     if (object.kind === 'Node') {
       const { metadata, status } = object as Node;
       if (change === 'DELETED') this.#allocatable.delete(metadata.name);
@@ -33,36 +33,38 @@ export class NoOvercommit implements Checker {
     }
     if (object.kind !== 'Pod') return undefined;
     const { metadata, spec, status } = object as Pod;
-    const over = status?.phase === 'Succeeded' || status?.phase === 'Failed';
+    const isTerminal = status?.phase === 'Succeeded' || status?.phase === 'Failed';
     const node = spec.nodeName ?? '';
     if (node === '') return undefined;
-    const there = this.#bound.get(node) ?? new Map<string, Bound>();
-    this.#bound.set(node, there);
-    if (change === 'DELETED' || over) {
-      there.delete(metadata.uid);
+    const podsOnNode = this.#bound.get(node) ?? new Map<string, BoundPod>();
+    this.#bound.set(node, podsOnNode);
+    if (change === 'DELETED' || isTerminal) {
+      podsOnNode.delete(metadata.uid);
       return undefined;
     }
-    if (there.has(metadata.uid)) return undefined;
+    if (podsOnNode.has(metadata.uid)) return undefined;
     const name = `${metadata.namespace}/${metadata.name}`;
     const added = { name, requests: requestsOf(object as Pod) };
-    there.set(metadata.uid, added);
-    const message = this.#problem(added, node, [...there.values()]);
-    return message === undefined ? undefined : { checker: this.name, atMillis: seen.atMillis, message };
+    podsOnNode.set(metadata.uid, added);
+    const message = this.#check(added, node, [...podsOnNode.values()]);
+    return message === undefined
+      ? undefined
+      : { checker: this.name, atMillis: observation.atMillis, message };
   }
 
   finish(): undefined {
     return undefined;
   }
 
-  #problem(added: Bound, node: string, there: readonly Bound[]): string | undefined {
+  #check(added: BoundPod, node: string, podsOnNode: readonly BoundPod[]): string | undefined {
     const allocatable = this.#allocatable.get(node);
     // A client may bind a pod to a node that does not exist.
     if (allocatable === undefined) return undefined;
-    for (const [resource, most] of allocatable) {
+    for (const [resource, limit] of allocatable) {
       if (added.requests.get(resource) === undefined) continue;
-      const asked = there.reduce((sum, { requests }) => sum + (requests.get(resource) ?? 0n), 0n);
-      if (asked <= most) continue;
-      return `${added.name} was bound to ${node}, whose ${there.length} pods then request ${units(asked)} of ${resource}, but only ${units(most)} is allocatable`;
+      const requested = podsOnNode.reduce((sum, { requests }) => sum + (requests.get(resource) ?? 0n), 0n);
+      if (requested <= limit) continue;
+      return `${added.name} was bound to ${node}, whose ${podsOnNode.length} pods then request ${units(requested)} of ${resource}, but only ${units(limit)} is allocatable`;
     }
     return undefined;
   }

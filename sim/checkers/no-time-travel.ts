@@ -14,16 +14,16 @@ export class NoTimeTravel implements Checker {
   /** The highest revision returned on each connection. */
   readonly #newest = new Map<string, { readonly call: KvCall; readonly revision: number }>();
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type === 'client-call') {
-      this.#history.call(seen.client, seen.operation, seen.atMillis, seen.node);
-      if (seen.connection === undefined) this.#connections.delete(seen.client);
-      else this.#connections.set(seen.client, seen.connection);
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type === 'client-call') {
+      this.#history.call(observation.client, observation.operation, observation.atMillis, observation.node);
+      if (observation.connection === undefined) this.#connections.delete(observation.client);
+      else this.#connections.set(observation.client, observation.connection);
       return undefined;
     }
-    if (seen.type !== 'client-return') return undefined;
-    const call = this.#history.return(seen.client, seen.outcome);
-    const connection = this.#connections.get(seen.client);
+    if (observation.type !== 'client-return') return undefined;
+    const call = this.#history.return(observation.client, observation.outcome);
+    const connection = this.#connections.get(observation.client);
     const revision = call && revisionOf(call);
     if (revision === undefined || connection === undefined) return undefined;
     const newest = this.#newest.get(connection);
@@ -34,7 +34,7 @@ export class NoTimeTravel implements Checker {
     const message =
       `${describeCall(call!)} returned revision ${revision}, although ${describeCall(newest.call)} ` +
       `had returned revision ${newest.revision} on the same connection`;
-    return { checker: this.name, atMillis: seen.atMillis, message };
+    return { checker: this.name, atMillis: observation.atMillis, message };
   }
 
   finish(): undefined {

@@ -8,7 +8,7 @@ interface Write {
 }
 
 /** One candidate's leadership term, starting at the revision at which the Lease first names it. */
-interface Turn {
+interface LeaderTerm {
   readonly holder: string;
   readonly since: number;
   first: Write | undefined;
@@ -22,19 +22,21 @@ interface Turn {
 export class NoZombieWrites implements Checker {
   readonly name = 'no-zombie-writes';
   readonly sees: readonly FactType[] = ['object-changed', 'controller-wrote'];
-  readonly #turns = new Map<string, Turn[]>();
+  readonly #terms = new Map<string, LeaderTerm[]>();
   readonly #last = new Map<string, Write>();
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type === 'object-changed') {
-      if (seen.object.kind === 'Lease' && seen.change !== 'DELETED') {
-        this.#held(seen.object as Lease, seen.revision);
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type === 'object-changed') {
+      if (observation.object.kind === 'Lease' && observation.change !== 'DELETED') {
+        this.#held(observation.object as Lease, observation.revision);
       }
       return undefined;
     }
-    if (seen.type !== 'controller-wrote') return undefined;
-    const message = this.#wrote(seen.election, seen.identity, seen);
-    return message === undefined ? undefined : { checker: this.name, atMillis: seen.atMillis, message };
+    if (observation.type !== 'controller-wrote') return undefined;
+    const message = this.#wrote(observation.election, observation.identity, observation);
+    return message === undefined
+      ? undefined
+      : { checker: this.name, atMillis: observation.atMillis, message };
   }
 
   finish(): undefined {
@@ -43,9 +45,9 @@ export class NoZombieWrites implements Checker {
 
   #held({ metadata, spec }: Lease, revision: number): void {
     const holder = spec?.holderIdentity ?? '';
-    const turns = this.#turnsOf(metadata.name);
-    if (holder === '' || turns.at(-1)?.holder === holder) return;
-    turns.push({ holder, since: revision, first: undefined });
+    const terms = this.#termsOf(metadata.name);
+    if (holder === '' || terms.at(-1)?.holder === holder) return;
+    terms.push({ holder, since: revision, first: undefined });
   }
 
   /**
@@ -54,34 +56,34 @@ export class NoZombieWrites implements Checker {
   #wrote(election: string, identity: string, write: Write): string | undefined {
     // A no-op write returns the object's old revision, which may belong to another leader's term.
     if (write.revision < write.leaseRevision) return undefined;
-    const turns = this.#turnsOf(election);
-    const place = turns.findLastIndex(
-      ({ holder, since }) => isOf(holder, identity) && since <= write.leaseRevision,
+    const terms = this.#termsOf(election);
+    const termIndex = terms.findLastIndex(
+      ({ holder, since }) => ranOn(holder, identity) && since <= write.leaseRevision,
     );
-    const turn = turns[place];
-    if (turn === undefined) return undefined;
-    if (turn.first === undefined || write.revision < turn.first.revision) turn.first = write;
-    const name = `${election} ${place}`;
+    const term = terms[termIndex];
+    if (term === undefined) return undefined;
+    if (term.first === undefined || write.revision < term.first.revision) term.first = write;
+    const name = `${election} ${termIndex}`;
     const last = this.#last.get(name);
     if (last === undefined || write.revision > last.revision) this.#last.set(name, write);
-    for (const [i, other] of turns.entries()) {
-      if (isOf(other.holder, identity)) continue;
-      const newer = i > place ? other.first : write;
-      const older = i > place ? write : this.#last.get(`${election} ${i}`);
+    for (const [i, other] of terms.entries()) {
+      if (ranOn(other.holder, identity)) continue;
+      const newer = i > termIndex ? other.first : write;
+      const older = i > termIndex ? write : this.#last.get(`${election} ${i}`);
       if (newer === undefined || older === undefined || older.revision < newer.revision) continue;
-      const [late, successor] = i > place ? [turn.holder, other.holder] : [other.holder, turn.holder];
-      return `the ${older.what} by ${late} took effect at revision ${older.revision}, but ${successor} has led ${election} since revision ${Math.max(turn.since, other.since)} and had written at revision ${newer.revision}: ${newer.what}`;
+      const [late, successor] = i > termIndex ? [term.holder, other.holder] : [other.holder, term.holder];
+      return `the ${older.what} by ${late} took effect at revision ${older.revision}, but ${successor} has led ${election} since revision ${Math.max(term.since, other.since)} and had written at revision ${newer.revision}: ${newer.what}`;
     }
     return undefined;
   }
 
-  #turnsOf(election: string): Turn[] {
-    let turns = this.#turns.get(election);
-    if (turns === undefined) {
-      turns = [];
-      this.#turns.set(election, turns);
+  #termsOf(election: string): LeaderTerm[] {
+    let terms = this.#terms.get(election);
+    if (terms === undefined) {
+      terms = [];
+      this.#terms.set(election, terms);
     }
-    return turns;
+    return terms;
   }
 }
 
@@ -89,6 +91,6 @@ export class NoZombieWrites implements Checker {
  * Reports whether `holder` ran on `host`. An identity is the host name plus a suffix unique to the
  * incarnation.
  */
-function isOf(holder: string, host: string): boolean {
+function ranOn(holder: string, host: string): boolean {
   return holder.startsWith(`${host}_`) || holder === host;
 }

@@ -32,13 +32,13 @@ export class PodsRunning implements Checker {
     return this.#others.size === 0 && (count === undefined || this.#running.size === count);
   }
 
-  observe(seen: Observation): undefined {
-    if (seen.type !== 'object-changed' || seen.object.kind !== 'Pod') return undefined;
-    const pod = seen.object as Pod;
+  observe(observation: Observation): undefined {
+    if (observation.type !== 'object-changed' || observation.object.kind !== 'Pod') return undefined;
+    const pod = observation.object as Pod;
     const name = `${pod.metadata.namespace}/${pod.metadata.name}`;
     this.#running.delete(name);
     this.#others.delete(name);
-    if (seen.change === 'DELETED' || !this.#counts(pod)) return undefined;
+    if (observation.change === 'DELETED' || !this.#counts(pod)) return undefined;
     const ready = isPodReady(pod);
     if (pod.status?.phase === 'Running' && ready) this.#running.add(name);
     else this.#others.set(name, `${name} is ${pod.status?.phase ?? 'new'}${ready ? '' : ', not ready'}`);

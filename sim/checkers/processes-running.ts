@@ -6,18 +6,18 @@ import { FinalState } from './final-state.ts';
  */
 export class ProcessesRunning extends FinalState {
   override readonly name = 'processes-running';
-  readonly #wanted: number;
+  readonly #expected: number;
   readonly #running: () => number;
 
   constructor(options: { readonly count: number }, running: () => number) {
     super();
-    this.#wanted = options.count;
+    this.#expected = options.count;
     this.#running = running;
   }
 
   protected override difference(): string | undefined {
     const running = this.#running();
-    if (running === this.#wanted) return undefined;
-    return `${running} container processes are running on the agents, expected ${this.#wanted}`;
+    if (running === this.#expected) return undefined;
+    return `${running} container processes are running on the agents, expected ${this.#expected}`;
   }
 }

@@ -15,7 +15,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 const zero = mustParseQuantity('0');
 const resources = new Map(builtinResources.map((resource) => [resource.kind, resource]));
 /** Time after a quota's creation during which an API server may not have observed it yet. */
-const youngMillis = 5000;
+const propagationMillis = 5000;
 
 interface Namespace {
   readonly used: Map<string, Quantity>;
@@ -32,16 +32,16 @@ export class QuotaKept implements Checker {
   readonly #namespaces = new Map<string, Namespace>();
   readonly #usage = new Map<string, ReadonlyMap<string, Quantity>>();
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type !== 'object-changed') return undefined;
-    const { object, change, atMillis } = seen;
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type !== 'object-changed') return undefined;
+    const { object, change, atMillis } = observation;
     const { namespace, name, uid } = object.metadata;
     const resource = resources.get(object.kind);
     if (namespace === undefined || resource === undefined) return undefined;
-    const place = this.#namespaces.get(namespace) ?? { used: new Map(), quotas: new Map() };
-    this.#namespaces.set(namespace, place);
+    const state = this.#namespaces.get(namespace) ?? { used: new Map(), quotas: new Map() };
+    this.#namespaces.set(namespace, state);
     if (object.kind === 'ResourceQuota')
-      noteQuota(place, object as ResourceQuota, change === 'DELETED', atMillis);
+      recordQuota(state, object as ResourceQuota, change === 'DELETED', atMillis);
     const before = this.#usage.get(uid) ?? new Map<string, Quantity>();
     const usage =
       change === 'DELETED'
@@ -50,16 +50,16 @@ export class QuotaKept implements Checker {
     if (usage.size === 0) this.#usage.delete(uid);
     else this.#usage.set(uid, usage);
     for (const one of new Set([...before.keys(), ...usage.keys()])) {
-      const more = subtractQuantities(usage.get(one) ?? zero, before.get(one) ?? zero);
-      if (more.nanos === 0n) continue;
-      const total = addQuantities(place.used.get(one) ?? zero, more);
-      place.used.set(one, total);
-      if (more.nanos < 0n) continue;
-      for (const [quota, { hard, fromMillis }] of place.quotas) {
+      const delta = subtractQuantities(usage.get(one) ?? zero, before.get(one) ?? zero);
+      if (delta.nanos === 0n) continue;
+      const total = addQuantities(state.used.get(one) ?? zero, delta);
+      state.used.set(one, total);
+      if (delta.nanos < 0n) continue;
+      for (const [quota, { hard, fromMillis }] of state.quotas) {
         const limit = hard[one];
         if (typeof limit !== 'string' || atMillis < fromMillis) continue;
         if (compareQuantities(total, mustParseQuantity(limit)) <= 0) continue;
-        const message = `${object.kind} ${namespace}/${name} at revision ${seen.revision} raises ${one} to ${formatQuantity(total)}, but quota ${quota} allows ${limit}`;
+        const message = `${object.kind} ${namespace}/${name} at revision ${observation.revision} raises ${one} to ${formatQuantity(total)}, but quota ${quota} allows ${limit}`;
         return { checker: this.name, atMillis, message };
       }
     }
@@ -71,7 +71,7 @@ export class QuotaKept implements Checker {
   }
 }
 
-function noteQuota(
+function recordQuota(
   { quotas }: Namespace,
   { metadata, spec }: ResourceQuota & ApiObject,
   isGone: boolean,
@@ -81,6 +81,6 @@ function noteQuota(
     quotas.delete(metadata.name);
     return;
   }
-  const fromMillis = quotas.get(metadata.name)?.fromMillis ?? nowMillis + youngMillis;
+  const fromMillis = quotas.get(metadata.name)?.fromMillis ?? nowMillis + propagationMillis;
   quotas.set(metadata.name, { hard: (spec.hard ?? {}) as JsonMap, fromMillis });
 }

@@ -61,7 +61,7 @@ export const checkers = {
 export type CheckerName = keyof typeof checkers;
 
 /** All checkers that apply to the store. */
-export const storeJudges: readonly CheckerName[] = [
+export const storeCheckers: readonly CheckerName[] = [
   'election-safety',
   'log-matching',
   'state-machine-safety',

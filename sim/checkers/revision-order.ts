@@ -11,7 +11,7 @@ import { checkResponse, effectOf } from './kv-model.ts';
 import { KvReplay } from './kv-replay.ts';
 
 /** The store's actual history: the writes of each revision. */
-export type Truth = ReadonlyMap<number, readonly KvWrite[]>;
+export type WritesByRevision = ReadonlyMap<number, readonly KvWrite[]>;
 
 /**
  * Checks linearizability using the revisions in response headers. They define the order, so no search is
@@ -22,8 +22,8 @@ export type Truth = ReadonlyMap<number, readonly KvWrite[]>;
  * Without `history`, the clients' acknowledged writes are replayed instead, and a write with an unknown
  * outcome counts only if a read observed it.
  */
-export function checkRevisions(calls: readonly KvCall[], truth?: Truth): string | undefined {
-  return checkRealTime(calls) ?? checkReplay(calls, truth);
+export function checkRevisions(calls: readonly KvCall[], history?: WritesByRevision): string | undefined {
+  return checkRealTime(calls) ?? checkReplay(calls, history);
 }
 
 /**
@@ -61,58 +61,60 @@ function checkRealTime(calls: readonly KvCall[]): string | undefined {
   return undefined;
 }
 
-interface Placed {
+interface OrderedCall {
   readonly call: KvCall;
   /** The revision of the state that the call observed. */
-  readonly place: number;
+  readonly revision: number;
   readonly writes: boolean;
 }
 
 /** Replays all revisions in order, and checks each call's response against the state at its revision. */
-function checkReplay(calls: readonly KvCall[], truth: Truth | undefined): string | undefined {
-  const placed: Placed[] = [];
+function checkReplay(calls: readonly KvCall[], history: WritesByRevision | undefined): string | undefined {
+  const placed: OrderedCall[] = [];
   for (const call of calls) {
     const revision = revisionOf(call);
-    if (revision !== undefined) placed.push({ call, place: placeOf(call, revision), writes: wrote(call) });
+    if (revision !== undefined)
+      placed.push({ call, revision: observedRevision(call, revision), writes: wrote(call) });
   }
-  placed.sort((a, b) => a.place - b.place || Number(b.writes) - Number(a.writes));
-  const seen = truth === undefined ? seenByReads(calls) : undefined;
-  const known = [...(truth ?? seen)!.keys()].toSorted((a, b) => a - b);
+  placed.sort((a, b) => a.revision - b.revision || Number(b.writes) - Number(a.writes));
+  const seen = history === undefined ? seenByReads(calls) : undefined;
+  const known = [...(history ?? seen)!.keys()].toSorted((a, b) => a - b);
   const state = new KvReplay();
   let next = 0;
-  const playUpTo = (revision: number): void => {
+  const replayUpTo = (revision: number): void => {
     for (; next < known.length && known[next]! <= revision; next++) {
-      state.apply((truth ?? seen)!.get(known[next]!)!, known[next]!);
+      state.apply((history ?? seen)!.get(known[next]!)!, known[next]!);
     }
   };
-  let writer: Placed | undefined;
+  let writer: OrderedCall | undefined;
   for (const one of placed) {
-    const { call, place, writes } = one;
+    const { call, revision: place, writes } = one;
     if (!writes) {
-      playUpTo(place);
+      replayUpTo(place);
       const problem = checkResponse(effectOf(state, call.operation).response, call, true);
       if (problem !== undefined) return `${describeCall(call)} read revision ${place}, but ${problem}`;
       continue;
     }
-    if (writer?.place === place) {
+    if (writer?.revision === place) {
       return `${describeCall(writer.call)} and ${describeCall(call)} both created revision ${place}`;
     }
     writer = one;
-    playUpTo(place - 1);
+    replayUpTo(place - 1);
     const effect = effectOf(state, call.operation, place);
     const problem = checkResponse(effect.response, call, true);
     if (problem !== undefined) return `${describeCall(call)} created revision ${place}, but ${problem}`;
-    if (truth === undefined) state.apply(effect.writes, place);
+    if (history === undefined) state.apply(effect.writes, place);
     else {
-      const unlike = differenceOfWrites(effect.writes, truth.get(place));
-      if (unlike !== undefined) return `${describeCall(call)} returned revision ${place}, which ${unlike}`;
+      const difference = differenceOfWrites(effect.writes, history.get(place));
+      if (difference !== undefined)
+        return `${describeCall(call)} returned revision ${place}, which ${difference}`;
     }
   }
   return undefined;
 }
 
 /** Returns the requested revision for a historical read, and the header revision for any other call. */
-function placeOf({ operation }: KvCall, revision: number): number {
+function observedRevision({ operation }: KvCall, revision: number): number {
   return ('revision' in operation ? operation.revision : undefined) ?? revision;
 }
 
@@ -130,12 +132,12 @@ function wrote(call: KvCall): boolean {
  */
 function differenceOfWrites(
   expected: readonly KvWrite[],
-  made: readonly KvWrite[] | undefined,
+  actual: readonly KvWrite[] | undefined,
 ): string | undefined {
-  if (made === undefined) return 'changed none of the clients’ keys';
-  for (let i = 0; i < Math.max(expected.length, made.length); i++) {
+  if (actual === undefined) return 'changed none of the clients’ keys';
+  for (let i = 0; i < Math.max(expected.length, actual.length); i++) {
     const a = expected[i];
-    const b = made[i];
+    const b = actual[i];
     if (a?.key !== b?.key || a?.value !== b?.value) return `has ${showWrite(b)} instead of ${showWrite(a)}`;
   }
   return undefined;
@@ -150,7 +152,7 @@ function showWrite(write: KvWrite | undefined): string {
  * Infers from reads which writes with unknown outcomes took effect, and at which revision. Values that no
  * client tried to write are ignored. Acknowledged writes already carry their revision.
  */
-function seenByReads(calls: readonly KvCall[]): Truth {
+function seenByReads(calls: readonly KvCall[]): WritesByRevision {
   const attempted = new Set<string>();
   for (const { operation, outcome } of calls) {
     if (outcome.type !== 'unknown') continue;

@@ -14,9 +14,9 @@ export class SnapshotsTrue implements Checker {
   readonly sees: readonly FactType[] = ['revision-applied', 'snapshot-taken'];
   readonly #keys = new Map<string, Versions>();
 
-  observe(seen: Observation): Violation | undefined {
-    if (seen.type === 'revision-applied') {
-      for (const { type, kv } of seen.events) {
+  observe(observation: Observation): Violation | undefined {
+    if (observation.type === 'revision-applied') {
+      for (const { type, kv } of observation.events) {
         const versions = this.#keys.get(kv.key) ?? [];
         this.#keys.set(kv.key, versions);
         // Store the shared bytes without decoding them, because few of a large cluster's writes end up in a
@@ -25,19 +25,19 @@ export class SnapshotsTrue implements Checker {
       }
       return undefined;
     }
-    if (seen.type !== 'snapshot-taken') return undefined;
-    const { client, revision, pairs } = seen;
-    const problem = this.#problem(revision, pairs);
+    if (observation.type !== 'snapshot-taken') return undefined;
+    const { client, revision, pairs } = observation;
+    const problem = this.#check(revision, pairs);
     if (problem === undefined) return undefined;
     const message = `the snapshot of revision ${revision} that ${client} took ${problem}`;
-    return { checker: this.name, atMillis: seen.atMillis, message };
+    return { checker: this.name, atMillis: observation.atMillis, message };
   }
 
   finish(): undefined {
     return undefined;
   }
 
-  #problem(
+  #check(
     revision: number,
     pairs: (Observation & { readonly type: 'snapshot-taken' })['pairs'],
   ): string | undefined {
@@ -48,12 +48,12 @@ export class SnapshotsTrue implements Checker {
       if (held !== undefined) found++;
       const value = real?.kv && decodeUtf8(real.kv.value);
       if (held?.value === value && (held === undefined || held.modRevision === real?.revision)) continue;
-      const there = value === undefined ? 'nothing' : `"${value}" of revision ${real?.revision}`;
-      const here = held === undefined ? 'nothing' : `"${held.value}" of revision ${held.modRevision}`;
-      return `has ${here} in ${key}, where the store had ${there}`;
+      const expectedText = value === undefined ? 'nothing' : `"${value}" of revision ${real?.revision}`;
+      const actualText = held === undefined ? 'nothing' : `"${held.value}" of revision ${held.modRevision}`;
+      return `has ${actualText} in ${key}, where the store had ${expectedText}`;
     }
     if (found === pairs.size) return undefined;
-    const stranger = [...pairs.keys()].find((key) => !this.#keys.has(key));
-    return `contains ${stranger}, which was never written`;
+    const unknownKey = [...pairs.keys()].find((key) => !this.#keys.has(key));
+    return `contains ${unknownKey}, which was never written`;
   }
 }

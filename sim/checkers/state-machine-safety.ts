@@ -37,21 +37,27 @@ export class StateMachineSafety implements Checker {
     return { index: this.#newest, chain: this.#newest === 0 ? '' : this.#hash.digest() };
   }
 
-  observe(seen: Observation): Violation | undefined {
-    switch (seen.type) {
+  observe(observation: Observation): Violation | undefined {
+    switch (observation.type) {
       case 'log-opened':
-        this.#applied.delete(seen.member);
+        this.#applied.delete(observation.member);
         return undefined;
       case 'entry-applied':
-        return this.#violation(seen.atMillis, this.#apply(seen.member, seen.entry, seen.revision));
-      case 'state-hashed':
-        return this.#violation(seen.atMillis, this.#compare(seen.member, seen.index, seen));
-      case 'snapshot-installed':
-        this.#applied.set(seen.member, seen.index);
         return this.#violation(
-          seen.atMillis,
-          this.#installed(seen.member, seen.index, seen.revision) ??
-            this.#compare(seen.member, seen.index, seen),
+          observation.atMillis,
+          this.#apply(observation.member, observation.entry, observation.revision),
+        );
+      case 'state-hashed':
+        return this.#violation(
+          observation.atMillis,
+          this.#compare(observation.member, observation.index, observation),
+        );
+      case 'snapshot-installed':
+        this.#applied.set(observation.member, observation.index);
+        return this.#violation(
+          observation.atMillis,
+          this.#installed(observation.member, observation.index, observation.revision) ??
+            this.#compare(observation.member, observation.index, observation),
         );
       default:
         return undefined;

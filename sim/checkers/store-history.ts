@@ -5,7 +5,7 @@ import type { Event, KeyRange } from '../../src/mvcc/types.ts';
  * The store's actual history, as reported by the first member to apply each revision. `add` checks that the
  * other members agree.
  */
-export class TrueHistory {
+export class StoreHistory {
   readonly #revisions = new Map<number, readonly Event[]>();
   #newest = 0;
 
@@ -32,10 +32,10 @@ export class TrueHistory {
   }
 
   /** Returns the changes with revisions in (after, upTo] that match `filter`, in order. */
-  changes(after: number, upTo: number, wanted: (event: Event) => boolean): Event[] {
+  changes(after: number, upTo: number, filter: (event: Event) => boolean): Event[] {
     const found: Event[] = [];
     for (let revision = after + 1; revision <= upTo; revision++) {
-      for (const event of this.#revisions.get(revision) ?? []) if (wanted(event)) found.push(event);
+      for (const event of this.#revisions.get(revision) ?? []) if (filter(event)) found.push(event);
     }
     return found;
   }

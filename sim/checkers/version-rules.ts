@@ -22,19 +22,24 @@ export class VersionRules implements Checker {
   #version: string | undefined;
   #downgrading = false;
 
-  observe(seen: Observation): Violation | undefined {
-    switch (seen.type) {
+  observe(observation: Observation): Violation | undefined {
+    switch (observation.type) {
       case 'log-opened':
-        if (seen.release !== undefined) this.#releases.set(seen.member, seen.release);
+        if (observation.release !== undefined) this.#releases.set(observation.member, observation.release);
         return undefined;
       case 'entry-applied':
-        if (seen.entry.type === 'conf-change') this.#membersChanged(seen.entry.index, seen.confState);
+        if (observation.entry.type === 'conf-change')
+          this.#membersChanged(observation.entry.index, observation.confState);
         return undefined;
       case 'request-applied': {
-        const message = this.#problem(seen.request);
+        const message = this.#check(observation.request);
         return message === undefined
           ? undefined
-          : { checker: this.name, atMillis: seen.atMillis, message: `entry ${seen.index} ${message}` };
+          : {
+              checker: this.name,
+              atMillis: observation.atMillis,
+              message: `entry ${observation.index} ${message}`,
+            };
       }
       default:
         return undefined;
@@ -52,7 +57,7 @@ export class VersionRules implements Checker {
     this.#members = [...confState.voters, ...confState.learners];
   }
 
-  #problem(request: Request): string | undefined {
+  #check(request: Request): string | undefined {
     switch (request.type) {
       case 'downgrade':
         this.#downgrading = request.downgrade.enabled;
@@ -71,8 +76,8 @@ export class VersionRules implements Checker {
         return undefined;
       }
       case 'lease-checkpoint': {
-        const tells = request.checkpoints.some(({ remainingTtlSeconds }) => remainingTtlSeconds > 0);
-        return tells && (this.#version === undefined || isOlder(this.#version, leaseCheckpointsSince))
+        const hasTtl = request.checkpoints.some(({ remainingTtlSeconds }) => remainingTtlSeconds > 0);
+        return hasTtl && (this.#version === undefined || isOlder(this.#version, leaseCheckpointsSince))
           ? `checkpoints remaining lease TTLs, which cluster version ${this.#version ?? 'none'} does not support`
           : undefined;
       }

@@ -1,7 +1,7 @@
 import { decodeUtf8, equalBytes } from '../../src/base/bytes.ts';
 import type { Event, KeyRange, KeyValue } from '../../src/mvcc/types.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
-import { covers, describeEvent, sameChange, TrueHistory } from './store-history.ts';
+import { covers, describeEvent, sameChange, StoreHistory } from './store-history.ts';
 
 interface Watch {
   readonly range: KeyRange;
@@ -19,7 +19,7 @@ interface Watch {
  * Descriptions of the watch guarantees (etcd's "KV API guarantees" and the nine checks of its robustness
  * tests).
  */
-const promises = {
+const guarantees = {
   filter: 'a watch delivers only changes that match its range and filters',
   ordered: 'a watch delivers changes in revision order',
   unique: 'a watch delivers no change twice',
@@ -31,7 +31,7 @@ const promises = {
   prevKv: 'an event includes the previous value if it was requested',
 } as const;
 
-type Promise = keyof typeof promises;
+type Guarantee = keyof typeof guarantees;
 
 /**
  * Checks every watch response against the store's actual history for the nine watch guarantees: Filter,
@@ -47,7 +47,7 @@ export class WatchGuarantees implements Checker {
     'watch-progress',
     'watch-ended',
   ];
-  readonly #truth = new TrueHistory();
+  readonly #history = new StoreHistory();
   readonly #watches = new Map<string, Watch>();
   #compacted = 0;
 
@@ -55,35 +55,37 @@ export class WatchGuarantees implements Checker {
     this.name = name;
   }
 
-  observe(seen: Observation): Violation | undefined {
-    switch (seen.type) {
+  observe(observation: Observation): Violation | undefined {
+    switch (observation.type) {
       case 'revision-applied':
-        this.#truth.add(seen.revision, seen.events);
+        this.#history.add(observation.revision, observation.events);
         return undefined;
       case 'request-applied':
-        if (seen.request.type === 'compact') {
-          this.#compacted = Math.max(this.#compacted, seen.request.revision);
+        if (observation.request.type === 'compact') {
+          this.#compacted = Math.max(this.#compacted, observation.request.revision);
         }
         return undefined;
       case 'watch-started': {
-        const { range, afterRevision, prevKv = false, filters = [] } = seen;
+        const { range, afterRevision, prevKv = false, filters = [] } = observation;
         const watch = { range, prevKv, filters, revision: afterRevision, bookmark: 0, begun: false };
-        this.#watches.set(seen.watch, watch);
+        this.#watches.set(observation.watch, watch);
         return undefined;
       }
       case 'watch-ended':
-        this.#watches.delete(seen.watch);
+        this.#watches.delete(observation.watch);
         return undefined;
       case 'watch-events':
       case 'watch-progress': {
-        const watch = this.#watches.get(seen.watch);
+        const watch = this.#watches.get(observation.watch);
         const message =
           watch === undefined
-            ? `watch ${seen.watch} delivered a response after it ended`
-            : seen.type === 'watch-events'
-              ? this.#judge(seen.watch, watch, seen.events, seen.revision)
-              : this.#judgeProgress(seen.watch, watch, seen.revision);
-        return message === undefined ? undefined : { checker: this.name, atMillis: seen.atMillis, message };
+            ? `watch ${observation.watch} delivered a response after it ended`
+            : observation.type === 'watch-events'
+              ? this.#checkEvents(observation.watch, watch, observation.events, observation.revision)
+              : this.#checkProgress(observation.watch, watch, observation.revision);
+        return message === undefined
+          ? undefined
+          : { checker: this.name, atMillis: observation.atMillis, message };
       }
       default:
         return undefined;
@@ -94,8 +96,8 @@ export class WatchGuarantees implements Checker {
     return undefined;
   }
 
-  #judge(name: string, watch: Watch, events: readonly Event[], upTo: number): string | undefined {
-    if (upTo > this.#truth.newest) {
+  #checkEvents(name: string, watch: Watch, events: readonly Event[], upTo: number): string | undefined {
+    if (upTo > this.#history.newest) {
       return `watch ${name} reported revision ${upTo}, which no member has applied`;
     }
     const expected = this.#expected(watch, upTo);
@@ -103,7 +105,7 @@ export class WatchGuarantees implements Checker {
       const got = events[i];
       const want = expected[i];
       if (got !== undefined && want !== undefined && sameChange(got, want)) {
-        const problem = this.#judgeDetails(watch, got, want);
+        const problem = this.#checkDetails(watch, got, want);
         if (problem !== undefined) return problem(name);
         continue;
       }
@@ -116,10 +118,10 @@ export class WatchGuarantees implements Checker {
     return undefined;
   }
 
-  #judgeProgress(name: string, watch: Watch, upTo: number): string | undefined {
+  #checkProgress(name: string, watch: Watch, upTo: number): string | undefined {
     const [left] = this.#expected(watch, upTo);
     if (left !== undefined) {
-      return broken(
+      return violationMessage(
         'bookmarkable',
         `${name} reported progress to revision ${upTo}`,
         `${describeEvent(left)} was not delivered`,
@@ -131,22 +133,22 @@ export class WatchGuarantees implements Checker {
   }
 
   #expected({ range, filters, revision }: Watch, upTo: number): readonly Event[] {
-    return this.#truth.changes(revision, upTo, (event) => wants({ range, filters }, event));
+    return this.#history.changes(revision, upTo, (event) => matches({ range, filters }, event));
   }
 
   /** Checks the version, create revision and previous value of an event that is otherwise correct. */
-  #judgeDetails(watch: Watch, got: Event, want: Event): ((name: string) => string) | undefined {
+  #checkDetails(watch: Watch, got: Event, want: Event): ((name: string) => string) | undefined {
     const { createRevision, modRevision, version } = got.kv;
     if (got.type === 'put' && (createRevision !== want.kv.createRevision || version !== want.kv.version)) {
-      const tells = `${describeEvent(got)} as version ${version} of a key created at ${createRevision}`;
-      const truth = `it is version ${want.kv.version} of one created at ${want.kv.createRevision}`;
-      return (name) => broken('isCreate', `${name} delivered ${tells}`, truth);
+      const reported = `${describeEvent(got)} as version ${version} of a key created at ${createRevision}`;
+      const actual = `it is version ${want.kv.version} of one created at ${want.kv.createRevision}`;
+      return (name) => violationMessage('isCreate', `${name} delivered ${reported}`, actual);
     }
     if (!watch.prevKv || sameValue(got.prevKv, want.prevKv)) return undefined;
     // The previous value may have been compacted.
     if (got.prevKv === undefined && modRevision - 1 <= this.#compacted) return undefined;
     return (name) =>
-      broken(
+      violationMessage(
         'prevKv',
         `${name} delivered ${describeEvent(got)} with the previous value ${showKv(got.prevKv)}`,
         `it was ${showKv(want.prevKv)}`,
@@ -155,9 +157,9 @@ export class WatchGuarantees implements Checker {
 
   #missing(name: string, watch: Watch, want: Event, delivered: readonly Event[]): string {
     const whole = !delivered.some(({ kv }) => kv.modRevision === want.kv.modRevision);
-    const promise = !whole ? 'atomic' : watch.begun || delivered.length > 0 ? 'reliable' : 'resumable';
-    return broken(
-      promise,
+    const guarantee = !whole ? 'atomic' : watch.begun || delivered.length > 0 ? 'reliable' : 'resumable';
+    return violationMessage(
+      guarantee,
       `${name} advanced past revision ${watch.revision}`,
       `${describeEvent(want)} was not delivered`,
     );
@@ -175,47 +177,55 @@ export class WatchGuarantees implements Checker {
     const before = events.slice(0, at);
     const { kv } = got;
     const delivered = `${name} delivered ${describeEvent(got)}`;
-    if (!wants(watch, got)) {
+    if (!matches(watch, got)) {
       const { key, rangeEnd } = watch.range;
       const filters = watch.filters.length === 0 ? '' : `, ${watch.filters.join(' and ')}`;
-      return broken(
+      return violationMessage(
         'filter',
         delivered,
         `it watches ${key}${rangeEnd === undefined ? '' : ` to ${rangeEnd}`}${filters}`,
       );
     }
-    const real = (this.#truth.at(kv.modRevision) ?? []).find((event) => sameChange(event, got));
+    const real = (this.#history.at(kv.modRevision) ?? []).find((event) => sameChange(event, got));
     if (real === undefined) {
-      const there = (this.#truth.at(kv.modRevision) ?? []).map(withValue).join(', ');
-      return broken(
+      const there = (this.#history.at(kv.modRevision) ?? []).map(withValue).join(', ');
+      return violationMessage(
         'filter',
         `${name} delivered ${withValue(got)}`,
         `revision ${kv.modRevision} contains ${there || 'no change'}`,
       );
     }
     if (kv.modRevision <= watch.bookmark) {
-      return broken(
+      return violationMessage(
         'bookmarkable',
         delivered,
         `it had already reported progress to revision ${watch.bookmark}`,
       );
     }
     if (kv.modRevision <= watch.revision || before.some((event) => sameChange(event, got))) {
-      return broken('unique', delivered, `it had already delivered all changes up to ${watch.revision}`);
+      return violationMessage(
+        'unique',
+        delivered,
+        `it had already delivered all changes up to ${watch.revision}`,
+      );
     }
     if (events.slice(at + 1).some((event) => sameChange(event, want!))) {
-      return broken('ordered', delivered, `${describeEvent(want)} precedes it and was delivered after it`);
+      return violationMessage(
+        'ordered',
+        delivered,
+        `${describeEvent(want)} precedes it and was delivered after it`,
+      );
     }
     return this.#missing(name, watch, want!, before);
   }
 }
 
-function wants({ range, filters }: Pick<Watch, 'range' | 'filters'>, { type, kv }: Event): boolean {
+function matches({ range, filters }: Pick<Watch, 'range' | 'filters'>, { type, kv }: Event): boolean {
   return covers(range, kv.key) && !filters.includes(type === 'put' ? 'no-put' : 'no-delete');
 }
 
-function broken(promise: Promise, what: string, but: string): string {
-  return `watch ${what}, but ${but}; ${promise}: ${promises[promise]}`;
+function violationMessage(guarantee: Guarantee, what: string, but: string): string {
+  return `watch ${what}, but ${but}; ${guarantee}: ${guarantees[guarantee]}`;
 }
 
 function withValue(event: Event): string {

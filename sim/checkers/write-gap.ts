@@ -14,21 +14,21 @@ export class WriteGap implements Checker {
     this.#millisMax = millisMax;
   }
 
-  observe(seen: Observation): Violation | undefined {
+  observe(observation: Observation): Violation | undefined {
     // Calls are observed too, so that a gap is detected even if no response ever arrives.
-    const gap = seen.atMillis - (this.#lastMillis ?? seen.atMillis);
+    const gap = observation.atMillis - (this.#lastMillis ?? observation.atMillis);
     if (gap > this.#millisMax) {
       const since = (this.#lastMillis! / 1000).toFixed(3);
       const message = `no write was acknowledged for ${gap.toFixed(0)} ms, since ${since} s; the limit is ${this.#millisMax} ms`;
-      return { checker: this.name, atMillis: seen.atMillis, message };
+      return { checker: this.name, atMillis: observation.atMillis, message };
     }
-    if (seen.type !== 'client-return') return undefined;
-    const { outcome } = seen;
+    if (observation.type !== 'client-return') return undefined;
+    const { outcome } = observation;
     const wrote =
       outcome.type === 'put' ||
       (outcome.type === 'cas' && outcome.succeeded) ||
       (outcome.type === 'deleted' && outcome.count > 0);
-    if (wrote) this.#lastMillis = seen.atMillis;
+    if (wrote) this.#lastMillis = observation.atMillis;
     return undefined;
   }
 

@@ -186,7 +186,7 @@ export class World {
    * end a pause or boot the host.
    */
   clearFaults(host: Host): void {
-    host.disk.mend();
+    host.disk.clearFaults();
     host.clock.mend();
     host.points.mend();
     host.fuseEvents = 0;

@@ -77,7 +77,7 @@ export class FileSystem {
 
   /** @throws DiskError EEXIST, ENOENT */
   create(path: string): FileInode {
-    const { directory, name } = this.#place(path);
+    const { directory, name } = this.#parentAndName(path);
     if (directory.entries.has(name)) throw new DiskError('EEXIST', path, `file exists: ${path}`);
     const inode = new FileInode();
     this.#change([{ directory, name, inode }]);
@@ -112,8 +112,8 @@ export class FileSystem {
 
   rename(from: string, to: string): void {
     const inode = this.#find(from, 'shown');
-    const source = this.#place(from);
-    const target = this.#place(to);
+    const source = this.#parentAndName(from);
+    const target = this.#parentAndName(to);
     const replaced = target.directory.entries.get(target.name);
     if (replaced === inode) return;
     if (replaced?.type === 'directory' && inode.type !== 'directory') {
@@ -134,12 +134,12 @@ export class FileSystem {
   remove(path: string): void {
     if (this.#find(path, 'shown').type === 'directory')
       throw new DiskError('EISDIR', path, `is a directory: ${path}`);
-    this.#change([{ ...this.#place(path), inode: undefined }]);
+    this.#change([{ ...this.#parentAndName(path), inode: undefined }]);
   }
 
   /** @throws DiskError EEXIST, ENOENT */
   makeLink(path: string, target: string): void {
-    const { directory, name } = this.#place(path);
+    const { directory, name } = this.#parentAndName(path);
     if (directory.entries.has(name)) throw new DiskError('EEXIST', path, `file exists: ${path}`);
     this.#change([{ directory, name, inode: { type: 'link', target, access: linkAccess } }]);
   }
@@ -168,7 +168,7 @@ export class FileSystem {
   removeDirectory(path: string): void {
     if (this.directory(path).entries.size > 0)
       throw new DiskError('EEXIST', path, `directory not empty: ${path}`);
-    this.#change([{ ...this.#place(path), inode: undefined }]);
+    this.#change([{ ...this.#parentAndName(path), inode: undefined }]);
   }
 
   removeTree(path: string): void {
@@ -177,7 +177,7 @@ export class FileSystem {
     if (inode.type === 'directory') {
       for (const name of inode.entries.keys()) this.removeTree(join(path, name));
     }
-    this.#change([{ ...this.#place(path), inode: undefined }]);
+    this.#change([{ ...this.#parentAndName(path), inode: undefined }]);
   }
 
   /** Makes all pending changes to this directory's entries durable. */
@@ -296,15 +296,15 @@ export class FileSystem {
       if (next.type !== 'link' || (links === 'shown' && i === names.length - 1)) continue;
       if (linksLeft-- === 0)
         throw new DiskError('EOTHER', path, `too many levels of symbolic links: ${path}`);
-      const folder = next.target.startsWith('/') ? '' : names.slice(0, i).join('/');
-      names = parts([folder, next.target, ...names.slice(i + 1)].join('/'));
+      const parent = next.target.startsWith('/') ? '' : names.slice(0, i).join('/');
+      names = parts([parent, next.target, ...names.slice(i + 1)].join('/'));
       inode = this.#root;
       i = -1;
     }
     return { inode, names };
   }
 
-  #place(path: string): { directory: DirectoryInode; name: string } {
+  #parentAndName(path: string): { directory: DirectoryInode; name: string } {
     const names = parts(path);
     const name = names.pop();
     if (name === undefined)

@@ -55,7 +55,7 @@ export interface DiskFaults {
   /**
    * Whether corruption may hit a file's most recent write, where it is indistinguishable from a torn write.
    */
-  harmsTails: boolean;
+  corruptsTails: boolean;
   /** Overrides `DiskOptions.capacityBytes` while set. */
   capacityBytes: number | undefined;
 }
@@ -73,7 +73,7 @@ const noDiskFaults: Readonly<DiskFaults> = {
   stalledUntilMillis: 0,
   readRotProbability: 0,
   misdirectProbability: 0,
-  harmsTails: false,
+  corruptsTails: false,
   capacityBytes: undefined,
 };
 
@@ -111,7 +111,7 @@ export class HostDisk {
   }
 
   /** Clears all current faults. Lost or corrupted data is not restored. */
-  mend(): void {
+  clearFaults(): void {
     Object.assign(this.faults, noDiskFaults);
   }
 
@@ -131,7 +131,7 @@ export class HostDisk {
   }
 
   /** @throws DiskError EIO if the current faults call for an error */
-  failMaybe(kind: ErrorKind, path: string): void {
+  maybeFail(kind: ErrorKind, path: string): void {
     const { faults } = this;
     switch (kind) {
       case 'read':
@@ -152,7 +152,7 @@ export class HostDisk {
   }
 
   /** Allocates space. @throws DiskError ENOSPC if `bytes` more do not fit */
-  claim(bytes: number, path: string): void {
+  allocate(bytes: number, path: string): void {
     const capacityBytes = this.faults.capacityBytes ?? this.options.capacityBytes;
     if (bytes > 0 && this.usedBytes + bytes > capacityBytes) {
       this.#hits.hit('disk-full');
@@ -165,7 +165,9 @@ export class HostDisk {
   read(inode: FileInode, offset: number, length: number): Uint8Array {
     const bytes = inode.read(offset, length);
     if (bytes.length === 0 || !this.random.chance(this.faults.readRotProbability)) return bytes;
-    const rotting = this.faults.harmsTails ? bytes.length : Math.min(bytes.length, inode.tailOffset - offset);
+    const rotting = this.faults.corruptsTails
+      ? bytes.length
+      : Math.min(bytes.length, inode.tailOffset - offset);
     if (rotting <= 0) return bytes;
     this.#hits.hit('read-rot');
     const at = this.random.integer(rotting);
@@ -257,9 +259,9 @@ export class HostDisk {
     if (sectors.length === 0 || files.length === 0) return;
     const sector = this.random.pick(sectors);
     const victim = this.random.pick(files).inode;
-    const place = this.random.integer(Math.ceil(victim.sizeBytes / sectorBytes));
-    const sparesTails = !this.faults.harmsTails;
-    victim.receive(place, inode.misplace(sector, sparesTails), sparesTails);
+    const targetSector = this.random.integer(Math.ceil(victim.sizeBytes / sectorBytes));
+    const sparesTails = !this.faults.corruptsTails;
+    victim.receive(targetSector, inode.misplace(sector, sparesTails), sparesTails);
     this.#hits.hit('write-misdirected');
   }
 }

@@ -62,7 +62,7 @@ export class SimulatedDisk implements Disk {
 
   syncDirectory(directory: string): Promise<void> {
     return later(this.#life, this.#host, 'sync', 'disk syncDirectory', () => {
-      this.#host.failMaybe('sync', directory);
+      this.#host.maybeFail('sync', directory);
       this.#host.fileSystem.syncDirectory(directory);
     });
   }
@@ -113,7 +113,7 @@ class SimulatedFile implements DiskFile {
 
   read(offset: number, length: number): Promise<Uint8Array> {
     return this.#do('read', 'disk read', () => {
-      this.#host.failMaybe('read', this.path);
+      this.#host.maybeFail('read', this.path);
       return this.#host.read(this.#inode, offset, length);
     });
   }
@@ -121,8 +121,8 @@ class SimulatedFile implements DiskFile {
   write(offset: number, bytes: Uint8Array): Promise<void> {
     return this.#do('write', 'disk write', () => {
       this.#mustBeWritable();
-      this.#host.failMaybe('write', this.path);
-      this.#host.claim(Math.max(0, offset + bytes.length - this.#inode.sizeBytes), this.path);
+      this.#host.maybeFail('write', this.path);
+      this.#host.allocate(Math.max(0, offset + bytes.length - this.#inode.sizeBytes), this.path);
       this.#inode.write(offset, bytes);
     });
   }
@@ -130,7 +130,7 @@ class SimulatedFile implements DiskFile {
   truncate(length: number): Promise<void> {
     return this.#do('metadata', 'disk truncate', () => {
       this.#mustBeWritable();
-      this.#host.claim(length - this.#inode.sizeBytes, this.path);
+      this.#host.allocate(length - this.#inode.sizeBytes, this.path);
       this.#inode.truncate(length);
     });
   }
@@ -138,7 +138,7 @@ class SimulatedFile implements DiskFile {
   sync(): Promise<void> {
     return this.#do('sync', 'disk sync', () => {
       try {
-        this.#host.failMaybe('sync', this.path);
+        this.#host.maybeFail('sync', this.path);
       } catch (error) {
         this.#inode.forsake();
         throw error;

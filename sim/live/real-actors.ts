@@ -1,5 +1,5 @@
-import type { Hindsight } from '../checkers/offline/offline-checker.ts';
-import { compactionAsked } from '../checkers/offline/offline-checker.ts';
+import type { OfflineChecker } from '../checkers/offline/offline-checker.ts';
+import { compactionRequested } from '../checkers/offline/offline-checker.ts';
 import { connectForWorkload } from '../workloads/boot-workloads.ts';
 import { workloads, type Workloads } from '../workloads/registry.ts';
 import type { Actor, StoreConnection, WorkloadStage } from '../workloads/workload.ts';
@@ -34,12 +34,12 @@ export class ActorError extends Error {
  */
 export class RealActors {
   readonly #cluster: LiveCluster;
-  readonly #offlineChecker: Hindsight;
+  readonly #offlineChecker: OfflineChecker;
   readonly #options: RealActorsOptions;
   readonly #connections = new Set<StoreConnection>();
   #closed = false;
 
-  constructor(cluster: LiveCluster, offlineChecker: Hindsight, options: RealActorsOptions) {
+  constructor(cluster: LiveCluster, offlineChecker: OfflineChecker, options: RealActorsOptions) {
     this.#cluster = cluster;
     this.#offlineChecker = offlineChecker;
     this.#options = options;
@@ -100,7 +100,7 @@ export class RealActors {
       pending: Promise<T>,
     ): Promise<T> => {
       const response = await pending;
-      offlineChecker.know(response.header.revision);
+      offlineChecker.noteRevision(response.header.revision);
       return response;
     };
     const client = withOverrides(etcd, {
@@ -109,7 +109,7 @@ export class RealActors {
       deleteRange: (request) => recorded(etcd.deleteRange(request)),
       txn: (request) => recorded(etcd.txn(request)),
       compact: (revision) => {
-        offlineChecker.emit(compactionAsked(revision));
+        offlineChecker.emit(compactionRequested(revision));
         return recorded(etcd.compact(revision));
       },
     });

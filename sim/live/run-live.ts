@@ -6,10 +6,10 @@ import { ScenarioError } from '../actions/action.ts';
 import type { GroundHost } from '../actions/fault-target.ts';
 import { boundCheckers } from '../checkers/bounds.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
-import { Hindsight } from '../checkers/offline/offline-checker.ts';
-import { judgesForReal } from '../checkers/offline/supported-checkers.ts';
+import { OfflineChecker } from '../checkers/offline/offline-checker.ts';
+import { checkersForRealRun } from '../checkers/offline/supported-checkers.ts';
 import { LiveObjects } from '../checkers/offline/live-objects.ts';
-import { TrueRevisions } from '../checkers/offline/history-collector.ts';
+import { HistoryCollector } from '../checkers/offline/history-collector.ts';
 import { createObjects } from '../scenario/create-objects.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { Timeline } from '../core/timeline.ts';
@@ -71,9 +71,9 @@ class LiveRun {
   readonly #violations: Violation[] = [];
   readonly #steps = new Map<string, number>();
   readonly #elected = new Set<string>();
-  readonly #offlineChecker = new Hindsight(() => this.#cluster?.now ?? 0);
+  readonly #offlineChecker = new OfflineChecker(() => this.#cluster?.now ?? 0);
   readonly #live: LiveObjects;
-  readonly #truth: TrueRevisions;
+  readonly #truth: HistoryCollector;
   readonly #readers: GrpcEtcdClient[] = [];
   readonly #ended: Promise<void>;
   #endEarly: () => void = () => {};
@@ -91,7 +91,7 @@ class LiveRun {
       this.#endEarly = resolve;
     });
     this.#live = new LiveObjects(scenario);
-    this.#truth = new TrueRevisions(
+    this.#truth = new HistoryCollector(
       this.#platform.clock,
       (message) => this.#addViolation('no-lost-ack', message),
       (revision, events) => {
@@ -120,7 +120,7 @@ class LiveRun {
     // Make sure that child processes do not outlive this one, however it exits.
     const killAll = (): void => void cluster.close();
     process.once('exit', killAll);
-    const { judges, notJudged } = judgesForReal(expect.always);
+    const { checkers: judges, notJudged } = checkersForRealRun(expect.always);
     let playedMillis = 0;
     try {
       await Promise.race([this.#run(cluster), this.#ended]);
@@ -271,7 +271,7 @@ class LiveRun {
 
   #pollStatus(cluster: LiveCluster): Promise<void> {
     return cluster.view.refresh((_member, { leader, term, revision }) => {
-      this.#offlineChecker.know(revision);
+      this.#offlineChecker.noteRevision(revision);
       const election = `${term} ${leader}`;
       if (cluster.view.memberOf(leader) === undefined || this.#elected.has(election)) return;
       this.#elected.add(election);
@@ -307,7 +307,7 @@ class LiveRun {
     const { revisions } = this.#truth;
     const cutShort = this.#violations.some(({ checker }) => checker === 'crash' || checker === 'assertion');
     const missing = this.#offlineChecker.missing(revisions);
-    if (missing === undefined) this.#violations.push(...this.#offlineChecker.judge(judges, revisions));
+    if (missing === undefined) this.#violations.push(...this.#offlineChecker.check(judges, revisions));
     else if (!cutShort) {
       this.#addViolation(
         'no-lost-ack',

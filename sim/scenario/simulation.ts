@@ -4,7 +4,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { ScenarioError } from '../actions/action.ts';
 import { boundCheckers } from '../checkers/bounds.ts';
 import { Converged } from '../checkers/converged.ts';
-import { OfRelease } from '../checkers/cluster-release.ts';
+import { ClusterRelease } from '../checkers/cluster-release.ts';
 import { PodsRunning } from '../checkers/pods-running.ts';
 import { ProcessesRunning } from '../checkers/processes-running.ts';
 import { checkers } from '../checkers/registry.ts';
@@ -312,7 +312,7 @@ class Simulation {
       case 'converged':
         return new Converged(() => this.#cluster.store, this.#world.atlas.harmed);
       case 'release':
-        return new OfRelease(() => this.#cluster.store, expected.release);
+        return new ClusterRelease(() => this.#cluster.store, expected.release);
     }
   }
 

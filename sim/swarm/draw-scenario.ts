@@ -1,6 +1,6 @@
 import { Document, visit } from 'yaml';
 
-import { storeJudges } from '../checkers/registry.ts';
+import { storeCheckers } from '../checkers/registry.ts';
 import type { Workloads } from '../workloads/registry.ts';
 import { RandomStreams, type RandomStream } from '../core/random-streams.ts';
 import type { RawScenario } from '../scenario/parse-scenario.ts';
@@ -50,7 +50,7 @@ export function drawScenario(seed: number): RawScenario {
     },
     workload,
     timeline,
-    expect: { always: storeJudges, liveness: '20s', finally: [{ converged: true }], within: '20s' },
+    expect: { always: storeCheckers, liveness: '20s', finally: [{ converged: true }], within: '20s' },
     duration: moment(swarmMillis),
   };
 }

@@ -147,7 +147,7 @@ describe('rot', () => {
     const { world, host, hits } = worldOf();
     await on(host, world, async (platform) => {
       const file = await durable(platform, '/f', new Uint8Array(100));
-      host.disk.faults.harmsTails = true;
+      host.disk.faults.corruptsTails = true;
       host.disk.faults.readRotProbability = 1;
       expect((await file.read(0, 100)).filter((byte) => byte !== 0)).toHaveLength(1);
       world.clearFaults(host);
@@ -193,7 +193,7 @@ describe('a misdirected write', () => {
       await durable(platform, '/victim', sector(9));
       const file = await durable(platform, '/f', sector(1));
       host.disk.faults.misdirectProbability = 1;
-      host.disk.faults.harmsTails = true;
+      host.disk.faults.corruptsTails = true;
       await file.write(0, sector(2));
       await file.sync();
       world.clearFaults(host);

@@ -6,9 +6,9 @@ import { LeaseRules } from '../../sim/checkers/lease-rules.ts';
 import { MutualExclusion } from '../../sim/checkers/mutual-exclusion.ts';
 import { NoLostAck } from '../../sim/checkers/no-lost-ack.ts';
 import type { Checker, Fact, Observation } from '../../sim/cluster/observations.ts';
-import { Hindsight } from '../../sim/checkers/offline/offline-checker.ts';
-import { judgesForReal } from '../../sim/checkers/offline/supported-checkers.ts';
-import { TrueRevisions } from '../../sim/checkers/offline/history-collector.ts';
+import { OfflineChecker } from '../../sim/checkers/offline/offline-checker.ts';
+import { checkersForRealRun } from '../../sim/checkers/offline/supported-checkers.ts';
+import { HistoryCollector } from '../../sim/checkers/offline/history-collector.ts';
 import { applied, put, remove } from './checkers-stories.ts';
 
 const puts = (client: string, value: string): Fact => ({
@@ -23,21 +23,24 @@ const told = (client: string, at: number): Fact => ({
 });
 
 /** Facts at moments 1, 2, … */
-function written(...facts: readonly Fact[]): Hindsight {
+function written(...facts: readonly Fact[]): OfflineChecker {
   let now = 0;
-  const hindsight = new Hindsight(() => ++now);
+  const hindsight = new OfflineChecker(() => ++now);
   for (const fact of facts) hindsight.emit(fact);
   return hindsight;
 }
 
-function seenBy(hindsight: Hindsight, truth: ReadonlyMap<number, readonly Event[]>): readonly Observation[] {
+function seenBy(
+  hindsight: OfflineChecker,
+  truth: ReadonlyMap<number, readonly Event[]>,
+): readonly Observation[] {
   const seen: Observation[] = [];
   const all: Checker = {
     name: 'all',
     observe: (one) => void seen.push(one),
     finish: () => undefined,
   };
-  hindsight.judge([all], truth);
+  hindsight.check([all], truth);
   return seen;
 }
 
@@ -57,7 +60,7 @@ describe('hindsight', () => {
 
   it('shows a revision that an answer told of before what followed from it', () => {
     const hindsight = written();
-    hindsight.know(3);
+    hindsight.noteRevision(3);
     hindsight.emit({ type: 'lock-acquired', lock: '/lock/l/', holder: 'h', key: '/lock/l/h', fence: 2 });
     expect(seenBy(hindsight, truth).map(({ type }) => type)).toEqual([
       'revision-applied',
@@ -82,7 +85,7 @@ describe('hindsight', () => {
   });
 
   it('finds what was acknowledged and is not there', () => {
-    const [found] = written(puts('x', 'lost'), told('x', 3)).judge([new NoLostAck()], truth);
+    const [found] = written(puts('x', 'lost'), told('x', 3)).check([new NoLostAck()], truth);
     expect(found).toMatchObject({ checker: 'no-lost-ack', where: 'x', atMillis: 2 });
   });
 
@@ -105,14 +108,19 @@ describe('hindsight', () => {
       key: `/lock/l/${holder}`,
       fence,
     });
-    const found = written(acquired('a', 2), acquired('b', 3)).judge([new MutualExclusion()], standing);
+    const found = written(acquired('a', 2), acquired('b', 3)).check([new MutualExclusion()], standing);
     expect(found[0]?.message).toContain('b was told that it holds /lock/l/');
   });
 });
 
 describe('judges for real', () => {
   it('are those who need not look inside members; the others are named', () => {
-    const { judges, notJudged } = judgesForReal(['linearizable', 'log-matching', 'no-lost-ack', 'monotonic']);
+    const { checkers: judges, notJudged } = checkersForRealRun([
+      'linearizable',
+      'log-matching',
+      'no-lost-ack',
+      'monotonic',
+    ]);
     expect(judges.map(({ name }) => name)).toEqual(['linearizable', 'no-lost-ack']);
     expect(notJudged).toEqual(['log-matching', 'monotonic']);
   });
@@ -197,7 +205,7 @@ describe('true revisions', () => {
 
   it('are what any member tells, and go on behind a compaction', () => {
     const found: string[] = [];
-    const truth = new TrueRevisions(now, (message) => found.push(message));
+    const truth = new HistoryCollector(now, (message) => found.push(message));
     const [one, other] = [member(), member()];
     truth.follow('one', one.etcd);
     truth.follow('other', other.etcd);

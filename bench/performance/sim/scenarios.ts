@@ -1,4 +1,4 @@
-import { storeJudges, type CheckerName } from '../../../sim/checkers/registry.ts';
+import { storeCheckers, type CheckerName } from '../../../sim/checkers/registry.ts';
 import type { RawScenario } from '../../../sim/scenario/parse-scenario.ts';
 import type { RawObject } from '../../../sim/scenario/read-objects.ts';
 
@@ -74,7 +74,7 @@ export const storeOnly: RawScenario = {
     { at: '+4s', crash: 'follower[1]', as: 'second' },
     { at: '+6s', restart: 'second' },
   ],
-  expect: { always: storeJudges, finally: [{ converged: true }], within: '30s' },
+  expect: { always: storeCheckers, finally: [{ converged: true }], within: '30s' },
   duration: '100s',
 };
 
@@ -98,7 +98,7 @@ export const fullStack = (timing: 'default' | 'fast'): RawScenario => ({
     { at: '+2s', scale: { rc: 'work', replicas: 20 } },
   ],
   expect: {
-    always: [...storeJudges, ...clusterCheckers],
+    always: [...storeCheckers, ...clusterCheckers],
     finally: [{ 'pods-running': { count: 20, labels: { app: 'work' } } }],
     within: '60s',
   },
@@ -121,7 +121,7 @@ export function largeCluster(agents: number, pods: number): RawScenario {
       { at: '+10s', scale: { rc: 'work-1', replicas: 500 } },
       { at: '+20s', restart: 'lost' },
     ],
-    expect: { always: [...storeJudges, ...clusterCheckers], finally: [running], within: '5m' },
+    expect: { always: [...storeCheckers, ...clusterCheckers], finally: [running], within: '5m' },
     duration: '60s',
   };
 }

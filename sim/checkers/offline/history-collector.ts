@@ -3,19 +3,19 @@ import type { Event } from '../../../src/mvcc/types.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { differenceOf } from '../store-history.ts';
 
-const everything = { key: '\0', rangeEnd: '\0' };
-const againMillis = 200;
+const allKeys = { key: '\0', rangeEnd: '\0' };
+const retryMillis = 200;
 
 /**
  * Collects a real store's history by watching every member from the first revision, starting before any
  * compaction. A revision that one member has compacted is read from another, and revisions read from several
  * must be identical.
  */
-export class TrueRevisions {
+export class HistoryCollector {
   readonly revisions = new Map<number, readonly Event[]>();
   readonly #clock: Clock;
-  readonly #differs: (message: string) => void;
-  readonly #first: (revision: number, events: readonly Event[]) => void;
+  readonly #onMismatch: (message: string) => void;
+  readonly #onRevision: (revision: number, events: readonly Event[]) => void;
   readonly #watches = new Map<string, Watch>();
   #closed = false;
 
@@ -25,18 +25,18 @@ export class TrueRevisions {
    */
   constructor(
     clock: Clock,
-    differs: (message: string) => void,
-    first: (revision: number, events: readonly Event[]) => void = () => {},
+    onMismatch: (message: string) => void,
+    onRevision: (revision: number, events: readonly Event[]) => void = () => {},
   ) {
     this.#clock = clock;
-    this.#differs = differs;
-    this.#first = first;
+    this.#onMismatch = onMismatch;
+    this.#onRevision = onRevision;
   }
 
   follow(member: string, etcd: EtcdClient, after = 0): void {
     let seen = after;
     const watch = etcd.watch(
-      { ...everything, startRevision: seen + 1 },
+      { ...allKeys, startRevision: seen + 1 },
       {
         created: () => {},
         events: (events) => {
@@ -48,7 +48,7 @@ export class TrueRevisions {
         progress: () => {},
         closed: ({ compactRevision }) => {
           const from = Math.max(seen, (compactRevision ?? 1) - 1);
-          this.#clock.setTimer(againMillis, () => {
+          this.#clock.setTimer(retryMillis, () => {
             if (!this.#closed) this.follow(member, etcd, from);
           });
         },
@@ -63,14 +63,14 @@ export class TrueRevisions {
   }
 
   #add(member: string, revision: number, events: readonly Event[]): void {
-    const first = this.revisions.get(revision);
-    if (first === undefined) {
+    const onRevision = this.revisions.get(revision);
+    if (onRevision === undefined) {
       this.revisions.set(revision, events);
-      this.#first(revision, events);
+      this.#onRevision(revision, events);
       return;
     }
-    const difference = differenceOf(first, events);
-    if (difference !== undefined) this.#differs(`${member} has ${difference} in revision ${revision}`);
+    const difference = differenceOf(onRevision, events);
+    if (difference !== undefined) this.#onMismatch(`${member} has ${difference} in revision ${revision}`);
   }
 }
 

@@ -3,7 +3,7 @@ import { PodsRunning } from '../pods-running.ts';
 import { objectChange } from '../../cluster/member-observations.ts';
 import { ObservationBus } from '../../cluster/observations.ts';
 import type { Condition, Scenario } from '../../scenario/scenario.ts';
-import { Standing } from './keyspace.ts';
+import { Keyspace } from './keyspace.ts';
 
 /** Tracks, during the run, the pod conditions that steps and final expectations wait for. */
 export class LiveObjects {
@@ -11,7 +11,7 @@ export class LiveObjects {
   readonly conditions: ReadonlyMap<Condition, PodsRunning>;
   readonly finals: readonly PodsRunning[];
   readonly #bus: ObservationBus;
-  readonly #standing = new Standing();
+  readonly #keyspace = new Keyspace();
 
   constructor({ timeline, expect }: Scenario) {
     this.conditions = new Map(
@@ -30,7 +30,7 @@ export class LiveObjects {
   /** Processes the changes of the store's next revision. */
   read(revision: number, changes: readonly Event[]): void {
     if (!this.#bus.wants('object-changed')) return;
-    for (const event of this.#standing.completed(changes)) {
+    for (const event of this.#keyspace.apply(changes)) {
       const fact = objectChange(event, revision);
       if (fact !== undefined) this.#bus.emit(fact);
     }

@@ -9,7 +9,7 @@ import {
   type FactSink,
   type Violation,
 } from '../../cluster/observations.ts';
-import { Standing } from './keyspace.ts';
+import { Keyspace } from './keyspace.ts';
 
 /**
  * Runs the simulator's checkers against real processes, where only client-visible behaviour can be observed.
@@ -24,11 +24,11 @@ import { Standing } from './keyspace.ts';
  * - H2: Revisions are checked in order, once each, with the previous value of each changed key.
  * - H3: A revision that could not be read is reported as missing, and never treated as empty.
  */
-export class Hindsight implements FactSink {
+export class OfflineChecker implements FactSink {
   readonly #now: () => number;
-  readonly #facts: Written[] = [];
+  readonly #facts: RecordedFact[] = [];
   #known = 0;
-  #over = false;
+  #closed = false;
 
   /** `now` returns the milliseconds since the start of the run. */
   constructor(now: () => number) {
@@ -41,13 +41,13 @@ export class Hindsight implements FactSink {
   }
 
   emit(fact: Fact): void {
-    if (this.#over) return;
-    this.know(revisionIn(fact));
+    if (this.#closed) return;
+    this.noteRevision(revisionIn(fact));
     this.#facts.push({ fact, atMillis: this.#now(), known: this.#known });
   }
 
   /** Records that a client has seen this revision. */
-  know(revision: number): void {
+  noteRevision(revision: number): void {
     if (revision > this.#known) this.#known = revision;
   }
 
@@ -55,55 +55,55 @@ export class Hindsight implements FactSink {
    * Records that the history watch has just read this revision, so that it is not given a later timestamp.
    */
   read(revision: number): void {
-    if (this.#over) return;
-    this.know(revision);
+    if (this.#closed) return;
+    this.noteRevision(revision);
     this.#facts.push({ fact: undefined, atMillis: this.#now(), known: this.#known });
   }
 
   /** Stops recording. Later facts are not checked. */
   close(): void {
-    this.#over = true;
+    this.#closed = true;
   }
 
   /**
    * Replays all facts to the checkers and returns the violations. `history` holds the store's changes by
    * revision.
    */
-  judge(checkers: readonly Checker[], truth: ReadonlyMap<number, readonly Event[]>): readonly Violation[] {
+  check(checkers: readonly Checker[], history: ReadonlyMap<number, readonly Event[]>): readonly Violation[] {
     let atMillis = 0;
     const bus = new ObservationBus(() => atMillis, checkers);
-    const standing = new Standing();
-    let told = 1;
-    const tellUpTo = (known: number): void => {
-      while (told < known) {
-        const changes = truth.get(++told);
+    const keyspace = new Keyspace();
+    let emitted = 1;
+    const emitUpTo = (known: number): void => {
+      while (emitted < known) {
+        const changes = history.get(++emitted);
         if (changes === undefined) continue;
-        const events = standing.completed(changes);
-        bus.emit({ type: 'revision-applied', member: noMember, revision: told, events });
+        const events = keyspace.apply(changes);
+        bus.emit({ type: 'revision-applied', member: noMember, revision: emitted, events });
         if (!bus.wants('object-changed')) continue;
         for (const event of events) {
-          const fact = objectChange(event, told);
+          const fact = objectChange(event, emitted);
           if (fact !== undefined) bus.emit(fact);
         }
       }
     };
     for (const { fact, atMillis: at, known } of this.#facts) {
       atMillis = at;
-      tellUpTo(known);
+      emitUpTo(known);
       if (fact !== undefined) bus.emit(fact);
     }
-    tellUpTo([...truth.keys()].reduce((most, one) => Math.max(most, one), 0));
+    emitUpTo([...history.keys()].reduce((most, one) => Math.max(most, one), 0));
     return bus.finish();
   }
 
   /** Returns the first revision, up to the highest one seen, that `history` lacks. */
-  missing(truth: ReadonlyMap<number, readonly Event[]>): number | undefined {
-    for (let revision = 2; revision <= this.#known; revision++) if (!truth.has(revision)) return revision;
+  missing(history: ReadonlyMap<number, readonly Event[]>): number | undefined {
+    for (let revision = 2; revision <= this.#known; revision++) if (!history.has(revision)) return revision;
     return undefined;
   }
 }
 
-interface Written {
+interface RecordedFact {
   /** Undefined for an entry that only marks the reading of a revision. */
   readonly fact: Fact | undefined;
   readonly atMillis: number;
@@ -115,7 +115,7 @@ interface Written {
  * Returns the fact for a compaction request. The time at which it is applied is not observable, so checkers
  * treat the revision as compacted from the time of the request.
  */
-export function compactionAsked(revision: number): Fact {
+export function compactionRequested(revision: number): Fact {
   return {
     type: 'request-applied',
     member: noMember,

@@ -4,7 +4,7 @@ import { LeaseRules } from '../lease-rules.ts';
 import type { Checker } from '../../cluster/observations.ts';
 
 /** The checkers that need only client-visible behaviour. */
-const seeEnough: ReadonlySet<CheckerName> = new Set<CheckerName>([
+const clientVisible: ReadonlySet<CheckerName> = new Set<CheckerName>([
   'election-safety',
   'hash-kv-equal',
   'no-lost-ack',
@@ -23,25 +23,25 @@ const seeEnough: ReadonlySet<CheckerName> = new Set<CheckerName>([
   'claims-kept',
 ]);
 
-function judgeFor(name: CheckerName): Checker | undefined {
+function createChecker(name: CheckerName): Checker | undefined {
   if (name === 'lease-rules') return new LeaseRules({ ends: 'told' });
-  return seeEnough.has(name) ? checkers[name]() : undefined;
+  return clientVisible.has(name) ? checkers[name]() : undefined;
 }
 
 /**
  * Creates those of the named checkers that work on real processes. `notJudged` lists the rest, which need
  * access to members' internals.
  */
-export function judgesForReal(names: readonly CheckerName[]): {
-  readonly judges: readonly Checker[];
+export function checkersForRealRun(names: readonly CheckerName[]): {
+  readonly checkers: readonly Checker[];
   readonly notJudged: readonly CheckerName[];
 } {
-  const judges: Checker[] = [];
+  const supported: Checker[] = [];
   const notJudged: CheckerName[] = [];
   for (const name of names) {
-    const judge = judgeFor(name);
-    if (judge === undefined) notJudged.push(name);
-    else judges.push(judge);
+    const checker = createChecker(name);
+    if (checker === undefined) notJudged.push(name);
+    else supported.push(checker);
   }
-  return { judges, notJudged };
+  return { checkers: supported, notJudged };
 }
