@@ -1,4 +1,4 @@
-/** What a packet is, in a word and a detail, as far as it can be told by looking. */
+/** Describes a packet as a kind and a detail, inferred from its shape. */
 export function messageText(item: unknown): { readonly kind: string; readonly detail: string } {
   if (typeof item !== 'object' || item === null) return { kind: 'end', detail: '' };
   if (item instanceof Uint8Array) return { kind: 'bytes', detail: `${item.length} bytes` };
@@ -21,7 +21,7 @@ function raftText(message: object): { readonly kind: string; readonly detail: st
     if (fields[name] !== undefined) details.push(`${name} ${String(fields[name])}`);
   }
   const { entries } = fields;
-  // Three words an entry in MsgApp, two in MsgProp (src/etcd/peer/codec.ts).
+  // Each entry takes three array elements in MsgApp and two in MsgProp (src/etcd/peer/codec.ts).
   if (Array.isArray(entries) && entries.length > 0) {
     const count = entries.length / (fields['type'] === 'MsgApp' ? 3 : 2);
     details.push(`${count} ${count === 1 ? 'entry' : 'entries'}`);

@@ -23,17 +23,14 @@ import type {
   Recording,
 } from './recording.ts';
 
-/** More than this of one kind is not kept: a page must stay a page. */
+/** Maximum number of records of each kind, which keeps the HTML page usable. */
 const recordsMax = 200_000;
-/** Entries whose terms are kept of one append. */
+/** Maximum number of entry terms recorded per append. */
 const termsMax = 2000;
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
-/**
- * Writes down a run to be looked at. It sees what the judges see, and the packets. It changes nothing: a run that is recorded has
- * the trace hash of one that is not.
- */
+/** Records a run's observations and packets for the viewer. Recording does not change the trace hash. */
 export class Recorder implements Checker, PacketListener {
   readonly name = 'recorder';
   readonly #world: World;
@@ -56,7 +53,7 @@ export class Recorder implements Checker, PacketListener {
   readonly #open = new Map<string, Writable<RecordedCall>>();
   #newestVersion = 0;
 
-  /** `scenario`: as a file; `store`: asked for once the world is set up. */
+  /** `scenario` is the text of the scenario file. `store` is not called until the world is set up. */
   constructor(world: World, store: () => StoreHosts, scenario: string) {
     this.#world = world;
     this.#store = store;
@@ -143,7 +140,7 @@ export class Recorder implements Checker, PacketListener {
     return undefined;
   }
 
-  /** A step of the timeline was done. */
+  /** Records a completed timeline step. */
   step(action: string, hosts: readonly Host[]): void {
     const at = this.#world.now;
     this.#steps.push({ at, action, hosts: hosts.map(({ name }) => this.#index(name)) });
@@ -221,7 +218,7 @@ export class Recorder implements Checker, PacketListener {
     this.#follow(at, member);
   }
 
-  /** How far a member is, if it has moved. */
+  /** Records a member's progress if it has changed. */
   #follow(at: number, id: MemberId): void {
     const host = this.#hostOf(id);
     const member = this.#store().member(this.#world.hosts[host]!);
@@ -233,7 +230,7 @@ export class Recorder implements Checker, PacketListener {
     this.#keep(this.#progress, { at, host, last, committed, applied, revision }, 'steps of members');
   }
 
-  /** What a step did to a host's power. */
+  /** Records whether a step left the host down or paused. */
   #lookAt(at: number, host: Host): void {
     const index = this.#index(host.name);
     if (!host.isUp) this.#keep(this.#power, { at, host: index, up: false }, 'restarts');
@@ -254,7 +251,7 @@ export class Recorder implements Checker, PacketListener {
   }
 
   #index(name: string): number {
-    // All that there are, in the world's order: hosts are added while a world is set up.
+    // Catch up with the world's hosts in order, because they are added during setup.
     while (this.#hosts.length < this.#world.hosts.length) {
       const { name: next } = this.#world.hosts[this.#hosts.length]!;
       this.#indexes.set(next, this.#hosts.length);

@@ -2,12 +2,12 @@ import type { Violation } from '../cluster/observations.ts';
 import type { SimulationReport } from '../scenario/simulation.ts';
 
 /**
- * A run as it is looked at: plain data, JSON, in order of time. Times are virtual milliseconds. Hosts are told by their place in
- * `hosts`, kinds of messages by theirs in `kinds`.
+ * A recorded run as plain JSON data, in time order. Times are virtual milliseconds. Hosts are indexes into
+ * `hosts`, and message kinds are indexes into `kinds`.
  */
 export interface Recording {
   readonly version: 1;
-  /** The scenario as a file. */
+  /** The text of the scenario file. */
   readonly scenario: string;
   readonly report: SimulationReport;
   readonly violations: readonly Violation[];
@@ -24,18 +24,18 @@ export interface Recording {
   readonly steps: readonly RecordedStep[];
   readonly pods: readonly RecordedPod[];
   readonly caches: readonly RecordedCache[];
-  /** What is not all there, in sentences: the run was too long for a page. */
+  /** Notes about data that was omitted because the run was too long. */
   readonly left: readonly string[];
 }
 
-/** What the page of `drydock sim view` is made with. */
+/** The data embedded in the page that `drydock sim view` writes. */
 export interface PageData {
   readonly recording: Recording;
-  /** Manifests that the scenario names, by path. */
+  /** The manifests that the scenario references, by path. */
   readonly files: Readonly<Record<string, string>>;
-  /** The steps of the timeline, a line each. */
+  /** One line of text per timeline step. */
   readonly steps: readonly string[];
-  /** The simulator as a script for a Web Worker. */
+  /** The simulator, bundled as a Web Worker script. */
   readonly worker: string;
 }
 
@@ -49,11 +49,11 @@ export interface RecordedRole {
   readonly host: number;
   readonly role: string;
   readonly term: number;
-  /** Whom it follows; -1: nobody. */
+  /** The host that this member follows, or -1 if there is none. */
   readonly leader: number;
 }
 
-/** A host goes down or comes up, or is paused until a time. */
+/** A host going down, coming up or being paused. */
 export interface RecordedPower {
   readonly at: number;
   readonly host: number;
@@ -61,7 +61,7 @@ export interface RecordedPower {
   readonly pausedUntil?: number;
 }
 
-/** How far a member is: the last index of its durable log, what it knows to be committed, what it has applied, its revision. */
+/** A member's progress: its last durable log index, commit index, applied index and store revision. */
 export interface RecordedProgress {
   readonly at: number;
   readonly host: number;
@@ -71,13 +71,13 @@ export interface RecordedProgress {
   readonly revision: number;
 }
 
-/** From `first` on a member's durable log is this: the term of each entry. */
+/** The terms of the entries in a member's durable log, from index `first` on. */
 export interface RecordedLog {
   readonly at: number;
   readonly host: number;
   readonly first: number;
   readonly terms: readonly number[];
-  /** It begins behind a snapshot of this index. */
+  /** The index of the snapshot that precedes the log, if the log was reset. */
   readonly snapshot?: number;
 }
 
@@ -86,12 +86,12 @@ export interface RecordedMessage {
   readonly from: number;
   readonly to: number;
   readonly kind: number;
-  /** -1: never. */
+  /** The arrival time, or -1 if the message never arrived. */
   readonly arrived: number;
   readonly detail?: string;
 }
 
-/** A client's operation. `returned` -1: it never heard. */
+/** A client operation. `returned` is -1 if the client received no response. */
 export interface RecordedCall {
   readonly client: string;
   readonly called: number;
@@ -116,7 +116,9 @@ export interface RecordedStep {
   readonly hosts: readonly number[];
 }
 
-/** A pod is on `node` ('' none) in `phase`; '' when it is gone. */
+/**
+ * A pod's placement and phase. `node` is empty if the pod is unbound, and `phase` is empty if it was deleted.
+ */
 export interface RecordedPod {
   readonly at: number;
   readonly pod: string;
@@ -124,7 +126,7 @@ export interface RecordedPod {
   readonly phase: string;
 }
 
-/** A component's cache has come to a resource version; the newest of the store then. */
+/** A component's cache reaching `version`, when the store's newest version was `newest`. */
 export interface RecordedCache {
   readonly at: number;
   readonly cache: string;

@@ -1,28 +1,29 @@
 import type { RawScenario } from '../scenario/parse-scenario.ts';
 import { simplifications } from './simplifications.ts';
 
-/** Whether a scenario still fails in the way that is looked for. */
+/** Reports whether a candidate scenario still has the failure being shrunk. */
 export type StillFails = (candidate: RawScenario) => Promise<boolean>;
 
 export interface ShrinkOptions {
-  /** Most runs. */
+  /** Maximum number of candidate runs. */
   readonly runsMax: number;
-  /** Told of every candidate that was tried. */
+  /** Called after each candidate has run. */
   readonly tried?: (smallest: RawScenario, runs: number, failed: boolean) => void;
 }
 
 export interface Shrunk {
   readonly scenario: RawScenario;
   readonly runs: number;
-  /** Nothing that was tried makes it smaller; false: the runs were used up. */
+  /** True if no further simplification preserves the failure; false if `runsMax` was reached first. */
   readonly minimal: boolean;
 }
 
 /**
- * The smallest scenario found that still fails: first the timeline by delta debugging (Zeller and Hildebrandt, 2002), then one
- * simplification after the other, until none of them keeps the failure.
+ * Returns the smallest failing scenario that it can find. It removes timeline steps by delta debugging
+ * (Zeller and Hildebrandt, 2002), then applies each simplification, and repeats until nothing more preserves
+ * the failure.
  *
- * `failing` must fail. What is tried follows from it alone, so that shrinking twice gives the same.
+ * `failing` must fail. The candidates depend only on it, so shrinking is deterministic.
  */
 export async function shrink(
   failing: RawScenario,
@@ -43,7 +44,7 @@ export async function shrink(
     const before = smallest;
     await dropSteps(() => smallest, attempt);
     for (const simplify of simplifications) {
-      // A simplification that worked may work again: half the clients, half of those …
+      // Repeat a successful simplification, for example to halve the clients again.
       for (let next = simplify(smallest); next !== undefined; next = simplify(smallest)) {
         if (!(await attempt(next))) break;
       }
@@ -53,7 +54,7 @@ export async function shrink(
   return { scenario: smallest, runs, minimal: runs < runsMax };
 }
 
-/** Takes out halves of the timeline, quarters, … single steps. */
+/** Tries to remove halves of the timeline, then quarters, and so on down to single steps. */
 async function dropSteps(
   current: () => RawScenario,
   attempt: (candidate: RawScenario) => Promise<boolean>,

@@ -2,12 +2,14 @@ import { durationMillis } from '../actions/action.ts';
 import type { RawScenario } from '../scenario/parse-scenario.ts';
 import { moment } from '../swarm/fault.ts';
 
-/** A scenario that is one step simpler; undefined: it is as simple as this one makes it. */
+/** Returns a slightly simpler scenario, or undefined if this simplification no longer applies. */
 export type Simplification = (scenario: RawScenario) => RawScenario | undefined;
 
 const shortestMillis = 250;
 
-/** Sizes that the members have when a scenario does not say: fewer words are simpler than smaller numbers. */
+/**
+ * Member settings that have defaults. Removing a setting gives a simpler scenario than reducing its value.
+ */
 const optionalSettings = [
   'backend-commit',
   'segment-bytes',
@@ -41,7 +43,7 @@ export const simplifications: readonly Simplification[] = [
   ),
 ];
 
-/** Every step comes in half the time. */
+/** Halves the time of every step. */
 function earlier(scenario: RawScenario): RawScenario | undefined {
   const timeline = scenario.timeline ?? [];
   const last = timeline.at(-1)?.at;
@@ -53,14 +55,14 @@ function earlier(scenario: RawScenario): RawScenario | undefined {
   };
 }
 
-/** The end comes earlier: half the time. */
+/** Halves the scenario's duration. */
 function halfTheTime(scenario: RawScenario): RawScenario | undefined {
   const millis = durationMillis(scenario.duration);
   const next = millis / 2;
   return next < shortestMillis ? undefined : { ...scenario, duration: moment(next) };
 }
 
-/** Two members less, while no step names one of those that go. */
+/** Removes two members, unless a step refers to one of them. */
 function fewerMembers(scenario: RawScenario): RawScenario | undefined {
   const { store } = scenario.cluster;
   if (store === undefined || store <= 1) return undefined;
@@ -98,7 +100,7 @@ function withoutSpares(scenario: RawScenario): RawScenario | undefined {
   return { ...scenario, cluster };
 }
 
-/** One kind of operation less, the rarest first. */
+/** Removes the operation with the lowest weight from the mix. */
 function withoutOperation(scenario: RawScenario): RawScenario | undefined {
   const kv = scenario.workload?.kv;
   const mix = Object.entries(kv?.mix ?? {}).filter(([, share]) => share > 0);

@@ -9,19 +9,19 @@ import { durationMillis, durationSchema } from '../actions/action.ts';
 import { actorsNamed, type Workload, type WorkloadStage } from './workload.ts';
 
 /**
- * People who work with config maps through API servers, each beginning with another one: some count in them, read, add one and write
- * back, and make and delete others; some list and watch.
+ * Clients that use ConfigMaps through the API servers, each starting at a different server. Writers increment
+ * counters with read-modify-write updates, and create and delete other ConfigMaps. Readers list and watch.
  */
 export interface ApiWorkload {
   readonly writers: number;
   readonly readers?: number;
-  /** Between two things that one of them does, on average. Default 200ms. */
+  /** Mean time between two operations of a client. Defaults to 200ms. */
   readonly pause?: string;
 }
 
 const namespace = 'default';
 const counters = 2;
-/** More than a quota of five lets in. */
+/** Number of other ConfigMap names, chosen to exceed a quota of five. */
 const others = 12;
 const watchMillisMax = 5000;
 
@@ -65,7 +65,7 @@ async function write(platform: Platform, stage: WorkloadStage, pauseMillis: numb
   }
 }
 
-/** One more than was read: whoever wrote in between makes it a conflict. */
+/** Increments a counter. A concurrent write causes a conflict. */
 async function countOn(maps: ResourceClient<ConfigMap>, name: string): Promise<ConfigMap> {
   let map: ConfigMap;
   try {
@@ -85,7 +85,7 @@ async function read(platform: Platform, stage: WorkloadStage, pauseMillis: numbe
   while (!stage.stopped()) {
     await clock.sleep(2 * pauseMillis * random.float());
     await trying(async () => {
-      // Some are content with what is not older than what they know: it may come from a cache.
+      // Half of the lists only require the last seen resourceVersion, so they may be served from a cache.
       const atLeast = newest > 0 && random.float() < 0.5 ? newest : undefined;
       bus.emit({ type: 'api-asked', client, atLeast });
       const resourceVersion = atLeast === undefined ? {} : { resourceVersion: String(atLeast) };
@@ -131,7 +131,7 @@ function mapNamed(name: string): {
   return { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace } };
 }
 
-/** Refusals and lost connections are part of the work. */
+/** Runs `act`, ignoring the API and network errors that are expected under faults. */
 async function trying(act: () => Promise<void>): Promise<void> {
   try {
     await act();

@@ -9,24 +9,24 @@ import { callMember, isPassing } from './grpc-call.ts';
 import { actorsNamed, Session, type Workload, type WorkloadStage } from './workload.ts';
 
 /**
- * Users who write, also where they may not, while an administrator gives and takes permissions, and switches auth off and on.
- * Members must serve gRPC.
+ * Users read and write keys, including forbidden ones, while an administrator grants and revokes permissions
+ * and toggles authentication. Members must serve gRPC.
  */
 export interface AuthWorkload {
   readonly users: number;
 }
 
-/** Below it, role `N` may write to `/auth/N/`; everybody tries everywhere. */
+/** Role `role-N` may write under `/auth/N/`. Every user tries every prefix. */
 const authPrefix = '/auth/';
 const rootPassword = 'root-password';
-/** Sees everything, whatever the administrator does. */
+/** Credentials that can read all keys, regardless of the administrator's changes. */
 export const auditor = { username: 'root', password: rootPassword };
 const rolesMax = 3;
 const adminPauseMillis = 400;
 const userPauseMillis = 60;
 const retryMillis = 200;
 const attemptsMax = 30;
-/** Cured by another token (clientv3's shouldRefreshToken). */
+/** Errors that a new token resolves (clientv3's shouldRefreshToken). */
 const tokenRefusals: ReadonlySet<string> = new Set([
   'etcdserver: invalid auth token',
   'etcdserver: revision of auth store is old',
@@ -50,7 +50,7 @@ export const authWorkload: Workload = {
   },
 };
 
-/** Its hostname is its name, and its password. */
+/** Runs one user, whose name and password are both its hostname. */
 async function use(platform: Platform, stage: WorkloadStage): Promise<void> {
   const { clock, random, hostname } = platform;
   const session = new Session(platform, stage, 'grpc', { username: hostname, password: hostname });
@@ -90,7 +90,7 @@ async function administer(platform: Platform, stage: WorkloadStage, users: numbe
         await admin.call('AuthEnable', pb.AuthEnableRequest.encode({}));
     }
   }
-  // Others may want to look at the store at the end.
+  // Disable authentication so that other clients can read the store at the end.
   await admin.call('AuthDisable', pb.AuthDisableRequest.encode({}));
 }
 
@@ -105,7 +105,7 @@ class Administrator {
     this.#stage = stage;
   }
 
-  /** Users with their names as passwords, roles, root, and auth on. */
+  /** Creates the roles, root and the users (whose passwords are their names), then enables authentication. */
   async prepare(users: number): Promise<void> {
     await this.call('RoleAdd', pb.AuthRoleAddRequest.encode({ name: 'root' }));
     for (let i = 0; i < rolesMax; i++) {
@@ -137,7 +137,7 @@ class Administrator {
     );
   }
 
-  /** At one member after the other, until one has something to say to it. */
+  /** Calls an Auth method on each member in turn until one gives a definite response. */
   async call(method: string, message: Uint8Array): Promise<void> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const answer = await callMember(
@@ -170,7 +170,7 @@ class Administrator {
   }
 }
 
-/** `/auth/N/…` of `role-N`. */
+/** Returns the key range `/auth/N/` of `role-N`. */
 function keysOf(role: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
   const prefix = `${authPrefix}${role.slice('role-'.length)}/`;
   return { key: encodeUtf8(prefix), rangeEnd: encodeUtf8(prefixEnd(prefix)) };

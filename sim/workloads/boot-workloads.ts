@@ -8,14 +8,17 @@ import type { World } from '../core/world.ts';
 import { workloads, type Workloads } from './registry.ts';
 import type { Actor, MembershipStage, StoreConnection, WorkloadStage } from './workload.ts';
 
-/** A cluster's store, as its clients find it. */
+/** The endpoints through which workload clients reach a cluster. */
 export interface StoreDoors {
-  /** Where members serve links, in their order. */
+  /** The members' link addresses, in member order. */
   readonly linkAddresses: () => readonly Address[];
-  /** Where they serve gRPC; none if they do not. */
+  /** The members' gRPC addresses. Empty if they do not serve gRPC. */
   readonly grpcAddresses: () => readonly Address[];
   readonly membership: MembershipStage | undefined;
-  /** A client of all API servers that begins with the one of that index, where there are any. */
+  /**
+   * Creates a client of all API servers that starts with the one at index `first`. Undefined if there are
+   * none.
+   */
   readonly apiClient: ((platform: Platform, first: number) => ApiClient) | undefined;
 }
 
@@ -23,9 +26,9 @@ export interface WorkloadOptions {
   readonly world: World;
   readonly bus: ObservationBus;
   readonly doors: StoreDoors;
-  /** How long people begin anything new. */
+  /** Time after which clients start no new operations. */
   readonly durationMillis: number;
-  /** Stands between the people and the store: tests plant bugs here. */
+  /** Wraps each store connection. Tests use it to inject bugs. */
   readonly storeClient: (etcd: StoreConnection) => StoreConnection;
 }
 
@@ -33,7 +36,7 @@ const requestTimeoutMillis = 5000;
 const connectTimeoutMillis = 1000;
 const keepalive = { intervalMillis: 2000, timeoutMillis: 1000 };
 
-/** Adds a host for everyone who takes part, and switches it on. */
+/** Adds and boots a host for every actor of the chosen workloads. */
 export function bootWorkloads(chosen: Workloads, options: WorkloadOptions): void {
   for (const { name, actors } of workloads) {
     const value = chosen[name as keyof Workloads];
@@ -42,7 +45,10 @@ export function bootWorkloads(chosen: Workloads, options: WorkloadOptions): void
   }
 }
 
-/** Each begins at a member of its own, so that all members serve clients, and goes on to the next. */
+/**
+ * Boots one actor. Each starts at a different member, so that all members serve clients, and then moves
+ * round-robin.
+ */
 function boot({ name, groups = [], run }: Actor, index: number, options: WorkloadOptions): void {
   const { world, bus, doors, durationMillis, storeClient } = options;
   const host = world.addHost(name, { identity: { user: name, groups } });
@@ -70,7 +76,7 @@ function boot({ name, groups = [], run }: Actor, index: number, options: Workloa
   });
 }
 
-/** A client of one member, with the patience that people of workloads have. */
+/** Creates a gRPC client of one member, with the timeouts that workloads use. */
 export function connectForWorkload(
   platform: Platform,
   address: Address,
@@ -83,7 +89,7 @@ export function connectForWorkload(
     keepalive,
     ...(credentials === undefined ? {} : { credentials }),
   });
-  // It connects again by itself.
+  // `closed` never resolves, because the client reconnects automatically.
   return Object.assign(etcd, { closed: new Promise<string>(() => {}) });
 }
 

@@ -4,12 +4,12 @@ import { callMember } from './grpc-call.ts';
 import { DefragmentRequest } from '../../src/etcd/proto/rpc.ts';
 import { Session, type Workload, type WorkloadStage } from './workload.ts';
 
-/** Compacts all but the newest revisions, again and again, and defragments a member where that can be asked for. */
+/** Periodically compacts all but the newest revisions, and optionally defragments a member. */
 export interface CompactWorkload {
   readonly every: string;
-  /** Revisions that are left. Default 20. */
+  /** Maximum number of revisions to retain. Defaults to 20. */
   readonly keep?: number;
-  /** Members defragment behind it; they must serve gRPC. */
+  /** Defragments a member after each compaction. Members must serve gRPC. */
   readonly defragment?: boolean;
 }
 

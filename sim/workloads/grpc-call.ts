@@ -8,8 +8,8 @@ import type { Platform } from '../../src/platform/platform.ts';
 const timeoutMillisDefault = 5000;
 
 /**
- * One call of one member, of a method that EtcdClient does not have: `Maintenance/Defragment`. `token`: whoever calls has
- * authenticated.
+ * Makes a unary call to one member, for methods that EtcdClient lacks, such as `Maintenance/Defragment`.
+ * `token` is the caller's auth token.
  */
 export async function callMember(
   platform: Platform,
@@ -33,12 +33,12 @@ export async function callMember(
   }
 }
 
-/** Whether the member may be of another mind in a moment, or another member now. */
+/** Reports whether a retry, later or at another member, may succeed. */
 export function isPassing({ code }: GrpcError): boolean {
   return code === grpcCode.unavailable || code === grpcCode.deadlineExceeded || code === grpcCode.cancelled;
 }
 
-/** The messages of a server's stream, to its end; undefined if it broke off. */
+/** Returns all messages of a server stream, or undefined if the stream failed. */
 export function readStream(
   platform: Platform,
   address: Address,

@@ -18,7 +18,7 @@ import type {
   KvStepResult,
 } from '../history/kv-history.ts';
 
-/** Asks the store for one operation of a history. @throws EtcdError */
+/** Performs one operation of a history against the store. @throws EtcdError */
 export async function performKvOperation(etcd: EtcdClient, operation: KvOperation): Promise<KvOutcome> {
   switch (operation.type) {
     case 'get': {

@@ -16,36 +16,36 @@ import {
 
 export type { StoreConnection } from './workload.ts';
 
-/** What clients ask for; each but the first four is off unless its share is given. */
+/** Default weights of the operations. All but the first four are disabled by default. */
 const mixDefault = {
   get: 5,
   put: 3,
   cas: 1,
   delete: 1,
-  /** Transactions over two keys: reads and writes, on both branches. */
+  /** Transactions over two keys, with reads and writes on both branches. */
   txn: 0,
   /** Ranges over all keys, with limits and counts. */
   range: 0,
   /** Serializable reads. */
   stale: 0,
-  /** Reads of revisions that are past. */
+  /** Reads at past revisions. */
   past: 0,
-  /** Puts with a lease that ends by itself, and takes all its keys with it. */
+  /** Puts with a lease that is left to expire, which deletes its keys. */
   lease: 0,
 } as const;
 
 type Kind = keyof typeof mixDefault;
 type Mix = Readonly<Record<Kind, number>>;
 
-/** Clients of the store: each has one call outstanding, on few keys, so that they meet. */
+/** Key-value clients. Each has one outstanding call, and they share few keys so that they contend. */
 export interface KvWorkload {
   readonly clients: number;
   readonly keys: number;
-  /** Hosts that watch all keys of the workload. Default none. */
+  /** Number of hosts that watch all of the workload's keys. Defaults to 0. */
   readonly watchers?: number;
   /** Weights of the operations. */
   readonly mix?: Partial<Mix>;
-  /** Mean time between a return and the next call. Default 20 ms. */
+  /** Mean time between a return and the next call. Defaults to 20ms. */
   readonly pause?: string;
   readonly client?: ClientKind;
 }
@@ -54,7 +54,7 @@ export const kvPrefix = '/kv/';
 const all = { key: kvPrefix, rangeEnd: prefixEnd(kvPrefix) };
 const pauseMillisDefault = 20;
 const leaseSeconds = 2;
-/** How far back a read of the past looks at most. */
+/** Maximum age, in revisions, of a read at a past revision. */
 const pastRevisionsMax = 50;
 
 const count: Schema = { type: 'integer', minimum: 0 };
@@ -105,7 +105,7 @@ function mixOf(mix: Partial<Mix> = {}): Mix {
   return { ...mixDefault, ...mix };
 }
 
-/** What a client remembers of what it has seen. */
+/** The state that a client has observed. */
 interface Memory {
   readonly values: Map<string, string | undefined>;
   newestRevision: number;
@@ -133,7 +133,7 @@ async function runClient(platform: Platform, workload: KvWorkload, stage: Worklo
     if (outcome === undefined) continue;
     if ('revision' in outcome) memory.newestRevision = Math.max(memory.newestRevision, outcome.revision);
     if (outcome.type === 'got' && kind === 'get') memory.values.set(key, outcome.value);
-    // Its lease has ended: the next one.
+    // The lease has expired, so grant a new one next time.
     if (kind === 'lease' && outcome.type === 'refused') memory.lease = undefined;
   }
 }
@@ -183,7 +183,10 @@ function operationOf(
   }
 }
 
-/** 0: everything, 1: a count, else a limit. */
+/**
+ * Returns a range over all keys: unlimited for 0, count-only for 1, and otherwise limited to `limit - 1`
+ * pairs.
+ */
 function rangeOf(limit: number): KvOperation & { readonly type: 'range' } {
   if (limit === 0) return { type: 'range', ...all };
   return limit === 1
@@ -191,7 +194,10 @@ function rangeOf(limit: number): KvOperation & { readonly type: 'range' } {
     : { type: 'range', ...all, limit: limit - 1 };
 }
 
-/** If `key` is as last seen, a value for both; else `key` goes, and the other is read. One key alone is never written twice. */
+/**
+ * Returns a transaction that writes both keys if `key` has its last seen value, and otherwise deletes `key`
+ * and reads the other. If the two keys are equal, it writes only once.
+ */
 function transaction(key: string, other: string, memory: Memory, session: Session): KvOperation {
   const value = session.newValue();
   const second: readonly KvStep[] = other === key ? [] : [{ type: 'put', key: other, value: `${value}'` }];

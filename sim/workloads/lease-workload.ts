@@ -10,12 +10,12 @@ import {
 } from './workload.ts';
 
 /**
- * Holders of leases: each is granted one, hangs keys on it, renews it for a while and then lets it end, or ends it; and
- * asks again for what is over, which must stay over.
+ * Lease holders. Each is granted a lease, attaches keys, renews it for a while, and then revokes it or lets
+ * it expire. It then renews the lease and reads its keys again, to check that they stay gone.
  */
 export interface LeaseWorkload {
   readonly holders: number;
-  /** Keys on each lease. Default 2. */
+  /** Number of keys per lease. Defaults to 2. */
   readonly keys?: number;
   readonly client?: ClientKind;
 }
@@ -24,7 +24,7 @@ const leasePrefix = '/lease/';
 const keysDefault = 2;
 const ttlSecondsMin = 2;
 const ttlSecondsMore = 3;
-/** How long a holder waits after its lease should be over. */
+/** Maximum extra time that a holder waits after its lease should have expired. */
 const afterMillis = 3000;
 
 export const leaseWorkload: Workload = {

@@ -6,7 +6,7 @@ import type { Session, WorkloadStage } from './workload.ts';
 
 type LeaseOutcome = (LeaseFact & { readonly type: 'lease-return' })['outcome'];
 
-/** One person's leases, told to the bus. One call outstanding at a time. */
+/** Makes one client's lease calls, one at a time, and reports them to the observation bus. */
 export class LeaseHolder {
   readonly #session: Session;
   readonly #stage: WorkloadStage;
@@ -16,7 +16,7 @@ export class LeaseHolder {
     this.#stage = stage;
   }
 
-  /** undefined: not granted, as far as one knows. */
+  /** Grants a lease. Returns undefined if the call failed or its outcome is unknown. */
   async grant(ttlSeconds: number): Promise<LeaseId | undefined> {
     const granted = await this.#call('grant', noLease, async (etcd) => {
       const { id, ttlSeconds: given } = await etcd.leaseGrant(ttlSeconds);
@@ -25,7 +25,7 @@ export class LeaseHolder {
     return granted?.type === 'granted' ? granted.lease : undefined;
   }
 
-  /** The seconds it has now; 0: there is no such lease; undefined: nobody said. */
+  /** Renews a lease. Returns its TTL in seconds, 0 if it does not exist, or undefined if the call failed. */
   async keepAlive(lease: LeaseId): Promise<number | undefined> {
     const renewed = await this.#call('keep-alive', lease, async (etcd) => {
       return { type: 'renewed', ttlSeconds: await etcd.leaseKeepAlive(lease) } as const;

@@ -13,13 +13,14 @@ import {
 } from './workload.ts';
 
 /**
- * People who lock and write what the lock guards, by the recipe of etcd's own clients (client/v3/concurrency): a key with a
- * lease below the lock's name; whose key was created first holds it. An election is the same with a longer turn. What is
- * guarded is written by transactions that want the own key to stand: the fence.
+ * Clients that acquire locks and write the guarded keys, using etcd's recipe (client/v3/concurrency). Each
+ * creates a leased key under the lock's prefix, and the oldest key holds the lock. An election is the same
+ * with a longer hold. Guarded writes are fenced by a transaction that requires the holder's key to still
+ * exist.
  */
 export interface LockWorkload {
   readonly holders: number;
-  /** Locks that there are. Default 1. */
+  /** Number of locks. Defaults to 1. */
   readonly locks?: number;
   readonly client?: ClientKind;
 }
@@ -61,7 +62,7 @@ async function takeTurns(
     const lease = await leases.grant(ttlSeconds);
     if (lease === undefined) continue;
     await takeTurn(platform, stage, session, leases, { name, lease, turn });
-    // The lease ends, and with it the key, whatever came of it.
+    // Revoking the lease deletes the key, whatever the outcome of the attempt was.
     await leases.revoke(lease);
     session.leave();
   }
@@ -107,7 +108,7 @@ async function takeTurn(
   await session.ask((etcd) => etcd.deleteRange({ key }));
 }
 
-/** Until no key that was created before ours stands. False: given up, or the lease has ended. */
+/** Waits until no key older than this client's exists. Returns false on timeout or if the lease has ended. */
 async function awaitTurn(
   { clock }: Platform,
   session: Session,

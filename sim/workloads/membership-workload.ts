@@ -13,8 +13,8 @@ import { callMember, isPassing } from './grpc-call.ts';
 import type { MembershipStage, Workload, WorkloadStage } from './workload.ts';
 
 /**
- * Changes who is in the cluster, one member at a time: a new one is announced as a learner, boots, is promoted when it has
- * caught up, and then an old one is removed in its place. Members must serve gRPC, and there must be hosts to spare.
+ * Replaces members one at a time: it adds a learner, boots it, promotes it once it has caught up, and removes
+ * an old member. Members must serve gRPC, and the cluster must have spare hosts.
  */
 export interface MembershipWorkload {
   readonly every: string;
@@ -82,7 +82,7 @@ async function replaceOne(
     await clock.sleep(promoteMillis);
     promoted = (await ask('MemberPromote', MemberPromoteRequest.encode({ ID: id }))) !== undefined;
   }
-  // One goes: an old one, or the new one that never made it.
+  // Remove an old member, or the new one if it was never promoted.
   const old = before[random.integer(before.length)]!;
   const leaving = promoted ? old.ID : id;
   const removed = await ask('MemberRemove', MemberRemoveRequest.encode({ ID: leaving }));

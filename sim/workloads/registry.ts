@@ -10,7 +10,7 @@ import { snapshotWorkload, type SnapshotWorkload } from './snapshot-workload.ts'
 import { watchWorkload, type WatchWorkload } from './watch-workload.ts';
 import type { Workload } from './workload.ts';
 
-/** A scenario's `workload`, as its file has it. */
+/** The `workload` section of a scenario file. */
 export interface Workloads {
   readonly kv?: KvWorkload;
   readonly watch?: WatchWorkload;
@@ -23,7 +23,7 @@ export interface Workloads {
   readonly api?: ApiWorkload;
 }
 
-/** What people do with the store and the API, in the order in which they wake up. */
+/** All workloads, in the order in which they are booted. */
 export const workloads: readonly Workload[] = [
   kvWorkload,
   watchWorkload,
@@ -36,7 +36,7 @@ export const workloads: readonly Workload[] = [
   apiWorkload,
 ];
 
-/** Of `workload` in a scenario. */
+/** Schema of a scenario's `workload` section. */
 export const workloadsSchema: Schema = {
   type: 'object',
   properties: Object.fromEntries(workloads.map(({ name, schema }) => [name, schema])),
@@ -44,7 +44,10 @@ export const workloadsSchema: Schema = {
   additionalProperties: false,
 };
 
-/** What is wrong with values that the schema accepts: the place below `workload`, and the end of a sentence. */
+/**
+ * Validates workloads beyond their schemas. Each error has a path under `workload` and a message that
+ * continues it.
+ */
 export function workloadProblems(
   chosen: Workloads,
 ): readonly { readonly at: readonly string[]; readonly problem: string }[] {
@@ -55,7 +58,7 @@ export function workloadProblems(
   });
 }
 
-/** Whether anybody needs members that serve gRPC. */
+/** Reports whether any of the workloads needs members that serve gRPC. */
 export function needsGrpc(chosen: Workloads): boolean {
   const { auth, snapshot, membership, compact, api: _, ...others } = chosen;
   if (auth !== undefined || snapshot !== undefined || membership !== undefined) return true;

@@ -9,7 +9,10 @@ import { durationMillis, durationSchema } from '../actions/action.ts';
 import { readStream } from './grpc-call.ts';
 import type { Workload, WorkloadStage } from './workload.ts';
 
-/** Takes snapshots of one member after the other while others write, and opens each as a store. Members must serve gRPC. */
+/**
+ * Takes a snapshot from each member in turn while other clients write, and opens it as a store. Members must
+ * serve gRPC.
+ */
 export interface SnapshotWorkload {
   readonly every: string;
 }

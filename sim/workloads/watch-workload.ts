@@ -5,13 +5,13 @@ import { watchAgainAndAgain, type WatchPlan } from './watching.ts';
 import { actorsNamed, clientSchema, type ClientKind, type Workload } from './workload.ts';
 
 /**
- * Watchers of the keys of `kv`, each life of them another one: of one key, of all or of those behind a key; from now,
- * from where the last one ended or from before that; with what was there before; without puts or deletes; asking for
- * progress; pausing; ending by themselves and going on at another member.
+ * Watchers of the `kv` workload's keys. Each watch has random options: its range (one key, all keys, or from
+ * a key onwards), start revision, `prevKv`, filters, progress requests and pauses. After a random time, the
+ * watcher cancels it and continues at another member.
  */
 export interface WatchWorkload {
   readonly watchers: number;
-  /** Keys of `kv` that there are. Default 3. */
+  /** Number of keys in the `kv` workload. Defaults to 3. */
   readonly keys?: number;
   readonly client?: ClientKind;
 }
@@ -63,7 +63,7 @@ function drawPlan({ random }: Platform, keys: number): WatchPlan {
   };
 }
 
-/** Some at once, before the watch has caught up; most while it is up to date. */
+/** Samples a pause. A third start immediately, before the watch has caught up. */
 function drawPause(random: Platform['random']): NonNullable<WatchPlan['pause']> {
   const afterMillis = random.integer(3) === 0 ? 0 : random.float() * lifeMillisMax;
   return { afterMillis, forMillis: random.float() * pauseMillisMax };

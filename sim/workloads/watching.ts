@@ -2,23 +2,23 @@ import type { KeyRange, Watch } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { reconnectMillis, Session, type ClientKind, type WorkloadStage } from './workload.ts';
 
-/** One life of a watch. */
+/** The options and behaviour of one watch. */
 export interface WatchPlan {
   readonly range: KeyRange;
   readonly prevKv?: boolean;
   readonly filters?: readonly ('no-put' | 'no-delete')[];
   readonly progressNotify?: boolean;
-  /** Begin so many revisions before the last one seen, instead of behind it: 0 or absent goes on there. */
+  /** Replays this many already seen revisions. 0 or unset resumes after the last one seen. */
   readonly back?: number;
-  /** Ask for progress so often. */
+  /** Interval between progress requests. */
   readonly askProgressMillis?: number;
-  /** Be slower than the store for so long, once, beginning then. */
+  /** Pauses the watch once, so that it falls behind the store. */
   readonly pause?: { readonly afterMillis: number; readonly forMillis: number };
-  /** Ends it by itself then; absent: when the connection does. */
+  /** Cancels the watch after this time. If unset, the watch lasts as long as the connection. */
   readonly endAfterMillis?: number;
 }
 
-/** Watches, and goes on with the next member where a watch ends: each life as the plan says. */
+/** Runs watches one after another, each at the next member and with a new plan. */
 export async function watchAgainAndAgain(
   platform: Platform,
   stage: WorkloadStage,
@@ -38,7 +38,7 @@ export async function watchAgainAndAgain(
   }
 }
 
-/** Returns the last revision that was seen, as the next life wants it. */
+/** Runs one watch and returns the revision after which the next one should resume. */
 function watchOnce(
   { clock }: Platform,
   { bus }: WorkloadStage,
@@ -62,7 +62,8 @@ function watchOnce(
       over = true;
       const compacted = compactRevision === undefined ? {} : { compactRevision };
       if (started) bus.emit({ type: 'watch-ended', watch, ...compacted });
-      // As etcd's clients do: what was compacted is read again, here simply skipped.
+      // After a compaction, etcd's clients would read the range again. This one skips the compacted
+      // revisions.
       resolve(compactRevision === undefined ? seen : compactRevision - 1);
     };
     const handle: Watch = etcd.watch(

@@ -12,82 +12,85 @@ import type { FactSink } from '../cluster/observations.ts';
 import { performKvOperation } from './kv-operation.ts';
 
 /**
- * sim/workloads/: what people do with the store while things go wrong. A workload is one file here and one line in
- * registry.ts; a scenario turns it on with `workload: {NAME: {…}}`.
+ * A workload is a set of clients that use the store or the API while faults are injected. To add one, create
+ * a file here and list it in registry.ts. A scenario enables it with `workload: {NAME: {…}}`.
  *
- * Boundary: its people live on hosts of their own and know the store only through its clients. They tell the
- * observation bus what they ask and what they are told, and judge nothing.
+ * Each client runs on its own host and reaches the store only through a store client. It reports its requests
+ * and responses to the observation bus, and checks nothing itself.
  *
- * Invariants
- *   W1  A call whose outcome is unknown is its client's last: the client goes on under a new name.
- *   W2  Values are unique in a run.
- *   W3  Every call, watch and lease is told to the bus before it is sent.
- *   W4  Randomness is the host's own, so that a workload that is off draws nothing.
+ * Invariants:
+ * - W1: After a call with an unknown outcome, the client continues under a new name.
+ * - W2: Written values are unique within a run.
+ * - W3: Every call, watch and lease is reported to the bus before it is sent.
+ * - W4: Clients use their host's random stream, so that a disabled workload does not affect the others.
  */
 export interface Workload {
-  /** Its word in a scenario. */
+  /** The workload's key in a scenario. */
   readonly name: string;
   readonly schema: Schema;
-  /** What else is wrong with a value that the schema accepts: where in it, and a sentence that begins with that place. */
+  /** Validates a value beyond its schema. Returns the path of the error and a message that continues it. */
   check?(value: unknown): { readonly at: readonly string[]; readonly problem: string } | undefined;
-  /** Who takes part: each is a host. */
+  /** Returns the workload's clients. Each runs on its own host. */
   actors(value: unknown): readonly Actor[];
 }
 
 export interface Actor {
-  /** Of the host. */
+  /** The name of the actor's host. */
   readonly name: string;
-  /** That it shows itself a member of. Default none. */
+  /** The groups in the actor's certificate. Defaults to none. */
   readonly groups?: readonly string[];
-  /** Its life; ends when `stage.stopped()`. */
+  /** Runs the actor until `context.stopped()` returns true. */
   run(platform: Platform, stage: WorkloadStage): Promise<void>;
 }
 
-/** How clients reach members: by a link of the simulated network, or by gRPC over its streams. */
+/** How clients reach members: over a link of the simulated network, or with gRPC over its streams. */
 export type ClientKind = 'link' | 'grpc';
 
-/** What the people of a workload find when they wake up. */
+/** The environment in which a workload's actors run. */
 export interface WorkloadStage {
   readonly bus: FactSink;
-  /** Connects to one member: the next one when called again. @throws NetworkError */
+  /** Connects to one member. Each call uses the next member. @throws NetworkError */
   connect(kind: ClientKind, credentials?: EtcdCredentials): Promise<StoreConnection>;
-  /** Where members serve gRPC, in their order; empty where they do not. */
+  /** The members' gRPC addresses, in member order. Empty if they do not serve gRPC. */
   readonly grpcAddresses: readonly Address[];
-  /** Asked before each call. */
+  /** Reports whether the actor should stop. It is checked before each call. */
   readonly stopped: () => boolean;
   readonly membership: MembershipStage | undefined;
-  /** Of the API, where there are servers for it. */
+  /** A Kubernetes API client, if the cluster has API servers. */
   readonly apiClient?: ApiClient | undefined;
 }
 
-/** Hosts on which members can be made and ended, for workloads that change who is in the cluster. */
+/** Starts and stops members on spare hosts, for workloads that change the membership. */
 export interface MembershipStage {
-  /** Hosts that have no member and may get one, by name. */
+  /** Returns the names of the hosts that are free for a new member. */
   hostsForMembers(): readonly string[];
-  /** The peer URLs that a member on that host will have: what the cluster must be told first. */
+  /** Returns the peer URLs of a future member on `host`, which must be added to the cluster first. */
   peerUrls(host: string): readonly string[];
-  /** Boots a new member there, with an empty disk, that joins the running cluster. */
+  /** Boots a member with an empty disk on `host`, which joins the running cluster. */
   join(host: string): void;
-  /** Ends the host's member for good; the host is free again when its disk is empty. */
+  /** Permanently stops the host's member. The host becomes free once its disk is empty. */
   retire(host: string): void;
 }
 
 export type StoreConnection = EtcdClient & {
   readonly closed: Promise<string>;
-  /** The member at the other end. */
+  /** The member that this connection leads to. */
   readonly node?: string;
   close?(): void;
 };
 
 export const reconnectMillis = 100;
 
-/** For clients that say how they reach the store. */
+/** Schema of a workload's `client` option. */
 export const clientSchema: Schema = {
   enum: ['link', 'grpc'],
   description: '`link`, or `grpc` for etcd’s own protocol',
 };
 
-/** One person's connections to the store, each to the next member, under a name that changes as W1 asks. */
+/**
+ * One client's connection to the store. It reconnects round-robin, and changes its name as invariant W1
+ * requires.
+ */
 export class Session {
   readonly #platform: Platform;
   readonly #stage: WorkloadStage;
@@ -110,17 +113,17 @@ export class Session {
     this.#credentials = credentials;
   }
 
-  /** The name that its calls go under. */
+  /** The client name under which calls are reported. */
   get client(): string {
     return `${this.#platform.hostname}.${this.#life}`;
   }
 
-  /** A value that nobody else writes. */
+  /** Returns a value that is unique within the run. */
   newValue(): string {
     return `${this.#platform.hostname}-${++this.#values}`;
   }
 
-  /** The connection that stands, or a new one; undefined when nobody can be reached, after a moment. */
+  /** Returns the current connection, or opens one. If that fails, it waits briefly and returns undefined. */
   async open(): Promise<StoreConnection | undefined> {
     if (this.#etcd !== undefined) return this.#etcd;
     try {
@@ -133,18 +136,21 @@ export class Session {
     return this.#etcd;
   }
 
-  /** The next call goes to the next member. */
+  /** Closes the connection, so that the next call goes to the next member. */
   leave(): void {
     this.#etcd?.close?.();
     this.#etcd = undefined;
   }
 
-  /** The client's last call may still be under way (W1). */
+  /** Switches to a new client name, because the last call may still take effect (W1). */
   becomeAnother(): void {
     this.#life++;
   }
 
-  /** Does one operation of the history, told to the bus. undefined: nobody could be reached, and nothing was sent. */
+  /**
+   * Performs one operation and reports it to the bus. Returns undefined if no member was reachable and
+   * nothing was sent.
+   */
   async perform(operation: KvOperation): Promise<KvOutcome | undefined> {
     const etcd = await this.open();
     if (etcd === undefined) return undefined;
@@ -167,8 +173,8 @@ export class Session {
   }
 
   /**
-   * Asks something that no history of operations holds. undefined: nobody could be reached, or the answer was an error,
-   * which `failed` hears of.
+   * Makes a request that is not part of the operation history. Returns undefined if no member was reachable
+   * or the request failed, in which case `failed` receives the error.
    */
   async ask<T>(
     question: (etcd: StoreConnection) => Promise<T>,
@@ -196,7 +202,7 @@ async function outcomeOf(etcd: EtcdClient, operation: KvOperation): Promise<KvOu
   }
 }
 
-/** `count` of them: `client-1`, `client-2`, … */
+/** Returns `count` actors with numbered names: `client-1`, `client-2` and so on. */
 export function actorsNamed(name: string, count: number, run: Actor['run']): readonly Actor[] {
   return Array.from({ length: count }, (_, i) => ({ name: `${name}-${i + 1}`, run }));
 }
