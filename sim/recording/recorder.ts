@@ -92,7 +92,7 @@ export class Recorder implements Checker, PacketListener {
           returned: -1,
           operation: operationText(operation),
           key: 'key' in operation ? operation.key : '',
-          outcome: 'never heard of',
+          outcome: 'no response',
           revision: 0,
         };
         this.#open.set(client, call);
@@ -190,7 +190,7 @@ export class Recorder implements Checker, PacketListener {
       records.push(record);
       return true;
     }
-    this.#left.add(`only the first ${recordsMax} ${what} are here`);
+    this.#left.add(`only the first ${recordsMax} ${what} were recorded`);
     return false;
   }
 
@@ -207,14 +207,14 @@ export class Recorder implements Checker, PacketListener {
   ): void {
     const kept = entries.slice(-termsMax);
     if (kept.length < entries.length)
-      this.#left.add(`of long logs only the last ${termsMax} entries are here`);
+      this.#left.add(`only the last ${termsMax} entries of long logs were recorded`);
     const record = {
       at,
       host: this.#hostOf(member),
       first: first + entries.length - kept.length,
       terms: kept.map(({ term }) => term),
     };
-    this.#keep(this.#logs, snapshot === undefined ? record : { ...record, snapshot }, 'changes of logs');
+    this.#keep(this.#logs, snapshot === undefined ? record : { ...record, snapshot }, 'log changes');
     this.#follow(at, member);
   }
 
@@ -227,7 +227,7 @@ export class Recorder implements Checker, PacketListener {
     const { committed, applied } = member;
     const before = this.#progress.findLast((one) => one.host === host);
     if (before?.last === last && before.committed === committed && before.applied === applied) return;
-    this.#keep(this.#progress, { at, host, last, committed, applied, revision }, 'steps of members');
+    this.#keep(this.#progress, { at, host, last, committed, applied, revision }, 'progress updates');
   }
 
   /** Records whether a step left the host down or paused. */
@@ -247,7 +247,7 @@ export class Recorder implements Checker, PacketListener {
     };
     const pod = `${metadata.namespace}/${metadata.name}`;
     const phase = gone ? '' : (status?.phase ?? 'Pending');
-    this.#keep(this.#pods, { at, pod, node: spec?.nodeName ?? '', phase }, 'changes of pods');
+    this.#keep(this.#pods, { at, pod, node: spec?.nodeName ?? '', phase }, 'pod changes');
   }
 
   #index(name: string): number {
@@ -278,7 +278,7 @@ function outcomeText(outcome: KvOutcome): string {
     case 'got':
       return outcome.value === undefined ? 'nothing' : outcome.value;
     case 'cas':
-      return outcome.succeeded ? 'done' : 'another value';
+      return outcome.succeeded ? 'done' : 'value mismatch';
     case 'deleted':
       return `${outcome.count} deleted`;
     case 'put':

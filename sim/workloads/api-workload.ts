@@ -120,7 +120,7 @@ async function read(platform: Platform, stage: WorkloadStage, pauseMillis: numbe
 }
 
 function clientOf({ apiClient }: WorkloadStage): ResourceClient<ConfigMap> {
-  return must(apiClient, 'the cluster has API servers').resource(configMaps);
+  return must(apiClient, 'the api workload requires API servers').resource(configMaps);
 }
 
 function mapNamed(name: string): {

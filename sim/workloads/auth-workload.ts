@@ -166,7 +166,10 @@ class Administrator {
 
   #address(): Address {
     const { grpcAddresses } = this.#stage;
-    return must(grpcAddresses[this.#next++ % grpcAddresses.length], 'members serve gRPC');
+    return must(
+      grpcAddresses[this.#next++ % grpcAddresses.length],
+      'the auth workload requires members that serve gRPC',
+    );
   }
 }
 

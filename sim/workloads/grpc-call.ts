@@ -26,7 +26,7 @@ export async function callMember(
     });
     return ok(reply);
   } catch (error) {
-    assert(error instanceof GrpcError, () => `a call failed oddly: ${String(error)}`);
+    assert(error instanceof GrpcError, () => `unexpected gRPC call error: ${String(error)}`);
     return err(error);
   } finally {
     channel.close();

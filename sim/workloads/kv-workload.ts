@@ -84,7 +84,7 @@ export const kvWorkload: Workload = {
     if (mix === undefined || Object.values(mixOf(mix)).some((share) => share > 0)) return undefined;
     return {
       at: ['mix'],
-      problem: ' leaves nothing to do; give at least one of get, put, cas, delete a share',
+      problem: ' enables no operation; give at least one of get, put, cas, delete a positive weight',
     };
   },
   actors: (value) => {

@@ -55,7 +55,7 @@ export class LeaseHolder {
     const outcome = await session.ask(send, (error) => {
       unknown = error.outcomeUnknown;
     });
-    assert(outcome === undefined || !unknown, 'an answer, or an error');
+    assert(outcome === undefined || !unknown, 'a lease call produced both a response and an error');
     bus.emit({
       type: 'lease-return',
       client,

@@ -45,7 +45,7 @@ async function replaceMembers(
   { every }: MembershipWorkload,
 ): Promise<void> {
   const { clock, random } = platform;
-  const membership = must(stage.membership, 'this cluster has no hosts to spare for new members');
+  const membership = must(stage.membership, 'this cluster has no spare hosts for new members');
   const everyMillis = durationMillis(every);
   while (!stage.stopped()) {
     await clock.sleep(everyMillis * (0.5 + random.float()));
@@ -75,7 +75,7 @@ async function replaceOne(
   const added = await ask('MemberAdd', MemberAddRequest.encode({ peerURLs, isLearner: true }));
   if (added === undefined) return;
   const { member } = MemberAddResponse.decode(added);
-  const id = must(member, 'a member that was added is named').ID;
+  const id = must(member, 'the MemberAdd response has no member').ID;
   membership.join(host);
   let promoted = false;
   for (let i = 0; i < promoteAttemptsMax && !promoted; i++) {

@@ -42,7 +42,10 @@ async function takeSnapshots(
   const everyMillis = durationMillis(every);
   for (let round = 0; !stopped(); round++) {
     await clock.sleep(everyMillis * (0.5 + random.float()));
-    const address = must(grpcAddresses[round % grpcAddresses.length], 'members serve gRPC');
+    const address = must(
+      grpcAddresses[round % grpcAddresses.length],
+      'the snapshot workload requires members that serve gRPC',
+    );
     const blobs = await readStream(platform, address, 'Maintenance/Snapshot', SnapshotRequest.encode({}));
     if (blobs === undefined) continue;
     const file = concatBytes(blobs.map((bytes) => SnapshotResponse.decode(bytes).blob));
@@ -58,7 +61,7 @@ function contentsOf(file: Uint8Array): {
   restoreSnapshotFile(file, backend, () => true);
   const store = new Store(backend);
   const all = store.range({ key: '\0', rangeEnd: '\0' });
-  const { kvs } = must(all.ok ? all.value : undefined, 'the newest revision can be read');
+  const { kvs } = must(all.ok ? all.value : undefined, 'failed to read the newest revision of a snapshot');
   const pairs = kvs.map(
     ({ key, value, modRevision }) => [key, { value: decodeUtf8(value), modRevision }] as const,
   );

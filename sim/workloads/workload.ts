@@ -130,7 +130,7 @@ export class Session {
       this.#etcd = await this.#stage.connect(this.#kind, this.#credentials);
       this.#connections++;
     } catch (error) {
-      assert(error instanceof NetworkError, () => `connecting failed oddly: ${String(error)}`);
+      assert(error instanceof NetworkError, () => `unexpected connection error: ${String(error)}`);
       await this.#platform.clock.sleep(reconnectMillis);
     }
     return this.#etcd;
