@@ -4,7 +4,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { durationMillis, durationSchema, type Schema } from '../actions/action.ts';
 import type { KvOperation, KvStep } from '../history/kv-history.ts';
 import { LeaseHolder } from './leases.ts';
-import { watchAgainAndAgain } from './watching.ts';
+import { watchAgainAndAgain } from './watch-loop.ts';
 import {
   actorsNamed,
   clientSchema,

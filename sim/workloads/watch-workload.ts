@@ -1,7 +1,7 @@
 import { prefixEnd } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { kvPrefix } from './kv-workload.ts';
-import { watchAgainAndAgain, type WatchPlan } from './watching.ts';
+import { watchAgainAndAgain, type WatchPlan } from './watch-loop.ts';
 import { actorsNamed, clientSchema, type ClientKind, type Workload } from './workload.ts';
 
 /**
