@@ -1,22 +1,18 @@
 /**
- * base/: what every folder may use and what uses nothing: assertions, brands, bytes, containers.
+ * base/ holds the utilities that every directory may use: assertions, branded types, byte helpers and
+ * containers. They are pure, with no I/O, clock or randomness, and import nothing from other directories.
  *
- * Boundary: pure functions and containers; no I/O, no clock, no randomness, no imports from elsewhere.
- *
- * Invariants
- *   B1  Assertions stay on in production. One belief per call.
- *   B2  An AssertionError is a bug of ours. Nothing in src/ catches it; the process stops.
+ * Assertions stay enabled in production, and each checks one condition. An AssertionError is a bug in
+ * drydock. It stops the process unless it is contained (see platform/containment.ts).
  */
 
-/** A broken belief: a bug in drydock, never an outcome to be handled. */
+/** A violated invariant. It indicates a bug, and must not be handled as an expected outcome. */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
 }
 
 /**
- * Stops the program when `condition` is false.
- *
- * `message` may be a function so that hot paths do not build strings they will not need.
+ * Throws if `condition` is false. `message` may be a function, so that hot paths do not build unused strings.
  *
  * @throws AssertionError
  */
@@ -29,7 +25,7 @@ export function assert(
   }
 }
 
-/** Returns `value`, which must be present. @throws AssertionError */
+/** Returns `value`, which must not be null or undefined. @throws AssertionError */
 export function must<T>(
   value: T | null | undefined,
   message: string | (() => string) = 'value is missing',
@@ -38,7 +34,7 @@ export function must<T>(
   return value;
 }
 
-/** Marks a branch that the types say cannot be reached. @throws AssertionError */
+/** Marks a branch that is unreachable according to the types. @throws AssertionError */
 export function unreachable(value: never): never {
   throw new AssertionError(`unreachable: ${JSON.stringify(value)}`);
 }

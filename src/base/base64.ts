@@ -4,13 +4,16 @@ const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789
 const letterCodes = Uint8Array.from(alphabet, (letter) => letter.charCodeAt(0));
 const padding = '='.charCodeAt(0);
 const none = 0xff;
-/** The value of each letter, by its code; 0xff where there is none. The URL-safe letters stand for the same values. */
+/**
+ * Maps a character code to its 6-bit value, or to 0xff if it is invalid. Covers the standard and URL-safe
+ * alphabets.
+ */
 const valueOf = new Uint8Array(128).fill(none);
 for (const [value, code] of letterCodes.entries()) valueOf[code] = value;
 valueOf['-'.charCodeAt(0)] = 62;
 valueOf['_'.charCodeAt(0)] = 63;
 
-/** Base64 in the standard alphabet, padded. */
+/** Encodes as padded base64 with the standard alphabet. */
 export function encodeBase64(bytes: Uint8Array): string {
   const text = new Uint8Array(4 * Math.ceil(bytes.length / 3)).fill(padding);
   let at = 0;
@@ -25,16 +28,16 @@ export function encodeBase64(bytes: Uint8Array): string {
   return decodeUtf8(text);
 }
 
-/** Base64 in the URL-safe alphabet, without padding (RFC 4648 §5). */
+/** Encodes as unpadded base64 with the URL-safe alphabet (RFC 4648 §5). */
 export function encodeBase64Url(bytes: Uint8Array): string {
   return encodeBase64(bytes).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 }
 
-/** The bytes of base64, padded or not, in the standard or the URL-safe alphabet; undefined when it is none. */
+/** Decodes base64 in either alphabet, with or without padding. Returns undefined for invalid input. */
 export function decodeBase64(text: string): Uint8Array | undefined {
   const length = text.length - (text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0);
   if (length % 4 === 1) return undefined;
-  // What is padded is padded to whole groups.
+  // Padded input must consist of whole four-character groups.
   if (length !== text.length && text.length % 4 !== 0) return undefined;
   const bytes = new Uint8Array(Math.floor((length * 3) / 4));
   let bits = 0;

@@ -1,13 +1,13 @@
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** The empty byte string; shared, so never written to. */
+/** A shared empty byte array. */
 export const emptyBytes: Uint8Array = new Uint8Array(0);
 
-/** V8 keeps an array of up to so many bytes in its heap. TextEncoder asks the allocator for every one. */
+/** V8 allocates arrays up to this size on its own heap, whereas TextEncoder always calls the allocator. */
 const shortBytesMax = 64;
 
-/** UTF-8 bytes of `text`. */
+/** Encodes `text` as UTF-8. */
 export function encodeUtf8(text: string): Uint8Array {
   if (text.length > shortBytesMax) return encoder.encode(text);
   const bytes = new Uint8Array(text.length);
@@ -19,12 +19,15 @@ export function encodeUtf8(text: string): Uint8Array {
   return bytes;
 }
 
-/** Text of UTF-8 `bytes`; malformed sequences become U+FFFD. */
+/** Decodes UTF-8. Malformed sequences become U+FFFD. */
 export function decodeUtf8(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
 
-/** Lexicographic order of unsigned bytes, the order of etcd's keys. Negative, zero or positive. */
+/**
+ * Compares unsigned bytes lexicographically, as etcd orders keys. Returns a negative number, zero or a
+ * positive number.
+ */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i++) {
@@ -34,12 +37,12 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-/** Whether both hold the same bytes. */
+/** Reports whether both arrays contain the same bytes. */
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a === b || (a.length === b.length && compareBytes(a, b) === 0);
 }
 
-/** One array with the bytes of all `parts` in order. */
+/** Concatenates `parts`. A single part is returned without copying. */
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   if (parts.length === 1) return parts[0]!;
   let length = 0;
@@ -53,7 +56,7 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** All of a body; of one that is longer than `bytesMax`, what has come when that is seen. The rest is let go. */
+/** Reads a whole body. Stops reading once more than `bytesMax` bytes have arrived, and returns those. */
 export async function gatherBytes(
   body: Uint8Array | AsyncIterable<Uint8Array>,
   bytesMax: number,
@@ -69,27 +72,30 @@ export async function gatherBytes(
   return concatBytes(chunks);
 }
 
-/** The same bytes, copied if they are a small part of what they would keep alive. */
+/** Copies `bytes` if they are a view that would retain a much larger buffer. */
 export function compactBytes(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > 2 * bytes.length ? bytes.slice() : bytes;
 }
 
 const hexOfByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 
-/** Two lower-case hexadecimal digits per byte. */
+/** Encodes as lower-case hexadecimal. */
 export function toHex(bytes: Iterable<number>): string {
   let text = '';
   for (const byte of bytes) text += hexOfByte[byte];
   return text;
 }
 
-/** Whether there is nothing but zeros from `from` on. Looks at eight bytes at a time: preallocated files are long. */
+/**
+ * Reports whether all bytes from `from` on are zero. Checks eight at a time, because preallocated files are
+ * large.
+ */
 export function isZero(bytes: Uint8Array, from = 0): boolean {
   const aligned = Math.min(bytes.length, from + (-(bytes.byteOffset + from) & 7));
   for (let i = from; i < aligned; i++) if (bytes[i] !== 0) return false;
   if (aligned === bytes.length) return true;
   const words = new Float64Array(bytes.buffer, bytes.byteOffset + aligned, (bytes.length - aligned) >> 3);
-  // Eight zero bytes are the float 0, and nothing else is: -0 is another one.
+  // Use `Object.is`, because -0 equals 0 but has a non-zero bit.
   for (let i = 0; i < words.length; i++) if (!Object.is(words[i], 0)) return false;
   for (let i = aligned + words.length * 8; i < bytes.length; i++) if (bytes[i] !== 0) return false;
   return true;

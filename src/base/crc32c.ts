@@ -1,6 +1,6 @@
 /**
- * CRC-32C (Castagnoli, RFC 3720 appendix B.4): the checksum of logs and snapshots. Slicing-by-8: eight
- * tables let one step take eight bytes.
+ * CRC-32C (Castagnoli, RFC 3720 appendix B.4), the checksum of logs and snapshots. It uses slicing-by-8, in
+ * which eight tables process eight bytes per step.
  */
 const polynomial = 0x82f63b78;
 const tables = makeTables();
@@ -20,8 +20,8 @@ function makeTables(): Int32Array {
 }
 
 /**
- * The checksum of `bytes[start, end)`, as an unsigned 32-bit number. `previous` is the checksum of what came before:
- * `crc32c(b, crc32c(a))` equals `crc32c` of `a` followed by `b`.
+ * Returns the checksum of `bytes[start, end)` as an unsigned 32-bit number. `previous` continues an earlier
+ * checksum: `crc32c(b, crc32c(a))` is the checksum of `a` followed by `b`.
  */
 export function crc32c(bytes: Uint8Array, previous = 0, start = 0, end = bytes.length): number {
   const t = tables;

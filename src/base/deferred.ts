@@ -1,4 +1,4 @@
-/** A promise with its resolvers in hand (`Promise.withResolvers` is ES2024; Node 20 lacks it). */
+/** A promise with its resolvers. It replaces `Promise.withResolvers` (ES2024), which Node 20 lacks. */
 export interface Deferred<T> {
   readonly promise: Promise<T>;
   resolve(value: T): void;

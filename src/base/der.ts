@@ -1,12 +1,15 @@
-/** A value of ASN.1 as it stands in DER (X.690 §8.1). */
+/** A DER-encoded ASN.1 value (X.690 §8.1). */
 export interface DerValue {
   readonly tag: number;
-  /** With its tag and length. */
+  /** The complete encoding, including the tag and length. */
   readonly whole: Uint8Array;
   readonly content: Uint8Array;
 }
 
-/** The values that stand one after the other in `bytes`, the content of a sequence or set; none where they are damaged. */
+/**
+ * Parses consecutive DER values, such as the content of a SEQUENCE or SET. Returns an empty list for
+ * malformed input.
+ */
 export function derValues(bytes: Uint8Array = new Uint8Array(0)): readonly DerValue[] {
   const values: DerValue[] = [];
   for (let at = 0; at < bytes.length;) {

@@ -1,4 +1,7 @@
-/** A table that is asked with a client's words. It has no prototype, so `constructor` finds nothing in it. */
+/**
+ * Returns a lookup table that is safe for untrusted keys. It has no prototype, so keys like `constructor` are
+ * not found.
+ */
 export function dictionary<T>(entries: Readonly<Record<string, T>>): Readonly<Record<string, T>> {
   return Object.assign(Object.create(null) as Record<string, T>, entries);
 }

@@ -1,4 +1,7 @@
-/** 64-bit FNV-1a of the UTF-8 bytes of `text`. For ids and fingerprints, not for secrets. */
+/**
+ * Returns the 64-bit FNV-1a hash of the UTF-8 `text`. It suits ids and fingerprints, but is not
+ * cryptographic.
+ */
 export function fnv1a64(text: string): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of new TextEncoder().encode(text)) {
@@ -8,7 +11,7 @@ export function fnv1a64(text: string): bigint {
   return hash;
 }
 
-/** 32-bit FNV-1a of the UTF-8 bytes of `text`, unsigned. */
+/** Returns the unsigned 32-bit FNV-1a hash of the UTF-8 `text`. */
 export function fnv1a32(text: string): number {
   let hash = 0x811c9dc5;
   for (const byte of new TextEncoder().encode(text)) hash = Math.imul(hash ^ byte, 0x01000193);

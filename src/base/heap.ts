@@ -1,6 +1,9 @@
 import { assert } from './assert.ts';
 
-/** A binary min-heap. `before(a, b)` must be a strict total order, or equal elements leave in any order. */
+/**
+ * A binary min-heap. Unless `before(a, b)` is a strict total order, equal elements are popped in arbitrary
+ * order.
+ */
 export class Heap<T> {
   readonly #items: T[] = [];
   readonly #before: (a: T, b: T) => boolean;
@@ -30,7 +33,7 @@ export class Heap<T> {
     items[child] = item;
   }
 
-  /** Removes and returns the least element. @throws AssertionError when empty */
+  /** Removes and returns the smallest element. @throws AssertionError if the heap is empty */
   pop(): T {
     const items = this.#items;
     assert(items.length > 0, 'pop from an empty heap');

@@ -1,15 +1,15 @@
 import { assert } from './assert.ts';
 import { parseStrictIp } from './ip.ts';
 
-/** A block of IPv4 addresses: `10.96.0.0/16`. */
+/** An IPv4 CIDR, such as `10.96.0.0/16`. */
 export interface Cidr {
   /** The first address as an unsigned 32-bit number. */
   readonly base: number;
-  /** Number of addresses in the block. */
+  /** The number of addresses in the CIDR. */
   readonly size: number;
 }
 
-/** The address as an unsigned 32-bit number, or undefined when `text` is not a dotted quad. */
+/** Returns the address as an unsigned 32-bit number, or undefined if `text` is not a dotted quad. */
 export function parseIpv4(text: string): number | undefined {
   const ip = parseStrictIp(text);
   return ip?.length === 4 ? ip.reduce((value, byte) => value * 256 + byte, 0) : undefined;
@@ -20,7 +20,7 @@ export function formatIpv4(value: number): string {
   return [value >>> 24, (value >>> 16) & 255, (value >>> 8) & 255, value & 255].join('.');
 }
 
-/** Undefined when `text` is no block or has host bits set. */
+/** Returns undefined if `text` is not a valid IPv4 CIDR or has host bits set. */
 export function parseCidr(text: string): Cidr | undefined {
   const match = /^([\d.]+)\/(\d{1,2})$/.exec(text);
   if (match === null) return undefined;

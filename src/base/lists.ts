@@ -1,7 +1,9 @@
-/** The empty list, for paths where making one each time would show. */
+/** A shared empty list, which avoids an allocation on hot paths. */
 export const none: readonly never[] = [];
 
-/** `list` with `item` behind the rest. A first push onto `[]` would make room for seventeen. */
+/**
+ * Appends `item` to `list`, creating the list if needed. Pushing onto `[]` would make V8 allocate 17 slots.
+ */
 export function appended<T>(list: T[] | undefined, item: T): T[] {
   if (list === undefined) return [item];
   list.push(item);

@@ -1,11 +1,11 @@
 export interface MemoBounds {
-  /** Texts that are remembered; with one more it begins anew. Default 4096. */
+  /** Maximum number of cached keys. The cache is cleared when it is full. Defaults to 4096. */
   readonly textsMax?: number;
-  /** What is longer is made each time. */
+  /** Maximum key length. Results for longer keys are not cached. */
   readonly lengthMax: number;
 }
 
-/** `make`, which must be pure, for texts that come again and again. Its results are shared: never change them. */
+/** Memoizes a pure function of a string. The results are shared, so callers must not modify them. */
 export function memoized<T>(
   { textsMax = 4096, lengthMax }: MemoBounds,
   make: (text: string) => T,

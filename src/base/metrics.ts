@@ -2,8 +2,8 @@ import { assert } from './assert.ts';
 import { compareStrings } from './order.ts';
 
 /**
- * Numbers about a running server, in Prometheus' text format 0.0.4. What is counted where it happens is a Counter or a Histogram:
- * an addition, no allocation. What can be read is a gauge with a function, called when somebody asks.
+ * A metrics registry that renders the Prometheus text format 0.0.4. Updating a Counter or Histogram is an
+ * addition and does not allocate. Other metrics are functions that are called on each scrape.
  */
 export class Metrics {
   readonly #families = new Map<string, Family>();
@@ -14,12 +14,15 @@ export class Metrics {
     return counter;
   }
 
-  /** A counter that is kept elsewhere. */
+  /** Registers a counter whose value is read from a function. */
   counted(name: string, help: string, read: () => number): void {
     this.#add(name, help, 'counter', () => [{ suffix: '', labels: '', value: read() }]);
   }
 
-  /** Counters or gauges by the values of labels that are kept elsewhere, in the order of `labelNames`. */
+  /**
+   * Registers labelled counters or gauges that are read from a function. Label values are in the order of
+   * `labelNames`.
+   */
   labelled(
     name: string,
     help: string,
@@ -36,14 +39,14 @@ export class Metrics {
     );
   }
 
-  /** One counter for each combination of values, in the order of `labelNames`. */
+  /** Registers a family with one counter per combination of label values. */
   counters(name: string, help: string, labelNames: readonly string[]): CounterFamily {
     const family = new CounterFamily(labelNames);
     this.#add(name, help, 'counter', () => family.samples());
     return family;
   }
 
-  /** `read` gives undefined while there is nothing to say. */
+  /** Registers a gauge. It has no sample while `read` returns undefined. */
   gauge(name: string, help: string, read: () => number | undefined, labels: () => Labels = () => ({})): void {
     this.#add(name, help, 'gauge', () => {
       const value = read();
@@ -51,19 +54,19 @@ export class Metrics {
     });
   }
 
-  /** @param bounds the upper bounds of the buckets, ascending, without the infinite one */
+  /** Registers a histogram. `bounds` are the buckets' upper bounds in ascending order, without +Inf. */
   histogram(name: string, help: string, bounds: readonly number[]): Histogram {
     const histogram = new Histogram(bounds);
     this.observed(name, help, histogram);
     return histogram;
   }
 
-  /** A histogram, or one for each combination of labels, that is kept elsewhere. */
+  /** Registers an existing histogram or histogram family. */
   observed(name: string, help: string, kept: Histogram | HistogramFamily): void {
     this.#add(name, help, 'histogram', () => kept.samples());
   }
 
-  /** All families by name. */
+  /** Renders all metric families, sorted by name. */
   text(): string {
     let text = '';
     for (const name of [...this.#families.keys()].toSorted()) {
@@ -116,7 +119,7 @@ export class CounterFamily {
     this.#labelNames = labelNames;
   }
 
-  /** The counter of these values; keep it where it is used often. */
+  /** Returns the counter for these label values. Hot paths should cache the result. */
   of(...values: readonly string[]): Counter {
     assert(values.length === this.#labelNames.length, 'a value for each label');
     const key = values.join('\0');
@@ -136,7 +139,7 @@ export class CounterFamily {
 
 export class Histogram {
   readonly #bounds: readonly number[];
-  /** How many fell into each bucket and no lower one; the last is the infinite one. */
+  /** The non-cumulative count of each bucket. The last bucket is +Inf. */
   readonly #counts: number[];
   #sum = 0;
 
@@ -169,7 +172,7 @@ export class Histogram {
   }
 }
 
-/** A histogram for each combination of values, in the order of `labelNames`. */
+/** A family with one histogram per combination of label values, which are in the order of `labelNames`. */
 export class HistogramFamily {
   readonly #labelNames: readonly string[];
   readonly #bounds: readonly number[];
@@ -180,7 +183,7 @@ export class HistogramFamily {
     this.#bounds = bounds;
   }
 
-  /** The histogram of these values; keep it where it is used often. */
+  /** Returns the histogram for these label values. Hot paths should cache the result. */
   of(...values: readonly string[]): Histogram {
     const key = values.join('\0');
     const known = this.#histograms.get(key);
@@ -198,9 +201,9 @@ export class HistogramFamily {
   }
 }
 
-/** `count` bounds from `start` on, each `factor` times the last (Go's ExponentialBuckets). */
+/** Returns `count` bounds that begin at `start` and grow by `factor`, like Prometheus' ExponentialBuckets. */
 export function exponentialBounds(start: number, factor: number, count: number): readonly number[] {
-  // Rounded: powers of two of a thousandth are to read 0.001, 0.002, ….
+  // Round away floating-point error, so that the bounds print as 0.001, 0.002 and so on.
   return Array.from({ length: count }, (_, i) => Number((start * factor ** i).toPrecision(12)));
 }
 
@@ -218,7 +221,7 @@ function escapeLabel(value: string): string {
   return value.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
 }
 
-/** As Go's %g, shortest: buckets must have the names that etcd's have. */
+/** Formats a number like Go's shortest %g, so that bucket labels match etcd's. */
 function formatNumber(value: number): string {
   if (value === Infinity) return '+Inf';
   if (value === -Infinity) return '-Inf';

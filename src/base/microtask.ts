@@ -1,7 +1,10 @@
-/** For who has nothing to wait for. */
+/** A shared resolved promise, for functions that have nothing to wait for. */
 export const settled = Promise.resolve();
 
-/** queueMicrotask for hot paths: Node's makes an AsyncResource for each call. What `task` throws is an unhandled rejection. */
+/**
+ * A cheaper `queueMicrotask` for hot paths; Node's creates an AsyncResource per call. An exception in `task`
+ * becomes an unhandled rejection.
+ */
 export function inMicrotask(task: () => void): void {
   void settled.then(task);
 }

@@ -1,6 +1,6 @@
 /**
- * The word of `words` that `wrong` was probably meant to be: the one with the fewest letters added, dropped, changed
- * or swapped; the first of equals. Undefined when none is near.
+ * Returns the word with the smallest edit distance to `wrong`, preferring the first on a tie. Returns
+ * undefined if no word is close.
  *
  * @example nearest('losst', ['leader', 'lost']) === 'lost'
  */
@@ -14,13 +14,13 @@ export function nearest(wrong: string, words: readonly string[]): string | undef
   return best;
 }
 
-/** `; did you mean lost?`, or nothing. */
+/** Returns a message suffix such as `; did you mean lost?`, or an empty string. */
 export function suggestion(wrong: string, words: readonly string[]): string {
   const word = nearest(wrong, words);
   return word === undefined ? '' : `; did you mean ${word}?`;
 }
 
-/** Damerau and Levenshtein's distance, in which a swap of neighbours counts once. */
+/** Returns the Damerau-Levenshtein distance, in which swapping adjacent characters counts as one edit. */
 function distanceOf(a: string, b: string): number {
   const rows: number[][] = [Array.from({ length: b.length + 1 }, (_, j) => j)];
   for (let i = 1; i <= a.length; i++) {

@@ -1,17 +1,17 @@
-/** Code-unit order of strings: total, locale-free, the same everywhere (never use localeCompare). */
+/** Compares strings by code unit. Unlike `localeCompare`, this order is total and the same on every host. */
 export function compareStrings(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** The entries of `map` in code-unit order of their keys. */
+/** Returns the entries of `map`, sorted by key in code-unit order. */
 export function sortedEntries<V>(map: ReadonlyMap<string, V>): [string, V][] {
   return [...map].toSorted((a, b) => compareStrings(a[0], b[0]));
 }
 
-/** Up to so many texts are sorted sooner by hand than V8 has made its kilobyte of preparations. */
+/** Up to this length, insertion sort beats V8's sort, which first allocates about a kilobyte of state. */
 const insertedMax = 16;
 
-/** Puts `texts` into the order of `compareStrings`, and returns them. */
+/** Sorts `texts` in place in the order of `compareStrings`, and returns the array. */
 export function sortTexts(texts: string[]): string[] {
   // eslint-disable-next-line unicorn/no-array-sort
   if (texts.length > insertedMax) return texts.sort();

@@ -1,15 +1,15 @@
 import { assert, must } from './assert.ts';
 
-/** Most entries of a leaf and most children of a branch. */
+/** Maximum number of entries in a leaf or children in a branch. */
 const fanoutMax = 64;
-/** Fewer than this and a node is merged with a neighbour (and divided again if that is too much). */
+/** A node below this size is merged with a sibling, and split again if the result is too large. */
 const fanoutMin = 24;
 
 class Leaf<V> {
   keys: string[] = [];
   values: V[] = [];
   next: Leaf<V> | undefined;
-  /** See LeafCursor. */
+  /** See `LeafCursor.note`. */
   note: unknown;
 
   get size(): number {
@@ -22,7 +22,7 @@ class Leaf<V> {
 }
 
 class Branch<V> {
-  /** separators[i] divides children: keys below it are in children[0..i], the others to the right. */
+  /** Keys less than `separators[i]` are in `children[0..i]`, and all other keys are in later children. */
   separators: string[] = [];
   children: Node<V>[] = [];
   size = 0;
@@ -35,8 +35,8 @@ class Branch<V> {
 type Node<V> = Leaf<V> | Branch<V>;
 
 /**
- * A map in code-unit order of its keys: a B+-tree that counts. `get`, `set`, `delete` and `count` of any
- * range take O(log n); a scan walks linked leaves.
+ * A map sorted by key in code-unit order, implemented as a B+-tree with subtree counts. `get`, `set`,
+ * `delete` and `count` take O(log n) time, and a scan follows the linked leaves.
  *
  * ```ts
  * const cursor = map.scan('a', 'c');
@@ -46,7 +46,7 @@ type Node<V> = Leaf<V> | Branch<V>;
 export class OrderedMap<V> {
   #root: Node<V> = new Leaf<V>();
   #size = 0;
-  /** What `#divide` found: the least key of the right half. */
+  /** The separator produced by the last `#split`: the smallest key of the right half. */
   #dividingKey = '';
 
   get size(): number {
@@ -59,7 +59,7 @@ export class OrderedMap<V> {
     return leaf.keys[at] === key ? leaf.values[at] : undefined;
   }
 
-  /** Adds or replaces. Ends every cursor that is under way. */
+  /** Adds or replaces an entry. Invalidates all cursors. */
   set(key: string, value: V): void {
     const left = this.#root;
     const right = this.#insert(left, key, value);
@@ -71,7 +71,7 @@ export class OrderedMap<V> {
     this.#root = root;
   }
 
-  /** Whether there was something to delete. Ends every cursor that is under way. */
+  /** Deletes an entry and returns whether it existed. Invalidates all cursors. */
   delete(key: string): boolean {
     const before = this.#size;
     this.#remove(this.#root, key);
@@ -80,24 +80,29 @@ export class OrderedMap<V> {
     return this.#size < before;
   }
 
-  /** How many keys are in [from, end). */
+  /** Returns the number of keys in [from, end). */
   count(from: string, end: string): number {
     return from < end ? this.#rank(end) - this.#rank(from) : 0;
   }
 
-  /** A cursor before the first key of [from, end); without `end` it runs to the last key. */
+  /**
+   * Returns a cursor positioned before the first key in [from, end). Without `end`, it runs to the last key.
+   */
   scan(from: string, end?: string): Cursor<V> {
     const leaf = this.#leafOf(from);
     return new Cursor(leaf, lowerBound(leaf.keys, from), end);
   }
 
-  /** A cursor before the first leaf that has a key of [from, end), for whoever takes values by dozens. */
+  /**
+   * Returns a cursor over the leaves that have keys in [from, end), for callers that process values in
+   * batches.
+   */
   scanLeaves(from: string, end: string): LeafCursor<V> {
     const leaf = this.#leafOf(from);
     return new LeafCursor(leaf, lowerBound(leaf.keys, from), end);
   }
 
-  /** @throws AssertionError when the tree is not a counted B+-tree in order */
+  /** Verifies the tree's order, counts and balance. @throws AssertionError */
   checkInvariants(): void {
     const leaves: Leaf<V>[] = [];
     checkNode(this.#root, true, leaves);
@@ -119,7 +124,7 @@ export class OrderedMap<V> {
     return node;
   }
 
-  /** How many keys are less than `key`. */
+  /** Returns the number of keys less than `key`. */
   #rank(key: string): number {
     let rank = 0;
     let node = this.#root;
@@ -131,7 +136,7 @@ export class OrderedMap<V> {
     return rank + lowerBound(node.keys, key);
   }
 
-  /** Inserts below `node` and returns its new right neighbour if it had to be divided. */
+  /** Inserts into the subtree of `node`. Returns the new right sibling if the node was split. */
   #insert(node: Node<V>, key: string, value: V): Node<V> | undefined {
     if (node instanceof Leaf) {
       node.note = undefined;
@@ -173,7 +178,7 @@ export class OrderedMap<V> {
     if (child.fanout < fanoutMin) this.#merge(node, at === 0 ? 0 : at - 1);
   }
 
-  /** Merges the children at `at` and `at + 1`, and divides the result evenly if it is too large. */
+  /** Merges the children at `at` and `at + 1`, and splits the result evenly if it is too large. */
   #merge(parent: Branch<V>, at: number): void {
     const left = parent.children[at]!;
     const right = must(parent.children[at + 1], 'a branch has at least two children');
@@ -196,7 +201,7 @@ export class OrderedMap<V> {
     }
   }
 
-  /** Moves the right half of `node` to a new node, and its least key to `#dividingKey`. */
+  /** Moves the right half of `node` to a new node, and stores the separator in `#splitKey`. */
   #divide(node: Node<V>): Node<V> {
     const middle = node.fanout >> 1;
     if (node instanceof Leaf) {
@@ -218,7 +223,7 @@ export class OrderedMap<V> {
   }
 }
 
-/** A place in an OrderedMap. Valid until the map changes. */
+/** A position in an OrderedMap. It is valid until the map changes. */
 export class Cursor<V> {
   #leaf: Leaf<V> | undefined;
   #at: number;
@@ -232,7 +237,7 @@ export class Cursor<V> {
     this.#end = end;
   }
 
-  /** Steps to the next key; false when there is none. */
+  /** Advances to the next key. Returns false at the end. */
   next(): boolean {
     let leaf = this.#leaf;
     while (leaf !== undefined && this.#at >= leaf.keys.length) {
@@ -262,12 +267,15 @@ export class Cursor<V> {
   }
 }
 
-/** A leaf of an OrderedMap: some consecutive entries. Valid until the map changes. */
+/**
+ * A cursor over the leaves of an OrderedMap, each of which holds consecutive entries. It is valid until the
+ * map changes.
+ */
 export class LeafCursor<V> {
   #leaf: Leaf<V> | undefined;
   #following: Leaf<V> | undefined;
   readonly #end: string;
-  /** The entries that are in the range: [from, to) of `values`. */
+  /** `values[from..to)` are the entries of this leaf that are in the range. */
   from: number;
   to = 0;
 
@@ -277,7 +285,7 @@ export class LeafCursor<V> {
     this.#end = end;
   }
 
-  /** Steps to the next leaf with an entry that is in the range; false when there is none. */
+  /** Advances to the next leaf that has an entry in the range. Returns false at the end. */
   next(): boolean {
     const end = this.#end;
     for (;;) {
@@ -297,12 +305,15 @@ export class LeafCursor<V> {
     }
   }
 
-  /** All values of the leaf, in the order of their keys. Not to be changed. */
+  /** All values of the leaf, in key order. The caller must not modify the array. */
   get values(): readonly V[] {
     return must(this.#leaf).values;
   }
 
-  /** What the user of the map keeps with the leaf. The map forgets it whenever an entry comes, goes or gets another value. */
+  /**
+   * Data that the caller caches with the leaf. It is cleared whenever an entry of the leaf is added, removed
+   * or updated.
+   */
   get note(): unknown {
     return must(this.#leaf).note;
   }
@@ -312,7 +323,7 @@ export class LeafCursor<V> {
   }
 }
 
-/** The index of the first of `keys` that is >= `key`. */
+/** Returns the index of the first key that is >= `key`. */
 function lowerBound(keys: readonly string[], key: string): number {
   let low = 0;
   let high = keys.length;
@@ -324,7 +335,7 @@ function lowerBound(keys: readonly string[], key: string): number {
   return low;
 }
 
-/** The index of the first of `keys` that is > `key`. */
+/** Returns the index of the first key that is > `key`. */
 function upperBound(keys: readonly string[], key: string): number {
   let low = 0;
   let high = keys.length;
@@ -336,7 +347,7 @@ function upperBound(keys: readonly string[], key: string): number {
   return low;
 }
 
-/** Checks counts and fanouts, collects the leaves, and returns the height: the same on every path. */
+/** Checks sizes and fanouts, collects the leaves, and returns the subtree's height. */
 function checkNode<V>(node: Node<V>, isRoot: boolean, leaves: Leaf<V>[]): number {
   assert(node.fanout <= fanoutMax, 'no node is too large');
   assert(isRoot || node.fanout >= fanoutMin, 'no node but the root is too small');

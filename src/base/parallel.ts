@@ -1,4 +1,7 @@
-/** Runs `act` on all items, at most `atOnceMax` at a time. The first failure is thrown when all have ended. */
+/**
+ * Runs `action` on all items, at most `concurrency` at a time. Throws the first error after all have
+ * finished.
+ */
 export async function inParallel<T>(
   items: readonly T[],
   atOnceMax: number,

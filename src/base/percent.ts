@@ -1,6 +1,6 @@
 import { encodeUtf8, toHex } from './bytes.ts';
 
-/** `text` with its %XX decoded; as it is when they are malformed. */
+/** Decodes the %XX escapes in `text`. Returns it unchanged if they are malformed. */
 export function percentDecoded(text: string): string {
   try {
     return decodeURIComponent(text);
@@ -10,14 +10,17 @@ export function percentDecoded(text: string): string {
   }
 }
 
-/** `target` with %XX for all that a request line cannot hold: spaces, controls and what is not ASCII. */
+/** Percent-encodes the characters that a request line cannot contain: spaces, controls and non-ASCII. */
 export function percentEncoded(target: string): string {
   return target.replaceAll(/[^!-~]+/g, (run) =>
     toHex(encodeUtf8(run)).toUpperCase().replaceAll(/../g, '%$&'),
   );
 }
 
-/** `text` as one part of a path or a query. JSON can hold half of a character, for which `encodeURIComponent` throws. */
+/**
+ * Encodes `text` as a path segment or query value. Lone surrogates, which JSON allows but
+ * `encodeURIComponent` rejects, become U+FFFD.
+ */
 export function urlComponent(text: string): string {
   return encodeURIComponent(text.replaceAll(/\p{Surrogate}/gu, '\ufffd'));
 }

@@ -1,18 +1,18 @@
 import type { Metrics } from './metrics.ts';
 
-/** What the operating system knows of this process. */
+/** The resource usage of this process, as reported by the operating system. */
 export interface ProcessFacts {
-  /** User and system time so far. */
+  /** Total user and system CPU time. */
   readonly cpuSeconds: number;
   readonly residentBytes: number;
   readonly virtualBytes?: number;
   readonly openFiles?: number;
   readonly filesMax?: number;
-  /** Since the Unix epoch. */
+  /** The start time, in seconds since the Unix epoch. */
   readonly startSeconds: number;
 }
 
-/** `process_*`, as Prometheus' own client names them. */
+/** Registers the `process_*` metrics under the names that the Prometheus client uses. */
 export function addProcessMetrics(metrics: Metrics, facts: () => ProcessFacts): void {
   metrics.counted(
     'process_cpu_seconds_total',

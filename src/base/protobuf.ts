@@ -1,20 +1,20 @@
 /**
- * The protobuf wire format (protobuf.dev/programming-guides/encoding), read front to back and written front to back. No
- * knowledge of any message: codecs ask for the fields they know and skip the rest.
+ * A sequential reader and writer for the protobuf wire format (protobuf.dev/programming-guides/encoding).
+ * They have no schema: a codec reads the fields that it knows and skips the rest.
  */
 
 import { decodeUtf8 } from './bytes.ts';
 
-/** Bytes that are no message. `message` is in the words of gogo/protobuf, etcd's, which clients may see. */
+/** A malformed message. Clients may see the error, so its text matches gogo/protobuf, which etcd uses. */
 export class ProtoError extends Error {
   override readonly name = 'ProtoError';
 }
 
-/** What errors call a message and its fields. */
+/** The names of a message and its fields, for use in errors. */
 export interface MessageNames {
-  /** `etcdserverpb.PutRequest` */
+  /** The full message name, such as `etcdserverpb.PutRequest`. */
   readonly name: string;
-  /** `RangeEnd` */
+  /** Returns a field's Go name, such as `RangeEnd`. */
   fieldName(number: number): string;
 }
 
@@ -27,13 +27,13 @@ const groupEnd = 4;
 
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Reads the fields of one message out of `bytes`. Everything throws ProtoError on malformed input. */
+/** Reads the fields of one message. Every method throws ProtoError on malformed input. */
 export class ProtoReader {
   readonly #bytes: Uint8Array;
   readonly #names: MessageNames;
   readonly #end: number;
   #at: number;
-  /** Where the tag that was read last begins: errors look at it again. */
+  /** The offset of the last tag, so that errors can re-read it. */
   #tagAt = 0;
   /** The wire type of the field that `tag` has just read. */
   wireType: number = wire.varint;
@@ -49,12 +49,14 @@ export class ProtoReader {
     return this.#at;
   }
 
-  /** Where the message ends. */
+  /** The end offset of the message. */
   get end(): number {
     return this.#end;
   }
 
-  /** The number of the next field, 0 at the end. Its wire type is then in `wireType`. */
+  /**
+   * Reads the next tag, sets `wireType` and returns the field number. Returns 0 at the end of the message.
+   */
   tag(): number {
     if (this.#at >= this.#end) return 0;
     this.#tagAt = this.#at;
@@ -63,7 +65,7 @@ export class ProtoReader {
     return field;
   }
 
-  /** A field's number, signed as etcd reads it, also one that no message may have. */
+  /** Reads a tag without validating it. The field number is signed, as in etcd. */
   #tag(): number {
     const start = this.#at;
     const byte = this.#bytes[start]!;
@@ -89,7 +91,7 @@ export class ProtoReader {
   #notATag(): ProtoError {
     const name = this.#names.name.slice(this.#names.name.lastIndexOf('.') + 1);
     const { field, tag } = this.#tagAgain();
-    // What gogo/protobuf calls the wire type there is the whole tag.
+    // gogo/protobuf prints the whole tag as the "wire type".
     return new ProtoError(
       this.wireType === groupEnd
         ? `proto: ${name}: wiretype end group for non-group`
@@ -97,7 +99,7 @@ export class ProtoReader {
     );
   }
 
-  /** An int32, uint32, enum or bool as it stands in 32 bits, signed. */
+  /** Reads the low 32 bits of an int32, uint32, enum or bool as a signed number. */
   int32(): number {
     this.#expect(wire.varint);
     return this.#low32() | 0;
@@ -113,13 +115,13 @@ export class ProtoReader {
     return this.#varint64() !== 0;
   }
 
-  /** A signed 64-bit integer as a number: exact up to 2^53, beyond that the nearest one. */
+  /** Reads a signed 64-bit integer as a number, which is rounded beyond 2^53. */
   int64(): number {
     this.#expect(wire.varint);
     return this.#varint64();
   }
 
-  /** A signed 64-bit integer, every bit of it: a number where one can hold it. */
+  /** Reads a signed 64-bit integer exactly: as a number if it is safe, otherwise as a bigint. */
   int64Exact(): number | bigint {
     const start = this.#at;
     const value = this.int64();
@@ -128,21 +130,21 @@ export class ProtoReader {
     return this.int64Big();
   }
 
-  /** A 64-bit integer, every bit of it, unsigned. */
+  /** Reads an unsigned 64-bit integer as a bigint. */
   uint64Big(): bigint {
     this.#expect(wire.varint);
     const { high, low } = this.#highLow();
     return (BigInt(high) << 32n) | BigInt(low);
   }
 
-  /** A 64-bit integer, every bit of it, signed. */
+  /** Reads a signed 64-bit integer as a bigint. */
   int64Big(): bigint {
     this.#expect(wire.varint);
     const { high, low } = this.#highLow();
     return (BigInt(high | 0) << 32n) | BigInt(low);
   }
 
-  /** A view of the field's bytes, not a copy. */
+  /** Returns a view of the field's bytes, without copying. */
   bytes(): Uint8Array {
     const end = this.#run();
     const view = this.#bytes.subarray(this.#at, end);
@@ -150,7 +152,7 @@ export class ProtoReader {
     return view;
   }
 
-  /** The field's bytes as a string with one unit (0..255) per byte. */
+  /** Reads the field as a string with one code unit (0–255) per byte. */
   byteString(): string {
     const end = this.#run();
     const text = byteStringOf(this.#bytes, this.#at, end);
@@ -158,7 +160,7 @@ export class ProtoReader {
     return text;
   }
 
-  /** The eight bytes of a fixed64 or double; a view. */
+  /** Returns a view of the eight bytes of a fixed64 or double. */
   fixed64Bytes(): Uint8Array {
     this.#expect(wire.fixed64);
     const start = this.#at;
@@ -166,19 +168,19 @@ export class ProtoReader {
     return this.#bytes.subarray(start, this.#at);
   }
 
-  /** The field's bytes as text; what is no UTF-8 in it becomes U+FFFD. */
+  /** Reads the field as UTF-8. Invalid sequences become U+FFFD. */
   string(): string {
     const end = this.#run();
     const start = this.#at;
     this.#at = end;
-    // A view and a decoder cost more than the few ASCII letters that most texts are.
+    // Most strings are short ASCII, for which a view and a TextDecoder cost more than a loop.
     if (end - start <= shortTextMax && isAscii(this.#bytes, start, end)) {
       return byteStringOf(this.#bytes, start, end);
     }
     return decodeUtf8(this.#bytes.subarray(start, end));
   }
 
-  /** The field's bytes as text. Invalid UTF-8 is refused, as Google's protobuf refuses it. */
+  /** Reads the field as UTF-8 and rejects invalid sequences, as Google's protobuf does. */
   strictString(): string {
     const bytes = this.bytes();
     try {
@@ -188,7 +190,7 @@ export class ProtoReader {
     }
   }
 
-  /** A reader of the field's bytes as a message. */
+  /** Returns a reader for the embedded message in this field. */
   message(names: MessageNames = unnamed): ProtoReader {
     const end = this.#run();
     const reader = new ProtoReader(this.#bytes, names, this.#at, end);
@@ -196,7 +198,7 @@ export class ProtoReader {
     return reader;
   }
 
-  /** The field's bytes as a list of int32s or enums without tags. */
+  /** Reads a packed list of int32s or enums. */
   packedInt32s(): number[] {
     const inner = this.message();
     const list: number[] = [];
@@ -204,7 +206,7 @@ export class ProtoReader {
     return list;
   }
 
-  /** Passes over the field whose tag was just read; over a group, long deprecated, up to its end mark. */
+  /** Skips the field whose tag was just read. A group (long deprecated) is skipped up to its end tag. */
   skip(): void {
     for (let groups = 0; ;) {
       switch (this.wireType) {
@@ -241,7 +243,7 @@ export class ProtoReader {
     throw new ProtoError(`proto: wrong wireType = ${this.wireType} for field ${field}`);
   }
 
-  /** Where the run of bytes ends whose length stands next. */
+  /** Reads the length of a length-delimited field and returns the field's end offset. */
   #run(): number {
     this.#expect(wire.bytes);
     const length = this.#varint64();
@@ -256,7 +258,7 @@ export class ProtoReader {
     if (this.#at > this.#end) throw new ProtoError('unexpected EOF');
   }
 
-  /** The lower 32 bits of a varint, which may be longer. */
+  /** Reads a varint of any length and returns its low 32 bits. */
   #low32(): number {
     const bytes = this.#bytes;
     let at = this.#at;
@@ -276,7 +278,7 @@ export class ProtoReader {
   #varint64(): number {
     const bytes = this.#bytes;
     let at = this.#at;
-    // Three bytes are most of what there is.
+    // Fast path for short varints. Most have at most three bytes.
     let value = 0;
     for (let shift = 0; shift < 28; shift += 7) {
       if (at >= this.#end) throw new ProtoError('unexpected EOF');
@@ -291,7 +293,7 @@ export class ProtoReader {
     return (high | 0) * 4_294_967_296 + low;
   }
 
-  /** Both unsigned. */
+  /** Reads a varint as two unsigned 32-bit halves. */
   #highLow(): { readonly high: number; readonly low: number } {
     const bytes = this.#bytes;
     let at = this.#at;
@@ -315,7 +317,7 @@ export class ProtoReader {
   }
 }
 
-/** Up to here a loop over the letters is faster than the platform's encoder and decoder. */
+/** Up to this length, a loop over the characters is faster than TextEncoder and TextDecoder. */
 const shortTextMax = 64;
 
 function isAscii(bytes: Uint8Array, start: number, end: number): boolean {
@@ -323,9 +325,9 @@ function isAscii(bytes: Uint8Array, start: number, end: number): boolean {
   return true;
 }
 
-/** A string with one unit per byte of `bytes[start, end)`. */
+/** Returns a string with one code unit per byte of `bytes[start, end)`. */
 export function byteStringOf(bytes: Uint8Array, start = 0, end = bytes.length): string {
-  // Short keys are the rule; fromCharCode with several arguments saves most of the concatenations.
+  // Keys are usually short, and passing several arguments to `fromCharCode` saves most concatenations.
   let text = '';
   let at = start;
   for (; at + 8 <= end; at += 8) {
@@ -344,21 +346,21 @@ export function byteStringOf(bytes: Uint8Array, start = 0, end = bytes.length): 
   return text;
 }
 
-/** The bytes of a string with one unit per byte. */
+/** Returns the bytes of a string that has one code unit per byte. */
 export function bytesOfByteString(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
   return bytes;
 }
 
-/** How many bytes `value`, a non-negative safe integer, takes as a varint. */
+/** Returns the varint length of `value`, a non-negative safe integer. */
 export function varintBytes(value: number): number {
   let count = 1;
   for (let rest = value; rest >= 128; rest = Math.floor(rest / 128)) count++;
   return count;
 }
 
-/** Writes a varint of a non-negative safe integer; returns the place behind it. */
+/** Writes a non-negative safe integer as a varint and returns the offset after it. */
 export function putVarint(bytes: Uint8Array, at: number, value: number): number {
   let rest = value;
   let next = at;
@@ -377,8 +379,9 @@ export function putVarint(bytes: Uint8Array, at: number, value: number): number 
 const encoder = new TextEncoder();
 
 /**
- * Writes the fields of a message in the order of the calls. Zero values are left out, as proto3 does it, except by the methods
- * named `element…`, which write elements of a list. Reusable: `finish` hands out a copy and starts anew.
+ * Writes the fields of a message in call order. Zero values are omitted as in proto3, except by the
+ * `element…` methods, which write list elements. The writer is reusable: `finish` returns a copy and resets
+ * it.
  */
 export class ProtoWriter {
   #bytes: Uint8Array;
@@ -392,7 +395,9 @@ export class ProtoWriter {
     return this.#at;
   }
 
-  /** int32, int64, uint32, uint64 and enums up to 2^53, negative ones as 64 bits of two's complement. */
+  /**
+   * Writes an int32, int64, uint32, uint64 or enum up to 2^53. Negative values use 64-bit two's complement.
+   */
   int(field: number, value: number): void {
     if (value !== 0) this.elementInt(field, value);
   }
@@ -406,12 +411,12 @@ export class ProtoWriter {
     this.#at = putVarint(this.#bytes, this.#tag(field, wire.varint), value);
   }
 
-  /** All 64 bits, signed or not. */
+  /** Writes a signed or unsigned 64-bit integer. */
   big(field: number, value: bigint): void {
     if (value !== 0n) this.elementBig(field, value);
   }
 
-  /** What `int64Exact` has read. */
+  /** Writes a value that `int64Exact` returned. */
   exact(field: number, value: number | bigint): void {
     if (typeof value === 'number') this.int(field, value);
     else this.big(field, value);
@@ -434,7 +439,7 @@ export class ProtoWriter {
     }
   }
 
-  /** An integer of a packed list, without a tag. */
+  /** Writes one integer of a packed list, without a tag. */
   packed(value: bigint): void {
     this.#reserve(10);
     this.#putBig(value);
@@ -455,7 +460,7 @@ export class ProtoWriter {
     this.#at += value.length;
   }
 
-  /** A string with one unit per byte. */
+  /** Writes a string that has one code unit per byte. */
   byteString(field: number, value: string): void {
     if (value.length > 0) this.elementByteString(field, value);
   }
@@ -467,7 +472,7 @@ export class ProtoWriter {
     this.#at = at;
   }
 
-  /** Text as UTF-8. */
+  /** Writes a string as UTF-8. */
   string(field: number, value: string): void {
     if (value.length > 0) this.elementString(field, value);
   }
@@ -478,7 +483,7 @@ export class ProtoWriter {
     }
   }
 
-  /** False, and nothing written, when a letter is none of ASCII. */
+  /** Writes an ASCII string. Returns false and writes nothing if it has any other character. */
   #putShortAscii(field: number, value: string): boolean {
     this.#reserve(15 + value.length);
     let at = putVarint(this.#bytes, this.#tag(field, wire.bytes), value.length);
@@ -491,7 +496,7 @@ export class ProtoWriter {
     return true;
   }
 
-  /** Eight bytes as they are: a double, a fixed64. */
+  /** Writes the eight raw bytes of a double or fixed64. */
   elementFixed64(field: number, value: Uint8Array): void {
     this.#reserve(13);
     this.#at = this.#tag(field, wire.fixed64);
@@ -499,21 +504,21 @@ export class ProtoWriter {
     this.#at += 8;
   }
 
-  /** Bytes as they are, without a tag: what stands before a message. */
+  /** Writes raw bytes without a tag, such as a prefix before a message. */
   literal(bytes: Uint8Array): void {
     this.#reserve(bytes.length);
     this.#bytes.set(bytes, this.#at);
     this.#at += bytes.length;
   }
 
-  /** A message within this one; also written when it is empty, for then it says that it is there. */
+  /** Writes an embedded message. An empty one is written too, because its presence is significant. */
   message(field: number, write: () => void): void {
     const start = this.begin(field);
     write();
     this.end(start);
   }
 
-  /** Begins a message within this one; its fields follow, then `end` with what this returns. */
+  /** Starts an embedded message. Write its fields, then pass the returned offset to `end`. */
   begin(field: number): number {
     this.#reserve(15);
     this.#at = this.#tag(field, wire.bytes) + 1;
@@ -524,7 +529,7 @@ export class ProtoWriter {
     const length = this.#at - start;
     const lengthBytes = varintBytes(length);
     if (lengthBytes > 1) {
-      // One byte was left for the length: make room for more.
+      // Only one byte was reserved for the length, so shift the contents.
       this.#reserve(lengthBytes);
       this.#bytes.copyWithin(start + lengthBytes - 1, start, this.#at);
       this.#at += lengthBytes - 1;
@@ -532,25 +537,25 @@ export class ProtoWriter {
     putVarint(this.#bytes, start - 1, length);
   }
 
-  /** Forgets what was written. */
+  /** Discards everything written so far. */
   clear(): void {
     this.#at = 0;
   }
 
-  /** The start of a field of `length` bytes, which somebody else writes. */
+  /** Writes the tag and length of a field whose contents the caller supplies separately. */
   announce(field: number, length: number): void {
     this.#reserve(15);
     this.#at = putVarint(this.#bytes, this.#tag(field, wire.bytes), length);
   }
 
-  /** The message, in an array of its own. */
+  /** Returns a copy of the message and resets the writer. */
   finish(): Uint8Array {
     const message = this.#bytes.slice(0, this.#at);
     this.#at = 0;
     return message;
   }
 
-  /** Writes the tag and returns the place behind it; there is room. */
+  /** Writes a tag and returns the offset after it. The caller must have reserved space. */
   #tag(field: number, wireType: number): number {
     return putVarint(this.#bytes, this.#at, field * 8 + wireType);
   }

@@ -1,6 +1,6 @@
 /**
- * An expected outcome as a value: the pure ring returns these instead of throwing.
- * `if (!result.ok) return result;` passes a failure on.
+ * A success or an expected failure. The pure core returns these instead of throwing. `if (!result.ok) return
+ * result;` propagates a failure.
  */
 export type Result<T, E> =
   | { readonly ok: true; readonly value: T }

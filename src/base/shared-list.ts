@@ -1,9 +1,10 @@
-/** Continuations of a list that are remembered: those who append take few different ways. */
+/** The number of successors cached per list. Callers rarely append many different items to one list. */
 const continuationsMax = 4;
 
 /**
- * A list that is never changed. Whoever appends the same item to the same list gets the same list: a hundred who hear the same
- * events, in the same order, have one list of them among them, and pay for a comparison each.
+ * An immutable list with structural sharing. Appending the same item to the same list returns the same
+ * instance. A hundred watchers that receive the same events in the same order therefore share one list, at
+ * the cost of one comparison per append.
  */
 export class SharedList<T> {
   readonly length: number;
@@ -12,7 +13,7 @@ export class SharedList<T> {
   #continuations: SharedList<T>[] | undefined;
   #items: readonly T[] | undefined;
 
-  /** An empty list, or with `item` behind the items of `before`. */
+  /** Creates an empty list, or the list `before` followed by `item`. */
   constructor(before?: SharedList<T>, item?: T) {
     this.#before = before;
     this.#item = item;
@@ -30,7 +31,7 @@ export class SharedList<T> {
     return list;
   }
 
-  /** The same array for all. */
+  /** The items as an array, which all holders of this list share. */
   get items(): readonly T[] {
     this.#items ??= this.#collect();
     return this.#items;
@@ -44,7 +45,7 @@ export class SharedList<T> {
     return items.toReversed();
   }
 
-  /** Lets go of what was appended: who appends now begins lists of their own. */
+  /** Drops the cached successors, so that later appends create new lists. */
   forgetContinuations(): void {
     this.#continuations = undefined;
   }

@@ -1,8 +1,9 @@
 import { assert } from './assert.ts';
 
 /**
- * Hands out small byte arrays from large ones: an ArrayBuffer of its own for each of many short-lived arrays would cost more
- * than what is in them. A slab lives as long as any of its arrays: keep a copy (`slice`) of what is to live long.
+ * Allocates small byte arrays from large buffers, because an ArrayBuffer per short-lived array costs more
+ * than its contents. A slab stays in memory as long as any of its arrays, so copy (`slice`) data that will be
+ * long-lived.
  */
 export class Slab {
   readonly #slabBytes: number;
@@ -15,9 +16,9 @@ export class Slab {
     this.#slabBytes = slabBytes;
   }
 
-  /** `length` zero bytes, or what a slab held at its making: all zero. */
+  /** Returns a zero-filled array of `length` bytes. */
   take(length: number): Uint8Array {
-    // What would waste much of a slab gets an array of its own.
+    // Allocate large arrays separately, because they would waste much of a slab.
     if (length > this.#slabBytes / 4) return new Uint8Array(length);
     if (this.#used + length > this.#length) {
       this.#slab = new ArrayBuffer(this.#slabBytes);

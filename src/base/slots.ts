@@ -1,4 +1,4 @@
-/** Lets at most `count` pieces of work go on at the same time; the others begin in the order in which they were asked for. */
+/** A semaphore that runs at most `count` tasks concurrently. Waiting tasks start in FIFO order. */
 export class Slots {
   #free: number;
   readonly #waiting: (() => void)[] = [];
@@ -14,7 +14,7 @@ export class Slots {
       return await work();
     } finally {
       const next = this.#waiting.shift();
-      // The slot goes from one to the next without being free.
+      // Hand the slot directly to the next waiter, so that a newcomer cannot take it.
       if (next === undefined) this.#free++;
       else next();
     }

@@ -1,4 +1,4 @@
-/** Allows a burst, and a rate beyond it: what tells a busy peer from one that floods. */
+/** A token bucket rate limiter, which allows a burst and then a steady rate. */
 export class TokenBucket {
   readonly #burst: number;
   readonly #perSecond: number;
@@ -12,7 +12,7 @@ export class TokenBucket {
     this.#atMillis = nowMillis;
   }
 
-  /** Takes a token; false when there is none. */
+  /** Takes a token. Returns false if none is available. */
   take(nowMillis: number): boolean {
     this.#earn(nowMillis);
     if (this.#tokens < 1) return false;
@@ -20,7 +20,7 @@ export class TokenBucket {
     return true;
   }
 
-  /** How long it takes until there is a token; 0 = there is one. */
+  /** Returns the time until a token is available, or 0 if there is one now. */
   millisUntilToken(nowMillis: number): number {
     this.#earn(nowMillis);
     return Math.max(0, Math.ceil(((1 - this.#tokens) / this.#perSecond) * 1000));

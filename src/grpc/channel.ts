@@ -12,30 +12,35 @@ import type { Message } from './message.ts';
 import { GrpcError, grpcCode, type GrpcStatus } from './status.ts';
 
 export interface GrpcChannelOptions {
-  /** `mutual`: TLS with this host's certificate and authority. Default `none`. */
+  /** `mutual` uses TLS with this host's certificate and CA. Defaults to `none`. */
   readonly tls?: 'mutual' | 'none' | TlsMaterial;
   readonly connectTimeoutMillis?: number;
-  /** Silence after which the server is pinged, and how long its answer may take. Default: no pings. */
+  /**
+   * The idle time before the server is pinged, and the timeout for its response. By default there are no
+   * pings.
+   */
   readonly keepalive?: { readonly intervalMillis: number; readonly timeoutMillis: number };
-  /** Longest message accepted. Default 2^31 - 1: etcd's client has no limit either. */
+  /** Maximum size of a received message. Defaults to 2^31 - 1, because etcd's client has no limit either. */
   readonly messageBytesMax?: number;
 }
 
 export interface CallOptions {
-  /** Names in lower case; values of visible ASCII. */
+  /** Request metadata. Names must be lower case, and values printable ASCII. */
   readonly metadata?: Readonly<Record<string, string>>;
-  /** Told to the server, and kept here: the call ends with code 4. */
+  /** The deadline, which is sent to the server and also enforced locally with DEADLINE_EXCEEDED. */
   readonly timeoutMillis?: number;
   readonly signal?: AbortSignal;
 }
 
-/** Calls that wait for a connection or for a free stream; more fail at once with code 8. */
+/**
+ * Maximum number of calls waiting for a connection or a stream. Further calls fail with RESOURCE_EXHAUSTED.
+ */
 const waitingCallsMax = 10_000;
 const messageBytesMaxDefault = 2 ** 31 - 1;
 
 /**
- * A client's way to one server: connects with the first call, and again with the next one after a loss. It repeats no
- * call; GrpcError.sent tells whether a repetition is safe.
+ * A client's connection to one server. It connects on the first call, and reconnects on the next call after a
+ * failure. It never retries a call; `GrpcError.sent` indicates whether a retry is safe.
  */
 export class GrpcChannel {
   readonly #platform: Platform;
@@ -53,12 +58,12 @@ export class GrpcChannel {
     this.#address = address;
     this.#options = options;
     const { host, port } = address;
-    // What stands for the name of a server that has none.
+    // A Unix socket has no host name, so use a placeholder.
     if (isUnixSocket(address)) this.#authority = 'localhost';
     else this.#authority = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
   }
 
-  /** One request, one reply. Rejects with a GrpcError. */
+  /** Makes a unary call. Rejects with a GrpcError. */
   unary(path: string, message: Message, options: CallOptions = {}): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       let reply: Uint8Array | undefined;
@@ -78,12 +83,12 @@ export class GrpcChannel {
     });
   }
 
-  /** Messages both ways. `events.ended` is called once, last, and never inside this call. */
+  /** Starts a bidirectional stream. `events.ended` is called exactly once, last, and never synchronously. */
   stream(path: string, events: ClientCallEvents, options: CallOptions = {}): ClientCall {
     return this.#start(path, options, events);
   }
 
-  /** Ends the connection; open calls end with code 1. */
+  /** Closes the connection. Open calls end with CANCELLED. */
   close(): void {
     this.#closed = true;
     this.#failWaiting({ code: grpcCode.cancelled, message: 'the channel is closed' });
@@ -119,12 +124,12 @@ export class GrpcChannel {
     if (options.timeoutMillis !== undefined) fields.push('grpc-timeout', timeoutText(options.timeoutMillis));
     for (const [name, value] of Object.entries(options.metadata ?? {})) fields.push(name, value);
     const block = encodeHeaders(fields);
-    // Paths are those of a service's methods: few.
+    // The cache is small, because the paths are a service's methods.
     if (plain) this.#headers.set(path, block);
     return block;
   }
 
-  /** Gives waiting calls a stream each, as far as the server allows. */
+  /** Opens streams for waiting calls, up to the server's limit. */
   #dispatch(): void {
     const connection = this.#connection;
     if (connection === undefined) {
@@ -147,7 +152,7 @@ export class GrpcChannel {
     if (this.#connection === undefined && this.#waiting.length > 0) void this.#connect();
   }
 
-  /** No new calls on this connection; those under way may end. */
+  /** Stops using the connection for new calls. Calls in progress may finish. */
   #abandon(connection: Http2Connection): void {
     if (this.#connection === connection) this.#connection = undefined;
   }
@@ -221,7 +226,7 @@ export class GrpcChannel {
   }
 }
 
-/** Takes the events of a stream from before it is known what to do with them. */
+/** Buffers a stream's events until their target is known. */
 class Relay implements StreamEvents {
   #target: StreamEvents | undefined;
   readonly #early: ((target: StreamEvents) => void)[] = [];
@@ -253,7 +258,10 @@ class Relay implements StreamEvents {
   }
 }
 
-/** gRPC over HTTP/2, "Timeout": at most eight digits and a unit. Rounded up, so that the server is not more impatient. */
+/**
+ * Formats a `grpc-timeout`, which has at most eight digits and a unit. Rounds up, so that the server does not
+ * time out before the client.
+ */
 function timeoutText(millis: number): string {
   const whole = Math.max(0, Math.ceil(millis));
   if (whole < 1e8) return `${whole}m`;

@@ -6,22 +6,25 @@ import { MessageReader, type MessageReceiver } from './message-reader.ts';
 import type { Message } from './message.ts';
 import { decodeStatusMessage, grpcCode, type GrpcStatus } from './status.ts';
 
-/** What the caller of a stream hears. */
+/** The events of a streaming call. */
 export interface ClientCallEvents {
   message(bytes: Uint8Array): void;
-  /** Once, last. `sent`: a byte of the request may have reached a server that acts on it. */
+  /**
+   * Called exactly once, last. `sent` is true if the server may have received and acted on part of the
+   * request.
+   */
   ended(status: GrpcStatus, sent: boolean): void;
-  /** There is room again after `send` said false. */
+  /** Called when the queue has room again after `send` returned false. */
   drained(): void;
 }
 
-/** Messages a call may send before it has a connection, and queue on it, before `send` says false. */
+/** The bytes that a call may queue, with or without a connection, before `send` returns false. */
 const sendQueueBytesMax = 1_048_576;
 
 const timerMillisMax = 2 ** 31 - 1;
 const prefix = new Uint8Array(5);
 
-/** One call as its client sees it. */
+/** The client side of one call. */
 export class ClientCall implements StreamOwner, MessageReceiver {
   isOver = false;
   readonly #clock: Clock;
@@ -46,7 +49,10 @@ export class ClientCall implements StreamOwner, MessageReceiver {
     this.#reader = new MessageReader(this, messageBytesMax);
   }
 
-  /** Sends a message. False when it was queued and the queue is full: wait for `drained`. Nothing after `halfClose`. */
+  /**
+   * Sends or queues a message. Returns false if the queue is now full; wait for `drained`. Has no effect
+   * after `halfClose`.
+   */
   send(message: Message): boolean {
     if (this.isOver || this.#halfClosed) return true;
     const stream = this.#stream;
@@ -59,21 +65,21 @@ export class ClientCall implements StreamOwner, MessageReceiver {
     return stream.sendData(prefix, message, false) || stream.queuedBytes < sendQueueBytesMax;
   }
 
-  /** No more messages from this side. */
+  /** Ends the request stream. */
   halfClose(): void {
     if (this.isOver || this.#halfClosed) return;
     this.#halfClosed = true;
     this.#stream?.sendData(new Uint8Array(0), new Uint8Array(0), true);
   }
 
-  /** Gives the call up: it ends with code 1. */
+  /** Cancels the call, which ends with CANCELLED. */
   cancel(message = 'context canceled'): void {
     this.#giveUp({ code: grpcCode.cancelled, message });
   }
 
-  // ——— for the channel ———
+  // ——— Used by the channel ———
 
-  /** The one message of a unary call. */
+  /** Sends the single message of a unary call and half-closes. */
   sendOnly(message: Message): void {
     if (this.isOver) return;
     const stream = this.#stream;
@@ -114,23 +120,23 @@ export class ClientCall implements StreamOwner, MessageReceiver {
     else if (this.#earlyBytes >= sendQueueBytesMax && !stream.hasQueued) queueMicrotask(() => this.drained());
   }
 
-  /** Ends the call in a later turn of the microtask queue: never inside the call that started it. */
+  /** Ends the call in a microtask, so that it never ends inside the method that started it. */
   endSoon(status: GrpcStatus): void {
     queueMicrotask(() => this.#end(status));
   }
 
-  /** The server has not begun with it: safe to repeat. */
+  /** Ends a call that the server has not processed, and that is therefore safe to retry. */
   refused(reason: string): void {
     this.#sent = false;
     this.#end({ code: grpcCode.unavailable, message: reason });
   }
 
-  // ——— what the server does ———
+  // ——— Events from the server ———
 
   headers(block: HeaderBlock, endStream: boolean): void {
     if (this.#httpStatus === '') {
       const status = block.get(':status') ?? '';
-      // RFC 9113 §8.1: an interim answer comes before the real one.
+      // Skip interim responses, which precede the final one (RFC 9113 §8.1).
       if (/^1\d\d$/.test(status)) return;
       this.#httpStatus = status;
     }
@@ -182,7 +188,7 @@ export class ClientCall implements StreamOwner, MessageReceiver {
     this.#giveUp({ code: grpcCode.resourceExhausted, message });
   }
 
-  /** The server is one we chose, and its replies may be long. */
+  /** Always allows buffering, because the client trusts its server and replies may be large. */
   hold(): boolean {
     return true;
   }
@@ -200,7 +206,7 @@ export class ClientCall implements StreamOwner, MessageReceiver {
     this.#end(status);
   }
 
-  /** The answer is complete; if the request is not, the rest of it is not wanted. */
+  /** Resets the stream if either side is still open, because the response is complete. */
   #leave(endStream: boolean): void {
     const stream = this.#stream;
     if (stream === undefined || stream.localClosed) {
@@ -220,7 +226,7 @@ export class ClientCall implements StreamOwner, MessageReceiver {
   }
 }
 
-/** gRPC's doc/http-grpc-status-mapping.md. */
+/** Maps an HTTP status to a gRPC code, as in gRPC's doc/http-grpc-status-mapping.md. */
 function codeOfHttp(status: string): number {
   switch (status) {
     case '400':

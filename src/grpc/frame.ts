@@ -1,6 +1,6 @@
-/** The constants of RFC 9113 (HTTP/2). Section numbers are its own. */
+/** Constants and frame helpers for HTTP/2. Section numbers refer to RFC 9113. */
 
-/** §6. */
+/** Frame types (§6). */
 export const frameType = {
   data: 0,
   headers: 1,
@@ -14,10 +14,10 @@ export const frameType = {
   continuation: 9,
 } as const;
 
-/** §6.1, §6.2, §6.5, §6.7. ACK and END_STREAM share a bit. */
+/** Frame flags (§6.1, §6.2, §6.5, §6.7). ACK and END_STREAM share a bit. */
 export const flag = { ack: 1, endStream: 1, endHeaders: 4, padded: 8, priority: 0x20 } as const;
 
-/** §7. */
+/** Error codes (§7). */
 export const errorCode = {
   noError: 0,
   protocolError: 1,
@@ -35,7 +35,7 @@ export const errorCode = {
   http11Required: 13,
 } as const;
 
-/** §6.5.2. */
+/** Setting identifiers (§6.5.2). */
 export const setting = {
   headerTableSize: 1,
   enablePush: 2,
@@ -46,20 +46,20 @@ export const setting = {
 } as const;
 
 export const frameHeaderBytes = 9;
-/** §6.5.2: what holds until SETTINGS say otherwise. */
+/** The defaults that apply until SETTINGS change them (§6.5.2). */
 export const defaultMaxFrameBytes = 16_384;
 export const maxFrameBytesLimit = 16_777_215;
 export const defaultWindowBytes = 65_535;
-/** §6.9.1. */
+/** The maximum flow-control window (§6.9.1). */
 export const windowBytesMax = 2 ** 31 - 1;
 export const streamIdMax = 2 ** 31 - 1;
 
-/** §3.4: `PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n`. */
+/** The client connection preface (§3.4). */
 export const preface: Uint8Array = Uint8Array.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', (c) =>
   c.charCodeAt(0),
 );
 
-/** A peer broke the protocol: the connection ends with GOAWAY and this code. */
+/** A protocol violation by the peer. The connection is closed with a GOAWAY that carries `code`. */
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError';
   readonly code: number;

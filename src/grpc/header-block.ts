@@ -1,11 +1,14 @@
 /**
- * A decoded list of header fields, in order. Blocks that repeat are decoded once and shared, so what a reader derives
- * from a block may be kept with it in `derived`.
+ * A decoded, ordered list of header fields. Identical blocks are decoded once and shared, so a consumer may
+ * cache what it computes from a block in `derived`.
  */
 export class HeaderBlock {
-  /** Name, value, name, value, …: one character per octet. */
+  /** Alternating names and values, with one character per octet. */
   readonly fields: readonly string[];
-  /** The size by RFC 9113 §6.5.2 was above our limit: the rest was dropped. */
+  /**
+   * Whether the list exceeded our size limit (RFC 9113 §6.5.2), in which case the remaining fields were
+   * dropped.
+   */
   readonly oversize: boolean;
   derived: unknown;
 
@@ -14,7 +17,7 @@ export class HeaderBlock {
     this.oversize = oversize;
   }
 
-  /** The first value of a name. */
+  /** Returns the first value of a field. */
   get(name: string): string | undefined {
     const { fields } = this;
     for (let i = 0; i < fields.length; i += 2) if (fields[i] === name) return fields[i + 1];
