@@ -16,7 +16,10 @@ export function parseIpv4(text: string): number | undefined {
 }
 
 export function formatIpv4(value: number): string {
-  assert(Number.isInteger(value) && value >= 0 && value < 2 ** 32, 'an IPv4 address has 32 bits');
+  assert(
+    Number.isInteger(value) && value >= 0 && value < 2 ** 32,
+    'an IPv4 address must be an unsigned 32-bit integer',
+  );
   return [value >>> 24, (value >>> 16) & 255, (value >>> 8) & 255, value & 255].join('.');
 }
 

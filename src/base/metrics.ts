@@ -80,7 +80,7 @@ export class Metrics {
   }
 
   #add(name: string, help: string, type: Family['type'], samples: Family['samples']): void {
-    assert(!this.#families.has(name), () => `${name} is made once`);
+    assert(!this.#families.has(name), () => `metric ${name} is already registered`);
     this.#families.set(name, { help, type, samples });
   }
 }
@@ -121,7 +121,7 @@ export class CounterFamily {
 
   /** Returns the counter for these label values. Hot paths should cache the result. */
   of(...values: readonly string[]): Counter {
-    assert(values.length === this.#labelNames.length, 'a value for each label');
+    assert(values.length === this.#labelNames.length, 'expected one value per label');
     const key = values.join('\0');
     let known = this.#counters.get(key);
     if (known === undefined) this.#counters.set(key, (known = { values, counter: new Counter() }));
@@ -208,7 +208,7 @@ export function exponentialBounds(start: number, factor: number, count: number):
 }
 
 function labelsOf(names: readonly string[], values: readonly string[]): Labels {
-  assert(values.length === names.length, 'a value for each label');
+  assert(values.length === names.length, 'expected one value per label');
   return Object.fromEntries(names.map((name, i) => [name, values[i]!]));
 }
 

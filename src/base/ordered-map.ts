@@ -106,13 +106,13 @@ export class OrderedMap<V> {
   checkInvariants(): void {
     const leaves: Leaf<V>[] = [];
     checkNode(this.#root, true, leaves);
-    assert(this.#root.size === this.#size, 'the root counts every key');
+    assert(this.#root.size === this.#size, "the root's size must equal the number of keys");
     let previous: string | undefined;
     for (const [i, leaf] of leaves.entries()) {
-      assert(leaf.next === leaves[i + 1], 'the leaves are linked in order');
-      assert(leaf.keys.length === leaf.values.length, 'one value for each key');
+      assert(leaf.next === leaves[i + 1], 'leaves must be linked in order');
+      assert(leaf.keys.length === leaf.values.length, 'a leaf must have one value per key');
       for (const key of leaf.keys) {
-        assert(previous === undefined || previous < key, 'the keys ascend');
+        assert(previous === undefined || previous < key, 'keys must be in ascending order');
         previous = key;
       }
     }
@@ -181,7 +181,7 @@ export class OrderedMap<V> {
   /** Merges the children at `at` and `at + 1`, and splits the result evenly if it is too large. */
   #merge(parent: Branch<V>, at: number): void {
     const left = parent.children[at]!;
-    const right = must(parent.children[at + 1], 'a branch has at least two children');
+    const right = must(parent.children[at + 1], 'a branch must have at least two children');
     if (left instanceof Leaf && right instanceof Leaf) {
       left.keys.push(...right.keys);
       left.values.push(...right.values);
@@ -349,20 +349,23 @@ function upperBound(keys: readonly string[], key: string): number {
 
 /** Checks sizes and fanouts, collects the leaves, and returns the subtree's height. */
 function checkNode<V>(node: Node<V>, isRoot: boolean, leaves: Leaf<V>[]): number {
-  assert(node.fanout <= fanoutMax, 'no node is too large');
-  assert(isRoot || node.fanout >= fanoutMin, 'no node but the root is too small');
+  assert(node.fanout <= fanoutMax, 'a node must not exceed the maximum fanout');
+  assert(isRoot || node.fanout >= fanoutMin, 'only the root may be below the minimum fanout');
   if (node instanceof Leaf) {
     leaves.push(node);
     return 0;
   }
-  assert(node.separators.length === node.children.length - 1, 'a separator between two children');
+  assert(
+    node.separators.length === node.children.length - 1,
+    'a branch must have one separator between adjacent children',
+  );
   let size = 0;
   const heights = new Set<number>();
   for (const child of node.children) {
     heights.add(checkNode(child, false, leaves));
     size += child.size;
   }
-  assert(size === node.size, 'a branch counts its keys');
-  assert(heights.size === 1, 'every leaf is at the same depth');
+  assert(size === node.size, "a branch's size must equal the number of its keys");
+  assert(heights.size === 1, 'all leaves must be at the same depth');
   return 1 + [...heights][0]!;
 }

@@ -12,7 +12,7 @@ export class Slab {
   #used = 0;
 
   constructor(slabBytes = 64 * 1024) {
-    assert(slabBytes > 0, 'a slab has room');
+    assert(slabBytes > 0, 'slabBytes must be positive');
     this.#slabBytes = slabBytes;
   }
 

@@ -105,7 +105,10 @@ export class GrpcChannel {
     );
     if (this.#closed) call.endSoon({ code: grpcCode.cancelled, message: 'the channel is closed' });
     else if (this.#waiting.length >= waitingCallsMax) {
-      call.endSoon({ code: grpcCode.resourceExhausted, message: `more than ${waitingCallsMax} calls wait` });
+      call.endSoon({
+        code: grpcCode.resourceExhausted,
+        message: `more than ${waitingCallsMax} calls are waiting`,
+      });
     } else {
       call.watch(options.timeoutMillis, options.signal);
       this.#waiting.push(call);

@@ -147,7 +147,7 @@ export class ClientCall implements StreamOwner, MessageReceiver {
       this.#leave(endStream);
       if (!known) this.#end({ code: grpcCode.unknown, message: `malformed grpc-status: ${code}` });
       else if (Number(code) === grpcCode.ok && this.#reader.isInside) {
-        this.#end({ code: grpcCode.internal, message: 'the reply was cut off' });
+        this.#end({ code: grpcCode.internal, message: 'the reply was truncated' });
       } else this.#end({ code: Number(code), message });
     } else if (this.#httpStatus !== '200') {
       this.#leave(endStream);
@@ -196,7 +196,7 @@ export class ClientCall implements StreamOwner, MessageReceiver {
   compressed(): void {
     this.#giveUp({
       code: grpcCode.internal,
-      message: 'the server compressed a message though it was not asked to',
+      message: 'the server sent a compressed message, but no compression was negotiated',
     });
   }
 
