@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { deferred } from '../../src/base/deferred.ts';
-import { Slots } from '../../src/base/slots.ts';
+import { Slots } from '../../src/base/semaphore.ts';
 
 describe('Slots', () => {
   it('lets so many go on at once, and the next begin when one has ended or failed', async () => {

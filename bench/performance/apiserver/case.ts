@@ -1,5 +1,5 @@
 import { inParallel } from '../../../src/base/parallel.ts';
-import type { Slots } from '../../../src/base/slots.ts';
+import type { Slots } from '../../../src/base/semaphore.ts';
 import type { LoadClient } from './client.ts';
 import type { Server } from './server.ts';
 

@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
-import type { Slots } from '../../../src/base/slots.ts';
+import type { Slots } from '../../../src/base/semaphore.ts';
 import type { LoadClient } from './client.ts';
 import { callAll, measureCpuMicros, type Case, type Context, type Figure } from './case.ts';
 import { flood } from './flood.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import Table from 'cli-table3';
 import { Command, Option } from 'commander';
 
-import { Slots } from '../../../src/base/slots.ts';
+import { Slots } from '../../../src/base/semaphore.ts';
 import { stdoutColors as colors } from '../../../src/host/terminal/colors.ts';
 import { Workspace } from '../etcd/processes.ts';
 import { machine } from '../machine.ts';

@@ -1,7 +1,7 @@
 import { must } from '../../base/assert.ts';
 import { decodeUtf8, encodeUtf8, toHex } from '../../base/bytes.ts';
 import { compareStrings } from '../../base/order.ts';
-import { Slots } from '../../base/slots.ts';
+import { Slots } from '../../base/semaphore.ts';
 import { DiskError, ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { KeptExit, KeptProcess } from '../../platform/processes.ts';

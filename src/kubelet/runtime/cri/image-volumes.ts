@@ -7,7 +7,7 @@
  */
 
 import { decodeUtf8 } from '../../../base/bytes.ts';
-import { Slots } from '../../../base/slots.ts';
+import { Slots } from '../../../base/semaphore.ts';
 import { DiskError, ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { listIfExists } from '../files.ts';
