@@ -16,7 +16,7 @@ const barHeight = 8;
 const arrowsMax = 4000;
 
 /** A point of the canvas and the text to show when the pointer is near it. */
-interface Spot {
+interface Tooltip {
   readonly x: number;
   readonly y: number;
   readonly text: string;
@@ -25,7 +25,7 @@ interface Spot {
 /** Draws members and clients over time, one lane each, with the packets between them. */
 export class Lanes {
   readonly canvas = document.createElement('canvas');
-  #spots: Spot[] = [];
+  #tooltips: Tooltip[] = [];
 
   constructor(label: string) {
     this.canvas.setAttribute('role', 'img');
@@ -42,11 +42,11 @@ export class Lanes {
 
   textAt(clientX: number, clientY: number): string | undefined {
     const { left, top } = this.canvas.getBoundingClientRect();
-    let best: Spot | undefined;
+    let best: Tooltip | undefined;
     let nearest = 8;
-    for (const spot of this.#spots) {
-      const distance = Math.hypot(spot.x - (clientX - left), spot.y - (clientY - top));
-      if (distance < nearest) [best, nearest] = [spot, distance];
+    for (const tooltip of this.#tooltips) {
+      const distance = Math.hypot(tooltip.x - (clientX - left), tooltip.y - (clientY - top));
+      if (distance < nearest) [best, nearest] = [tooltip, distance];
     }
     return best?.text;
   }
@@ -64,7 +64,7 @@ export class Lanes {
     context.scale(ratio, ratio);
     context.font = '12px system-ui, sans-serif';
     context.textBaseline = 'middle';
-    this.#spots = [];
+    this.#tooltips = [];
     const x = (at: number): number =>
       labelWidth + ((at - span.from) / (span.to - span.from)) * (width - labelWidth);
     this.#drawSteps(context, recording, span, x, height, colors);
@@ -120,7 +120,7 @@ export class Lanes {
     height: number,
     colors: Colors,
   ): void {
-    for (const { at, action, hosts: whom } of steps) {
+    for (const { at, action, hosts: targets } of steps) {
       if (at < from || at > to) continue;
       context.strokeStyle = colors.fault;
       context.globalAlpha = 0.5;
@@ -128,8 +128,8 @@ export class Lanes {
       context.globalAlpha = 1;
       context.fillStyle = colors.fault;
       context.fillText(action, x(at) + 3, 22);
-      const names = whom.map((host) => hosts[host]!.name).join(', ');
-      this.#spots.push({ x: x(at) + 10, y: 22, text: `${action} ${names} at ${secondsText(at)}` });
+      const names = targets.map((host) => hosts[host]!.name).join(', ');
+      this.#tooltips.push({ x: x(at) + 10, y: 22, text: `${action} ${names} at ${secondsText(at)}` });
     }
   }
 
@@ -162,16 +162,16 @@ export class Lanes {
       .toSorted((a, b) => a - b);
     for (const [i, at] of changes.slice(0, -1).entries()) {
       const until = changes[i + 1]!;
-      const moment = memberAt(recording, host, at);
-      const color = colors.roles[moment.role?.role ?? 'follower'] ?? colors.roles['follower']!;
-      context.fillStyle = moment.up ? color : colors.down;
-      context.globalAlpha = moment.paused ? 0.35 : 1;
-      const thick = moment.up && moment.role?.role === 'leader' ? barHeight : barHeight / 2;
+      const member = memberAt(recording, host, at);
+      const color = colors.roles[member.role?.role ?? 'follower'] ?? colors.roles['follower']!;
+      context.fillStyle = member.up ? color : colors.down;
+      context.globalAlpha = member.paused ? 0.35 : 1;
+      const thick = member.up && member.role?.role === 'leader' ? barHeight : barHeight / 2;
       context.fillRect(x(at), y - thick / 2, Math.max(1, x(until) - x(at)), thick);
       context.globalAlpha = 1;
-      const state = !moment.up ? 'down' : moment.paused ? 'paused' : (moment.role?.role ?? 'starting');
-      const term = moment.role === undefined ? '' : ` in term ${moment.role.term}`;
-      this.#spots.push({ x: x(at), y, text: `${name} is ${state}${term} from ${secondsText(at)}` });
+      const state = !member.up ? 'down' : member.paused ? 'paused' : (member.role?.role ?? 'starting');
+      const term = member.role === undefined ? '' : ` in term ${member.role.term}`;
+      this.#tooltips.push({ x: x(at), y, text: `${name} is ${state}${term} from ${secondsText(at)}` });
     }
   }
 
@@ -220,7 +220,7 @@ export class Lanes {
       const about = `${kinds[kind]} from ${hosts[from]!.name} to ${hosts[to]!.name} at ${secondsText(at)}, ${outcome}`;
       const text = detail === undefined ? about : `${about}: ${detail}`;
       for (const share of [0.1, 0.5, 0.9])
-        this.#spots.push({ x: x1 + (x2 - x1) * share, y: y1 + (yEnd - y1) * share, text });
+        this.#tooltips.push({ x: x1 + (x2 - x1) * share, y: y1 + (yEnd - y1) * share, text });
     }
     context.globalAlpha = 1;
   }
@@ -244,17 +244,17 @@ export class Lanes {
       const end = unknown ? x(called) + 10 : x(returned);
       context.fillRect(x(called), y + 3, Math.max(2, end - x(called)), callHeight - 6);
       context.globalAlpha = 1;
-      const told = violations.find(
+      const violation = violations.find(
         ({ message }) => message.includes(`${operation.split(' ')[0]} of `) && message.includes(client),
       );
-      if (told !== undefined && Math.abs(told.atMillis - until) < 1) {
+      if (violation !== undefined && Math.abs(violation.atMillis - until) < 1) {
         context.strokeStyle = colors.bad;
         context.lineWidth = 2;
         context.strokeRect(x(called) - 3, y, Math.max(8, end - x(called) + 6), callHeight);
       }
       const place = revision > 0 ? ` at revision ${revision}` : '';
       const text = `${client}: ${operation} → ${outcome}${place} (${secondsText(called)} to ${unknown ? 'never' : secondsText(returned)})`;
-      this.#spots.push({ x: Math.max(x(called), x(span.from)) + 3, y: y + callHeight / 2, text });
+      this.#tooltips.push({ x: Math.max(x(called), x(span.from)) + 3, y: y + callHeight / 2, text });
     }
   }
 }

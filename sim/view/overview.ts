@@ -44,9 +44,9 @@ export class Overview {
     context.globalAlpha = 1;
     context.fillStyle = colors.fault;
     for (const { at, action } of steps) {
-      const cures = action === 'heal' || action === 'mend' || action === 'restart';
-      context.globalAlpha = cures ? 0.35 : 0.9;
-      context.fillRect(x(at), cures ? 28 : 4, 2, 12);
+      const clearsFault = action === 'heal' || action === 'mend' || action === 'restart';
+      context.globalAlpha = clearsFault ? 0.35 : 0.9;
+      context.fillRect(x(at), clearsFault ? 28 : 4, 2, 12);
     }
     context.globalAlpha = 1;
     context.fillStyle = colors.bad;

@@ -10,10 +10,10 @@ import type { PageData, Recording } from '../recording/recording.ts';
 import { colorsOf } from './colors.ts';
 import { element } from '../../src/page/element.ts';
 import { Lanes, type Span } from './lanes.ts';
-import { firstDifference, lowerBound, momentsOf, secondsText } from './recording-queries.ts';
+import { firstDifference, lowerBound, eventTimesOf, secondsText } from './recording-queries.ts';
 import { Overview } from './overview.ts';
 import { cachesPanel, logsPanel, membersPanel, podsPanel, stepsPanel, violationsPanel } from './panels.ts';
-import type { RunAnswer, RunRequest } from './worker.ts';
+import type { RunResponse, RunRequest } from './worker.ts';
 
 const speeds = [0.1, 0.5, 1, 2, 10, 100, 1000];
 const zoomFactor = 1.6;
@@ -23,7 +23,7 @@ class Page {
   readonly #data: PageData;
   #recording: Recording;
   #other: Recording | undefined;
-  readonly #moments: readonly { readonly at: number }[];
+  readonly #eventTimes: readonly { readonly at: number }[];
   #cursor = 0;
   #span: Span;
   #playing = false;
@@ -46,7 +46,7 @@ class Page {
   constructor(data: PageData) {
     this.#data = data;
     this.#recording = data.recording;
-    this.#moments = momentsOf(data.recording).map((at) => ({ at }));
+    this.#eventTimes = eventTimesOf(data.recording).map((at) => ({ at }));
     const first = data.recording.violations[0]?.atMillis;
     const { t, from, to } = readHash();
     this.#cursor = t ?? first ?? 0;
@@ -238,10 +238,10 @@ class Page {
     this.#playing = false;
     const next =
       direction === 1
-        ? lowerBound(this.#moments, this.#cursor, true)
-        : lowerBound(this.#moments, this.#cursor) - 1;
-    const moment = this.#moments[next];
-    if (moment !== undefined) this.#moveTo(moment.at, false);
+        ? lowerBound(this.#eventTimes, this.#cursor, true)
+        : lowerBound(this.#eventTimes, this.#cursor) - 1;
+    const event = this.#eventTimes[next];
+    if (event !== undefined) this.#moveTo(event.at, false);
   }
 
   /** Moves the cursor. The lanes are centred on it if `center` is set or if it leaves them. */
@@ -272,20 +272,20 @@ class Page {
     const without = [...this.#removed];
     const what =
       without.length === 0 ? `seed ${seed}` : `seed ${seed} without ${without.length} of the steps`;
-    this.#ask({ seed, without }, what);
+    this.#startRun({ seed, without }, what);
   }
 
   #fork(): void {
     const { seed } = this.#recording.report;
-    const future = ++this.#runs;
+    const forkSeed = ++this.#runs;
     const atMillis = this.#cursor;
-    this.#ask(
-      { seed, without: [...this.#removed], fork: { atMillis, seed: future } },
-      `future ${future} from ${secondsText(atMillis)} on`,
+    this.#startRun(
+      { seed, without: [...this.#removed], fork: { atMillis, seed: forkSeed } },
+      `future ${forkSeed} from ${secondsText(atMillis)} on`,
     );
   }
 
-  #ask(request: Pick<RunRequest, 'seed' | 'without' | 'fork'>, what: string): void {
+  #startRun(request: Pick<RunRequest, 'seed' | 'without' | 'fork'>, what: string): void {
     this.#worker?.terminate();
     const url = URL.createObjectURL(new Blob([this.#data.worker], { type: 'text/javascript' }));
     const worker = new Worker(url);
@@ -295,7 +295,7 @@ class Page {
     const failed = (error: string): void => {
       this.#status.textContent = `${what} could not be run: ${error}`;
     };
-    worker.onmessage = ({ data }: MessageEvent<RunAnswer>) => {
+    worker.onmessage = ({ data }: MessageEvent<RunResponse>) => {
       worker.terminate();
       if ('error' in data) failed(data.error);
       else this.#showOther(data.recording, what);
@@ -308,17 +308,17 @@ class Page {
 
   #showOther(other: Recording, what: string): void {
     this.#other = other;
-    const parts = firstDifference(this.#recording, other);
+    const divergence = firstDifference(this.#recording, other);
     const { verdict, traceHash } = other.report;
     this.#otherTitle.textContent = `${what}: ${verdict}`;
     this.#otherSection.dataset['trace'] = traceHash;
     this.#otherSection.hidden = false;
     const found = other.violations.map(({ checker, message }) => `${checker}: ${message}`).join(' ');
     this.#status.textContent =
-      parts === undefined
+      divergence === undefined
         ? `${what}: the same history, to the last packet.`
-        : `${what}: ${verdict}. The two histories part at ${secondsText(parts)}. ${found}`;
-    if (parts !== undefined) this.#moveTo(parts, true);
+        : `${what}: ${verdict}. The two histories part at ${secondsText(divergence)}. ${found}`;
+    if (divergence !== undefined) this.#moveTo(divergence, true);
     this.#dirty = true;
   }
 }

@@ -1,7 +1,7 @@
 import type { RecordedProgress, RecordedRole, Recording } from '../recording/recording.ts';
 
 /** The state of a member at one time. */
-export interface MemberMoment {
+export interface MemberState {
   readonly up: boolean;
   readonly paused: boolean;
   readonly role: RecordedRole | undefined;
@@ -36,7 +36,7 @@ export function lowerBound(
   return low;
 }
 
-export function memberAt(recording: Recording, host: number, at: number): MemberMoment {
+export function memberAt(recording: Recording, host: number, at: number): MemberState {
   const power = lastOf(recording.power, host, at);
   return {
     up: power?.up ?? false,
@@ -74,34 +74,34 @@ export function logAt(
 }
 
 /** Returns the times of all events in ascending order. */
-export function momentsOf(recording: Recording): readonly number[] {
-  const moments = new Set<number>();
-  for (const { at } of recording.roles) moments.add(at);
-  for (const { at } of recording.power) moments.add(at);
-  for (const { at } of recording.progress) moments.add(at);
-  for (const { at } of recording.steps) moments.add(at);
+export function eventTimesOf(recording: Recording): readonly number[] {
+  const times = new Set<number>();
+  for (const { at } of recording.roles) times.add(at);
+  for (const { at } of recording.power) times.add(at);
+  for (const { at } of recording.progress) times.add(at);
+  for (const { at } of recording.steps) times.add(at);
   for (const { at, arrived } of recording.messages) {
-    moments.add(at);
-    if (arrived >= 0) moments.add(arrived);
+    times.add(at);
+    if (arrived >= 0) times.add(arrived);
   }
   for (const { called, returned } of recording.calls) {
-    moments.add(called);
-    if (returned >= 0) moments.add(returned);
+    times.add(called);
+    if (returned >= 0) times.add(returned);
   }
-  return [...moments].toSorted((a, b) => a - b);
+  return [...times].toSorted((a, b) => a - b);
 }
 
 /** Returns when two runs diverge: the time of the first packet, role change or step that differs. */
 export function firstDifference(a: Recording, b: Recording): number | undefined {
   const differs = [
-    partsAt(a.messages, b.messages, (one) => `${one.at} ${one.from} ${one.to} ${one.arrived}`),
-    partsAt(a.roles, b.roles, (one) => `${one.at} ${one.host} ${one.role} ${one.term}`),
-    partsAt(a.steps, b.steps, (one) => `${one.at} ${one.action}`),
+    divergesAt(a.messages, b.messages, (one) => `${one.at} ${one.from} ${one.to} ${one.arrived}`),
+    divergesAt(a.roles, b.roles, (one) => `${one.at} ${one.host} ${one.role} ${one.term}`),
+    divergesAt(a.steps, b.steps, (one) => `${one.at} ${one.action}`),
   ].filter((at) => at !== undefined);
   return differs.length === 0 ? undefined : Math.min(...differs);
 }
 
-function partsAt<T extends { readonly at: number }>(
+function divergesAt<T extends { readonly at: number }>(
   a: readonly T[],
   b: readonly T[],
   text: (record: T) => string,

@@ -17,7 +17,7 @@ export interface RunRequest {
   readonly fork?: { readonly atMillis: number; readonly seed: number };
 }
 
-export type RunAnswer =
+export type RunResponse =
   | { readonly id: number; readonly recording: Recording }
   | { readonly id: number; readonly error: string };
 
@@ -27,7 +27,7 @@ export type RunAnswer =
  */
 const scope = globalThis as unknown as {
   onmessage: ((event: { readonly data: RunRequest }) => void) | null;
-  postMessage(answer: RunAnswer): void;
+  postMessage(response: RunResponse): void;
 };
 
 /** Removes steps from a scenario by their index in the timeline. */

@@ -39,14 +39,14 @@ class Network {
   }
 
   /** Sends a request as a new client and returns the response, or a timeout error. */
-  async ask(dest: string, body: Body, timeoutMillis = 6000): Promise<Body> {
+  async request(dest: string, body: Body, timeoutMillis = 6000): Promise<Body> {
     const id = this.#next++;
     const client = `c${id}`;
     return await new Promise((settle) => {
       const timer = setTimeout(() => settle({ type: 'error', code: 0 }), timeoutMillis);
-      this.#waiting.set(`${client}/${id}`, (answer) => {
+      this.#waiting.set(`${client}/${id}`, (response) => {
         clearTimeout(timer);
-        settle(answer);
+        settle(response);
       });
       const message: Envelope = { src: client, dest, body: { ...body, msg_id: id } };
       this.#nodes.get(dest)!.stdin!.write(`${JSON.stringify(message)}\n`);
@@ -57,10 +57,10 @@ class Network {
    * Retries while the response has one of the error codes in `again`. For requests that must not be applied
    * twice, pass `[11]`, which guarantees that nothing happened.
    */
-  async insist(dest: string, body: Body, again: readonly number[] = [0, 11, 13]): Promise<Body> {
+  async requestWithRetry(dest: string, body: Body, again: readonly number[] = [0, 11, 13]): Promise<Body> {
     for (;;) {
-      const answer = await this.ask(dest, body);
-      if (answer.type !== 'error' || !again.includes(answer['code'] as number)) return answer;
+      const response = await this.request(dest, body);
+      if (response.type !== 'error' || !again.includes(response['code'] as number)) return response;
       await new Promise((wake) => setTimeout(wake, 100));
     }
   }
@@ -85,7 +85,7 @@ describe('drydock maelstrom', () => {
   beforeAll(async () => {
     network.start(names);
     for (const name of names) {
-      expect(await network.ask(name, { type: 'init', node_id: name, node_ids: names })).toMatchObject({
+      expect(await network.request(name, { type: 'init', node_id: name, node_ids: names })).toMatchObject({
         type: 'init_ok',
       });
     }
@@ -96,23 +96,36 @@ describe('drydock maelstrom', () => {
   });
 
   it('serves lin-kv with the error codes of Maelstrom', { timeout: 30_000 }, async () => {
-    expect(await network.insist('n1', { type: 'read', key: 7 })).toMatchObject({ type: 'error', code: 20 });
-    expect(await network.insist('n1', { type: 'cas', key: 7, from: 1, to: 2 })).toMatchObject({ code: 20 });
-    expect(await network.insist('n1', { type: 'write', key: 7, value: 1 })).toMatchObject({
+    expect(await network.requestWithRetry('n1', { type: 'read', key: 7 })).toMatchObject({
+      type: 'error',
+      code: 20,
+    });
+    expect(await network.requestWithRetry('n1', { type: 'cas', key: 7, from: 1, to: 2 })).toMatchObject({
+      code: 20,
+    });
+    expect(await network.requestWithRetry('n1', { type: 'write', key: 7, value: 1 })).toMatchObject({
       type: 'write_ok',
     });
-    expect(await network.insist('n2', { type: 'read', key: 7 })).toMatchObject({ type: 'read_ok', value: 1 });
-    expect(await network.insist('n3', { type: 'cas', key: 7, from: 5, to: 2 })).toMatchObject({ code: 22 });
-    expect(await network.insist('n3', { type: 'cas', key: 7, from: 1, to: 2 })).toMatchObject({
+    expect(await network.requestWithRetry('n2', { type: 'read', key: 7 })).toMatchObject({
+      type: 'read_ok',
+      value: 1,
+    });
+    expect(await network.requestWithRetry('n3', { type: 'cas', key: 7, from: 5, to: 2 })).toMatchObject({
+      code: 22,
+    });
+    expect(await network.requestWithRetry('n3', { type: 'cas', key: 7, from: 1, to: 2 })).toMatchObject({
       type: 'cas_ok',
     });
-    expect(await network.insist('n1', { type: 'read', key: 7 })).toMatchObject({ value: 2 });
-    expect(await network.insist('n1', { type: 'dance' })).toMatchObject({ type: 'error', code: 10 });
+    expect(await network.requestWithRetry('n1', { type: 'read', key: 7 })).toMatchObject({ value: 2 });
+    expect(await network.requestWithRetry('n1', { type: 'dance' })).toMatchObject({
+      type: 'error',
+      code: 10,
+    });
   });
 
   it('runs transactions atomically', { timeout: 60_000 }, async () => {
     const appends = Array.from({ length: 30 }, (_, i) =>
-      network.insist(
+      network.requestWithRetry(
         names[i % 3]!,
         {
           type: 'txn',
@@ -125,10 +138,10 @@ describe('drydock maelstrom', () => {
         [11],
       ),
     );
-    const answers = await Promise.all(appends);
-    const done = answers.flatMap((body, i) => (body.type === 'txn_ok' ? [i] : []));
+    const responses = await Promise.all(appends);
+    const done = responses.flatMap((body, i) => (body.type === 'txn_ok' ? [i] : []));
     expect(done.length).toBeGreaterThan(0);
-    const { txn } = (await network.insist('n2', {
+    const { txn } = (await network.requestWithRetry('n2', {
       type: 'txn',
       txn: [
         ['r', 'a', null],
@@ -139,7 +152,7 @@ describe('drydock maelstrom', () => {
     expect(a).toEqual(b);
     expect(new Set(a).size).toBe(a!.length);
     expect(a).toEqual(expect.arrayContaining(done));
-    for (const body of answers) {
+    for (const body of responses) {
       if (body.type !== 'txn_ok') continue;
       const [, read] = body['txn'] as [string, string, number[]][];
       expect(a!.slice(0, read![2].length)).toEqual(read![2]);
@@ -150,15 +163,17 @@ describe('drydock maelstrom', () => {
     'keeps serving while a node is isolated, and then brings it up to date',
     { timeout: 60_000 },
     async () => {
-      await network.insist('n1', { type: 'write', key: 1, value: 'before' });
+      await network.requestWithRetry('n1', { type: 'write', key: 1, value: 'before' });
       network.isolated = 'n1';
-      expect(await network.insist('n2', { type: 'write', key: 1, value: 'after' })).toMatchObject({
+      expect(await network.requestWithRetry('n2', { type: 'write', key: 1, value: 'after' })).toMatchObject({
         type: 'write_ok',
       });
       // An isolated node must not serve stale reads.
-      expect(await network.ask('n1', { type: 'read', key: 1 }, 8000)).toMatchObject({ type: 'error' });
+      expect(await network.request('n1', { type: 'read', key: 1 }, 8000)).toMatchObject({ type: 'error' });
       network.isolated = undefined;
-      expect(await network.insist('n1', { type: 'read', key: 1 })).toMatchObject({ value: 'after' });
+      expect(await network.requestWithRetry('n1', { type: 'read', key: 1 })).toMatchObject({
+        value: 'after',
+      });
     },
   );
 });

@@ -25,27 +25,27 @@ let relay: Relay;
 let near: Socket;
 /** The server's end of the connection. */
 let far: Socket;
-let heardNear: string;
-let heardFar: string;
+let receivedNear: string;
+let receivedFar: string;
 
 beforeEach(async () => {
   hits = new FaultHits();
   there = new RelayPath(new RandomStream('there'), hits);
   back = new RelayPath(new RandomStream('back'), hits);
-  const ways: PathPair = { there, back };
+  const paths: PathPair = { there, back };
   server = createServer({ allowHalfOpen: true });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const accepted = once(server, 'connection');
   const { port } = server.address() as AddressInfo;
-  relay = await Relay.open({ host: '127.0.0.1', port }, () => () => ways);
+  relay = await Relay.open({ host: '127.0.0.1', port }, () => () => paths);
   near = connect(relay.address);
   near.on('error', () => {});
   [far] = (await accepted) as [Socket];
   far.on('error', () => {});
-  [heardNear, heardFar] = ['', ''];
-  near.on('data', (bytes) => (heardNear += bytes.toString()));
-  far.on('data', (bytes) => (heardFar += bytes.toString()));
+  [receivedNear, receivedFar] = ['', ''];
+  near.on('data', (bytes) => (receivedNear += bytes.toString()));
+  far.on('data', (bytes) => (receivedFar += bytes.toString()));
 });
 
 afterEach(() => {
@@ -59,26 +59,26 @@ describe('a relay', () => {
   it('forwards data and end of stream in both directions', async () => {
     near.write('hello');
     far.write('world');
-    await expect.poll(() => [heardNear, heardFar]).toEqual(['world', 'hello']);
+    await expect.poll(() => [receivedNear, receivedFar]).toEqual(['world', 'hello']);
     near.end('!');
     await once(far, 'end');
-    expect(heardFar).toBe('hello!');
+    expect(receivedFar).toBe('hello!');
     far.end('?');
     await once(near, 'close');
-    expect(heardNear).toBe('world?');
+    expect(receivedNear).toBe('world?');
   });
 
   it('holds data only in the direction that is cut', async () => {
     there.cut();
     near.write('a');
     far.write('b');
-    await expect.poll(() => heardNear).toBe('b');
+    await expect.poll(() => receivedNear).toBe('b');
     near.write('c');
     await sleep(shortMillis);
-    expect(heardFar).toBe('');
+    expect(receivedFar).toBe('');
     expect(hits.count('packet-cut')).toBeGreaterThan(0);
     there.heal();
-    await expect.poll(() => heardFar).toBe('ac');
+    await expect.poll(() => receivedFar).toBe('ac');
   });
 
   it('delivers a reset only once the path is open', async () => {
@@ -88,10 +88,10 @@ describe('a relay', () => {
     let closed = false;
     void over(far).then(() => (closed = true));
     await sleep(shortMillis);
-    expect([heardFar, closed]).toEqual(['', false]);
+    expect([receivedFar, closed]).toEqual(['', false]);
     there.unclog();
     await expect.poll(() => closed).toBe(true);
-    expect(heardFar).toBe('last words');
+    expect(receivedFar).toBe('last words');
   });
 
   it('adds latency without reordering', async () => {
@@ -101,7 +101,7 @@ describe('a relay', () => {
     await sleep(20);
     there.faults.latencyMillis = undefined;
     near.write('quick');
-    await expect.poll(() => heardFar).toBe('slow quick');
+    await expect.poll(() => receivedFar).toBe('slow quick');
     expect(performance.now() - startedAt).toBeGreaterThanOrEqual(99);
   });
 
@@ -109,7 +109,7 @@ describe('a relay', () => {
     there.faults.bytesPerSecond = 100_000;
     const startedAt = performance.now();
     near.write('x'.repeat(20_000));
-    await expect.poll(() => heardFar.length, { timeout: 3000 }).toBe(20_000);
+    await expect.poll(() => receivedFar.length, { timeout: 3000 }).toBe(20_000);
     expect(performance.now() - startedAt).toBeGreaterThanOrEqual(190);
   });
 
@@ -121,7 +121,7 @@ describe('a relay', () => {
     // What does not fit in the relay and the kernel buffers stays with the sender.
     expect(near.writableLength).toBeGreaterThan(0);
     there.unclog();
-    await expect.poll(() => heardFar.length, { timeout: 5000 }).toBe(bytes);
+    await expect.poll(() => receivedFar.length, { timeout: 5000 }).toBe(bytes);
   });
 
   it('resets connections at both ends on request', async () => {
@@ -160,10 +160,10 @@ describe('a relay', () => {
 });
 
 describe('the greeting of a link', () => {
-  const ways = {} as PathPair;
+  const paths = {} as PathPair;
   const other = {} as PathPair;
   const members = new Map([
-    ['3de1c807f6dad092', ways],
+    ['3de1c807f6dad092', paths],
     ['3de1c607f6dacd2c', other],
   ]);
   const head = Buffer.from('GET / HTTP/1.1\r\nupgrade: websocket\r\n\r\n');
@@ -183,8 +183,8 @@ describe('the greeting of a link', () => {
       const bytes = Buffer.concat([head, frame(`hello ${padding} 3de1c607f6dacd2c`)]);
       expect(recognizePeer(members)(bytes)).toBe(other);
       const recognize = recognizePeer(members);
-      const told = [...bytes].map((byte) => recognize(Buffer.from([byte])));
-      expect(told.findIndex((one) => one !== undefined)).toBe(bytes.length - 1);
+      const results = [...bytes].map((byte) => recognize(Buffer.from([byte])));
+      expect(results.findIndex((one) => one !== undefined)).toBe(bytes.length - 1);
     }
   });
 

@@ -49,12 +49,12 @@ describe('members that are killed while clients write', () => {
   // writes.
   it('are caught violating a guarantee if the end of their log is lost', async () => {
     const loseTail = (data: string): void => {
-      const folder = join(data, 'wal');
-      const newest = readdirSync(folder)
+      const walDirectory = join(data, 'wal');
+      const newest = readdirSync(walDirectory)
         .filter((name) => name.endsWith('.wal'))
         .toSorted()
         .at(-1);
-      const file = join(folder, newest!);
+      const file = join(walDirectory, newest!);
       const bytes = readFileSync(file);
       // Find the end of the written data, before the preallocated zeros.
       let end = bytes.length;
