@@ -1,4 +1,4 @@
-import type { DiskRoom, DiskUsage, FileAccess, FileFacts, Files } from '../../src/platform/files.ts';
+import type { DiskSpace, DiskUsage, FileAccess, FileInfo, Files } from '../../src/platform/files.ts';
 import type { Incarnation } from '../core/incarnation.ts';
 import type { FileSystem } from './file-system.ts';
 import type { HostDisk } from './host-disk.ts';
@@ -16,7 +16,7 @@ export class SimulatedFiles implements Files {
     this.#host = host;
   }
 
-  describe(path: string, links: 'followed' | 'shown' = 'followed'): Promise<FileFacts | undefined> {
+  describe(path: string, links: 'followed' | 'shown' = 'followed'): Promise<FileInfo | undefined> {
     return this.#later('describe', (fs) => {
       const inode = fs.lookUp(path, links);
       return inode && { type: inode.type, ...inode.access };
@@ -43,7 +43,7 @@ export class SimulatedFiles implements Files {
     return this.#later('usage', (fs) => fs.usage(directory));
   }
 
-  room(directory: string): Promise<DiskRoom> {
+  space(directory: string): Promise<DiskSpace> {
     return this.#later('room', (fs) => {
       fs.directory(directory);
       const totalBytes = this.#host.faults.capacityBytes ?? this.#host.options.capacityBytes;

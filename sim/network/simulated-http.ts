@@ -188,7 +188,7 @@ class ServerExchange implements EndEvents {
       ...request,
       headers: { ...request.headers, ...joined(request.repeated) },
       remoteHost,
-      left: () => (this.#leaving ??= new AbortController()).signal,
+      disconnectSignal: () => (this.#leaving ??= new AbortController()).signal,
       ...(identity === undefined ? {} : { identity }),
     });
     this.#life.guard(response.then((ready) => this.#respond(ready, caller)));

@@ -2,7 +2,7 @@ import { mapOf } from '../api/formats/json.ts';
 import type { JsonMap } from '../api/formats/json.ts';
 import { encodeUtf8 } from '../base/bytes.ts';
 import { NetworkError } from '../platform/errors.ts';
-import type { ForeignTls } from '../platform/http.ts';
+import type { ExternalTls } from '../platform/http.ts';
 import type { Platform } from '../platform/platform.ts';
 import { readResponseText, httpsTarget } from './outbound-http.ts';
 
@@ -15,7 +15,7 @@ export interface Webhook {
   /** The bearer token that this server presents, or '' for none. */
   readonly token: string;
   /** The client certificate that this server presents. */
-  readonly client?: NonNullable<ForeignTls['client']>;
+  readonly client?: NonNullable<ExternalTls['client']>;
 }
 
 const timeoutMillis = 10_000;

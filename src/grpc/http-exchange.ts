@@ -130,7 +130,7 @@ export class HttpExchange implements StreamOwner {
       repeated,
       body,
       remoteHost,
-      left: () => this.#left(),
+      disconnectSignal: () => this.#left(),
       identity,
       ...(this.#isBodyTooLarge && { isBodyTooLarge: true }),
     };

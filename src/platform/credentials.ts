@@ -60,7 +60,7 @@ export type VerifyToken = (
 export type CheckCertificateRequest = (request: Uint8Array) => string | undefined;
 
 /** The certificate fields that the CA sets, as opposed to those taken from the request. */
-export interface CertificateTerms {
+export interface SigningOptions {
   /** The requested signer, such as `kubernetes.io/kubelet-serving`. Signers may have different CAs. */
   readonly signerName?: string;
   /** Usages as named by certificates.k8s.io, such as `digital signature` and `client auth`. */
@@ -76,4 +76,4 @@ export interface CertificateTerms {
  * only subject alternative names are copied, so the result is never a CA certificate. Rejects if the key type
  * is unsupported.
  */
-export type SignCertificate = (request: Uint8Array, terms: CertificateTerms) => Promise<string>;
+export type SignCertificate = (request: Uint8Array, terms: SigningOptions) => Promise<string>;

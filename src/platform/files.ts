@@ -7,7 +7,7 @@ export interface Files {
    * Returns the metadata of a path, or undefined if it does not exist. Follows a final symbolic link unless
    * `links` is `shown`.
    */
-  describe(path: string, links?: 'followed' | 'shown'): Promise<FileFacts | undefined>;
+  describe(path: string, links?: 'followed' | 'shown'): Promise<FileInfo | undefined>;
   /**
    * Creates a symbolic link. `target` is absolute or relative to the link's directory, and need not exist.
    * Fails with EEXIST if `path` exists.
@@ -28,7 +28,7 @@ export interface Files {
    */
   usage(directory: string): Promise<DiskUsage>;
   /** Returns the capacity and free space of the file system that contains the directory. */
-  room(directory: string): Promise<DiskRoom>;
+  space(directory: string): Promise<DiskSpace>;
 }
 
 export interface FileAccess {
@@ -38,7 +38,7 @@ export interface FileAccess {
   readonly group: number;
 }
 
-export interface FileFacts extends FileAccess {
+export interface FileInfo extends FileAccess {
   readonly type: FileType;
 }
 
@@ -57,7 +57,7 @@ export interface DiskUsage {
   readonly files: number;
 }
 
-export interface DiskRoom {
+export interface DiskSpace {
   readonly totalBytes: number;
   /** The space available to non-root users. */
   readonly freeBytes: number;

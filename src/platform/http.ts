@@ -64,7 +64,7 @@ export interface ServerTls extends TlsMaterial {
 }
 
 /** TLS settings for a server outside the cluster. */
-export interface ForeignTls {
+export interface ExternalTls {
   /** The CA of the server's certificate, in PEM format. If empty, the system's trusted roots are used. */
   readonly ca: string;
   /** The name that the server's certificate must match. */
@@ -80,7 +80,7 @@ export interface HttpRequestOptions {
    * `mutual` connects to a cluster server over TLS and presents this host's certificate. `unnamed` does so
    * without a client certificate.
    */
-  readonly tls: 'mutual' | 'unnamed' | 'none' | ForeignTls;
+  readonly tls: 'mutual' | 'unnamed' | 'none' | ExternalTls;
   /** Aborts the request and closes its connection, even while the body is being read. */
   readonly signal?: AbortSignal;
   /**
@@ -143,7 +143,7 @@ export interface HttpServerRequest extends HttpRequest {
    * Returns a signal that aborts if the client disconnects before the response is complete. It is created
    * lazily because few handlers need it. Undefined if the client cannot disconnect.
    */
-  readonly left?: () => AbortSignal;
+  readonly disconnectSignal?: () => AbortSignal;
   /** The body was discarded, and `body` is empty. Set only with `reportsLargeBodies`. */
   readonly isBodyTooLarge?: boolean;
 }

@@ -30,12 +30,12 @@ export interface Link {
 export interface LinkEvents {
   message(message: unknown): void;
   /** Receives traffic measurements, if the platform provides them. */
-  readonly meter?: LinkMeter;
+  readonly meter?: LinkMetrics;
   /** Called exactly once, after the last message. */
   closed(reason: string): void;
 }
 
-export interface LinkMeter {
+export interface LinkMetrics {
   /** Records the size of a sent message. */
   sent(bytes: number): void;
   received(bytes: number): void;

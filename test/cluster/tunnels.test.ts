@@ -122,7 +122,9 @@ describe('a kubelet whose port is closed to the API server', () => {
     expect(text((await reader.next()).value as Uint8Array)).toMatch(/^0\n0\n/);
     // Other requests are not blocked meanwhile.
     await client.requestExpecting(closedNode(), get('/pods'), 200);
-    const left = new Promise((resolve) => requests.at(-2)!.left!().addEventListener('abort', resolve));
+    const left = new Promise((resolve) =>
+      requests.at(-2)!.disconnectSignal!().addEventListener('abort', resolve),
+    );
     await reader.return?.();
     await left;
   });

@@ -100,7 +100,7 @@ export function filesCompliance(name: string, make: () => Promise<DiskWorld>): v
         expect(after.files).toBe(4);
         expect(after.bytes - before.bytes).toBeGreaterThanOrEqual(100_000);
         expect(after.bytes - before.bytes).toBeLessThan(150_000);
-        const room = await files.room(directory);
+        const room = await files.space(directory);
         expect(room.totalBytes).toBeGreaterThan(room.freeBytes);
         expect(room.totalFiles).toBeGreaterThanOrEqual(room.freeFiles);
       }));

@@ -471,10 +471,10 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           const listener = await b.network.http.serve(
             { host: hostB, port: 0 },
             async (request) => {
-              signals.push(request.left!());
+              signals.push(request.disconnectSignal!());
               if (request.path === '/quick') return text('there');
-              request.left!().addEventListener('abort', () => left.resolve());
-              asked.resolve(request.left!());
+              request.disconnectSignal!().addEventListener('abort', () => left.resolve());
+              asked.resolve(request.disconnectSignal!());
               return new Promise(() => {});
             },
             { tls: 'none' },

@@ -9,7 +9,7 @@ import { urlComponent } from '../../base/percent.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { NetworkError } from '../../platform/errors.ts';
-import type { ForeignTls, HttpRequest, HttpResponse, HttpServerRequest } from '../../platform/http.ts';
+import type { ExternalTls, HttpRequest, HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { CachedObjects } from '../admission/cached-objects.ts';
@@ -20,7 +20,7 @@ import { forwardRequest } from '../forward-request.ts';
 import type { Registries } from '../registry/registries.ts';
 import { textResponse } from '../requests/responses.ts';
 
-export type ClientCertificate = NonNullable<ForeignTls['client']>;
+export type ClientCertificate = NonNullable<ExternalTls['client']>;
 
 export interface Availability {
   readonly condition: {
@@ -50,7 +50,7 @@ export class RemoteService {
   readonly #namespace: string;
   readonly #name: string;
   readonly #port: number;
-  readonly #tls: ForeignTls;
+  readonly #tls: ExternalTls;
   /** The last OpenAPI document received, with its ETag for conditional requests. */
   #description: { readonly document: JsonMap; readonly etag: string | undefined } | undefined;
 
@@ -127,7 +127,7 @@ export class RemoteService {
   async proxy(request: HttpServerRequest, user: User): Promise<HttpResponse> {
     const address = await this.#address();
     if (!address.ok) return textResponse(503, 'service unavailable\n');
-    const { method, path, body, left } = request;
+    const { method, path, body, disconnectSignal: left } = request;
     const identity = identityHeaders(user);
     const { http } = this.#platform.network;
     const options = { tls: this.#tls, ...(left !== undefined && { signal: left() }) };

@@ -7,12 +7,12 @@ import { ApiServer, defaultVersion } from '../../apiserver/api-server.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { checkCertificateRequest } from '../../platform/os/os-certificate-request.ts';
 import {
-  collectAloneOnFewCores,
+  disableParallelScavengeOnFewCores,
   limitHeapGrowth,
   limitInlining,
   optimizeSooner,
 } from '../../platform/os/engine-limits.ts';
-import { gzipIfLong } from '../../platform/os/gzip.ts';
+import { gzipIfLarge } from '../../platform/os/gzip.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { StorageMediaType } from '../../apiserver/storage/stored-value.ts';
 import { processFacts } from '../../platform/os/process-facts.ts';
@@ -102,7 +102,7 @@ async function runApiServer(
 ): Promise<void> {
   limitHeapGrowth(heapGrowthPercent);
   limitInlining(inlinedBytesMax);
-  collectAloneOnFewCores();
+  disableParallelScavengeOnFewCores();
   const warnings: string[] = [];
   const flags = flagSet.values(flagSet.explicitFlags(command), (warning) => warnings.push(warning));
   const logger = componentLogger(flags);
@@ -158,7 +158,7 @@ async function runApiServer(
     ...readTokenTable(flags),
     enableBootstrapTokenAuth: flags['enable-bootstrap-token-auth'] === true,
     files: consoleFiles(),
-    compress: gzipIfLong,
+    compress: gzipIfLarge,
     onBootstrapped: optimizeSooner,
     ...(proxyClient !== undefined && { proxyClient }),
   });

@@ -3,7 +3,7 @@ import type { CertificateSigningRequest } from '../../api/types/certificates.ts'
 import { encodeBase64 } from '../../base/base64.ts';
 import { emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { certificateSigningRequests } from '../../client/resources.ts';
-import type { CertificateTerms } from '../../platform/credentials.ts';
+import type { SigningOptions } from '../../platform/credentials.ts';
 import type { Controller } from '../controller.ts';
 import { isRefusal, reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
@@ -94,7 +94,7 @@ function withOutcome(
 export function validityOf(
   expirationSeconds: number | undefined,
   nowMillis: number,
-): Pick<CertificateTerms, 'notBeforeMillis' | 'notAfterMillis'> {
+): Pick<SigningOptions, 'notBeforeMillis' | 'notAfterMillis'> {
   const askedMillis = expirationSeconds === undefined ? lifeMillisMax : expirationSeconds * 1000;
   const lifeMillis = Math.max(lifeMillisMin, Math.min(lifeMillisMax, askedMillis));
   const notBeforeMillis = nowMillis - backdateMillis;

@@ -1,9 +1,9 @@
-import type { LinkMeter } from '../../platform/links.ts';
+import type { LinkMetrics } from '../../platform/links.ts';
 import type { MemberId } from '../../raft/types.ts';
 import { Counter, exponentialBounds, HistogramFamily, type Metrics } from '../../base/metrics.ts';
 
 /** The metrics of the traffic with one peer. */
-export class PeerMetrics implements LinkMeter {
+export class PeerMetrics implements LinkMetrics {
   readonly sentBytes = new Counter();
   readonly receivedBytes = new Counter();
   readonly sendFailures = new Counter();

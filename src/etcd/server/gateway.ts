@@ -78,7 +78,9 @@ export class Gateway {
       return errorResponse(deadlineExceeded);
     const metadata = new HeaderMetadata(request.headers);
     const call = new GatewayCall(binding.path, metadata, request.remoteHost, this.#platform, timeoutMillis);
-    request.left?.().addEventListener('abort', () => call.cancel('client disconnected'), { once: true });
+    request
+      .disconnectSignal?.()
+      .addEventListener('abort', () => call.cancel('client disconnected'), { once: true });
     try {
       invoke(binding, call, messages);
     } catch (error) {

@@ -5,7 +5,7 @@ import { createReadStream, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { runControlPlane, type ControlPlaneAdapters } from '../../cluster/server/control-plane.ts';
-import { gzipIfLong } from '../../platform/os/gzip.ts';
+import { gzipIfLarge } from '../../platform/os/gzip.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { consoleFiles } from '../console-files.ts';
@@ -38,7 +38,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     tokenKeys: host.tokenKeys,
     rootCa: readPkiFile(tlsFiles.ca),
     openTrust: (client, listServers) => openServerTrust(platform, { config, clusterCa, client, listServers }),
-    apiServer: { files: consoleFiles(), compress: gzipIfLong },
+    apiServer: { files: consoleFiles(), compress: gzipIfLarge },
     readClusterKeys: () => ({
       authorityKey: readPkiFile(authorityKeyFile),
       tokenKey: readPkiFile(tokenKeyFile),

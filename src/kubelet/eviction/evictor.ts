@@ -155,7 +155,7 @@ export class Evictor {
   async #shortages(nowMillis: number): Promise<readonly EvictionTrigger[]> {
     const { policy, machineUsage, directory } = this.#options;
     const machine = machineUsage?.();
-    const diskSpace = await this.#platform.files.room(directory);
+    const diskSpace = await this.#platform.files.space(directory);
     const hard = shortagesOf(policy.hard, machine, diskSpace);
     const soft = shortagesOf(policy.soft ?? {}, machine, diskSpace);
     for (const signal of this.#softSince.keys())

@@ -1,5 +1,5 @@
 import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
-import type { DiskRoom } from '../../platform/files.ts';
+import type { DiskSpace } from '../../platform/files.ts';
 import type { MachineUsage } from '../node/usage.ts';
 import { formatBytes } from './eviction.ts';
 import type { EvictionSignal, EvictionThresholds, Pressure } from './eviction.ts';
@@ -31,7 +31,7 @@ const resources: Readonly<Record<EvictionSignal, Pick<Shortage, 'pressure' | 're
 export function shortagesOf(
   thresholds: EvictionThresholds,
   machine: MachineUsage | undefined,
-  diskSpace: DiskRoom,
+  diskSpace: DiskSpace,
 ): readonly Shortage[] {
   const measures: Readonly<Record<EvictionSignal, Measure | undefined>> = {
     'memory.available': machine && {

@@ -51,7 +51,7 @@ export class ImageCollector {
     const imageFs = await this.#runtime.imageFsInfo();
     if (imageFs === undefined) return;
     const unused = await this.#unused();
-    const { totalBytes, freeBytes } = await files.room(imageFs.path);
+    const { totalBytes, freeBytes } = await files.space(imageFs.path);
     if (totalBytes - freeBytes <= totalBytes * highThreshold) return;
     let excessBytes = totalBytes - freeBytes - totalBytes * lowThreshold;
     for (const { id, tags, sizeBytes } of unused) {

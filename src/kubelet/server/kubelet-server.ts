@@ -174,7 +174,7 @@ export class KubeletServer {
       const emptyDirs = await measureEmptyDirs(files, this.emptyDirsOf(usage.pod.metadata.uid));
       usages.push({ ...usage, emptyDirs });
     }
-    const diskSpace = await files.room(directory);
+    const diskSpace = await files.space(directory);
     return jsonResponse(statsSummary(nodeName, machineUsage?.(), diskSpace, usages, clock.wallMillis()));
   }
 

@@ -1,5 +1,5 @@
 import { formatTime } from '../../api/formats/time.ts';
-import type { DiskRoom } from '../../platform/files.ts';
+import type { DiskSpace } from '../../platform/files.ts';
 import type { MachineUsage, PodUsage } from '../node/usage.ts';
 import { podStorageOf } from '../pod/storage.ts';
 import type { EmptyDirUsage } from '../pod/storage.ts';
@@ -9,7 +9,7 @@ import type { FilesystemUsage } from '../runtime/runtime.ts';
 export function statsSummary(
   nodeName: string,
   machine: MachineUsage | undefined,
-  diskSpace: DiskRoom,
+  diskSpace: DiskSpace,
   pods: readonly (PodUsage & { readonly emptyDirs: readonly EmptyDirUsage[] })[],
   nowMillis: number,
 ): object {

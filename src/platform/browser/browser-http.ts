@@ -12,9 +12,9 @@ export const browserHttp: Http = {
   },
   async request(_address, { method, path, headers, body }, { signal, timeoutMillis = 30_000 }, accept) {
     assert(accept === undefined, 'a browser cannot upgrade a connection');
-    const late = new AbortController();
-    const timer = setTimeout(() => late.abort(), timeoutMillis);
-    const signals = signal === undefined ? [late.signal] : [late.signal, signal];
+    const timeout = new AbortController();
+    const timer = setTimeout(() => timeout.abort(), timeoutMillis);
+    const signals = signal === undefined ? [timeout.signal] : [timeout.signal, signal];
     try {
       const response = await fetch(path, {
         method,
@@ -32,9 +32,9 @@ export const browserHttp: Http = {
         body: chunksOf(response.body, signal),
       };
     } catch (error) {
-      if (late.signal.aborted)
+      if (timeout.signal.aborted)
         throw new NetworkError('ETIMEDOUT', `no response within ${timeoutMillis} ms`, { cause: error });
-      throw failureOf(error, signal);
+      throw toNetworkError(error, signal);
     } finally {
       clearTimeout(timer);
     }
@@ -54,7 +54,7 @@ async function* chunksOf(
       yield value;
     }
   } catch (error) {
-    throw failureOf(error, signal);
+    throw toNetworkError(error, signal);
   } finally {
     // Cancel the rest of the body when the consumer stops reading.
     reader.cancel().catch(() => {});
@@ -62,7 +62,7 @@ async function* chunksOf(
 }
 
 /** Converts a fetch error. Browsers do not reveal why a request failed. */
-function failureOf(error: unknown, signal: AbortSignal | undefined): NetworkError {
+function toNetworkError(error: unknown, signal: AbortSignal | undefined): NetworkError {
   return signal?.aborted === true
     ? new NetworkError('ABORTED', 'the request was aborted', { cause: error })
     : new NetworkError('EOTHER', 'the server did not respond', { cause: error });

@@ -19,17 +19,17 @@ export function createBrowserPlatform(logger: Logger): Platform {
     hostname: 'browser',
     clock: new BrowserClock(),
     random: browserRandom,
-    network: { http: browserHttp, links: absent('links'), streams: absent('streams') },
-    disk: absent('disk'),
-    files: absent('files'),
-    processes: absent('processes'),
+    network: { http: browserHttp, links: unavailable('links'), streams: unavailable('streams') },
+    disk: unavailable('disk'),
+    files: unavailable('files'),
+    processes: unavailable('processes'),
     logger,
     containment: noContainment,
     faults: noFaultPoints,
   };
 }
 
-function absent<T extends object>(what: string): T {
+function unavailable<T extends object>(what: string): T {
   return new Proxy({} as T, {
     get() {
       throw new AssertionError(`a browser has no ${what}`);

@@ -47,14 +47,14 @@ export class ConsoleLogger implements Logger {
   }
 
   #log(level: LogLevel, message: string, fields: LogFields = {}): void {
-    const { level: least, format, write } = this.#options;
-    if (rank[level] < rank[least]) return;
+    const { level: minLevel, format, write } = this.#options;
+    if (rank[level] < rank[minLevel]) return;
     const time = new Date().toISOString();
     const all = { ...this.#fields, ...fields };
     if (format === 'json') {
       write(`${JSON.stringify({ time, level, message, ...all })}\n`);
     } else {
-      write(`${time} ${level.padEnd(5)} ${message}${textOf(all)}\n`);
+      write(`${time} ${level.padEnd(5)} ${message}${formatFields(all)}\n`);
     }
   }
 }
@@ -63,7 +63,7 @@ function writeToStandardError(line: string): void {
   process.stderr.write(line);
 }
 
-function textOf(fields: LogFields): string {
+function formatFields(fields: LogFields): string {
   let text = '';
   for (const [key, value] of Object.entries(fields)) {
     if (value === undefined) continue;

@@ -7,7 +7,7 @@ import type { ByteStream, Dial } from '../streams.ts';
 export class DialledSocket extends Duplex {
   readonly #stream: ByteStream;
   #written: (() => void) | undefined;
-  #isOver = false;
+  #hasEnded = false;
 
   constructor(dial: Dial) {
     super({ allowHalfOpen: true });
@@ -17,13 +17,13 @@ export class DialledSocket extends Duplex {
       },
       drained: () => this.#settle(),
       ended: () => {
-        this.#isOver = true;
+        this.#hasEnded = true;
         this.push(null);
       },
       closed: (reason) => {
         this.#settle();
         // After a clean close, buffered data may still be unread, so do not destroy the socket.
-        if (reason !== undefined || !this.#isOver)
+        if (reason !== undefined || !this.#hasEnded)
           this.destroy(new NetworkError('ECONNRESET', `the tunnel broke: ${reason ?? 'it was closed'}`));
       },
     });

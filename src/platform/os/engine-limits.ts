@@ -24,7 +24,7 @@ export function limitInlining(bytecodeBytes: number): void {
  * V8's interrupt budget: the bytes of bytecode that a function executes between optimization checks. The
  * default is 67,584, and optimizing takes at least three checks.
  */
-const hotBytes = 15_000;
+const interruptBudgetBytes = 15_000;
 
 /**
  * Makes V8 optimize functions earlier. Otherwise per-request code stays slow for the first few thousand
@@ -32,7 +32,8 @@ const hotBytes = 15_000;
  * after Node 20's lack this flag, and their equivalents brought no gain.
  */
 export function optimizeSooner(): void {
-  if (process.versions.node.startsWith('20.')) setFlagsFromString(`--interrupt-budget=${hotBytes}`);
+  if (process.versions.node.startsWith('20.'))
+    setFlagsFromString(`--interrupt-budget=${interruptBudgetBytes}`);
 }
 
 /**
@@ -45,6 +46,6 @@ const collectorThreads = 4;
  * Disables parallel young-generation collection on machines with few cores, where the threads would only wait
  * for each other.
  */
-export function collectAloneOnFewCores(): void {
+export function disableParallelScavengeOnFewCores(): void {
   if (availableParallelism() < collectorThreads) setFlagsFromString('--no-parallel-scavenge');
 }

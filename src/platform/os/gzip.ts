@@ -12,7 +12,7 @@ const acceptsGzip = /(^|,)\s*gzip\s*(,|$)/;
  * Compresses a large response if the client accepts gzip. A response of unknown length may be long-running,
  * like a watch, and is left unchanged.
  */
-export function gzipIfLong(request: HttpRequest, response: HttpResponse): HttpResponse {
+export function gzipIfLarge(request: HttpRequest, response: HttpResponse): HttpResponse {
   const { headers, body } = response;
   const length = body instanceof Uint8Array ? body.length : Number(headers['content-length'] ?? 0);
   if (length <= plainBytesMax || headers['content-encoding'] !== undefined) return response;
@@ -34,7 +34,7 @@ const gzipHeader = new Uint8Array([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 4, 0xff]);
 /** An empty final deflate block (RFC 1951 §3.2.3). */
 const lastBlock = [3, 0];
 /** Produces self-contained, byte-aligned deflate blocks, which can be concatenated. */
-const alone = { level: constants.Z_BEST_SPEED, finishFlush: constants.Z_SYNC_FLUSH };
+const selfContained = { level: constants.Z_BEST_SPEED, finishFlush: constants.Z_SYNC_FLUSH };
 const deflate = promisify(deflateRaw);
 
 /** Caches the compressed form of each chunk for the chunk's lifetime, because list responses share chunks. */
@@ -44,15 +44,15 @@ const deflated = new WeakMap<Uint8Array, Promise<Uint8Array>>();
 async function* gzipped(body: HttpResponse['body']): AsyncGenerator<Uint8Array, void> {
   let checksum = 0;
   let length = 0;
-  let hasBegun = false;
+  let hasStarted = false;
   for await (const chunk of body instanceof Uint8Array ? [body] : body) {
     // Yield the header inside the loop, so that the body's iterator is closed if the client disconnects.
-    if (!hasBegun) yield gzipHeader;
-    hasBegun = true;
+    if (!hasStarted) yield gzipHeader;
+    hasStarted = true;
     checksum = crc32(chunk, checksum);
     length += chunk.length;
     let blocks = deflated.get(chunk);
-    if (blocks === undefined) deflated.set(chunk, (blocks = deflate(chunk, alone).then(ownBytes)));
+    if (blocks === undefined) deflated.set(chunk, (blocks = deflate(chunk, selfContained).then(copyBytes)));
     yield await blocks;
   }
   const end = new Uint8Array([...lastBlock, ...new Uint8Array(8)]);
@@ -63,6 +63,6 @@ async function* gzipped(body: HttpResponse['body']): AsyncGenerator<Uint8Array, 
 }
 
 /** Copies zlib's result, which is a view of a larger buffer. */
-function ownBytes(buffer: Buffer): Uint8Array {
+function copyBytes(buffer: Buffer): Uint8Array {
   return new Uint8Array(buffer);
 }

@@ -14,7 +14,7 @@ import { bodyOf, patienceWith } from './outgoing-request.ts';
 import { addressText, connectError, dialling } from './system-errors.ts';
 
 /** The stream limit to assume until the server's SETTINGS arrive (RFC 9113 §6.5.2). */
-const streamsMaxAtFirst = 100;
+const initialStreamsMax = 100;
 /** The flow-control windows per stream and per connection, as in client-go. */
 const streamWindowBytes = 4 * 1024 * 1024;
 const connectionWindowBytes = 1024 * 1024 * 1024;
@@ -41,7 +41,7 @@ export class Http2Client {
   /** The connections that accept new requests, by address. */
   readonly #connections = new Map<string, readonly Connection[]>();
   /** The addresses of servers that support only HTTP/1.1. */
-  readonly #oldServers = new Set<string>();
+  readonly #http1Servers = new Set<string>();
 
   constructor(tlsOptions: () => ConnectionOptions) {
     this.#tlsOptions = tlsOptions;
@@ -57,9 +57,9 @@ export class Http2Client {
     options: HttpRequestOptions,
   ): Promise<HttpResponse | undefined> {
     const key = addressText(address);
-    if (this.#oldServers.has(key) || headLengthOf(request) > headLengthMax) return undefined;
+    if (this.#http1Servers.has(key) || headLengthOf(request) > headLengthMax) return undefined;
     const response = await this.#connectionTo(address, key).request(request, options);
-    if (response === undefined) this.#oldServers.add(key);
+    if (response === undefined) this.#http1Servers.add(key);
     return response;
   }
 
@@ -72,9 +72,9 @@ export class Http2Client {
     const known = this.#connections.get(key) ?? [];
     const free = known.find(({ hasRoom }) => hasRoom);
     if (free !== undefined) return free;
-    const made = new Connection(address, this.#tlsOptions());
-    this.#connections.set(key, [...known.filter(({ isRetired }) => !isRetired), made]);
-    return made;
+    const connection = new Connection(address, this.#tlsOptions());
+    this.#connections.set(key, [...known.filter(({ isRetired }) => !isRetired), connection]);
+    return connection;
   }
 }
 
@@ -87,7 +87,7 @@ class Connection {
   /** Undefined if the server does not support HTTP/2. */
   #session: ClientHttp2Session | undefined;
   #requests = 0;
-  #streamsMax = streamsMaxAtFirst;
+  #streamsMax = initialStreamsMax;
 
   constructor(address: Address, tls: ConnectionOptions) {
     this.#address = address;
@@ -97,7 +97,7 @@ class Connection {
     this.#socket.on('error', (error) => this.#connected.reject(connectError(error, address)));
     this.#socket.once('close', () => this.retire());
     this.#socket.once('secureConnect', () => {
-      if (this.#socket.alpnProtocol === 'h2') this.#session = this.#begin();
+      if (this.#socket.alpnProtocol === 'h2') this.#session = this.#startSession();
       else this.retire();
       this.#connected.resolve();
     });
@@ -110,7 +110,7 @@ class Connection {
 
   retire(): void {
     this.isRetired = true;
-    this.#count(0);
+    this.#addRequests(0);
   }
 
   async request(request: HttpRequest, options: HttpRequestOptions): Promise<HttpResponse | undefined> {
@@ -118,18 +118,18 @@ class Connection {
     const { bytesRead } = this.#socket;
     const head = deferred<IncomingHttpHeaders>();
     let stream: ClientHttp2Stream | undefined;
-    const patience = patienceWith(address, options, (why) => {
+    const deadline = patienceWith(address, options, (error) => {
       // Nothing was received, so the network may be partitioned. TCP could take minutes to retransmit.
       if (this.#socket.bytesRead === bytesRead) this.retire();
-      head.reject(why);
+      head.reject(error);
       stream?.close(constants.NGHTTP2_CANCEL);
-      stream?.destroy(why);
+      stream?.destroy(error);
     });
     const end = (): void => {
-      patience.ended();
-      this.#count(-1);
+      deadline.ended();
+      this.#addRequests(-1);
     };
-    this.#count(1);
+    this.#addRequests(1);
     try {
       await Promise.race([this.#connected.promise, head.promise]);
       const session = this.#session;
@@ -138,31 +138,31 @@ class Connection {
       if (stream === undefined) end();
     }
     if (stream === undefined) return undefined;
-    let isAnswered = false;
+    let hasResponse = false;
     stream.once('response', (fields) => {
-      isAnswered = true;
-      patience.answered();
+      hasResponse = true;
+      deadline.answered();
       head.resolve(fields);
     });
     stream.on('error', (error) => head.reject(connectError(error, address)));
     stream.once('close', () => {
-      if (!isAnswered) head.reject(brokenError(address));
+      if (!hasResponse) head.reject(resetError(address));
       end();
     });
     const { ':status': status, ...headers } = await head.promise;
-    const body = bodyOf(wholeStream(stream, address), address, options.signal);
+    const body = bodyOf(readToEnd(stream, address), address, options.signal);
     return { ...headOf({ statusCode: Number(status), headers }), body };
   }
 
   /** Adjusts the request count. An idle connection does not keep the process alive. */
-  #count(more: number): void {
-    this.#requests += more;
+  #addRequests(delta: number): void {
+    this.#requests += delta;
     if (this.#requests > 0) this.#socket.ref();
     else if (this.isRetired) this.#socket.destroy();
     else this.#socket.unref();
   }
 
-  #begin(): ClientHttp2Session {
+  #startSession(): ClientHttp2Session {
     const session = connect(`https://${addressText(this.#address)}`, {
       createConnection: () => this.#socket,
       settings: { enablePush: false, initialWindowSize: streamWindowBytes },
@@ -204,11 +204,11 @@ function send(
  * Reads a stream and throws if it was cut short. Node ends the streams of a lost connection as if they were
  * complete.
  */
-async function* wholeStream(stream: ClientHttp2Stream, address: Address): AsyncGenerator<Buffer> {
+async function* readToEnd(stream: ClientHttp2Stream, address: Address): AsyncGenerator<Buffer> {
   yield* stream;
-  if (stream.rstCode !== constants.NGHTTP2_NO_ERROR) throw brokenError(address);
+  if (stream.rstCode !== constants.NGHTTP2_NO_ERROR) throw resetError(address);
 }
 
-function brokenError(address: Address): NetworkError {
+function resetError(address: Address): NetworkError {
   return new NetworkError('ECONNRESET', `connection to ${addressText(address)} failed: stream reset by peer`);
 }

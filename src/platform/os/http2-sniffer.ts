@@ -36,7 +36,7 @@ export function divertHttp2(
 function sniff(socket: Socket, serveHttp2: (socket: Socket) => void, serveHttp1: () => void): void {
   const drop = (): void => void socket.destroy();
   let first: Buffer = Buffer.alloc(0);
-  const look = (): void => {
+  const onReadable = (): void => {
     const chunk = socket.read() as Buffer | null;
     if (chunk === null) return;
     first = first.length === 0 ? chunk : Buffer.concat([first, chunk]);
@@ -47,7 +47,7 @@ function sniff(socket: Socket, serveHttp2: (socket: Socket) => void, serveHttp1:
     if (!methodStart.test(start)) return drop();
     socket.setTimeout(0);
     socket.unshift(first);
-    socket.off('readable', look);
+    socket.off('readable', onReadable);
     socket.off('timeout', drop);
     socket.off('error', drop);
     socket.off('end', drop);
@@ -57,5 +57,5 @@ function sniff(socket: Socket, serveHttp2: (socket: Socket) => void, serveHttp1:
   socket.setTimeout(firstBytesMillisMax, drop);
   socket.on('error', drop);
   socket.on('end', drop);
-  socket.on('readable', look);
+  socket.on('readable', onReadable);
 }

@@ -7,8 +7,11 @@ import type { KeptInput } from '../processes.ts';
 import { systemCode } from './system-errors.ts';
 
 /** Opens the stdin pipe of a launched program (see shim.ts). Returns undefined if the pipe has no reader. */
-export async function openKeptInput(folder: string, drained: () => void): Promise<KeptInput | undefined> {
-  const descriptor = await openPipe(join(folder, 'stdin'));
+export async function openDetachedInput(
+  directory: string,
+  drained: () => void,
+): Promise<KeptInput | undefined> {
+  const descriptor = await openPipe(join(directory, 'stdin'));
   if (descriptor === undefined) return undefined;
   const pipe = new Socket({ fd: descriptor, readable: false, writable: true });
   pipe.on('drain', drained);
@@ -19,14 +22,14 @@ export async function openKeptInput(folder: string, drained: () => void): Promis
     leave: () => void pipe.end(),
     end: () => {
       pipe.end();
-      void endKeptInput(folder);
+      void endDetachedInput(directory);
     },
   };
 }
 
 /** Closes the program's stdin. The program reads EOF after the data already written. */
-export async function endKeptInput(folder: string): Promise<void> {
-  const descriptor = await openPipe(join(folder, 'stdin.end'));
+export async function endDetachedInput(directory: string): Promise<void> {
+  const descriptor = await openPipe(join(directory, 'stdin.end'));
   // The process that holds stdin open exits when it reads this line.
   if (descriptor !== undefined) new Socket({ fd: descriptor, readable: false, writable: true }).end('\n');
 }

@@ -17,17 +17,19 @@ export async function listenOn(server: Server, address: Address): Promise<Listen
   server.maxConnections = connectionsMax;
   const sockets = new Set<Socket>();
   const secured = new Set<Socket>();
-  const keepIn = (set: Set<Socket>) => (socket: Socket) => {
+  const trackIn = (set: Set<Socket>) => (socket: Socket) => {
     set.add(socket);
     socket.once('close', () => set.delete(socket));
   };
-  server.on('connection', keepIn(sockets));
-  server.on('secureConnection', keepIn(secured));
+  server.on('connection', trackIn(sockets));
+  server.on('secureConnection', trackIn(secured));
   await new Promise<void>((resolve, reject) => {
     const fail = (error: Error): void => reject(listenError(error, address));
     server.once('error', fail);
-    const place = isUnixSocket(address) ? { path: address.host } : { host: address.host, port: address.port };
-    server.listen(place, () => {
+    const target = isUnixSocket(address)
+      ? { path: address.host }
+      : { host: address.host, port: address.port };
+    server.listen(target, () => {
       server.off('error', fail);
       resolve();
     });

@@ -92,7 +92,7 @@ export class BlockReader {
   }
 
   /** Verifies the checksum, which reads the whole block. */
-  intact(): boolean {
+  isIntact(): boolean {
     return (
       this.bytes.length >= headerBytes && crc32(this.bytes.subarray(4)) === this.#view.getUint32(0, true)
     );

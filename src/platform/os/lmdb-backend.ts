@@ -631,7 +631,7 @@ export class LmdbBackend implements Backend {
   #readBlock(block: Block, transaction?: Transaction): Uint8Array {
     const options = transaction === undefined ? undefined : { transaction };
     const bytes = this.#blockTable.get(blockKey(block), options);
-    if (bytes === undefined || !new BlockReader(bytes).intact()) {
+    if (bytes === undefined || !new BlockReader(bytes).isIntact()) {
       throw damaged(
         this.#directory,
         `has a corrupt block of records starting at revision ${block.main}.${block.sub}`,

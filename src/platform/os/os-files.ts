@@ -1,7 +1,7 @@
 import { chmod, lchown, lstat, readdir, realpath, rmdir, stat, statfs, symlink } from 'node:fs/promises';
 import type { Stats } from 'node:fs';
 
-import type { DiskRoom, DiskUsage, FileAccess, FileFacts, Files, FileType } from '../files.ts';
+import type { DiskSpace, DiskUsage, FileAccess, FileInfo, Files, FileType } from '../files.ts';
 import { diskError, systemCode } from './system-errors.ts';
 
 /** The unit of `st_blocks`, regardless of the file system's block size. */
@@ -10,7 +10,7 @@ const modeBits = 0o7777;
 
 /** File metadata, links and disk space on this host. */
 export class OsFiles implements Files {
-  async describe(path: string, links: 'followed' | 'shown' = 'followed'): Promise<FileFacts | undefined> {
+  async describe(path: string, links: 'followed' | 'shown' = 'followed'): Promise<FileInfo | undefined> {
     try {
       const found = await (links === 'shown' ? lstat(path) : stat(path));
       return { type: typeOf(found), mode: found.mode & modeBits, user: found.uid, group: found.gid };
@@ -60,7 +60,7 @@ export class OsFiles implements Files {
     });
   }
 
-  room(directory: string): Promise<DiskRoom> {
+  space(directory: string): Promise<DiskSpace> {
     return attempt('stat the file system of', directory, async () => {
       const { bsize, blocks, bavail, files, ffree } = await statfs(directory);
       return {

@@ -15,7 +15,7 @@ import { percentEncoded } from '../../base/percent.ts';
 import { containStream } from '../contained-stream.ts';
 import { noContainment, type Containment } from '../containment.ts';
 import type {
-  ForeignTls,
+  ExternalTls,
   Http,
   HttpHandler,
   HttpRequest,
@@ -234,7 +234,7 @@ export class OsHttp implements Http {
     return this.#tls;
   }
 
-  #tlsOf(tls: 'mutual' | 'unnamed' | ForeignTls): HttpsRequestOptions {
+  #tlsOf(tls: 'mutual' | 'unnamed' | ExternalTls): HttpsRequestOptions {
     if (tls === 'unnamed') return { agent: this.#unnamedAgent, ca: this.#material().ca };
     if (tls !== 'mutual') {
       return {

@@ -14,7 +14,7 @@ import type {
   OutputPosition,
   OutputStream,
 } from '../processes.ts';
-import { endKeptInput, openKeptInput } from './kept-input.ts';
+import { endDetachedInput, openDetachedInput } from './kept-input.ts';
 import { isProcessAlive } from './process-stat.ts';
 import { diskError, systemCode } from './system-errors.ts';
 
@@ -102,7 +102,7 @@ export class OsKeptProcess implements KeptProcess {
   }
 
   openInput(drained: () => void): Promise<KeptInput | undefined> {
-    return openKeptInput(this.#folder, drained);
+    return openDetachedInput(this.#folder, drained);
   }
 
   release(): void {
@@ -132,7 +132,7 @@ export class OsKeptProcess implements KeptProcess {
     if (exit === undefined && isAlive) return;
     this.#ended = true;
     // The shim was killed before it could close stdin.
-    if (exit === undefined) await endKeptInput(this.#folder);
+    if (exit === undefined) await endDetachedInput(this.#folder);
     const grace = setTimeout(() => this.#complete.resolve(), outputGraceMillis);
     void this.#lookForLastOutput();
     await this.#complete.promise;

@@ -6,7 +6,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { must } from '../../base/assert.ts';
 
 import { NetworkError } from '../errors.ts';
-import type { Link, LinkEvents, LinkMeter, Links } from '../links.ts';
+import type { Link, LinkEvents, LinkMetrics, Links } from '../links.ts';
 import type { Address, Identity, Listener } from '../network.ts';
 import { decodeFrame, encodeFrame } from './link-frames.ts';
 import { listenOn } from './listening.ts';
@@ -119,7 +119,7 @@ function connectFailure(error: Error, address: Address): NetworkError {
 class WebSocketLink implements Link {
   readonly identity?: Identity;
   readonly #webSocket: WebSocket;
-  #meter: LinkMeter | undefined;
+  #meter: LinkMetrics | undefined;
   #closing = false;
   #reason = 'the other side closed the link';
 

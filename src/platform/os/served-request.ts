@@ -137,7 +137,7 @@ function serverRequestOf(request: IncomingMessage, body: Body, response: ServerR
     headers: flatHeaders(request.headers),
     body: body === 'too-large' ? emptyBytes : body,
     remoteHost: request.socket.remoteAddress ?? '',
-    left: () => (left ??= leavingOf(response)),
+    disconnectSignal: () => (left ??= leavingOf(response)),
     identity,
     ...(repeated !== undefined && { repeated }),
     ...(body === 'too-large' && { isBodyTooLarge: true }),

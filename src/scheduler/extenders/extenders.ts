@@ -3,7 +3,7 @@ import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../api/formats/js
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import { NetworkError } from '../../platform/errors.ts';
-import type { ForeignTls } from '../../platform/http.ts';
+import type { ExternalTls } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ExtenderConfiguration } from '../config/configuration.ts';
@@ -290,7 +290,7 @@ class Extender {
     }
   }
 
-  #tls(): ForeignTls {
+  #tls(): ExternalTls {
     const { enableHTTPS = false, tlsConfig = {} } = this.#configuration;
     const { insecure = false, serverName, caData = '', certData, keyData } = tlsConfig;
     return {

@@ -6,14 +6,14 @@ import { gunzipSync } from 'node:zlib';
 import { beforeAll, expect, it, vi } from 'vitest';
 
 import { emptyBytes } from '../../../src/base/bytes.ts';
-import { gzipIfLong } from '../../../src/platform/os/gzip.ts';
+import { gzipIfLarge } from '../../../src/platform/os/gzip.ts';
 import { configMap, configMaps, Harness } from '../harness.ts';
 
 const headers = { 'accept-encoding': 'br, gzip' };
 let harness: Harness;
 
 beforeAll(async () => {
-  harness = await Harness.start({ more: { compress: gzipIfLong } });
+  harness = await Harness.start({ more: { compress: gzipIfLarge } });
   await harness.must('POST', configMaps, configMap('long', { a: 'x'.repeat(128 * 1024) }));
   await harness.must('POST', configMaps, configMap('short', { a: 'x'.repeat(127 * 1024) }));
 });
@@ -47,7 +47,7 @@ it('compresses little more than is read, and closes the source when the client d
       source.isClosed = true;
     }
   }
-  const response = gzipIfLong(
+  const response = gzipIfLarge(
     { method: 'GET', path: '/', headers, body: emptyBytes },
     { status: 200, headers: { 'content-length': String(1000 * chunk.length) }, body: body() },
   );
@@ -63,7 +63,7 @@ it('compresses a shared chunk once, wherever it is in a response', async () => {
   const [shared, own] = [Buffer.from('shared'.repeat(30_000)), Buffer.from('own')];
   const compressed = async (...chunks: readonly Buffer[]): Promise<readonly Uint8Array[]> => {
     const whole = Buffer.concat(chunks);
-    const { body } = gzipIfLong(
+    const { body } = gzipIfLarge(
       { method: 'GET', path: '/', headers, body: emptyBytes },
       { status: 200, headers: { 'content-length': String(whole.length) }, body: Readable.from(chunks) },
     );

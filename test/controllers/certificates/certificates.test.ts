@@ -6,7 +6,7 @@ import { certificateApproving } from '../../../src/controllers/certificates/appr
 import { certificateCleaner, endOf } from '../../../src/controllers/certificates/cleaner.ts';
 import { proxyClientRule, signerRules } from '../../../src/controllers/certificates/signers.ts';
 import { certificateSigning, validityOf } from '../../../src/controllers/certificates/signing.ts';
-import type { CertificateTerms } from '../../../src/platform/credentials.ts';
+import type { SigningOptions } from '../../../src/platform/credentials.ts';
 import { json } from '../../client/fake-api-server.ts';
 import { meta } from '../builders.ts';
 import { given, Lab } from '../lab.ts';
@@ -174,8 +174,8 @@ describe('requests for certificates', () => {
   });
 
   it('are signed when they are approved, once, and refused for good where a rule says so', async () => {
-    const signed: CertificateTerms[] = [];
-    const signCertificate = async (_request: Uint8Array, terms: CertificateTerms): Promise<string> => {
+    const signed: SigningOptions[] = [];
+    const signCertificate = async (_request: Uint8Array, terms: SigningOptions): Promise<string> => {
       signed.push(terms);
       return 'certificate';
     };

@@ -201,7 +201,7 @@ describe('the JSON gateway', () => {
       headers: {},
       body: encodeUtf8('{}'),
       remoteHost: '127.0.0.1',
-      left: () => leaving.signal,
+      disconnectSignal: () => leaving.signal,
     });
     const reasons: string[] = [];
     call!.onCancelled = (reason) => reasons.push(reason);
