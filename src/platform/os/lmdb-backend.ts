@@ -176,7 +176,7 @@ export class LmdbBackend implements Backend {
 
   /** The totals as of the last commit. */
   #counts: Counts = { format: formatVersion, records: 0, liveBytes: 0 };
-  #short: { readonly from: Uint8Array; readonly reader: BlockReader } | undefined;
+  #transient: { readonly from: Uint8Array; readonly reader: BlockReader } | undefined;
   #liveBytes = 0;
   #recordCount = 0;
   #fileBytes = 0;
@@ -230,16 +230,16 @@ export class LmdbBackend implements Backend {
 
   get(main: number, sub: number): Uint8Array | undefined {
     if (this.#isStepDeleted(main, sub)) return undefined;
-    const inTail = this.#tailPlace(main, sub);
+    const inTail = this.#tailPosition(main, sub);
     const found = this.#tail[inTail];
     if (found !== undefined && found.main === main && found.sub === sub) {
       return found.deleted ? undefined : found.record;
     }
     // All blocks precede the tail.
     if (inTail > 0) return undefined;
-    const block = this.#blocks[blockPlace(this.#blocks, main, sub)];
+    const block = this.#blocks[blockPosition(this.#blocks, main, sub)];
     if (block === undefined) return undefined;
-    const reader = this.#shortReader(block);
+    const reader = this.#transientReader(block);
     const i = reader.find(main, sub);
     if (i === undefined || block.dead?.[i] === 1) return undefined;
     return reader.copy(i);
@@ -250,7 +250,7 @@ export class LmdbBackend implements Backend {
       this.#isStepDeleted(main, sub) ? undefined : visit(main, sub, record);
     if (!scanBlocks(this.#blocks, (block) => this.#reader(block), fromMain, fromSub, endMain, checked))
       return;
-    for (let i = this.#tailPlace(fromMain, fromSub); i < this.#tail.length; i++) {
+    for (let i = this.#tailPosition(fromMain, fromSub); i < this.#tail.length; i++) {
       const { main, sub, record, deleted } = this.#tail[i]!;
       if (main >= endMain) return;
       if (!deleted && checked(main, sub, record) === false) return;
@@ -322,7 +322,7 @@ export class LmdbBackend implements Backend {
     this.#counts = { format: formatVersion, records: this.#recordCount, liveBytes: this.#liveBytes };
     if (this.#edited.size >= editedBlocksMax || this.#tailCommitted >= tailRecordsMax) this.#seal();
     if (this.#isDue()) this.#write();
-    else this.#timer ??= setTimeout(() => this.#writeInTime(), this.#commitMillis);
+    else this.#timer ??= setTimeout(() => this.#onCommitTimer(), this.#commitMillis);
   }
 
   flush(): Promise<void> {
@@ -376,7 +376,7 @@ export class LmdbBackend implements Backend {
   #load(): void {
     const counts = this.#root.get('counts');
     if (counts !== undefined && counts.format !== formatVersion) {
-      throw damaged(
+      throw corruptionError(
         this.#directory,
         `has format ${counts.format}, but this version of drydock reads format ${formatVersion}`,
       );
@@ -401,7 +401,7 @@ export class LmdbBackend implements Backend {
   }
 
   /** Returns the position of the first tail record at or after the revision. */
-  #tailPlace(main: number, sub: number): number {
+  #tailPosition(main: number, sub: number): number {
     const tail = this.#tail;
     let low = 0;
     let high = tail.length;
@@ -416,11 +416,11 @@ export class LmdbBackend implements Backend {
 
   #recordLength(main: number, sub: number): number | undefined {
     if (this.#isStepDeleted(main, sub)) return undefined;
-    const found = this.#tail[this.#tailPlace(main, sub)];
+    const found = this.#tail[this.#tailPosition(main, sub)];
     if (found !== undefined && found.main === main && found.sub === sub) {
       return found.deleted ? undefined : found.record.length;
     }
-    const block = this.#blocks[blockPlace(this.#blocks, main, sub)];
+    const block = this.#blocks[blockPosition(this.#blocks, main, sub)];
     if (block === undefined) return undefined;
     const reader = this.#reader(block);
     const i = reader.find(main, sub);
@@ -428,19 +428,19 @@ export class LmdbBackend implements Backend {
   }
 
   #markDeleted(main: number, sub: number): void {
-    const found = this.#tail[this.#tailPlace(main, sub)];
+    const found = this.#tail[this.#tailPosition(main, sub)];
     if (found !== undefined && found.main === main && found.sub === sub) {
       found.deleted = true;
       return;
     }
-    const place = blockPlace(this.#blocks, main, sub);
-    let block = must(this.#blocks[place]);
+    const position = blockPosition(this.#blocks, main, sub);
+    let block = must(this.#blocks[position]);
     const reader = this.#reader(block);
     if (block.dead === undefined) {
       // Copy on write, so that open views keep the old block.
       block = new Block(block.main, block.sub, block.bytes);
       block.dead = new Uint8Array(reader.count);
-      this.#blocks[place] = block;
+      this.#blocks[position] = block;
       this.#last = { block, reader };
       this.#edited.add(block);
     }
@@ -508,7 +508,7 @@ export class LmdbBackend implements Backend {
     );
   }
 
-  #writeInTime(): void {
+  #onCommitTimer(): void {
     this.#timer = undefined;
     this.#write();
   }
@@ -530,7 +530,7 @@ export class LmdbBackend implements Backend {
     this.#valueWrites = new Map();
     this.#waitingBytes = 0;
     this.#isWriting = true;
-    const begunMillis = performance.now();
+    const startMillis = performance.now();
     // Each operation rejects along with the batch, so handle only the batch's error.
     const done = (operation: Promise<boolean>): void => void operation.catch(() => {});
     const written = this.#root.batch(() => {
@@ -546,7 +546,7 @@ export class LmdbBackend implements Backend {
     });
     written.then(
       () => {
-        this.onDurable?.(performance.now() - begunMillis);
+        this.onDurable?.(performance.now() - startMillis);
         this.#written(step);
       },
       async (error: unknown) => this.#fail(await commitReason(error)),
@@ -619,12 +619,12 @@ export class LmdbBackend implements Backend {
    * Returns a reader that skips the checksum and is valid only until the next read, because LMDB reuses its
    * buffer.
    */
-  #shortReader(block: Block): BlockReader {
+  #transientReader(block: Block): BlockReader {
     if (block.bytes !== undefined || this.#last?.block === block) return this.#reader(block);
     const bytes = must(this.#blockTable.getBinaryFast(blockKey(block, scratchKey)));
     // LMDB usually returns the same buffer, so the reader can be reused.
-    if (this.#short?.from !== bytes) this.#short = { from: bytes, reader: new BlockReader(bytes) };
-    return this.#short.reader;
+    if (this.#transient?.from !== bytes) this.#transient = { from: bytes, reader: new BlockReader(bytes) };
+    return this.#transient.reader;
   }
 
   /** Reads a block from LMDB. @throws DiskError if it is missing or corrupt */
@@ -632,7 +632,7 @@ export class LmdbBackend implements Backend {
     const options = transaction === undefined ? undefined : { transaction };
     const bytes = this.#blockTable.get(blockKey(block), options);
     if (bytes === undefined || !new BlockReader(bytes).isIntact()) {
-      throw damaged(
+      throw corruptionError(
         this.#directory,
         `has a corrupt block of records starting at revision ${block.main}.${block.sub}`,
       );
@@ -670,7 +670,7 @@ class LmdbView implements BackendView {
   }
 
   get(main: number, sub: number): Uint8Array | undefined {
-    const block = this.#blocks[blockPlace(this.#blocks, main, sub)];
+    const block = this.#blocks[blockPosition(this.#blocks, main, sub)];
     if (block === undefined) return undefined;
     const reader = this.#reader(block);
     const i = reader.find(main, sub);
@@ -709,7 +709,7 @@ const guessError = 8;
  * Returns the position of the last block that starts at or before the revision, or -1. No other block can
  * contain the revision.
  */
-function blockPlace(blocks: readonly Block[], main: number, sub: number): number {
+function blockPosition(blocks: readonly Block[], main: number, sub: number): number {
   let low = 0;
   let high = blocks.length;
   if (high > guessedBlocksMin) {
@@ -740,8 +740,12 @@ function scanBlocks(
   endMain: number,
   visit: VisitRecord,
 ): boolean {
-  for (let place = Math.max(0, blockPlace(blocks, fromMain, fromSub)); place < blocks.length; place++) {
-    const block = blocks[place]!;
+  for (
+    let position = Math.max(0, blockPosition(blocks, fromMain, fromSub));
+    position < blocks.length;
+    position++
+  ) {
+    const block = blocks[position]!;
     if (block.main >= endMain) return true;
     const reader = readerOf(block);
     for (let i = reader.search(fromMain, fromSub); i < reader.count; i++) {
@@ -793,8 +797,8 @@ async function commitReason(failure: unknown): Promise<unknown> {
     () => failure,
     (cause: unknown) => cause,
   );
-  const patience = new Promise<unknown>((resolve) => void setTimeout(resolve, 100, failure));
-  return await Promise.race([reason, patience]);
+  const timeout = new Promise<unknown>((resolve) => void setTimeout(resolve, 100, failure));
+  return await Promise.race([reason, timeout]);
 }
 
 function openEnvironment(directory: string): RootDatabase<Counts, string> {
@@ -819,13 +823,13 @@ function openEnvironment(directory: string): RootDatabase<Counts, string> {
     // Reading a page beyond the end of the file would kill the process with SIGBUS.
     if (size > 0 && size < needed) {
       void root.close();
-      throw damaged(directory, `is truncated: it has ${size} bytes, expected at least ${needed}`);
+      throw corruptionError(directory, `is truncated: it has ${size} bytes, expected at least ${needed}`);
     }
     return root;
   } catch (error) {
     if (error instanceof DiskError) throw error;
     const reason = error instanceof Error ? error.message : String(error);
-    throw damaged(directory, `cannot be opened: ${reason}`, error);
+    throw corruptionError(directory, `cannot be opened: ${reason}`, error);
   }
 }
 
@@ -857,19 +861,19 @@ async function checkMetaPages(directory: string): Promise<void> {
 async function checkMetaPage(directory: string, file: DiskFile, offset: number): Promise<number> {
   const meta = await file.read(offset, metaLayout.bytes);
   if (meta.length < metaLayout.bytes) {
-    throw damaged(directory, `is truncated: it has ${await file.size()} bytes`);
+    throw corruptionError(directory, `is truncated: it has ${await file.size()} bytes`);
   }
   const view = new DataView(meta.buffer, meta.byteOffset, meta.byteLength);
   if (
     view.getUint32(metaLayout.magic, true) !== lmdbMagic ||
     view.getUint32(metaLayout.version, true) !== lmdbVersion
   ) {
-    throw damaged(directory, `cannot be opened: no LMDB meta page at offset ${offset}`);
+    throw corruptionError(directory, `cannot be opened: no LMDB meta page at offset ${offset}`);
   }
   return view.getUint32(metaLayout.pageSize, true);
 }
 
-function damaged(directory: string, what: string, cause?: unknown): DiskError {
+function corruptionError(directory: string, what: string, cause?: unknown): DiskError {
   const message = `the database ${directory}/${dataFile} ${what}; ${replaceMemberRemedy}`;
   return new DiskError('EOTHER', directory, message, { cause });
 }

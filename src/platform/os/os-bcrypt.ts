@@ -28,7 +28,7 @@ const code = `
   });
 `;
 
-type Answer = { readonly id: number } & ({ readonly hash: string } | { readonly error: string });
+type HashResult = { readonly id: number } & ({ readonly hash: string } | { readonly error: string });
 
 class BcryptThread {
   readonly #worker = new Worker(code, { eval: true, workerData: import.meta.resolve('bcryptjs') });
@@ -37,12 +37,12 @@ class BcryptThread {
 
   constructor() {
     this.#worker.unref();
-    this.#worker.on('message', (answer: Answer) => {
-      const waiting = must(this.#waiting.get(answer.id));
-      this.#waiting.delete(answer.id);
+    this.#worker.on('message', (result: HashResult) => {
+      const waiting = must(this.#waiting.get(result.id));
+      this.#waiting.delete(result.id);
       if (this.#waiting.size === 0) this.#worker.unref();
-      if ('hash' in answer) waiting.resolve(answer.hash);
-      else waiting.reject(new Error(answer.error));
+      if ('hash' in result) waiting.resolve(result.hash);
+      else waiting.reject(new Error(result.error));
     });
   }
 

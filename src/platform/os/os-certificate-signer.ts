@@ -30,7 +30,7 @@ const keyUsages: Readonly<Record<string, KeyUsageFlags>> = {
 };
 
 /** Maps certificates.k8s.io usages to ExtendedKeyUsage OIDs (RFC 5280 §4.2.1.12). */
-const purposes: Readonly<Record<string, string>> = {
+const extendedKeyUsages: Readonly<Record<string, string>> = {
   any: '2.5.29.37.0',
   'server auth': '1.3.6.1.5.5.7.3.1',
   'client auth': '1.3.6.1.5.5.7.3.2',
@@ -50,18 +50,18 @@ const alternativeNames = '2.5.29.17';
 /**
  * The supported types of subject alternative name. Others are dropped because no approval rule checks them.
  */
-const namesKept: ReadonlySet<string> = new Set(['dns', 'email', 'ip', 'url']);
+const supportedNameTypes: ReadonlySet<string> = new Set(['dns', 'email', 'ip', 'url']);
 
 /** Returns a signer that uses the CA's key. */
 export function certificateSignerOf(authority: Authority): SignCertificate {
   return async (bytes, { usages, notBeforeMillis, notAfterMillis }) => {
     const request = new Pkcs10CertificateRequest(new Uint8Array(bytes));
-    const asked = request.getExtension(alternativeNames);
-    const { names: all } = new SubjectAlternativeNameExtension(asked?.rawData ?? []);
-    const names = all.toJSON().filter(({ type }) => namesKept.has(type));
+    const requested = request.getExtension(alternativeNames);
+    const { names: all } = new SubjectAlternativeNameExtension(requested?.rawData ?? []);
+    const names = all.toJSON().filter(({ type }) => supportedNameTypes.has(type));
     let flags = 0;
     for (const usage of usages) flags |= keyUsages[usage] ?? 0;
-    const wanted = [...new Set(usages.flatMap((usage) => purposes[usage] ?? []))];
+    const extendedUsages = [...new Set(usages.flatMap((usage) => extendedKeyUsages[usage] ?? []))];
     const certificate = await X509CertificateGenerator.create({
       serialNumber: randomSerialNumber(),
       subject: request.subjectName,
@@ -74,7 +74,7 @@ export function certificateSignerOf(authority: Authority): SignCertificate {
       extensions: [
         new BasicConstraintsExtension(false, undefined, true),
         ...(flags === 0 ? [] : [new KeyUsagesExtension(flags, true)]),
-        ...(wanted.length === 0 ? [] : [new ExtendedKeyUsageExtension(wanted)]),
+        ...(extendedUsages.length === 0 ? [] : [new ExtendedKeyUsageExtension(extendedUsages)]),
         await AuthorityKeyIdentifierExtension.create(authority.certificate.publicKey),
         ...(names.length === 0 ? [] : [new SubjectAlternativeNameExtension(names)]),
       ],

@@ -96,7 +96,7 @@ class OsDiskFile implements DiskFile {
   /** The number of operations in progress on the raw file descriptor. */
   #operations = 0;
   /** Resolves when no operation is in progress. `close` waits for it. */
-  #quiet: Deferred<void> | undefined;
+  #idle: Deferred<void> | undefined;
 
   constructor(path: string, handle: FileHandle) {
     this.path = path;
@@ -143,8 +143,8 @@ class OsDiskFile implements DiskFile {
       // A closed descriptor can be reused immediately, so the rest of a partial write could go to another
       // file.
       if (this.#operations > 0) {
-        this.#quiet ??= deferred<void>();
-        await this.#quiet.promise;
+        this.#idle ??= deferred<void>();
+        await this.#idle.promise;
       }
       await this.#handle.close();
     });
@@ -159,7 +159,7 @@ class OsDiskFile implements DiskFile {
       throw diskError(error, action, this.path);
     } finally {
       this.#operations--;
-      if (this.#operations === 0) this.#quiet?.resolve();
+      if (this.#operations === 0) this.#idle?.resolve();
     }
   }
 }

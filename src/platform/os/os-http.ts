@@ -29,7 +29,7 @@ import { DialledSocket } from './dialled-socket.ts';
 import { headOf } from './http-headers.ts';
 import { Http2Client } from './http2-client.ts';
 import { listenOn } from './listening.ts';
-import { answerMalformed } from './malformed-request.ts';
+import { rejectMalformedRequests } from './malformed-request.ts';
 import { abortedError, bodyOf, patienceWith } from './outgoing-request.ts';
 import { serveRequest, serveUpgrade } from './served-request.ts';
 import { takeOver } from './socket-stream.ts';
@@ -66,8 +66,8 @@ export class OsHttp implements Http {
   readonly #plainAgent: HttpAgent;
   readonly #tlsAgent: HttpsAgent;
   /** The agent for external servers. It pools connections separately by CA and server name. */
-  readonly #foreignAgent: HttpsAgent;
-  readonly #unnamedAgent: HttpsAgent;
+  readonly #externalAgent: HttpsAgent;
+  readonly #anonymousAgent: HttpsAgent;
   readonly #dialled = new WeakMap<Dial, HttpsAgent>();
   readonly #shared = {
     mutual: new Http2Client(() => ownOptions(this.#material())),
@@ -82,8 +82,8 @@ export class OsHttp implements Http {
     this.#containment = containment;
     this.#tls = tls;
     this.#plainAgent = new HttpAgent(pool);
-    this.#foreignAgent = new HttpsAgent(pool);
-    this.#unnamedAgent = new HttpsAgent({ ...pool, ...serverCheck(tls?.policy) });
+    this.#externalAgent = new HttpsAgent(pool);
+    this.#anonymousAgent = new HttpsAgent({ ...pool, ...serverCheck(tls?.policy) });
     this.#tlsAgent = new HttpsAgent(tls === undefined ? pool : { ...pool, ...ownOptions(tls) });
   }
 
@@ -109,7 +109,7 @@ export class OsHttp implements Http {
       tls === 'none'
         ? createServer(onRequest)
         : createTlsServer(serverTlsOptions(tls === 'mutual' ? this.#material() : tls, protocols), onRequest);
-    answerMalformed(server);
+    rejectMalformedRequests(server);
     if (options.upgrades === true) {
       server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
         void serveUpgrade(service, request, socket, head);
@@ -148,11 +148,11 @@ export class OsHttp implements Http {
       isShared === true && (tls === 'mutual' || tls === 'unnamed') ? this.#shared[tls] : undefined;
     return (
       (await shared?.request(address, request, options)) ??
-      this.#requestAlone(address, request, options, accept)
+      this.#requestHttp1(address, request, options, accept)
     );
   }
 
-  #requestAlone(
+  #requestHttp1(
     address: Address,
     request: HttpRequest,
     options: HttpRequestOptions,
@@ -173,9 +173,9 @@ export class OsHttp implements Http {
       },
     };
     const outgoing = dialling(address, () => this.#send(requestOptions, options));
-    const patience = patienceWith(address, options, (why) => outgoing.destroy(why));
+    const deadline = patienceWith(address, options, (error) => outgoing.destroy(error));
     outgoing.once('response', (incoming) => {
-      patience.answered();
+      deadline.answered();
       // Callers do not read the body of a HEAD response, but the connection is reused only after the body
       // ends.
       if (request.method === 'HEAD') incoming.resume();
@@ -184,13 +184,13 @@ export class OsHttp implements Http {
     // Also handle unrequested upgrades. Otherwise Node closes the connection without emitting a response or
     // an error.
     outgoing.once('upgrade', (incoming: IncomingMessage, socket: Socket, rest: Buffer) => {
-      patience.answered();
+      deadline.answered();
       if (accept === undefined) socket.destroy();
       else takeOver(socket, rest, containStream(this.#containment, accept));
       head.resolve({ ...headOf(incoming), body: emptyBytes });
     });
     outgoing.on('error', (error) => head.reject(connectError(error, address)));
-    outgoing.once('close', () => patience.ended());
+    outgoing.once('close', () => deadline.ended());
     try {
       outgoing.end(request.body);
     } catch (error) {
@@ -205,7 +205,7 @@ export class OsHttp implements Http {
       assert(tls === 'none' || tls === 'mutual', 'a custom dialer can only be used for cluster servers');
       return tls === 'none'
         ? httpRequest({ ...request, createConnection: () => new DialledSocket(dial) })
-        : httpsRequest({ ...request, agent: this.#agentOver(dial) });
+        : httpsRequest({ ...request, agent: this.#agentFor(dial) });
     }
     return tls === 'none'
       ? httpRequest({ ...request, agent: this.#plainAgent })
@@ -213,7 +213,7 @@ export class OsHttp implements Http {
   }
 
   /** Returns the agent that pools the connections of a custom dialer. */
-  #agentOver(dial: Dial): HttpsAgent {
+  #agentFor(dial: Dial): HttpsAgent {
     this.#material();
     const known = this.#dialled.get(dial);
     if (known !== undefined) return known;
@@ -235,10 +235,10 @@ export class OsHttp implements Http {
   }
 
   #tlsOf(tls: 'mutual' | 'unnamed' | ExternalTls): HttpsRequestOptions {
-    if (tls === 'unnamed') return { agent: this.#unnamedAgent, ca: this.#material().ca };
+    if (tls === 'unnamed') return { agent: this.#anonymousAgent, ca: this.#material().ca };
     if (tls !== 'mutual') {
       return {
-        agent: this.#foreignAgent,
+        agent: this.#externalAgent,
         // SNI does not allow IP addresses. Without SNI, the certificate is checked against the connection's
         // address.
         servername: isIP(tls.serverName) === 0 ? tls.serverName : '',

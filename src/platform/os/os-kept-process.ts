@@ -24,26 +24,26 @@ import { diskError, systemCode } from './system-errors.ts';
  */
 const outputGraceMillis = 500;
 /** The poll interval in the absence of file events, which detects a killed shim. */
-const lookMillis = 5000;
+const pollMillis = 5000;
 /** The poll interval if the directory cannot be watched, for example because there are too many watches. */
-const lookWithoutWatchMillis = 100;
+const pollWithoutWatchMillis = 100;
 const chunkBytes = 64 * 1024;
 
 /** Reports changes in a directory, and also fires periodically as a fallback. */
-export class FolderWatch {
+export class DirectoryWatch {
   readonly #watcher: FSWatcher | undefined;
   readonly #timer: NodeJS.Timeout;
 
   /** `changed` receives the file name, or undefined if any file may have changed. */
-  constructor(folder: string, changed: (name: string | undefined) => void) {
+  constructor(directory: string, changed: (name: string | undefined) => void) {
     try {
-      this.#watcher = watch(folder, (_event, name) => changed(name ?? undefined));
+      this.#watcher = watch(directory, (_event, name) => changed(name ?? undefined));
       // The directory was removed. The code that removed it also closes this watch.
       this.#watcher.on('error', () => {});
     } catch (error) {
       if (!['ENOSPC', 'EMFILE', 'ENOSYS'].includes(systemCode(error))) throw error;
     }
-    const everyMillis = this.#watcher === undefined ? lookWithoutWatchMillis : lookMillis;
+    const everyMillis = this.#watcher === undefined ? pollWithoutWatchMillis : pollMillis;
     this.#timer = setInterval(() => changed(undefined), everyMillis);
   }
 
@@ -54,40 +54,40 @@ export class FolderWatch {
 }
 
 /** A launched program, observed through the files that its shim writes (see shim.ts). */
-export class OsKeptProcess implements KeptProcess {
+export class OsDetachedProcess implements KeptProcess {
   readonly pid: number;
   readonly startId: string;
   readonly exited: Promise<KeptExit | undefined>;
-  readonly #folder: string;
-  readonly #watch: FolderWatch;
+  readonly #directory: string;
+  readonly #watch: DirectoryWatch;
   readonly #streams = { stdout: new Segments('stdout'), stderr: new Segments('stderr') };
   readonly #exit = deferred<KeptExit | undefined>();
   readonly #complete = deferred<void>();
-  #looking = false;
-  #mustLook = false;
+  #isChecking = false;
+  #needsCheck = false;
   #ended = false;
   #changed: () => void = () => {};
 
-  constructor(folder: string, process: { readonly pid: number; readonly startId: string }) {
+  constructor(directory: string, process: { readonly pid: number; readonly startId: string }) {
     this.pid = process.pid;
     this.startId = process.startId;
     this.exited = this.#exit.promise;
-    this.#folder = folder;
-    this.#watch = new FolderWatch(folder, (name) => {
+    this.#directory = directory;
+    this.#watch = new DirectoryWatch(directory, (name) => {
       if (name === undefined || name.startsWith('std')) this.#changed();
-      if (name === undefined || name === 'exit') void this.#lookForEnd();
-      if (name === undefined || name.endsWith('.end')) void this.#lookForLastOutput();
+      if (name === undefined || name === 'exit') void this.#checkExit();
+      if (name === undefined || name.endsWith('.end')) void this.#checkOutputComplete();
     });
-    void this.#lookForEnd();
+    void this.#checkExit();
   }
 
   read(stream: OutputStream, position: OutputPosition): Promise<OutputChunk> {
-    return this.#streams[stream].read(this.#folder, position);
+    return this.#streams[stream].read(this.#directory, position);
   }
 
   async discard(stream: OutputStream, position: OutputPosition): Promise<void> {
     for (let segment = position.segment - 1; segment >= 0; segment--) {
-      const path = join(this.#folder, `${stream}.${segment}`);
+      const path = join(this.#directory, `${stream}.${segment}`);
       try {
         await unlink(path);
       } catch (error) {
@@ -102,7 +102,7 @@ export class OsKeptProcess implements KeptProcess {
   }
 
   openInput(drained: () => void): Promise<KeptInput | undefined> {
-    return openDetachedInput(this.#folder, drained);
+    return openDetachedInput(this.#directory, drained);
   }
 
   release(): void {
@@ -111,39 +111,42 @@ export class OsKeptProcess implements KeptProcess {
     for (const stream of Object.values(this.#streams)) stream.release();
   }
 
-  async #lookForEnd(): Promise<void> {
-    this.#mustLook = true;
-    if (this.#looking || this.#ended) return;
-    this.#looking = true;
+  async #checkExit(): Promise<void> {
+    this.#needsCheck = true;
+    if (this.#isChecking || this.#ended) return;
+    this.#isChecking = true;
     let exit: KeptExit | undefined;
     let isAlive = true;
-    while (this.#mustLook && exit === undefined && isAlive) {
-      this.#mustLook = false;
+    while (this.#needsCheck && exit === undefined && isAlive) {
+      this.#needsCheck = false;
       // Check liveness first. If the program is gone, its exit file exists already, appears shortly, or never
       // will.
       isAlive = await isProcessAlive(this.pid, this.startId);
-      exit = await readExit(this.#folder);
+      exit = await readExit(this.#directory);
     }
     if (exit === undefined && !isAlive) {
       await new Promise((resolve) => setTimeout(resolve, outputGraceMillis));
-      exit = await readExit(this.#folder);
+      exit = await readExit(this.#directory);
     }
-    this.#looking = false;
+    this.#isChecking = false;
     if (exit === undefined && isAlive) return;
     this.#ended = true;
     // The shim was killed before it could close stdin.
-    if (exit === undefined) await endDetachedInput(this.#folder);
+    if (exit === undefined) await endDetachedInput(this.#directory);
     const grace = setTimeout(() => this.#complete.resolve(), outputGraceMillis);
-    void this.#lookForLastOutput();
+    void this.#checkOutputComplete();
     await this.#complete.promise;
     clearTimeout(grace);
     this.#exit.resolve(exit);
   }
 
-  async #lookForLastOutput(): Promise<void> {
+  async #checkOutputComplete(): Promise<void> {
     if (!this.#ended) return;
     try {
-      await Promise.all([stat(join(this.#folder, 'stdout.end')), stat(join(this.#folder, 'stderr.end'))]);
+      await Promise.all([
+        stat(join(this.#directory, 'stdout.end')),
+        stat(join(this.#directory, 'stderr.end')),
+      ]);
       this.#complete.resolve();
     } catch {
       // The output is not complete yet.
@@ -151,9 +154,9 @@ export class OsKeptProcess implements KeptProcess {
   }
 }
 
-async function readExit(folder: string): Promise<KeptExit | undefined> {
+async function readExit(directory: string): Promise<KeptExit | undefined> {
   try {
-    const path = join(folder, 'exit');
+    const path = join(directory, 'exit');
     const text = await readFile(path, 'latin1');
     // Without a trailing newline, the file is still being written.
     if (!text.endsWith('\n')) return undefined;
@@ -174,10 +177,10 @@ class Segments {
     this.#stream = stream;
   }
 
-  async read(folder: string, position: OutputPosition): Promise<OutputChunk> {
+  async read(directory: string, position: OutputPosition): Promise<OutputChunk> {
     this.#isReading = true;
     try {
-      return await this.#read(folder, position);
+      return await this.#read(directory, position);
     } finally {
       this.#isReading = false;
       if (this.#isReleased) await this.#close();
@@ -190,9 +193,9 @@ class Segments {
     if (!this.#isReading) void this.#close();
   }
 
-  async #read(folder: string, position: OutputPosition): Promise<OutputChunk> {
+  async #read(directory: string, position: OutputPosition): Promise<OutputChunk> {
     const { segment, offset } = position;
-    const pathOf = (number: number): string => join(folder, `${this.#stream}.${number}`);
+    const pathOf = (number: number): string => join(directory, `${this.#stream}.${number}`);
     try {
       if (this.#open?.segment !== segment) {
         await this.#close();

@@ -6,12 +6,12 @@ import { delimiter, join, resolve } from 'node:path';
 import { deferred } from '../../base/deferred.ts';
 import { ProcessError } from '../errors.ts';
 import type { KeptProcess, LaunchSpec } from '../processes.ts';
-import { FolderWatch, OsKeptProcess } from './os-kept-process.ts';
+import { DirectoryWatch, OsDetachedProcess } from './os-kept-process.ts';
 import { shimScript, stageScript } from './shim.ts';
 import { diskError, spawning, systemCode } from './system-errors.ts';
 
 /** The shim's PATH if this process has none. */
-const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 /** How long to wait for a shim to fill in `report` after creating it. */
 const claimMillisMax = 1000;
 const claimPollMillis = 5;
@@ -27,30 +27,30 @@ interface Report {
 
 /** Starts a program under its own shim (see shim.ts). */
 export async function launch(spec: LaunchSpec): Promise<KeptProcess> {
-  const { folder, command, prepares = false } = spec;
+  const { folder: directory, command, prepares = false } = spec;
   await requireProgram(spec);
   const reported = deferred<Report | undefined>();
-  const look = async (hasEnded: boolean): Promise<void> => {
-    const report = await readReport(folder);
+  const check = async (hasEnded: boolean): Promise<void> => {
+    const report = await readReport(directory);
     if (hasEnded || (report !== undefined && (!prepares || report.outcome !== undefined))) {
       reported.resolve(report);
     }
   };
-  const watch = new FolderWatch(folder, (name) => {
-    if (name === undefined || name === 'report') void look(false);
+  const watch = new DirectoryWatch(directory, (name) => {
+    if (name === undefined || name === 'report') void check(false);
   });
   try {
     const shim = spawning(command[0], () => startShim(spec, prepares));
     shim.once('error', (error) => {
       reported.reject(new ProcessError('EOTHER', `cannot start sh: ${error.message}`, { cause: error }));
     });
-    shim.once('exit', () => void look(true));
+    shim.once('exit', () => void check(true));
     const report = await reported.promise;
     if (report === undefined || (prepares && report.outcome !== 'ready')) {
-      const reason = report?.outcome?.replace(/^failed /, '') ?? (await complaintOf(folder));
+      const reason = report?.outcome?.replace(/^failed /, '') ?? (await readShimError(directory));
       throw new ProcessError('EOTHER', `cannot start ${command[0]}: ${reason}`);
     }
-    return new OsKeptProcess(folder, report);
+    return new OsDetachedProcess(directory, report);
   } finally {
     watch.close();
   }
@@ -60,8 +60,8 @@ export async function launch(spec: LaunchSpec): Promise<KeptProcess> {
  * Returns the program launched in `directory`. If it returns undefined, no program will ever start there (S2
  * in shim.ts).
  */
-export async function findLaunched(folder: string): Promise<KeptProcess | undefined> {
-  const path = join(folder, 'report');
+export async function findLaunched(directory: string): Promise<KeptProcess | undefined> {
+  const path = join(directory, 'report');
   try {
     await (await open(path, 'wx', 0o600)).close();
     return undefined;
@@ -69,25 +69,28 @@ export async function findLaunched(folder: string): Promise<KeptProcess | undefi
     if (systemCode(error) === 'ENOENT') return undefined;
     if (systemCode(error) !== 'EEXIST') throw diskError(error, 'create', path);
   }
-  let report = await readReport(folder);
+  let report = await readReport(directory);
   for (let waited = 0; report === undefined && waited < claimMillisMax; waited += claimPollMillis) {
     await new Promise((done) => setTimeout(done, claimPollMillis));
-    report = await readReport(folder);
+    report = await readReport(directory);
   }
   if (report === undefined) return undefined;
   // PIDs and start times are meaningful only within one boot.
   const isOfThisBoot = report.bootId === (await currentBootId());
-  return new OsKeptProcess(folder, isOfThisBoot ? report : { pid: report.pid, startId: 'of another boot' });
+  return new OsDetachedProcess(
+    directory,
+    isOfThisBoot ? report : { pid: report.pid, startId: 'of another boot' },
+  );
 }
 
 function startShim(spec: LaunchSpec, prepares: boolean) {
-  const { folder, command, environment, workingDirectory, hasInput = false } = spec;
+  const { folder: directory, command, environment, workingDirectory, hasInput = false } = spec;
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
   const place = [workingDirectory, String(variables.length), String(prepares)];
   const shim = spawn('sh', ['-c', 'eval "$DRYDOCK_SHIM"', 'drydock-shim', ...place, ...command], {
-    cwd: folder,
+    cwd: directory,
     env: {
-      PATH: process.env['PATH'] ?? usualPath,
+      PATH: process.env['PATH'] ?? defaultPath,
       DRYDOCK_SHIM: shimScript,
       DRYDOCK_STAGE: stageScript,
       ...(hasInput && { DRYDOCK_INPUT: 'yes' }),
@@ -111,27 +114,27 @@ async function requireProgram({ command, environment, workingDirectory }: Launch
     const message = `cannot start ${program}: working directory ${workingDirectory} does not exist`;
     throw new ProcessError('ENOENT', message, { cause: error });
   }
-  const places = program.includes('/')
+  const candidates = program.includes('/')
     ? [resolve(workingDirectory, program)]
     : path.split(delimiter).map((directory) => resolve(workingDirectory, directory, program));
-  let isThere = false;
-  for (const place of places) {
+  let exists = false;
+  for (const place of candidates) {
     try {
       await access(place, constants.X_OK);
       return;
     } catch (error) {
-      isThere ||= systemCode(error) === 'EACCES';
+      exists ||= systemCode(error) === 'EACCES';
     }
   }
-  if (isThere) throw new ProcessError('EACCES', `cannot start ${program}: it is not executable`);
+  if (exists) throw new ProcessError('EACCES', `cannot start ${program}: it is not executable`);
   const where = program.includes('/') ? '' : ` on PATH ${JSON.stringify(path)}`;
   throw new ProcessError('ENOENT', `cannot start ${program}: no such program${where}`);
 }
 
-async function readReport(folder: string): Promise<Report | undefined> {
+async function readReport(directory: string): Promise<Report | undefined> {
   let text: string;
   try {
-    text = await readFile(join(folder, 'report'), 'latin1');
+    text = await readFile(join(directory, 'report'), 'latin1');
   } catch {
     return undefined;
   }
@@ -152,7 +155,7 @@ async function currentBootId(): Promise<string> {
   }
 }
 
-async function complaintOf(folder: string): Promise<string> {
-  const text = await readFile(join(folder, 'shim.log'), 'utf8').catch(() => '');
+async function readShimError(directory: string): Promise<string> {
+  const text = await readFile(join(directory, 'shim.log'), 'utf8').catch(() => '');
   return text.trim() === '' ? 'the shim exited' : text.trim();
 }

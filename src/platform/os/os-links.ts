@@ -66,7 +66,7 @@ export class OsLinks implements Links {
     server.on('upgrade', (request, socket, head) => {
       sockets.handleUpgrade(request, socket, head, (webSocket) => {
         const link = new WebSocketLink(webSocket, peerIdentity(request.socket));
-        link.begin(accept(link));
+        link.start(accept(link));
       });
     });
     return listenOn(server, address);
@@ -94,7 +94,7 @@ export class OsLinks implements Links {
       webSocket.once('open', () => {
         webSocket.off('error', fail);
         const link = new WebSocketLink(webSocket, identity);
-        link.begin(events);
+        link.start(events);
         resolve(link);
       });
     });
@@ -132,7 +132,7 @@ class WebSocketLink implements Link {
    * Attaches the event handlers. Call it in the event loop iteration in which the link opened, so that no
    * event is missed.
    */
-  begin(events: LinkEvents): void {
+  start(events: LinkEvents): void {
     const webSocket = this.#webSocket;
     const { meter } = events;
     this.#meter = meter;

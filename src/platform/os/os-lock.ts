@@ -31,7 +31,7 @@ async function takeLock(directory: string): Promise<DiskLock> {
   const mine = newest + 1;
   const path = lockPath(directory, mine);
   const startId = (await readProcessStat(process.pid))?.startId ?? '';
-  if (!(await createWhole(path, `${process.pid} ${startId}\n`)))
+  if (!(await createAtomically(path, `${process.pid} ${startId}\n`)))
     throw lockedError(directory, 'another process');
   if ((await newestGeneration(directory)) !== mine) {
     // Newer generations appeared since we listed them, and our generation had already been created and
@@ -98,7 +98,7 @@ async function newestGeneration(directory: string): Promise<number> {
 }
 
 /** Atomically creates a file with its contents. Returns false if the file exists. */
-async function createWhole(path: string, text: string): Promise<boolean> {
+async function createAtomically(path: string, text: string): Promise<boolean> {
   const temporary = `${path}.${randomUUID()}.tmp`;
   // Sync first, or a power loss could leave an empty lock file, which cannot safely be treated as free.
   await writeFile(temporary, text, { mode: 0o600, flush: true });
