@@ -1,8 +1,8 @@
 import { concatBytes, emptyBytes } from '../../src/base/bytes.ts';
 import { deferred } from '../../src/base/deferred.ts';
 import type {
-  KeptExit,
-  KeptProcess,
+  DetachedExit,
+  DetachedProcess,
   OutputChunk,
   OutputPosition,
   OutputStream,
@@ -30,7 +30,7 @@ export class LaunchedProgram {
     stdout: { from: 0, bytes: emptyBytes },
     stderr: { from: 0, bytes: emptyBytes },
   };
-  exit: KeptExit | undefined;
+  exit: DetachedExit | undefined;
   /** The handle of the incarnation that is currently attached to the program. */
   view: SimulatedKeptProcess | undefined;
 
@@ -45,20 +45,20 @@ export class LaunchedProgram {
     this.view?.outputChanged();
   }
 
-  end(exit: KeptExit): void {
+  end(exit: DetachedExit): void {
     this.exit = exit;
     this.view?.ended(exit);
   }
 }
 
 /** One incarnation's handle to a launched program. */
-export class SimulatedKeptProcess implements KeptProcess {
+export class SimulatedKeptProcess implements DetachedProcess {
   readonly pid: number;
   readonly startId: string;
-  readonly exited: Promise<KeptExit | undefined>;
+  readonly exited: Promise<DetachedExit | undefined>;
   readonly #incarnation: Incarnation;
   readonly #program: LaunchedProgram;
-  readonly #exit = deferred<KeptExit | undefined>();
+  readonly #exit = deferred<DetachedExit | undefined>();
   #changed: () => void = () => {};
   #notifyPending = false;
 
@@ -117,7 +117,7 @@ export class SimulatedKeptProcess implements KeptProcess {
     });
   }
 
-  ended(exit: KeptExit): void {
+  ended(exit: DetachedExit): void {
     this.#incarnation.after(outputMillis, 'program ended', () => this.#exit.resolve(exit));
   }
 }

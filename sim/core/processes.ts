@@ -5,7 +5,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import type {
   ChildProcess,
   ExitStatus,
-  KeptProcess,
+  DetachedProcess,
   LaunchSpec,
   OutputStream,
   Processes,
@@ -192,7 +192,7 @@ export class SimulatedProcesses implements Processes {
     });
   }
 
-  launch(spec: LaunchSpec): Promise<KeptProcess> {
+  launch(spec: LaunchSpec): Promise<DetachedProcess> {
     return this.#incarnation.later(spawnMillis, 'launch', () => {
       let launched!: LaunchedProgram;
       this.#table.start(spec, ({ pid, startId }, { clock }) => {
@@ -207,7 +207,7 @@ export class SimulatedProcesses implements Processes {
     });
   }
 
-  find(directory: string): Promise<KeptProcess | undefined> {
+  find(directory: string): Promise<DetachedProcess | undefined> {
     return this.#incarnation.later(signalMillis, 'process lookup', () => {
       const launched = this.#table.launched.get(directory);
       return launched && new SimulatedKeptProcess(this.#incarnation, launched);

@@ -9,7 +9,7 @@ import { deleteTableScript } from '../linux/nft-family.ts';
 import { SkippedValueLog, skipInto, type SkippedValue } from '../linux/skipped-values.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Listener } from '../platform/network.ts';
-import { processFacts } from '../platform/os/process-facts.ts';
+import { readProcessMetrics } from '../platform/os/process-facts.ts';
 import type { Platform } from '../platform/platform.ts';
 import { NftablesBackend } from '../proxy/nftables-backend.ts';
 import { tableName } from '../proxy/nftables-rules.ts';
@@ -50,7 +50,7 @@ export async function runStandaloneProxy(
 ): Promise<void> {
   const { nodeName } = options;
   const { mode, backend } = await openBackend(platform, client, options, signal);
-  const metrics = new ProxyMetrics(processFacts, platform.containment);
+  const metrics = new ProxyMetrics(readProcessMetrics, platform.containment);
   const proxy = new ServiceProxy(platform, {
     client,
     nodeName,

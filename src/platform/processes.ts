@@ -21,12 +21,12 @@ export interface Processes {
    * Starts a program that outlives this process. Its output and exit status are stored in `directory`, for
    * `find`. When its first process exits, the rest of its group is killed. Rejects like `spawn`.
    */
-  launch(spec: LaunchSpec): Promise<KeptProcess>;
+  launch(spec: LaunchSpec): Promise<DetachedProcess>;
   /**
    * Returns the program launched in the directory, possibly before this process restarted. Returns undefined
    * if none was started, and also cancels any launch that is still in progress.
    */
-  find(folder: string): Promise<KeptProcess | undefined>;
+  find(folder: string): Promise<DetachedProcess | undefined>;
 }
 
 export interface LaunchSpec extends Pick<ProcessSpec, 'command' | 'environment' | 'workingDirectory'> {
@@ -46,14 +46,14 @@ export interface LaunchSpec extends Pick<ProcessSpec, 'command' | 'environment' 
  * A program that outlives this process. Its output stays on disk until it is read, so a reader's crash loses
  * nothing.
  */
-export interface KeptProcess {
+export interface DetachedProcess {
   readonly pid: number;
   readonly startId: string;
   /**
    * Resolves once the program has exited and its output is complete. The value is undefined if the exit was
    * not recorded, for example after a power loss.
    */
-  readonly exited: Promise<KeptExit | undefined>;
+  readonly exited: Promise<DetachedExit | undefined>;
   /** Reads the output after `position`. */
   read(stream: OutputStream, position: OutputPosition): Promise<OutputChunk>;
   /** Deletes the segments before `position`. A program whose output is never discarded eventually blocks. */
@@ -64,12 +64,12 @@ export interface KeptProcess {
    * Opens the program's stdin. `drained` is called when the written data has been consumed. Returns undefined
    * if the program has exited or was launched without `hasInput`.
    */
-  openInput(drained: () => void): Promise<KeptInput | undefined>;
+  openInput(drained: () => void): Promise<DetachedInput | undefined>;
   /** Stops observing the program. */
   release(): void;
 }
 
-export interface KeptInput extends Pick<ProcessPipes, 'write'> {
+export interface DetachedInput extends Pick<ProcessPipes, 'write'> {
   /** Detaches this writer and leaves stdin open for others. */
   leave(): void;
   /** Closes stdin for all writers. */
@@ -91,7 +91,7 @@ export interface OutputChunk {
   readonly hasMore: boolean;
 }
 
-export interface KeptExit extends Pick<ExitStatus, 'exitCode'> {
+export interface DetachedExit extends Pick<ExitStatus, 'exitCode'> {
   /** The exit time, by the wall clock. */
   readonly atMillis: number;
 }

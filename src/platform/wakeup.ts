@@ -6,7 +6,7 @@ import type { Clock } from './clock.ts';
  */
 export class Wakeup {
   readonly #clock: Clock;
-  #news = false;
+  #isNotified = false;
   #resume: (() => void) | undefined;
 
   constructor(clock: Clock) {
@@ -14,13 +14,13 @@ export class Wakeup {
   }
 
   notify(): void {
-    this.#news = true;
+    this.#isNotified = true;
     this.#resume?.();
   }
 
   /** Resolves when notified, after `delayMillis` (which may be Infinity), or when `signal` aborts. */
   async wait(delayMillis: number, signal: AbortSignal): Promise<void> {
-    if (!this.#news && !signal.aborted) {
+    if (!this.#isNotified && !signal.aborted) {
       await new Promise<void>((resolve) => {
         const timer = Number.isFinite(delayMillis)
           ? this.#clock.setTimer(Math.max(0, delayMillis), () => this.#resume?.())
@@ -35,6 +35,6 @@ export class Wakeup {
         signal.addEventListener('abort', resume, { once: true });
       });
     }
-    this.#news = false;
+    this.#isNotified = false;
   }
 }

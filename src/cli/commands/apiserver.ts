@@ -15,7 +15,7 @@ import {
 import { gzipIfLarge } from '../../platform/os/gzip.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { StorageMediaType } from '../../apiserver/storage/stored-value.ts';
-import { processFacts } from '../../platform/os/process-facts.ts';
+import { readProcessMetrics } from '../../platform/os/process-facts.ts';
 import { flagGroups, type FlagName } from '../flags/apiserver/flag-table.ts';
 import { readAdmission } from '../flags/apiserver/admission.ts';
 import { administratorFile } from '../../host/pki/apiserver-administrator.ts';
@@ -144,7 +144,7 @@ async function runApiServer(
     version: version === false ? defaultVersion : version,
     serviceAccounts,
     checkCertificateRequest,
-    processFacts,
+    processFacts: readProcessMetrics,
     storageMediaType: flags['storage-media-type'] as StorageMediaType,
     ...authorization,
     // As in kube-apiserver: with AlwaysAllow, anonymous requests would have full access.

@@ -13,7 +13,7 @@ import { addContainmentMetrics } from '../../platform/containment.ts';
 import type { SignCertificate } from '../../platform/credentials.ts';
 import { certificateSignerOf } from '../../platform/os/os-certificate-signer.ts';
 import { authorityOf } from '../../platform/os/pki.ts';
-import { processFacts } from '../../platform/os/process-facts.ts';
+import { readProcessMetrics } from '../../platform/os/process-facts.ts';
 import { connect } from '../../host/api-connection.ts';
 import { serveComponentPages } from '../flags/component-serving.ts';
 import { flagGroups, type FlagName } from '../flags/controller-manager-flag-table.ts';
@@ -91,7 +91,7 @@ async function runControllerManager(explicit: ExplicitFlags<FlagName>, signal: A
     },
   });
   const metrics = new Metrics();
-  addProcessMetrics(metrics, processFacts);
+  addProcessMetrics(metrics, readProcessMetrics);
   addContainmentMetrics(metrics, connection.platform.containment);
   const pages = { '/metrics': () => metrics.text() };
   const listener = await serveComponentPages('kube-controller-manager', connection, flags, pages);

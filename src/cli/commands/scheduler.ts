@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import type { Command } from 'commander';
 
 import type { Logger } from '../../platform/logger.ts';
-import { processFacts } from '../../platform/os/process-facts.ts';
+import { readProcessMetrics } from '../../platform/os/process-facts.ts';
 import { Scheduler } from '../../scheduler/scheduler.ts';
 import { SchedulerMetrics } from '../../scheduler/driver/scheduler-metrics.ts';
 import { connect } from '../../host/api-connection.ts';
@@ -55,7 +55,7 @@ async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSign
     userAgent: 'drydock-scheduler',
     logger,
   });
-  const metrics = new SchedulerMetrics(processFacts, platform.containment);
+  const metrics = new SchedulerMetrics(readProcessMetrics, platform.containment);
   const listener = await serveComponentPages('kube-scheduler', { platform, client }, flags, {
     '/metrics': () => metrics.text(),
   });

@@ -4,7 +4,7 @@ import type { Containment } from '../../platform/containment.ts';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { DiskError } from '../../platform/errors.ts';
 import type { Logger } from '../../platform/logger.ts';
-import type { KeptProcess, OutputPosition, OutputStream } from '../../platform/processes.ts';
+import type { DetachedProcess, OutputPosition, OutputStream } from '../../platform/processes.ts';
 import { containFailure } from '../failures.ts';
 import { listIfExists, openEmpty, openIfExists, readWhole, removeIfExists, replaceWhole } from './files.ts';
 import { rotatedPath, rotationsOf } from './log-files.ts';
@@ -41,7 +41,7 @@ export interface ContainerLogOptions {
   /** The directory of `position.json`, which exists for as long as the process's spooled output does. */
   readonly positionDirectory: string;
   /** The process whose output is logged. */
-  readonly program: KeptProcess;
+  readonly program: DetachedProcess;
 }
 
 /**

@@ -4,7 +4,7 @@ import { compareStrings } from '../../base/order.ts';
 import { Slots } from '../../base/semaphore.ts';
 import { DiskError, ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
-import type { KeptExit, KeptProcess } from '../../platform/processes.ts';
+import type { DetachedExit, DetachedProcess } from '../../platform/processes.ts';
 import { attachTo } from './attachment.ts';
 import { ContainerLog, defaultLogBounds } from './container-log.ts';
 import type { LogBounds } from './container-log.ts';
@@ -237,7 +237,7 @@ export class EmbeddedRuntime implements Runtime {
     const sandbox = this.#sandbox(container.sandboxId);
     const folder = this.#runDirectory(container);
     await disk.makeDirectory(folder);
-    let program: KeptProcess;
+    let program: DetachedProcess;
     try {
       const plan = await this.#plan(container, sandbox, { config, imageMounts });
       const { launch, place } = await this.#options.isolation.prepare(plan);
@@ -433,7 +433,7 @@ export class EmbeddedRuntime implements Runtime {
     });
   }
 
-  #follow(container: ContainerRecord, program: KeptProcess, log: ContainerLog): void {
+  #follow(container: ContainerRecord, program: DetachedProcess, log: ContainerLog): void {
     const place = must(container.place);
     const { isolation } = this.#options;
     const running = new RunningContainer(this.#platform.clock, program, log, (signal) =>
@@ -459,7 +459,7 @@ export class EmbeddedRuntime implements Runtime {
   async #handleExit(
     container: ContainerRecord,
     running: RunningContainer,
-    exit: KeptExit | undefined,
+    exit: DetachedExit | undefined,
   ): Promise<void> {
     // This comes first because the other steps write, and this layer may be what has filled the disk.
     await this.#attempt('free the writable layer', container, () =>

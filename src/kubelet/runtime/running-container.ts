@@ -1,11 +1,11 @@
 import { deferred } from '../../base/deferred.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
-import type { KeptProcess } from '../../platform/processes.ts';
+import type { DetachedProcess } from '../../platform/processes.ts';
 import type { ContainerLog } from './container-log.ts';
 
 /** The process and log of a running container, and the progress of stopping it. */
 export class RunningContainer {
-  readonly program: KeptProcess;
+  readonly program: DetachedProcess;
   readonly log: ContainerLog;
   readonly #clock: Clock;
   readonly #signal: (action: 'stop' | 'kill') => Promise<void>;
@@ -15,7 +15,7 @@ export class RunningContainer {
 
   constructor(
     clock: Clock,
-    program: KeptProcess,
+    program: DetachedProcess,
     log: ContainerLog,
     signal: (action: 'stop' | 'kill') => Promise<void>,
   ) {

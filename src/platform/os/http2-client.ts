@@ -10,8 +10,8 @@ import { NetworkError } from '../errors.ts';
 import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../http.ts';
 import type { Address } from '../network.ts';
 import { headOf } from './http-headers.ts';
-import { bodyOf, patienceWith } from './outgoing-request.ts';
-import { addressText, connectError, dialling } from './system-errors.ts';
+import { bodyOf, startResponseDeadline } from './outgoing-request.ts';
+import { addressText, connectError, tryDial } from './system-errors.ts';
 
 /** The stream limit to assume until the server's SETTINGS arrive (RFC 9113 §6.5.2). */
 const initialStreamsMax = 100;
@@ -93,7 +93,7 @@ class Connection {
     this.#address = address;
     const name = isIP(address.host) === 0 && { servername: address.host };
     const options = { ...tls, ...address, ...name, ALPNProtocols: ['h2', 'http/1.1'] };
-    this.#socket = dialling(address, () => connectTls(options));
+    this.#socket = tryDial(address, () => connectTls(options));
     this.#socket.on('error', (error) => this.#connected.reject(connectError(error, address)));
     this.#socket.once('close', () => this.retire());
     this.#socket.once('secureConnect', () => {
@@ -118,7 +118,7 @@ class Connection {
     const { bytesRead } = this.#socket;
     const head = deferred<IncomingHttpHeaders>();
     let stream: ClientHttp2Stream | undefined;
-    const deadline = patienceWith(address, options, (error) => {
+    const deadline = startResponseDeadline(address, options, (error) => {
       // Nothing was received, so the network may be partitioned. TCP could take minutes to retransmit.
       if (this.#socket.bytesRead === bytesRead) this.retire();
       head.reject(error);
@@ -133,7 +133,7 @@ class Connection {
     try {
       await Promise.race([this.#connected.promise, head.promise]);
       const session = this.#session;
-      if (session !== undefined) stream = dialling(address, () => send(session, request));
+      if (session !== undefined) stream = tryDial(address, () => send(session, request));
     } finally {
       if (stream === undefined) end();
     }
@@ -141,7 +141,7 @@ class Connection {
     let hasResponse = false;
     stream.once('response', (fields) => {
       hasResponse = true;
-      deadline.answered();
+      deadline.headReceived();
       head.resolve(fields);
     });
     stream.on('error', (error) => head.reject(connectError(error, address)));

@@ -2,7 +2,7 @@ import type { Server, Socket } from 'node:net';
 
 import { must } from '../../base/assert.ts';
 import type { ByteStream, StreamEvents } from '../streams.ts';
-import { SocketStream, begin } from './socket-stream.ts';
+import { SocketStream, forwardEvents } from './socket-stream.ts';
 
 /** A prefix of the HTTP/2 preface (RFC 9113 §3.4) that no HTTP/1.1 request shares. */
 const prefaceStart = 'PRI * HTTP/2';
@@ -24,7 +24,7 @@ export function divertHttp2(
   server.removeListener(event, serveHttp1 as (socket: Socket) => void);
   const serveHttp2 = (socket: Socket): void => {
     socket.setNoDelay(true);
-    begin(socket, accept(new SocketStream(socket)));
+    forwardEvents(socket, accept(new SocketStream(socket)));
   };
   server.on(event, (socket: Socket & { readonly alpnProtocol?: string | false | null }) => {
     if (event === 'connection') sniff(socket, serveHttp2, () => serveHttp1.call(server, socket));

@@ -3,14 +3,14 @@ import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-import type { KeptInput } from '../processes.ts';
+import type { DetachedInput } from '../processes.ts';
 import { systemCode } from './system-errors.ts';
 
 /** Opens the stdin pipe of a launched program (see shim.ts). Returns undefined if the pipe has no reader. */
 export async function openDetachedInput(
   directory: string,
   drained: () => void,
-): Promise<KeptInput | undefined> {
+): Promise<DetachedInput | undefined> {
   const descriptor = await openPipe(join(directory, 'stdin'));
   if (descriptor === undefined) return undefined;
   const pipe = new Socket({ fd: descriptor, readable: false, writable: true });

@@ -30,19 +30,19 @@ import { headOf } from './http-headers.ts';
 import { Http2Client } from './http2-client.ts';
 import { listenOn } from './listening.ts';
 import { rejectMalformedRequests } from './malformed-request.ts';
-import { abortedError, bodyOf, patienceWith } from './outgoing-request.ts';
+import { abortedError, bodyOf, startResponseDeadline } from './outgoing-request.ts';
 import { serveRequest, serveUpgrade } from './served-request.ts';
 import { takeOver } from './socket-stream.ts';
-import { connectError, dialling } from './system-errors.ts';
+import { connectError, tryDial } from './system-errors.ts';
 import { divertHttp2 } from './http2-sniffer.ts';
 import {
   noMaterialError,
   serverCheck,
   serverTlsOptions,
   tlsOptions,
-  tellSigners,
+  recordSigners,
   examineCertificates,
-  turnAwayOthers,
+  rejectDisallowedClients,
 } from './tls.ts';
 import type { TlsMaterial } from './tls.ts';
 
@@ -122,8 +122,8 @@ export class OsHttp implements Http {
         containStream(containment, http2),
       );
     if (typeof tls === 'object') {
-      turnAwayOthers(server, tls.policy);
-      tellSigners(server, tls);
+      rejectDisallowedClients(server, tls.policy);
+      recordSigners(server, tls);
     }
     if (options.examinesCertificates === true) examineCertificates(server);
     server.keepAliveTimeout = serverIdleMillisMax;
@@ -172,10 +172,10 @@ export class OsHttp implements Http {
         'content-length': String(request.body.length),
       },
     };
-    const outgoing = dialling(address, () => this.#send(requestOptions, options));
-    const deadline = patienceWith(address, options, (error) => outgoing.destroy(error));
+    const outgoing = tryDial(address, () => this.#send(requestOptions, options));
+    const deadline = startResponseDeadline(address, options, (error) => outgoing.destroy(error));
     outgoing.once('response', (incoming) => {
-      deadline.answered();
+      deadline.headReceived();
       // Callers do not read the body of a HEAD response, but the connection is reused only after the body
       // ends.
       if (request.method === 'HEAD') incoming.resume();
@@ -184,7 +184,7 @@ export class OsHttp implements Http {
     // Also handle unrequested upgrades. Otherwise Node closes the connection without emitting a response or
     // an error.
     outgoing.once('upgrade', (incoming: IncomingMessage, socket: Socket, rest: Buffer) => {
-      deadline.answered();
+      deadline.headReceived();
       if (accept === undefined) socket.destroy();
       else takeOver(socket, rest, containStream(this.#containment, accept));
       head.resolve({ ...headOf(incoming), body: emptyBytes });

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { emptyBytes } from '../../base/bytes.ts';
 import { deferred } from '../../base/deferred.ts';
 import type {
-  KeptExit,
-  KeptInput,
-  KeptProcess,
+  DetachedExit,
+  DetachedInput,
+  DetachedProcess,
   OutputChunk,
   OutputPosition,
   OutputStream,
@@ -54,14 +54,14 @@ export class DirectoryWatch {
 }
 
 /** A launched program, observed through the files that its shim writes (see shim.ts). */
-export class OsDetachedProcess implements KeptProcess {
+export class OsDetachedProcess implements DetachedProcess {
   readonly pid: number;
   readonly startId: string;
-  readonly exited: Promise<KeptExit | undefined>;
+  readonly exited: Promise<DetachedExit | undefined>;
   readonly #directory: string;
   readonly #watch: DirectoryWatch;
   readonly #streams = { stdout: new Segments('stdout'), stderr: new Segments('stderr') };
-  readonly #exit = deferred<KeptExit | undefined>();
+  readonly #exit = deferred<DetachedExit | undefined>();
   readonly #complete = deferred<void>();
   #isChecking = false;
   #needsCheck = false;
@@ -101,7 +101,7 @@ export class OsDetachedProcess implements KeptProcess {
     this.#changed = changed;
   }
 
-  openInput(drained: () => void): Promise<KeptInput | undefined> {
+  openInput(drained: () => void): Promise<DetachedInput | undefined> {
     return openDetachedInput(this.#directory, drained);
   }
 
@@ -115,7 +115,7 @@ export class OsDetachedProcess implements KeptProcess {
     this.#needsCheck = true;
     if (this.#isChecking || this.#ended) return;
     this.#isChecking = true;
-    let exit: KeptExit | undefined;
+    let exit: DetachedExit | undefined;
     let isAlive = true;
     while (this.#needsCheck && exit === undefined && isAlive) {
       this.#needsCheck = false;
@@ -154,7 +154,7 @@ export class OsDetachedProcess implements KeptProcess {
   }
 }
 
-async function readExit(directory: string): Promise<KeptExit | undefined> {
+async function readExit(directory: string): Promise<DetachedExit | undefined> {
   try {
     const path = join(directory, 'exit');
     const text = await readFile(path, 'latin1');

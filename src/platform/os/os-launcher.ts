@@ -5,10 +5,10 @@ import { delimiter, join, resolve } from 'node:path';
 
 import { deferred } from '../../base/deferred.ts';
 import { ProcessError } from '../errors.ts';
-import type { KeptProcess, LaunchSpec } from '../processes.ts';
+import type { DetachedProcess, LaunchSpec } from '../processes.ts';
 import { DirectoryWatch, OsDetachedProcess } from './os-kept-process.ts';
 import { shimScript, stageScript } from './shim.ts';
-import { diskError, spawning, systemCode } from './system-errors.ts';
+import { diskError, trySpawn, systemCode } from './system-errors.ts';
 
 /** The shim's PATH if this process has none. */
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -26,7 +26,7 @@ interface Report {
 }
 
 /** Starts a program under its own shim (see shim.ts). */
-export async function launch(spec: LaunchSpec): Promise<KeptProcess> {
+export async function launch(spec: LaunchSpec): Promise<DetachedProcess> {
   const { folder: directory, command, prepares = false } = spec;
   await requireProgram(spec);
   const reported = deferred<Report | undefined>();
@@ -40,7 +40,7 @@ export async function launch(spec: LaunchSpec): Promise<KeptProcess> {
     if (name === undefined || name === 'report') void check(false);
   });
   try {
-    const shim = spawning(command[0], () => startShim(spec, prepares));
+    const shim = trySpawn(command[0], () => startShim(spec, prepares));
     shim.once('error', (error) => {
       reported.reject(new ProcessError('EOTHER', `cannot start sh: ${error.message}`, { cause: error }));
     });
@@ -60,7 +60,7 @@ export async function launch(spec: LaunchSpec): Promise<KeptProcess> {
  * Returns the program launched in `directory`. If it returns undefined, no program will ever start there (S2
  * in shim.ts).
  */
-export async function findLaunched(directory: string): Promise<KeptProcess | undefined> {
+export async function findLaunched(directory: string): Promise<DetachedProcess | undefined> {
   const path = join(directory, 'report');
   try {
     await (await open(path, 'wx', 0o600)).close();

@@ -11,7 +11,7 @@ import type { Address, Identity, Listener } from '../network.ts';
 import { decodeFrame, encodeFrame } from './link-frames.ts';
 import { listenOn } from './listening.ts';
 import { addressText, connectError } from './system-errors.ts';
-import { peerIdentity, tlsOptions, turnAwayOthers } from './tls.ts';
+import { peerIdentity, tlsOptions, rejectDisallowedClients } from './tls.ts';
 import type { TlsMaterial } from './tls.ts';
 
 /** Maximum message size. A Raft snapshot is sent as one message. */
@@ -48,7 +48,7 @@ export class OsLinks implements Links {
       material === 'plain'
         ? createPlainServer()
         : createServer({ ...tlsOptions(material), requestCert: checked, rejectUnauthorized: checked });
-    if (material !== 'plain') turnAwayOthers(server, material.policy);
+    if (material !== 'plain') rejectDisallowedClients(server, material.policy);
     if ('setSecureContext' in server) {
       const renew = (renewed: TlsMaterial): void => server.setSecureContext(tlsOptions(renewed));
       this.#renewals.add(renew);

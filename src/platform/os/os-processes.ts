@@ -10,7 +10,7 @@ import { ProcessError } from '../errors.ts';
 import type {
   ChildProcess,
   ExitStatus,
-  KeptProcess,
+  DetachedProcess,
   LaunchSpec,
   Processes,
   ProcessPipes,
@@ -20,7 +20,7 @@ import type {
 } from '../processes.ts';
 import { findLaunched, launch } from './os-launcher.ts';
 import { isProcessAlive, readGroupUsage, readProcessStat } from './process-stat.ts';
-import { messageOf, spawning, systemCode } from './system-errors.ts';
+import { messageOf, trySpawn, systemCode } from './system-errors.ts';
 
 /** How long to wait for output after a program exits. A grandchild may hold the pipe open forever. */
 const outputGraceMillis = 500;
@@ -29,8 +29,8 @@ const outputGraceMillis = 500;
 export class OsProcesses implements Processes {
   async spawn(spec: ProcessSpec): Promise<ChildProcess> {
     const [program, ...programArguments] = spec.command;
-    await requireFolder(spec.workingDirectory, program);
-    const child = spawning(program, () =>
+    await requireDirectory(spec.workingDirectory, program);
+    const child = trySpawn(program, () =>
       spawn(program, programArguments, {
         cwd: spec.workingDirectory,
         env: spec.environment,
@@ -72,11 +72,11 @@ export class OsProcesses implements Processes {
     return readGroupUsage(pids);
   }
 
-  launch(spec: LaunchSpec): Promise<KeptProcess> {
+  launch(spec: LaunchSpec): Promise<DetachedProcess> {
     return launch(spec);
   }
 
-  find(folder: string): Promise<KeptProcess | undefined> {
+  find(folder: string): Promise<DetachedProcess | undefined> {
     return findLaunched(folder);
   }
 }
@@ -101,7 +101,7 @@ function pipesOf(
  * Checks that the working directory exists, because spawn reports ENOENT for both a missing directory and a
  * missing program.
  */
-async function requireFolder(directory: string, program: string): Promise<void> {
+async function requireDirectory(directory: string, program: string): Promise<void> {
   try {
     if ((await stat(directory)).isDirectory()) return;
   } catch (error) {

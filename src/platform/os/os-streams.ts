@@ -6,10 +6,10 @@ import { NetworkError } from '../errors.ts';
 import { isUnixSocket } from '../network.ts';
 import type { Address, Listener, TlsMaterial } from '../network.ts';
 import type { ByteStream, StreamConnectOptions, StreamEvents, Streams } from '../streams.ts';
-import { SocketStream, begin } from './socket-stream.ts';
+import { SocketStream, forwardEvents } from './socket-stream.ts';
 import { clientTlsOptions, noMaterialError } from './tls.ts';
 import { listenOn } from './listening.ts';
-import { addressText, connectError, dialling } from './system-errors.ts';
+import { addressText, connectError, tryDial } from './system-errors.ts';
 
 const connectMillisDefault = 5_000;
 
@@ -23,7 +23,7 @@ export class OsStreams implements Streams {
 
   listen(address: Address, accept: (stream: ByteStream) => StreamEvents): Promise<Listener> {
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
-      begin(socket, accept(new SocketStream(socket)));
+      forwardEvents(socket, accept(new SocketStream(socket)));
     });
     return listenOn(server, address);
   }
@@ -31,9 +31,9 @@ export class OsStreams implements Streams {
   connect(address: Address, events: StreamEvents, options: StreamConnectOptions = {}): Promise<ByteStream> {
     const { timeoutMillis = connectMillisDefault, tls = 'none', protocol } = options;
     return new Promise((resolve, reject) => {
-      const place = isUnixSocket(address) ? { path: address.host } : { ...address, noDelay: true };
-      const tcp = { ...place, allowHalfOpen: true };
-      const socket = dialling(address, () =>
+      const target = isUnixSocket(address) ? { path: address.host } : { ...address, noDelay: true };
+      const tcp = { ...target, allowHalfOpen: true };
+      const socket = tryDial(address, () =>
         tls === 'none'
           ? createConnection(tcp)
           : connectTls({
@@ -59,7 +59,7 @@ export class OsStreams implements Streams {
           return;
         }
         socket.off('error', fail);
-        begin(socket, events);
+        forwardEvents(socket, events);
         resolve(new SocketStream(socket));
       });
     });

@@ -7,19 +7,19 @@ import { addressText, connectError } from './system-errors.ts';
 
 const responseHeadMillisDefault = 30_000;
 
-export interface Patience {
+export interface ResponseDeadline {
   /** Stops the timeout once the response head has arrived. The body has no deadline. */
-  answered(): void;
+  headReceived(): void;
   /** Releases the timer and the abort listener once the request is over. */
   ended(): void;
 }
 
 /** Calls `giveUp` if the response head does not arrive in time or the signal aborts. */
-export function patienceWith(
+export function startResponseDeadline(
   address: Address,
   { signal, timeoutMillis = responseHeadMillisDefault }: HttpRequestOptions,
-  giveUp: (why: NetworkError) => void,
-): Patience {
+  giveUp: (error: NetworkError) => void,
+): ResponseDeadline {
   const timer = setTimeout(() => {
     const message = `connection to ${addressText(address)} failed: no response within ${timeoutMillis} ms`;
     giveUp(new NetworkError('ETIMEDOUT', message));
@@ -27,7 +27,7 @@ export function patienceWith(
   const abort = (): void => giveUp(abortedError(address));
   signal?.addEventListener('abort', abort, { once: true });
   return {
-    answered: () => clearTimeout(timer),
+    headReceived: () => clearTimeout(timer),
     ended() {
       clearTimeout(timer);
       signal?.removeEventListener('abort', abort);

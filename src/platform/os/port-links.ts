@@ -14,7 +14,7 @@ export interface MessagePortLike {
  * A value sent through the port: first the sender's shared counter of unread bytes, then the encoded
  * messages.
  */
-type Parcel = Int32Array | Uint8Array;
+type PortMessage = Int32Array | Uint8Array;
 
 /**
  * Returns a Link between two threads of this process. Messages are encoded as on a WebSocket. Posting an
@@ -30,12 +30,12 @@ export function linkOverPort(port: MessagePortLike, events: LinkEvents): Link {
 
   port.on('message', (value) => {
     if (closing) return;
-    const parcel = value as Parcel;
-    if (parcel instanceof Int32Array) {
-      bufferedByOther = parcel;
+    const received = value as PortMessage;
+    if (received instanceof Int32Array) {
+      bufferedByOther = received;
     } else {
-      Atomics.sub(must(bufferedByOther), 0, parcel.length);
-      events.message(decodeFrame(parcel));
+      Atomics.sub(must(bufferedByOther), 0, received.length);
+      events.message(decodeFrame(received));
     }
   });
   port.once('close', () => {

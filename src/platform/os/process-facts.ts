@@ -7,7 +7,7 @@ const millisPerSecond = 1000;
 const startSeconds = Date.now() / millisPerSecond - process.uptime();
 
 /** Returns the resource usage of this process. The optional fields are available only on Linux. */
-export function processFacts(): {
+export function readProcessMetrics(): {
   readonly cpuSeconds: number;
   readonly residentBytes: number;
   readonly startSeconds: number;
@@ -20,11 +20,11 @@ export function processFacts(): {
     cpuSeconds: (user + system) / microsPerSecond,
     residentBytes: process.memoryUsage.rss(),
     startSeconds,
-    ...linuxFacts(),
+    ...readLinuxMetrics(),
   };
 }
 
-function linuxFacts(): { virtualBytes?: number; openFiles?: number; filesMax?: number } {
+function readLinuxMetrics(): { virtualBytes?: number; openFiles?: number; filesMax?: number } {
   try {
     const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
     const pages = /VmSize:\s+(\d+) kB/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1];

@@ -29,8 +29,8 @@ type Body = Uint8Array | 'too-large';
 export function serveRequest(service: Service, request: IncomingMessage, response: ServerResponse): void {
   const { 'content-length': length = '0', 'transfer-encoding': encoding } = request.headers;
   // Most requests have no body, so there is nothing to wait for.
-  if (length === '0' && encoding === undefined) void answer(service, request, emptyBytes, response);
-  else readBody(request, (body) => void answer(service, request, body, response));
+  if (length === '0' && encoding === undefined) void respond(service, request, emptyBytes, response);
+  else readBody(request, (body) => void respond(service, request, body, response));
 }
 
 /** Reads the request body. `done` is not called if the client disconnects before the body is complete. */
@@ -79,37 +79,38 @@ export async function serveUpgrade(
     socket.destroy();
     return;
   }
-  const given = await ask(service, request, emptyBytes, response);
-  if (given.upgrade === undefined) {
+  const result = await callHandler(service, request, emptyBytes, response);
+  if (result.upgrade === undefined) {
     response.once('finish', () => socket.end());
-    return write(service, response, closing(given));
+    return write(service, response, withConnectionClose(result));
   }
   response.detachSocket(socket);
-  const lines = Object.entries(given.headers).map(([name, value]) => `${name}: ${value}\r\n`);
-  for (const cookie of given.cookies ?? []) lines.push(`set-cookie: ${cookie}\r\n`);
+  const lines = Object.entries(result.headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  for (const cookie of result.cookies ?? []) lines.push(`set-cookie: ${cookie}\r\n`);
   socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`);
-  takeOver(socket, rest, containStream(service.containment, given.upgrade));
+  takeOver(socket, rest, containStream(service.containment, result.upgrade));
   socket.off('error', ignoreLoss);
 }
 
-async function answer(
+async function respond(
   service: Service,
   request: IncomingMessage,
   body: Body,
   response: ServerResponse,
 ): Promise<void> {
-  if (body !== 'too-large') return write(service, response, await ask(service, request, body, response));
-  const refusal = service.reportsLargeBodies
-    ? await ask(service, request, body, response)
+  if (body !== 'too-large')
+    return write(service, response, await callHandler(service, request, body, response));
+  const rejection = service.reportsLargeBodies
+    ? await callHandler(service, request, body, response)
     : bodyTooLargeResponse;
-  return write(service, response, closing(refusal));
+  return write(service, response, withConnectionClose(rejection));
 }
 
-function closing(response: HttpResponse): HttpResponse {
+function withConnectionClose(response: HttpResponse): HttpResponse {
   return { ...response, headers: { ...response.headers, connection: 'close' } };
 }
 
-async function ask(
+async function callHandler(
   service: Service,
   request: IncomingMessage,
   body: Body,
@@ -137,7 +138,7 @@ function serverRequestOf(request: IncomingMessage, body: Body, response: ServerR
     headers: flatHeaders(request.headers),
     body: body === 'too-large' ? emptyBytes : body,
     remoteHost: request.socket.remoteAddress ?? '',
-    disconnectSignal: () => (left ??= leavingOf(response)),
+    disconnectSignal: () => (left ??= disconnectSignalOf(response)),
     identity,
     ...(repeated !== undefined && { repeated }),
     ...(body === 'too-large' && { isBodyTooLarge: true }),
@@ -145,19 +146,23 @@ function serverRequestOf(request: IncomingMessage, body: Body, response: ServerR
 }
 
 /** Returns a signal that aborts if the client disconnects before the response is complete. */
-function leavingOf(response: ServerResponse): AbortSignal {
-  const leaving = new AbortController();
+function disconnectSignalOf(response: ServerResponse): AbortSignal {
+  const controller = new AbortController();
   const check = (): void => {
-    if (!response.writableFinished) leaving.abort();
+    if (!response.writableFinished) controller.abort();
   };
   if (response.destroyed) check();
   else response.once('close', check);
-  return leaving.signal;
+  return controller.signal;
 }
 
-async function write({ containment }: Service, response: ServerResponse, given: HttpResponse): Promise<void> {
-  const { status, cookies, body } = given;
-  const headers = cookies === undefined ? given.headers : { ...given.headers, 'set-cookie': [...cookies] };
+async function write(
+  { containment }: Service,
+  response: ServerResponse,
+  result: HttpResponse,
+): Promise<void> {
+  const { status, cookies, body } = result;
+  const headers = cookies === undefined ? result.headers : { ...result.headers, 'set-cookie': [...cookies] };
   response.on('error', destroy);
   try {
     if (body instanceof Uint8Array) {
@@ -195,7 +200,7 @@ function destroy(this: ServerResponse): void {
 async function stream(response: ServerResponse, body: AsyncIterable<Uint8Array>): Promise<void> {
   const iterator = body[Symbol.asyncIterator]();
   const client = { left: false, ready: (): void => {} };
-  const leave = (): void => {
+  const onDisconnect = (): void => {
     if (client.left || response.writableFinished) return;
     client.left = true;
     client.ready();
@@ -203,8 +208,8 @@ async function stream(response: ServerResponse, body: AsyncIterable<Uint8Array>)
     void iterator.return?.();
   };
   response.on('drain', () => client.ready());
-  response.on('close', leave);
-  if (response.destroyed) leave();
+  response.on('close', onDisconnect);
+  if (response.destroyed) onDisconnect();
   // Send the head immediately, because a watch may wait a long time for its first event.
   else response.flushHeaders();
   try {

@@ -6,7 +6,7 @@ import { messageOf } from './system-errors.ts';
 import { peerIdentity } from './tls.ts';
 
 /** Forwards a socket's events to `events`. */
-export function begin(socket: Socket, events: StreamEvents): void {
+export function forwardEvents(socket: Socket, events: StreamEvents): void {
   let failure: string | undefined;
   socket.on('data', (bytes: Buffer) => {
     events.data(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
@@ -30,11 +30,11 @@ export function takeOver(socket: Socket, rest: Buffer, accept: (stream: ByteStre
   socket.setTimeout(0);
   socket.setNoDelay(true);
   if (rest.length > 0) socket.unshift(rest);
-  begin(socket, accept(new SocketStream(socket)));
+  forwardEvents(socket, accept(new SocketStream(socket)));
 }
 
 /** Larger writes are not batched, because Node copies batched data. */
-const gatheredBytesMax = 16_384;
+const batchedBytesMax = 16_384;
 
 /** A byte stream over a TCP or TLS socket. */
 export class SocketStream implements ByteStream {
@@ -45,29 +45,29 @@ export class SocketStream implements ByteStream {
    * Whether to batch the writes of one tick. With TLS, every write otherwise costs a record and a system
    * call.
    */
-  readonly #isGathering: boolean;
+  readonly #isBatching: boolean;
   readonly #release = (): void => this.#socket.uncork();
 
   constructor(socket: Socket) {
     this.#socket = socket;
     this.remoteHost = socket.remoteAddress ?? '';
     this.identity = peerIdentity(socket);
-    this.#isGathering = 'alpnProtocol' in socket;
+    this.#isBatching = 'alpnProtocol' in socket;
   }
 
   write(bytes: Uint8Array): boolean {
     // Writes to a closing or broken stream are dropped, as on the wire. `closed` reports the failure.
     if (!this.#socket.writable) return true;
-    if (this.#isGathering) this.#gather(bytes.length);
+    if (this.#isBatching) this.#batch(bytes.length);
     // Node signals backpressure after any large write, even if the kernel accepted all of it.
     return this.#socket.write(bytes) || this.#socket.writableLength === 0;
   }
 
-  #gather(length: number): void {
-    const isHeld = this.#socket.writableCorked > 0;
-    if (length > gatheredBytesMax) {
-      if (isHeld) this.#socket.uncork();
-    } else if (!isHeld) {
+  #batch(length: number): void {
+    const isCorked = this.#socket.writableCorked > 0;
+    if (length > batchedBytesMax) {
+      if (isCorked) this.#socket.uncork();
+    } else if (!isCorked) {
       this.#socket.cork();
       process.nextTick(this.#release);
     }

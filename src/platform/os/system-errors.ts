@@ -13,7 +13,7 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-const diskSentences: Readonly<Record<string, readonly [DiskErrorCode, string]>> = {
+const diskMessages: Readonly<Record<string, readonly [DiskErrorCode, string]>> = {
   ENOENT: ['ENOENT', 'does not exist'],
   EEXIST: ['EEXIST', 'already exists'],
   EACCES: ['EACCES', 'is not accessible to this user: check its owner and mode'],
@@ -28,8 +28,8 @@ const diskSentences: Readonly<Record<string, readonly [DiskErrorCode, string]>> 
 
 /** Converts a failed file operation to a DiskError with a message for the operator. */
 export function diskError(error: unknown, action: string, path: string): DiskError {
-  const [code, sentence] = diskSentences[systemCode(error)] ?? ['EOTHER', messageOf(error)];
-  return new DiskError(code, path, `cannot ${action} ${path}: it ${sentence}`, { cause: error });
+  const [code, message] = diskMessages[systemCode(error)] ?? ['EOTHER', messageOf(error)];
+  return new DiskError(code, path, `cannot ${action} ${path}: it ${message}`, { cause: error });
 }
 
 const networkCodes: Readonly<Record<string, NetworkErrorCode>> = {
@@ -62,7 +62,7 @@ export function addressText(address: Address): string {
   return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
 }
 
-const connectSentences: Readonly<Partial<Record<NetworkErrorCode, string>>> = {
+const connectMessages: Readonly<Partial<Record<NetworkErrorCode, string>>> = {
   ECONNREFUSED: 'connection refused',
   ECONNRESET: 'connection reset by peer',
   ETIMEDOUT: 'timed out',
@@ -74,8 +74,8 @@ const connectSentences: Readonly<Partial<Record<NetworkErrorCode, string>>> = {
 export function connectError(error: unknown, address: Address): NetworkError {
   if (error instanceof NetworkError) return error;
   const code = networkCode(error);
-  const sentence = connectSentences[code];
-  const detail = sentence === undefined ? messageOf(error) : `${sentence} (${messageOf(error)})`;
+  const message = connectMessages[code];
+  const detail = message === undefined ? messageOf(error) : `${message} (${messageOf(error)})`;
   return new NetworkError(code, `connection to ${addressText(address)} failed: ${detail}`, { cause: error });
 }
 
@@ -83,7 +83,7 @@ export function connectError(error: unknown, address: Address): NetworkError {
  * Calls `dial` and converts synchronous errors. Node throws them for an invalid port, name or header, which
  * often come from untrusted input. @throws NetworkError
  */
-export function dialling<T>(address: Address, dial: () => T): T {
+export function tryDial<T>(address: Address, dial: () => T): T {
   try {
     return dial();
   } catch (error) {
@@ -95,25 +95,25 @@ export function dialling<T>(address: Address, dial: () => T): T {
  * Calls `spawn` and converts synchronous errors. Node throws them for a NUL in an argument, or for arguments
  * that exceed the kernel's limit (E2BIG). @throws ProcessError
  */
-export function spawning<T>(program: string, spawn: () => T): T {
+export function trySpawn<T>(program: string, spawn: () => T): T {
   try {
     return spawn();
   } catch (error) {
     const code = systemCode(error);
     if (code === '') throw error;
     // Avoid Node's message, which quotes the value and so may leak a secret.
-    throw new ProcessError('EOTHER', `cannot start ${program}: ${spawnSentences[code] ?? code}`, {
+    throw new ProcessError('EOTHER', `cannot start ${program}: ${spawnMessages[code] ?? code}`, {
       cause: error,
     });
   }
 }
 
-const spawnSentences: Readonly<Record<string, string>> = {
+const spawnMessages: Readonly<Record<string, string>> = {
   E2BIG: 'its arguments or its environment are too long',
   ERR_INVALID_ARG_VALUE: 'its name is empty, or an argument or variable contains a NUL',
 };
 
-const listenSentences: Readonly<Partial<Record<NetworkErrorCode, string>>> = {
+const listenMessages: Readonly<Partial<Record<NetworkErrorCode, string>>> = {
   EADDRINUSE: 'the port is in use by another process; stop it or choose another port',
   EADDRNOTAVAIL: 'the address is not assigned to this host; choose a local address, or 0.0.0.0',
   EACCES: 'this user may not bind that port; choose one above 1023',
@@ -122,6 +122,6 @@ const listenSentences: Readonly<Partial<Record<NetworkErrorCode, string>>> = {
 
 export function listenError(error: unknown, address: Address): NetworkError {
   const code = networkCode(error);
-  const detail = listenSentences[code] ?? messageOf(error);
+  const detail = listenMessages[code] ?? messageOf(error);
   return new NetworkError(code, `cannot listen on ${addressText(address)}: ${detail}`, { cause: error });
 }

@@ -99,10 +99,13 @@ interface PolicyOptions {
   readonly crl?: string;
 }
 
-function policyOptions(policy: TlsPolicy | undefined, least: 'TLSv1.2' | 'TLSv1.3'): PolicyOptions {
+function policyOptions(
+  policy: TlsPolicy | undefined,
+  defaultMinVersion: 'TLSv1.2' | 'TLSv1.3',
+): PolicyOptions {
   const { minVersion, maxVersion, ciphers, crl } = policy ?? {};
   return {
-    minVersion: minVersion === 'TLSv1.3' ? minVersion : least,
+    minVersion: minVersion === 'TLSv1.3' ? minVersion : defaultMinVersion,
     ...(maxVersion !== undefined && { maxVersion }),
     ...(ciphers !== undefined && { ciphers }),
     ...(crl !== undefined && { crl }),
@@ -110,7 +113,7 @@ function policyOptions(policy: TlsPolicy | undefined, least: 'TLSv1.2' | 'TLSv1.
 }
 
 /** Closes connections from clients that `policy` does not allow, before any other listener sees them. */
-export function turnAwayOthers(server: Server, policy: TlsPolicy | undefined): void {
+export function rejectDisallowedClients(server: Server, policy: TlsPolicy | undefined): void {
   const { allowedHosts, allowedNames } = policy ?? {};
   if (allowedHosts === undefined && allowedNames === undefined) return;
   server.prependListener('secureConnection', (socket: TLSSocket) => {
@@ -128,7 +131,7 @@ export function turnAwayOthers(server: Server, policy: TlsPolicy | undefined): v
  * Records in each client's identity which of the listener's CAs signed its certificate, before any other
  * listener runs.
  */
-export function tellSigners(server: Server, { ca, otherAuthorities }: ServerTls): void {
+export function recordSigners(server: Server, { ca, otherAuthorities }: ServerTls): void {
   if (otherAuthorities === undefined) return;
   const authorities = Object.entries({ ca, ...otherAuthorities }).map(
     ([name, pem]) => [name, certificatesIn(pem)] as const,
@@ -137,7 +140,9 @@ export function tellSigners(server: Server, { ca, otherAuthorities }: ServerTls)
     const identity = peerIdentity(socket);
     const certificate = socket.getPeerX509Certificate();
     if (identity === undefined || certificate === undefined) return;
-    const signers = authorities.filter(([, those]) => isSignedBy(certificate, those)).map(([name]) => name);
+    const signers = authorities
+      .filter(([, certificates]) => isSignedBy(certificate, certificates))
+      .map(([name]) => name);
     if (signers.join() !== 'ca') identities.set(socket, { ...identity, signedBy: signers });
   });
 }

@@ -9,7 +9,7 @@ import type { EtcdServer } from '../../../src/etcd/member/etcd-server.ts';
 import { exponentialBounds, Metrics } from '../../../src/base/metrics.ts';
 import type { CallEvents, ServerCall, StreamingMethod, UnaryMethod } from '../../../src/grpc/service.ts';
 import type { HttpHandler } from '../../../src/platform/http.ts';
-import { processFacts } from '../../../src/platform/os/process-facts.ts';
+import { readProcessMetrics } from '../../../src/platform/os/process-facts.ts';
 import { memberId, noMember } from '../../../src/raft/types.ts';
 
 /** Returns the endpoints of a fake member that has only what the health checks use. */
@@ -215,7 +215,7 @@ d_total{code="OK",method="Put"} 2
 
   it('report the resource use of the process', () => {
     const metrics = new Metrics();
-    addProcessMetrics(metrics, processFacts);
+    addProcessMetrics(metrics, readProcessMetrics);
     const value = (name: string): number =>
       Number(new RegExp(`^${name} (.*)$`, 'm').exec(metrics.text())?.[1]);
     expect(value('process_resident_memory_bytes')).toBeGreaterThan(1_000_000);

@@ -3,7 +3,7 @@ import type { EtcdServiceOptions } from '../../../etcd/server/etcd-service.ts';
 import { LmdbBackends } from '../../../platform/os/lmdb-backend.ts';
 import { createBcrypt } from '../../../platform/os/os-bcrypt.ts';
 import { openTokenSigner } from '../../../platform/os/os-token-signer.ts';
-import { processFacts } from '../../../platform/os/process-facts.ts';
+import { readProcessMetrics } from '../../../platform/os/process-facts.ts';
 import { readAutoCompaction, readInitialCluster, readUrls, type EtcdFlags, type EtcdUrl } from './flags.ts';
 import { durationMillis } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
@@ -86,7 +86,7 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
       timeoutMillis: millis('grpc-keepalive-timeout'),
     },
     readFile: (path) => readTextFile('auth-token', path),
-    processFacts,
+    processFacts: readProcessMetrics,
   };
 }
 

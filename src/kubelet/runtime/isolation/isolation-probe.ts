@@ -2,7 +2,7 @@ import { decodeUtf8 } from '../../../base/bytes.ts';
 import { fnv1a64 } from '../../../base/hash.ts';
 import { ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import type { KeptProcess } from '../../../platform/processes.ts';
+import type { DetachedProcess } from '../../../platform/processes.ts';
 import { RuntimeError } from '../runtime.ts';
 import { writeText } from './host-access.ts';
 import type { ContainerHandle, ContainerPlan, Isolation } from './isolation.ts';
@@ -77,7 +77,7 @@ export async function probeIsolation(
 async function readMarker(
   isolation: Isolation,
   place: ContainerHandle,
-  program: KeptProcess,
+  program: DetachedProcess,
 ): Promise<string> {
   let output = '';
   const child = await isolation.exec(place, program, {

@@ -14,7 +14,7 @@
  * - I2: A container's environment and image take effect only after the host's privileges have been dropped.
  */
 
-import type { ChildProcess, KeptProcess, LaunchSpec } from '../../../platform/processes.ts';
+import type { ChildProcess, DetachedProcess, LaunchSpec } from '../../../platform/processes.ts';
 import type {
   ContainerConfig,
   ContainerResources,
@@ -47,11 +47,11 @@ export interface Isolation {
    */
   prepare(container: ContainerPlan): Promise<PreparedContainer>;
   /** Starts another process in a running container. */
-  exec(container: ContainerHandle, program: KeptProcess, options: ExecOptions): Promise<ChildProcess>;
+  exec(container: ContainerHandle, program: DetachedProcess, options: ExecOptions): Promise<ChildProcess>;
   /** Signals the container. `stop` sends its graceful stop signal, and `kill` sends SIGKILL. */
-  signal(container: ContainerHandle, program: KeptProcess, action: 'stop' | 'kill'): Promise<void>;
+  signal(container: ContainerHandle, program: DetachedProcess, action: 'stop' | 'kill'): Promise<void>;
   stats(
-    containers: ReadonlyMap<string, { readonly place: ContainerHandle; readonly program: KeptProcess }>,
+    containers: ReadonlyMap<string, { readonly place: ContainerHandle; readonly program: DetachedProcess }>,
   ): Promise<readonly Omit<ContainerStats, 'atMillis'>[]>;
   update(container: ContainerHandle, resources: ContainerResources): Promise<void>;
   /** Cleans up after a container has exited, and reports whether it was OOM-killed. */

@@ -1,7 +1,7 @@
 import { must } from '../../../base/assert.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import type { ChildProcess, KeptProcess } from '../../../platform/processes.ts';
+import type { ChildProcess, DetachedProcess } from '../../../platform/processes.ts';
 import { readWhole } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
 import type {
@@ -126,7 +126,7 @@ export class NamespaceIsolation implements Isolation {
     };
   }
 
-  async exec(place: ContainerHandle, program: KeptProcess, options: ExecOptions): Promise<ChildProcess> {
+  async exec(place: ContainerHandle, program: DetachedProcess, options: ExecOptions): Promise<ChildProcess> {
     const { disk, processes } = this.#platform;
     const { cgroups, toolPath } = this.#options;
     const pid = await this.#firstProcess(program);
@@ -162,7 +162,7 @@ export class NamespaceIsolation implements Isolation {
     return { ...child, signal: (signal) => child.signal(signal), exited };
   }
 
-  async signal(place: ContainerHandle, program: KeptProcess, action: 'stop' | 'kill'): Promise<void> {
+  async signal(place: ContainerHandle, program: DetachedProcess, action: 'stop' | 'kill'): Promise<void> {
     const { processes } = this.#platform;
     const first = await this.#firstProcess(program);
     if (first === undefined) {
@@ -175,7 +175,7 @@ export class NamespaceIsolation implements Isolation {
   }
 
   async stats(
-    containers: ReadonlyMap<string, { readonly place: ContainerHandle; readonly program: KeptProcess }>,
+    containers: ReadonlyMap<string, { readonly place: ContainerHandle; readonly program: DetachedProcess }>,
   ): Promise<readonly Omit<ContainerStats, 'atMillis'>[]> {
     const { cgroups } = this.#options;
     if (cgroups === undefined) return await this.#processIsolation.stats(containers);
@@ -293,7 +293,7 @@ export class NamespaceIsolation implements Isolation {
   }
 
   /** Returns the host's PID of the container's first process, which is the child of its supervisor. */
-  async #firstProcess(program: KeptProcess): Promise<number | undefined> {
+  async #firstProcess(program: DetachedProcess): Promise<number | undefined> {
     let pid: number | undefined = program.pid;
     for (let depth = 0; depth <= supervisorDepthMax && pid !== undefined; depth++) {
       const command = await readKernelFile(this.#platform.disk, `/proc/${pid}/cmdline`);

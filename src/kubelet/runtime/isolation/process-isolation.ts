@@ -1,5 +1,5 @@
 import type { Platform } from '../../../platform/platform.ts';
-import type { ChildProcess, KeptProcess } from '../../../platform/processes.ts';
+import type { ChildProcess, DetachedProcess } from '../../../platform/processes.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { ContainerConfig, ContainerStats, ExecOptions } from '../runtime.ts';
 import { inTerminal, signalWord } from '../shell.ts';
@@ -51,7 +51,7 @@ export class ProcessIsolation implements Isolation {
     return { launch: { command: own, environment, workingDirectory }, place };
   }
 
-  exec(place: ContainerHandle, _program: KeptProcess, options: ExecOptions): Promise<ChildProcess> {
+  exec(place: ContainerHandle, _program: DetachedProcess, options: ExecOptions): Promise<ChildProcess> {
     const { terminal, command, output, talks } = options;
     const { workingDirectory } = place;
     const environment = terminal ? { TERM: 'xterm', ...place.environment } : place.environment;
@@ -59,7 +59,7 @@ export class ProcessIsolation implements Isolation {
     return this.#platform.processes.spawn({ workingDirectory, environment, command: own, output, talks });
   }
 
-  async signal(place: ContainerHandle, program: KeptProcess, action: 'stop' | 'kill'): Promise<void> {
+  async signal(place: ContainerHandle, program: DetachedProcess, action: 'stop' | 'kill'): Promise<void> {
     const { processes } = this.#platform;
     const { pid, startId } = program;
     const signal = action === 'kill' ? 'SIGKILL' : place.stopSignal;
@@ -80,7 +80,7 @@ export class ProcessIsolation implements Isolation {
   }
 
   async stats(
-    containers: ReadonlyMap<string, { readonly program: KeptProcess }>,
+    containers: ReadonlyMap<string, { readonly program: DetachedProcess }>,
   ): Promise<readonly Omit<ContainerStats, 'atMillis'>[]> {
     const pids = [...containers.values()].map(({ program }) => program.pid);
     const usage = await this.#platform.processes.usage(pids);
