@@ -9,7 +9,7 @@ import { runTogether } from '../client/run-together.ts';
 import { Informers } from '../client/shared-informer.ts';
 import { runContained } from '../platform/containment.ts';
 import type { Platform } from '../platform/platform.ts';
-import { asManager, type ClusterFacts, type Controller } from './controller.ts';
+import { asManager, type ClusterSettings, type Controller } from './controller.ts';
 import { controllers } from './registry.ts';
 import { ControllerAccounts } from './service-accounts.ts';
 import { ServedObjects } from './served-objects.ts';
@@ -38,7 +38,7 @@ import type { ControllerTiming } from './timing.ts';
  *   key.
  */
 
-export interface ControllerManagerOptions extends ClusterFacts {
+export interface ControllerManagerOptions extends ClusterSettings {
   readonly client: ApiClient;
   /** Identifies this candidate in leader election. A random suffix makes it unique per process lifetime. */
   readonly identity: string;
@@ -65,8 +65,8 @@ export class ControllerManager {
   constructor(platform: Platform, options: ControllerManagerOptions) {
     this.#platform = platform;
     this.#options = options;
-    const life = toHex(platform.random.bytes(4));
-    this.#identity = `${options.identity}_${life}`;
+    const incarnation = toHex(platform.random.bytes(4));
+    this.#identity = `${options.identity}_${incarnation}`;
   }
 
   get isLeader(): boolean {
@@ -83,19 +83,22 @@ export class ControllerManager {
         identity: this.#identity,
         ...(leaderElection === undefined ? {} : { timing: leaderElection }),
       });
-      await this.#elector.run({ onStartedLeading: (leading, turn) => this.#lead(leading, turn) }, signal);
+      await this.#elector.run(
+        { onStartedLeading: (leading, fencingToken) => this.#lead(leading, fencingToken) },
+        signal,
+      );
     }
   }
 
   /**
    * Runs one leadership term. Each term builds new caches, because state from before the term may be stale.
    */
-  async #lead(signal: AbortSignal, turn: FencingToken | undefined): Promise<void> {
+  async #lead(signal: AbortSignal, fencingToken: FencingToken | undefined): Promise<void> {
     const platform = this.#platform;
     const { timing, rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames } = this.#options;
     const facts = { rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames };
     // The fenced client stops reconciles that are in progress when leadership ends (M5).
-    const client = createFencedClient(this.#options.client, signal, turn);
+    const client = createFencedClient(this.#options.client, signal, fencingToken);
     const informers = new Informers(client, platform, timing.informerBackoff);
     const served = new ServedObjects(client, platform, informers, timing);
     const recorder = new EventRecorder(platform, client, { component: 'controller-manager' });
@@ -106,11 +109,13 @@ export class ControllerManager {
     const runs = chosen.map((controller) => {
       const logger = platform.logger.with({ controller: controller.name });
       const account = accountOf(controller);
-      const own =
+      const controllerClient =
         usesAccounts && account !== asManager
-          ? createFencedClient(accounts.clientOf(account), signal, turn, () => accounts.open(account, signal))
+          ? createFencedClient(accounts.clientOf(account), signal, fencingToken, () =>
+              accounts.open(account, signal),
+            )
           : client;
-      const context = { platform, client: own, informers, served, recorder, timing, logger };
+      const context = { platform, client: controllerClient, informers, served, recorder, timing, logger };
       const run = controller.start({ ...context, ...facts, controller: controller.name });
       return (each: AbortSignal) => runContained(platform, controller.name, run, each);
     });

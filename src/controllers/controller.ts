@@ -8,7 +8,7 @@ import type { ServedObjects } from './served-objects.ts';
 import type { ControllerTiming } from './timing.ts';
 
 /** Optional cluster settings. A controller does nothing if a setting that it needs is absent. */
-export interface ClusterFacts {
+export interface ClusterSettings {
   /** The CA of the API server's certificate, in PEM. It is published in every namespace. */
   readonly rootCa?: string | undefined;
   /** Signs certificate requests with the cluster CA. */
@@ -22,7 +22,7 @@ export interface ClusterFacts {
 }
 
 /** The dependencies of a controller. */
-export interface ControllerContext extends ClusterFacts {
+export interface ControllerContext extends ClusterSettings {
   readonly platform: Platform;
   readonly client: ApiClient;
   readonly informers: Informers;

@@ -51,16 +51,16 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
     this.owners = enqueueFrom(owners, queue);
     informers.get(relation.dependents).addHandler({
       added: (object) => {
-        this.#place(object);
+        this.#addToGroup(object);
         this.#added(object);
       },
       updated: (before, after) => {
-        this.#place(after);
+        this.#addToGroup(after);
         this.#updated(before, after);
       },
       deleted: (object) => {
-        this.#displace(keyOf(object));
-        this.#gone(object);
+        this.#removeFromGroup(keyOf(object));
+        this.#deleted(object);
       },
     });
   }
@@ -129,7 +129,7 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
 
   #added(object: D): void {
     // After a restart, an object may already be terminating when it is first observed.
-    if (object.metadata.deletionTimestamp !== undefined) return this.#gone(object);
+    if (object.metadata.deletionTimestamp !== undefined) return this.#deleted(object);
     const owner = this.#ownerOf(object);
     if (owner !== undefined) {
       this.expectations.creationObserved(owner);
@@ -140,8 +140,8 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
   }
 
   #updated(before: D, after: D): void {
-    const isGoing = after.metadata.deletionTimestamp !== undefined;
-    if (isGoing && before.metadata.deletionTimestamp === undefined) return this.#gone(after);
+    const isTerminating = after.metadata.deletionTimestamp !== undefined;
+    if (isTerminating && before.metadata.deletionTimestamp === undefined) return this.#deleted(after);
     const ownerBefore = this.#ownerOf(before);
     const owner = this.#ownerOf(after);
     if (ownerBefore !== undefined && ownerBefore !== owner) this.#queue.add(ownerBefore);
@@ -149,7 +149,7 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
     else if (controllerOf(after) === undefined) this.#addMatching(after);
   }
 
-  #gone(object: D): void {
+  #deleted(object: D): void {
     const owner = this.#ownerOf(object);
     if (owner === undefined) return;
     this.expectations.deletionObserved(owner, object.metadata.uid);
@@ -173,16 +173,16 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
     }
   }
 
-  #place(object: D): void {
+  #addToGroup(object: D): void {
     const key = keyOf(object);
     const name = controllerOf(object)?.uid ?? `/${object.metadata.namespace ?? ''}`;
-    if (this.#groupOf.get(key) !== name) this.#displace(key);
+    if (this.#groupOf.get(key) !== name) this.#removeFromGroup(key);
     const group = this.#groups.get(name) ?? new Map<ObjectKey, D>();
     this.#groups.set(name, group.set(key, object));
     this.#groupOf.set(key, name);
   }
 
-  #displace(key: ObjectKey): void {
+  #removeFromGroup(key: ObjectKey): void {
     const name = this.#groupOf.get(key);
     if (name === undefined) return;
     this.#groupOf.delete(key);

@@ -6,7 +6,7 @@ import { legacyCidrProblems } from '../../api/formats/ip.ts';
 import { Metrics } from '../../base/metrics.ts';
 import { addProcessMetrics } from '../../base/process-metrics.ts';
 import { ControllerManager } from '../../controllers/controller-manager.ts';
-import type { ClusterFacts, Controller } from '../../controllers/controller.ts';
+import type { ClusterSettings, Controller } from '../../controllers/controller.ts';
 import { controllers, ownControllers } from '../../controllers/registry.ts';
 import { defaultControllerTiming } from '../../controllers/timing.ts';
 import { addContainmentMetrics } from '../../platform/containment.ts';
@@ -128,7 +128,7 @@ export function selectControllers(selectors: readonly string[]): readonly Contro
 }
 
 /** `apiServerCa` is the CA with which this process verifies the API server. It is the default root CA. */
-async function readClusterFacts(flags: Flags, apiServerCa: string): Promise<ClusterFacts> {
+async function readClusterFacts(flags: Flags, apiServerCa: string): Promise<ClusterSettings> {
   const tokenFlag = 'service-account-private-key-file';
   const tokenKey = readFlagFile(flags, tokenFlag);
   return {

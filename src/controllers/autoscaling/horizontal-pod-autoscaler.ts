@@ -23,9 +23,9 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { isRefusal, reconcilingController } from '../reconcile-loop.ts';
 import { kindNameOf } from '../served-objects.ts';
 import { writeStatus } from '../status.ts';
-import { askMetric, type MetricFailure, type MetricOutcome } from './metric-source.ts';
+import { evaluateMetric, type MetricFailure, type MetricOutcome } from './metric-source.ts';
 import { MetricsApis } from './metrics-apis.ts';
-import { limitReplicas, limitsOf, remember, type ScalingHistory } from './scaling-limits.ts';
+import { limitReplicas, limitsOf, updateHistory, type ScalingHistory } from './scaling-limits.ts';
 
 const workers = 5;
 /** kube-controller-manager's `--horizontal-pod-autoscaler-sync-period`. */
@@ -34,7 +34,7 @@ const periodMillis = 15_000;
 const toleranceDefault = '0.1';
 
 /** The common scale targets. They can be resolved without waiting for discovery. */
-const usualTargets: ReadonlyMap<string, ResourceRef<ApiObject>> = new Map(
+const commonTargets: ReadonlyMap<string, ResourceRef<ApiObject>> = new Map(
   [deployments, replicaSets, statefulSets, replicationControllers].map((ref) => [kindNameOf(ref), ref]),
 );
 
@@ -54,7 +54,7 @@ type Status = NonNullable<HorizontalPodAutoscaler['status']>;
 /**
  * The result of evaluating an autoscaler once. Conditions are in order, and the last one of each type wins.
  */
-interface Look {
+interface Evaluation {
   readonly conditions: readonly Condition[];
   readonly status?: Omit<Status, 'conditions'>;
 }
@@ -87,7 +87,7 @@ class Autoscaler {
     const object = this.#autoscalers.get(key);
     if (object === undefined) return;
     this.#queue.addAfter(key, periodMillis);
-    const { conditions, status } = await this.#look(key, object);
+    const { conditions, status } = await this.#evaluate(key, object);
     const now = formatTime(this.#context.platform.clock.wallMillis());
     await writeStatus(this.#context.client.resource(horizontalPodAutoscalers), object, (current) => {
       const before = current.status ?? { desiredReplicas: 0 };
@@ -97,11 +97,11 @@ class Autoscaler {
     });
   }
 
-  async #look(key: ObjectKey, object: HorizontalPodAutoscaler): Promise<Look> {
+  async #evaluate(key: ObjectKey, object: HorizontalPodAutoscaler): Promise<Evaluation> {
     const { platform, recorder } = this.#context;
     const { namespace = '' } = object.metadata;
     const { scaleTargetRef, minReplicas: min = 1, maxReplicas: max } = object.spec;
-    const unable = (reason: string, what: string, error: Error): Look => {
+    const unable = (reason: string, what: string, error: Error): Evaluation => {
       recorder.record(object, 'Warning', reason, error.message);
       const message = `the HPA controller was unable to ${what}: ${error.message}`;
       return { conditions: [{ type: 'AbleToScale', status: 'False', reason, message }] };
@@ -132,37 +132,37 @@ class Autoscaler {
     };
     let replicas = current;
     let desired = current;
-    let why = '';
+    let rescaleReason = '';
     let currentMetrics: readonly unknown[] | undefined;
     if (current === 0 && min !== 0) {
       const message = 'scaling is disabled since the replica count of the target is zero';
       conditions.push({ type: 'ScalingActive', status: 'False', reason: 'ScalingDisabled', message });
     } else if (current > max || current < min) {
       replicas = current > max ? max : min;
-      why = `Current number of replicas ${current > max ? 'above Spec.MaxReplicas' : 'below Spec.MinReplicas'}`;
+      rescaleReason = `Current number of replicas ${current > max ? 'above Spec.MaxReplicas' : 'below Spec.MinReplicas'}`;
     } else {
-      const answers = await this.#ask(object, scale, current);
-      if ('failure' in answers) {
-        recorder.record(object, 'Warning', answers.failure.reason, answers.failure.message);
-        const { reason, message } = answers.failure;
-        const told = `the HPA was unable to compute the replica count: ${message}`;
-        conditions.push({ type: 'ScalingActive', status: 'False', reason, message: told });
+      const result = await this.#computeReplicas(object, scale, current);
+      if ('failure' in result) {
+        recorder.record(object, 'Warning', result.failure.reason, result.failure.message);
+        const { reason, message } = result.failure;
+        const conditionMessage = `the HPA was unable to compute the replica count: ${message}`;
+        conditions.push({ type: 'ScalingActive', status: 'False', reason, message: conditionMessage });
         const { desiredReplicas = 0 } = object.status ?? {};
         return { conditions, status: { currentReplicas: current, desiredReplicas } };
       }
-      const { best } = answers;
-      currentMetrics = answers.currentMetrics;
+      const { best } = result;
+      currentMetrics = result.currentMetrics;
       const found = `the HPA was able to successfully calculate a replica count from ${best.name}`;
       conditions.push({ type: 'ScalingActive', status: 'True', reason: 'ValidMetricFound', message: found });
       desired = best.replicas;
       const limited = limitReplicas(limitsOf(object), history, { current, desired, min, max, nowMillis });
       replicas = limited.replicas;
-      why = replicas > current ? `${best.name} above target` : 'All metrics below target';
+      rescaleReason = replicas > current ? `${best.name} above target` : 'All metrics below target';
       conditions.push(able(limited.stabilized.reason, limited.stabilized.message));
       const { isLimited, ...reason } = limited.limited;
       conditions.push({ type: 'ScalingLimited', status: isLimited ? 'True' : 'False', ...reason });
     }
-    const shown = { currentReplicas: current, ...(currentMetrics !== undefined && { currentMetrics }) };
+    const observed = { currentReplicas: current, ...(currentMetrics !== undefined && { currentMetrics }) };
     if (replicas !== current) {
       try {
         const body = { ...scale, spec: { ...scale.spec, replicas } };
@@ -171,16 +171,27 @@ class Autoscaler {
         if (!isRefusal(error)) throw error;
         const failed = unable('FailedUpdateScale', 'update the target scale', error);
         const { desiredReplicas = 0 } = object.status ?? {};
-        return { conditions: [...conditions, ...failed.conditions], status: { ...shown, desiredReplicas } };
+        return {
+          conditions: [...conditions, ...failed.conditions],
+          status: { ...observed, desiredReplicas },
+        };
       }
       conditions.push(
         able('SucceededRescale', `the HPA controller was able to update the target scale to ${replicas}`),
       );
-      recorder.record(object, 'Normal', 'SuccessfulRescale', `New size: ${replicas}; reason: ${why}`);
+      recorder.record(
+        object,
+        'Normal',
+        'SuccessfulRescale',
+        `New size: ${replicas}; reason: ${rescaleReason}`,
+      );
     }
-    this.#histories.set(key, remember(limitsOf(object), history, { current, desired, replicas, nowMillis }));
+    this.#histories.set(
+      key,
+      updateHistory(limitsOf(object), history, { current, desired, replicas, nowMillis }),
+    );
     const lastScaleTime = formatTime(platform.clock.wallMillis());
-    const status = { ...shown, desiredReplicas: replicas, ...(replicas !== current && { lastScaleTime }) };
+    const status = { ...observed, desiredReplicas: replicas, ...(replicas !== current && { lastScaleTime }) };
     return { conditions, status };
   }
 
@@ -188,7 +199,7 @@ class Autoscaler {
    * Returns the metric that proposes the most replicas. Fails if no metric is available, or if some failed
    * and the rest propose scaling down.
    */
-  async #ask(
+  async #computeReplicas(
     { spec, metadata }: HorizontalPodAutoscaler,
     { status }: Scale,
     currentReplicas: number,
@@ -211,14 +222,22 @@ class Autoscaler {
       down: toleranceOf(spec.behavior?.scaleDown?.tolerance),
     };
     const nowMillis = this.#context.platform.clock.wallMillis();
-    const around = { namespace, selector, statusReplicas, currentReplicas, pods, tolerances, nowMillis };
+    const metricContext = {
+      namespace,
+      selector,
+      statusReplicas,
+      currentReplicas,
+      pods,
+      tolerances,
+      nowMillis,
+    };
     const pathOf = (name: ObjectName): string | undefined => this.#pathOf(namespace, name);
     const outcomes: MetricOutcome[] = [];
     const failures: MetricFailure[] = [];
     for (const metric of spec.metrics ?? []) {
-      const answer = await askMetric(this.#apis, metric, { ...around, pathOf });
-      if ('replicas' in answer) outcomes.push(answer);
-      else failures.push(answer);
+      const outcome = await evaluateMetric(this.#apis, metric, { ...metricContext, pathOf });
+      if ('replicas' in outcome) outcomes.push(outcome);
+      else failures.push(outcome);
     }
     const [best] = outcomes.toSorted((a, b) => b.replicas - a.replicas);
     const [failure = { reason: 'InvalidMetricSourceType', message: 'there are no metrics' }] = failures;
@@ -228,7 +247,7 @@ class Autoscaler {
 
   #refOf({ apiVersion = 'v1', kind }: ObjectName): ResourceRef<ApiObject> | undefined {
     const name = kindNameOf({ apiVersion, kind });
-    return usualTargets.get(name) ?? this.#context.served.refOf(name);
+    return commonTargets.get(name) ?? this.#context.served.refOf(name);
   }
 
   #pathOf(namespace: string, object: ObjectName): string | undefined {

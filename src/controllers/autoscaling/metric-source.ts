@@ -11,7 +11,7 @@ import {
   type PodsMetric,
   type PodsTarget,
   type Sample,
-  type Situation,
+  type ScaleState,
 } from './replicas-decision.ts';
 
 /** The current value of one autoscaler metric and the replica count that it proposes. */
@@ -29,7 +29,7 @@ export interface MetricFailure {
   readonly message: string;
 }
 
-export interface MetricSurroundings extends Situation {
+export interface MetricContext extends ScaleState {
   readonly namespace: string;
   /** Label selector of the target's pods. */
   readonly selector: string;
@@ -41,15 +41,15 @@ export interface MetricSurroundings extends Situation {
   pathOf(object: ObjectName): string | undefined;
 }
 
-export async function askMetric(
+export async function evaluateMetric(
   apis: MetricsApis,
   spec: MetricSpec,
-  around: MetricSurroundings,
+  context: MetricContext,
 ): Promise<MetricOutcome | MetricFailure> {
   const source = sources[spec.type];
-  const failure = (why: string): MetricFailure => ({ reason: `FailedGet${spec.type}Metric`, message: why });
+  const failure = (message: string): MetricFailure => ({ reason: `FailedGet${spec.type}Metric`, message });
   try {
-    const outcome = await source(apis, spec, around);
+    const outcome = await source(apis, spec, context);
     return typeof outcome === 'string' ? failure(outcome) : outcome;
   } catch (error) {
     if (!isRefusal(error) && !(error instanceof NoMetricsError)) throw error;
@@ -60,15 +60,15 @@ export async function askMetric(
 type Source = (
   apis: MetricsApis,
   spec: MetricSpec,
-  around: MetricSurroundings,
+  context: MetricContext,
 ) => Promise<MetricOutcome | string>;
 
 const sources: Readonly<Record<MetricSpec['type'], Source>> = {
-  async Resource(apis, { resource }, around) {
+  async Resource(apis, { resource }, context) {
     if (resource === undefined) return unset;
     const { name, target } = resource;
-    const samples = await apis.resource(around.namespace, around.selector, name);
-    const proposal = byPods(samples, name, undefined, target, around);
+    const samples = await apis.resource(context.namespace, context.selector, name);
+    const proposal = byPods(samples, name, undefined, target, context);
     if (typeof proposal === 'string') return `failed to get ${name} utilization: ${proposal}`;
     const { replicas, current } = proposal;
     return {
@@ -77,21 +77,21 @@ const sources: Readonly<Record<MetricSpec['type'], Source>> = {
       status: { type: 'Resource', resource: { name, current } },
     };
   },
-  async ContainerResource(apis, { containerResource }, around) {
+  async ContainerResource(apis, { containerResource }, context) {
     if (containerResource === undefined) return unset;
     const { name, container, target } = containerResource;
-    const samples = await apis.resource(around.namespace, around.selector, name, container);
-    const proposal = byPods(samples, name, container, target, around);
+    const samples = await apis.resource(context.namespace, context.selector, name, container);
+    const proposal = byPods(samples, name, container, target, context);
     if (typeof proposal === 'string') return `failed to get ${name} usage: ${proposal}`;
     const { replicas, current } = proposal;
     const status = { type: 'ContainerResource', containerResource: { name, container, current } };
     return { replicas, name: resourceText(name, target), status };
   },
-  async Pods(apis, { pods }, around) {
+  async Pods(apis, { pods }, context) {
     if (pods === undefined) return unset;
     const { metric, target } = pods;
-    const samples = await apis.pods(around.namespace, around.selector, metric);
-    const proposal = byPods(samples, '', undefined, target, around);
+    const samples = await apis.pods(context.namespace, context.selector, metric);
+    const proposal = byPods(samples, '', undefined, target, context);
     if (typeof proposal === 'string') return proposal;
     const { replicas, current } = proposal;
     return {
@@ -100,21 +100,21 @@ const sources: Readonly<Record<MetricSpec['type'], Source>> = {
       status: { type: 'Pods', pods: { metric, current } },
     };
   },
-  async Object(apis, { object }, around) {
+  async Object(apis, { object }, context) {
     if (object === undefined) return unset;
     const { metric, target, describedObject } = object;
-    const path = around.pathOf(describedObject);
+    const path = context.pathOf(describedObject);
     if (path === undefined) return `no matches for kind "${describedObject.kind}"`;
-    const proposal = byTotal(await apis.object(path, metric), target, around);
+    const proposal = byTotal(await apis.object(path, metric), target, context);
     const name = `${describedObject.kind} metric ${metric.name}`;
     if (proposal === undefined) return unset;
     const { replicas, current } = proposal;
     return { replicas, name, status: { type: 'Object', object: { describedObject, metric, current } } };
   },
-  async External(apis, { external }, around) {
+  async External(apis, { external }, context) {
     if (external === undefined) return unset;
     const { metric, target } = external;
-    const proposal = byTotal(await apis.external(around.namespace, metric), target, around);
+    const proposal = byTotal(await apis.external(context.namespace, metric), target, context);
     if (proposal === undefined) return unset;
     const { replicas, current } = proposal;
     const name = `external metric ${metric.name}`;
@@ -124,7 +124,7 @@ const sources: Readonly<Record<MetricSpec['type'], Source>> = {
 
 const unset = 'the metric has no source or no target of its type';
 
-interface Wanted {
+interface MetricProposal {
   readonly replicas: number;
   readonly current: Readonly<Record<string, unknown>>;
 }
@@ -138,14 +138,14 @@ function byPods(
   resource: string,
   container: string | undefined,
   target: MetricTarget,
-  around: MetricSurroundings,
-): Wanted | string {
+  context: MetricContext,
+): MetricProposal | string {
   let wanted: PodsTarget;
   if (target.averageValue !== undefined) wanted = { averageValue: milli(target.averageValue) };
   else if (target.averageUtilization === undefined) return unset;
   else {
     const requests = new Map<string, number>();
-    for (const pod of around.pods) {
+    for (const pod of context.pods) {
       const requested = requestOf(pod, resource, container);
       if (typeof requested === 'string') return requested;
       requests.set(pod.metadata.name, requested);
@@ -153,7 +153,7 @@ function byPods(
     wanted = { averageUtilization: target.averageUtilization, requests };
   }
   const metric: PodsMetric = { samples, isCpu: resource === 'cpu', target: wanted };
-  const proposal = replicasForPods(metric, around);
+  const proposal = replicasForPods(metric, context);
   if (typeof proposal === 'string') return proposal;
   const { replicas, averageUtilization, averageValue } = proposal;
   const current = {
@@ -163,10 +163,10 @@ function byPods(
   return { replicas, current };
 }
 
-function byTotal(value: number, target: MetricTarget, around: MetricSurroundings): Wanted | undefined {
+function byTotal(value: number, target: MetricTarget, context: MetricContext): MetricProposal | undefined {
   if (target.averageValue !== undefined) {
-    const share = Math.ceil(value / Math.max(1, around.statusReplicas));
-    const situation = { ...around, currentReplicas: around.statusReplicas };
+    const share = Math.ceil(value / Math.max(1, context.statusReplicas));
+    const situation = { ...context, currentReplicas: context.statusReplicas };
     return {
       replicas: replicasForShare(value, milli(target.averageValue), situation),
       current: { averageValue: milliText(share) },
@@ -174,7 +174,7 @@ function byTotal(value: number, target: MetricTarget, around: MetricSurroundings
   }
   if (target.value === undefined) return undefined;
   return {
-    replicas: replicasForValue(value, milli(target.value), around),
+    replicas: replicasForValue(value, milli(target.value), context),
     current: { value: milliText(value) },
   };
 }

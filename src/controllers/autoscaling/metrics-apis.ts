@@ -34,9 +34,11 @@ export class MetricsApis {
     const { items } = await this.#client.resource(podMetrics).list({ namespace, labelSelector });
     const samples = new Map<string, Sample>();
     for (const { metadata, containers, timestamp, window } of items) {
-      const meant = containers.filter(({ name }) => container === undefined || name === container);
-      const usages = meant.flatMap(({ usage }) => (Object.hasOwn(usage, resource) ? usage[resource]! : []));
-      if (usages.length === 0 || usages.length < meant.length) continue;
+      const selected = containers.filter(({ name }) => container === undefined || name === container);
+      const usages = selected.flatMap(({ usage }) =>
+        Object.hasOwn(usage, resource) ? usage[resource]! : [],
+      );
+      if (usages.length === 0 || usages.length < selected.length) continue;
       let value = 0;
       for (const usage of usages) value += milli(usage);
       samples.set(metadata.name, { value, ...timeOf(timestamp, parseDuration(window)?.nanos) });
@@ -83,16 +85,16 @@ export class MetricsApis {
     labelSelector?: string,
   ): Promise<readonly Readonly<Record<string, unknown>>[]> {
     const query = queryOf({ labelSelector, metricLabelSelector: selectorOf(metric) });
-    const ask = (version: string): Promise<unknown> =>
+    const fetch = (version: string): Promise<unknown> =>
       this.#client.read(`/apis/custom.metrics.k8s.io/${version}/${path}${query}`);
-    let answer: unknown;
+    let response: unknown;
     try {
-      answer = await ask('v1beta2');
+      response = await fetch('v1beta2');
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
-      answer = await ask('v1beta1');
+      response = await fetch('v1beta1');
     }
-    const items = listOf(mapOf(answer)['items']).map(mapOf);
+    const items = listOf(mapOf(response)['items']).map(mapOf);
     if (items.length === 0) throw new NoMetricsError('custom metrics', metric.name);
     return items;
   }
@@ -124,8 +126,8 @@ function selectorOf({ selector }: MetricName): string | undefined {
 }
 
 function queryOf(parameters: Readonly<Record<string, string | undefined>>): string {
-  const given = Object.entries(parameters).flatMap(([key, value]) =>
+  const pairs = Object.entries(parameters).flatMap(([key, value]) =>
     value === undefined || value === '' ? [] : [`${key}=${urlComponent(value)}`],
   );
-  return given.length === 0 ? '' : `?${given.join('&')}`;
+  return pairs.length === 0 ? '' : `?${pairs.join('&')}`;
 }

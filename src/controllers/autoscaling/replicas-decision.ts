@@ -41,7 +41,7 @@ export type PodsTarget =
   /** A percentage of the requests, which are given by pod name. */
   | { readonly averageUtilization: number; readonly requests: ReadonlyMap<string, number> };
 
-export interface Situation {
+export interface ScaleState {
   readonly currentReplicas: number;
   readonly pods: readonly Pod[];
   readonly tolerances: Tolerances;
@@ -60,42 +60,42 @@ export interface Proposal {
  * Unready pods are omitted, or count as idle when scaling up. Pods without metrics count as idle when scaling
  * up and as fully used when scaling down. Neither adjustment may reverse the direction.
  */
-export function replicasForPods(metric: PodsMetric, situation: Situation): Proposal | string {
-  const { currentReplicas, pods, tolerances } = situation;
+export function replicasForPods(metric: PodsMetric, state: ScaleState): Proposal | string {
+  const { currentReplicas, pods, tolerances } = state;
   if (pods.length === 0) return 'no pods returned by selector while calculating replica count';
-  const { readyCount, unready, missing, ignored } = groupPods(metric, situation);
+  const { readyCount, unready, missing, ignored } = groupPods(metric, state);
   const values = new Map<string, number>();
   for (const [name, { value }] of metric.samples)
     if (!unready.has(name) && !ignored.has(name)) values.set(name, value);
   if (values.size === 0) return 'did not receive metrics for any targeted pods (pods might be unready)';
   const first = usageOf(values, metric.target);
   if (typeof first === 'string') return first;
-  const { ratio, ...shown } = first;
-  const stay = { replicas: currentReplicas, ...shown };
+  const { ratio, ...usage } = first;
+  const stay = { replicas: currentReplicas, ...usage };
   const addsUnready = unready.size > 0 && ratio > 1;
   if (!addsUnready && missing.size === 0)
-    return isNear(ratio, tolerances) ? stay : { ...stay, replicas: Math.ceil(ratio * readyCount) };
+    return isWithinTolerance(ratio, tolerances) ? stay : { ...stay, replicas: Math.ceil(ratio * readyCount) };
   if (ratio < 1) for (const name of missing) values.set(name, fullUse(name, metric.target));
   if (ratio > 1) for (const name of missing) values.set(name, 0);
   if (addsUnready) for (const name of unready) values.set(name, 0);
   const second = usageOf(values, metric.target);
   if (typeof second === 'string') return second;
-  const turns = (ratio < 1 && second.ratio > 1) || (ratio > 1 && second.ratio < 1);
-  if (turns || isNear(second.ratio, tolerances)) return stay;
+  const reverses = (ratio < 1 && second.ratio > 1) || (ratio > 1 && second.ratio < 1);
+  if (reverses || isWithinTolerance(second.ratio, tolerances)) return stay;
   const replicas = Math.ceil(second.ratio * values.size);
-  const isOdd = second.ratio < 1 ? replicas > currentReplicas : replicas < currentReplicas;
-  return isOdd ? stay : { ...stay, replicas };
+  const isInconsistent = second.ratio < 1 ? replicas > currentReplicas : replicas < currentReplicas;
+  return isInconsistent ? stay : { ...stay, replicas };
 }
 
 /** Proposes replicas from a total value, where `target` applies to all currently ready pods together. */
 export function replicasForValue(
   value: number,
   target: number,
-  { currentReplicas, pods, tolerances }: Situation,
+  { currentReplicas, pods, tolerances }: ScaleState,
 ): number {
   const ratio = value / target;
   if (currentReplicas === 0) return Math.ceil(ratio);
-  if (isNear(ratio, tolerances)) return currentReplicas;
+  if (isWithinTolerance(ratio, tolerances)) return currentReplicas;
   const ready = pods.filter((pod) => pod.status?.phase === 'Running' && isPodReady(pod));
   return Math.ceil(ratio * ready.length);
 }
@@ -104,12 +104,14 @@ export function replicasForValue(
 export function replicasForShare(
   value: number,
   target: number,
-  { currentReplicas, tolerances }: Pick<Situation, 'currentReplicas' | 'tolerances'>,
+  { currentReplicas, tolerances }: Pick<ScaleState, 'currentReplicas' | 'tolerances'>,
 ): number {
-  return isNear(value / (target * currentReplicas), tolerances) ? currentReplicas : Math.ceil(value / target);
+  return isWithinTolerance(value / (target * currentReplicas), tolerances)
+    ? currentReplicas
+    : Math.ceil(value / target);
 }
 
-function isNear(ratio: number, { up, down }: Tolerances): boolean {
+function isWithinTolerance(ratio: number, { up, down }: Tolerances): boolean {
   return 1 - down <= ratio && ratio <= 1 + up;
 }
 
@@ -149,7 +151,7 @@ interface PodGroups {
   readonly ignored: ReadonlySet<string>;
 }
 
-function groupPods({ samples, isCpu }: PodsMetric, { pods, nowMillis }: Situation): PodGroups {
+function groupPods({ samples, isCpu }: PodsMetric, { pods, nowMillis }: ScaleState): PodGroups {
   const [unready, missing, ignored] = [new Set<string>(), new Set<string>(), new Set<string>()];
   let readyCount = 0;
   for (const pod of pods) {

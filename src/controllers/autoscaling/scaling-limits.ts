@@ -114,7 +114,7 @@ export function limitReplicas(
 }
 
 /** Returns the history with this evaluation added, and without entries that are too old for any rule. */
-export function remember(
+export function updateHistory(
   { up, down }: ScalingLimits,
   { recommendations, changes }: ScalingHistory,
   {

@@ -20,7 +20,7 @@ import {
 
 const workers = 5;
 /** Interval for rechecking an unauthorized request, because no event signals a change in permissions. */
-const reviewAgainMillis = 5_000;
+const recheckMillis = 5_000;
 
 /**
  * Approves client certificate requests from authorized requesters:
@@ -40,8 +40,8 @@ export const certificateApproving: Controller = reconcilingController(
     return async (key) => {
       const request = requests.get(key);
       if (request === undefined || decisionOf(request) !== undefined) return;
-      const ways = waysToApprove(request);
-      for (const { right, what } of ways) {
+      const options = approvalOptions(request);
+      for (const { right, what } of options) {
         if (!(await mayCreate(client, request, right))) continue;
         const taken =
           protectsNodeNames && right === 'nodeclient' ? await findTakenName(client, request) : undefined;
@@ -52,7 +52,7 @@ export const certificateApproving: Controller = reconcilingController(
           message: nodeNameTakenMessage(taken),
         });
       }
-      if (ways.length > 0) queue.addAfter(key, reviewAgainMillis);
+      if (options.length > 0) queue.addAfter(key, recheckMillis);
     };
   },
   'certificate-controller',
@@ -62,7 +62,7 @@ export const certificateApproving: Controller = reconcilingController(
  * Returns the subresource permissions that would allow approval, each with a description. Empty if the
  * request is not one that this controller approves.
  */
-function waysToApprove({
+function approvalOptions({
   spec,
 }: CertificateSigningRequest): readonly { readonly right: string; readonly what: string }[] {
   const { signerName, username, groups = [] } = spec;

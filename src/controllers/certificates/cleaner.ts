@@ -10,7 +10,7 @@ import { conditionOf } from './request-state.ts';
 
 const hourMillis = 3_600_000;
 /** Retention of a completed request, which gives the requester time to read the outcome. */
-const answeredMillisMax = hourMillis;
+const completedMillisMax = hourMillis;
 const pendingMillisMax = 24 * hourMillis;
 
 /** Deletes completed certificate signing requests, and those that stay pending too long. */
@@ -22,7 +22,7 @@ export const certificateCleaner: Controller = reconcilingController(
     return async (key) => {
       const request = requests.get(key);
       if (request === undefined) return;
-      const leftMillis = endOf(request) - platform.clock.wallMillis();
+      const leftMillis = deletionTimeOf(request) - platform.clock.wallMillis();
       if (leftMillis > 0) {
         if (Number.isFinite(leftMillis)) queue.addAfter(key, leftMillis);
         return;
@@ -42,13 +42,13 @@ export const certificateCleaner: Controller = reconcilingController(
  * Returns the wall-clock time at which the request can be deleted. Infinity if it is approved but not yet
  * signed.
  */
-export function endOf(request: CertificateSigningRequest): number {
+export function deletionTimeOf(request: CertificateSigningRequest): number {
   const { creationTimestamp } = request.metadata;
   const { conditions = [], certificate } = request.status ?? {};
   if (conditions.length === 0) return (parseTime(creationTimestamp) ?? 0) + pendingMillisMax;
   const after = (type: string): number => {
     const at = parseTime(conditionOf(request, type)?.lastUpdateTime ?? '');
-    return at === undefined ? Infinity : at + answeredMillisMax;
+    return at === undefined ? Infinity : at + completedMillisMax;
   };
   const ends = [after('Denied'), after('Failed')];
   if (certificate !== undefined) ends.push(after('Approved'), expiryMillis(certificate) ?? Infinity);

@@ -22,7 +22,7 @@ export const servingApproving: Controller = reconcilingController(
   workers,
   ({ client, informers, logger }, queue) => {
     const requests = informers.get(certificateSigningRequests);
-    const known = informers.get(nodes);
+    const knownNodes = informers.get(nodes);
     requests.addHandler({ added: (request) => queue.add(keyOf(request)) });
     return async (key) => {
       const request = requests.lister.get(key);
@@ -33,7 +33,7 @@ export const servingApproving: Controller = reconcilingController(
       // Do not approve a request that the signer would reject.
       if (requested === undefined || signerRules.get(signerName)?.(requested, new Set(usages)) !== undefined)
         return;
-      const problem = servingProblem(requested, username, known.lister.list());
+      const problem = servingProblem(requested, username, knownNodes.lister.list());
       if (problem === undefined) await approve(client, request, 'kubelet serving');
       else logger.warn('serving certificate request needs manual approval', { request: key, problem });
     };
@@ -45,18 +45,18 @@ export const servingApproving: Controller = reconcilingController(
 export function servingProblem(
   requested: RequestedCertificate,
   username: string | undefined,
-  known: readonly Node[],
+  knownNodes: readonly Node[],
 ): string | undefined {
   const { commonName, dnsNames, ipAddresses } = requested;
   if (username !== commonName) return `${username} requested a certificate for ${commonName}`;
-  const own = commonName.slice(nodePrefix.length);
-  if (/^kubernetes(\.default(\.|$)|$)/.test(own)) return `${own} is a name of the API server`;
-  const foreign = dnsNames.find((name) => name !== own);
+  const nodeName = commonName.slice(nodePrefix.length);
+  if (/^kubernetes(\.default(\.|$)|$)/.test(nodeName)) return `${nodeName} is a name of the API server`;
+  const foreign = dnsNames.find((name) => name !== nodeName);
   if (foreign !== undefined) return `${foreign} is not the node's name`;
   // The nodes of `drydock up` share one loopback address, which reaches no other machine.
   const routable = new Set(ipAddresses.filter((address) => !address.startsWith('127.')));
-  for (const { metadata, status } of known) {
-    if (metadata.name === own) continue;
+  for (const { metadata, status } of knownNodes) {
+    if (metadata.name === nodeName) continue;
     const taken = (status?.addresses ?? []).find(({ address }) => routable.has(address));
     if (taken !== undefined) return `${taken.address} is the address of ${metadata.name}`;
   }

@@ -12,7 +12,7 @@ export const kubeletServingSigner = 'kubernetes.io/kubelet-serving';
 
 /** Accepts only a node's client certificate. */
 export const kubeletClientRule: SignerRule = (requested, usages) => {
-  if (!isOfNodes(requested)) return notOfNodes;
+  if (!isInNodesGroup(requested)) return notInNodesGroup;
   if (requested.dnsNames.length > 0) return 'DNS subjectAltNames are not allowed';
   if (requested.emailAddresses.length > 0) return noEmails;
   if (requested.ipAddresses.length > 0) return 'IP subjectAltNames are not allowed';
@@ -23,7 +23,7 @@ export const kubeletClientRule: SignerRule = (requested, usages) => {
 
 /** Accepts a kubelet serving certificate. The approver must verify that the node owns the requested names. */
 const kubeletServingRule: SignerRule = (requested, usages) => {
-  if (!isOfNodes(requested)) return notOfNodes;
+  if (!isInNodesGroup(requested)) return notInNodesGroup;
   if (requested.dnsNames.length + requested.ipAddresses.length === 0)
     return 'DNS or IP subjectAltName is required';
   if (requested.emailAddresses.length > 0) return noEmails;
@@ -67,11 +67,11 @@ export const signerRules: ReadonlyMap<string, SignerRule> = new Map([
 
 export const nodePrefix = 'system:node:';
 const notANode = 'subject common name does not begin with system:node:';
-const notOfNodes = 'subject organization is not system:nodes';
+const notInNodesGroup = 'subject organization is not system:nodes';
 const noEmails = 'Email subjectAltNames are not allowed';
 const noUris = 'URI subjectAltNames are not allowed';
 
-function isOfNodes({ organizations }: RequestedCertificate): boolean {
+function isInNodesGroup({ organizations }: RequestedCertificate): boolean {
   return organizations.length === 1 && organizations[0] === 'system:nodes';
 }
 

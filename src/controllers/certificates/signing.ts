@@ -16,12 +16,12 @@ const workers = 5;
 const minuteMillis = 60_000;
 const hourMillis = 60 * minuteMillis;
 /** The maximum lifetime: kube-controller-manager's `--cluster-signing-duration`. */
-const lifeMillisMax = 365 * 24 * hourMillis;
-const lifeMillisMin = 10 * minuteMillis;
+const lifetimeMillisMax = 365 * 24 * hourMillis;
+const lifetimeMillisMin = 10 * minuteMillis;
 /** Certificates are backdated to tolerate clock skew. */
 const backdateMillis = 5 * minuteMillis;
 /** For lifetimes of at least this long, the backdating counts towards the lifetime. */
-const longLifeMillis = 8 * hourMillis;
+const longLifetimeMillis = 8 * hourMillis;
 
 /** Signs approved requests according to the rules of their signer. */
 export const certificateSigning: Controller = reconcilingController(
@@ -44,7 +44,7 @@ export const certificateSigning: Controller = reconcilingController(
         requested === undefined ? 'x509: malformed certificate request' : rule(requested, new Set(usages));
       const nowMillis = platform.clock.wallMillis();
       let signed: string | undefined;
-      let refusal = problem;
+      let rejection = problem;
       if (problem === undefined) {
         try {
           signed = await signCertificate(bytes, {
@@ -55,14 +55,14 @@ export const certificateSigning: Controller = reconcilingController(
         } catch (error) {
           // A failed API request says nothing about the certificate request, so it is retried.
           if (isRefusal(error)) throw error;
-          refusal = (error as Error).message;
+          rejection = (error as Error).message;
         }
       }
-      if (refusal !== undefined)
-        logger.info('rejected certificate signing request', { request: key, why: refusal });
+      if (rejection !== undefined)
+        logger.info('rejected certificate signing request', { request: key, why: rejection });
       await writeStatus(client.resource(certificateSigningRequests), request, (current) =>
         current.status?.certificate === undefined && !hasFailed(current)
-          ? withOutcome(current, signed, refusal)
+          ? withOutcome(current, signed, rejection)
           : undefined,
       );
     };
@@ -73,7 +73,7 @@ export const certificateSigning: Controller = reconcilingController(
 function withOutcome(
   request: CertificateSigningRequest,
   signed: string | undefined,
-  refusal: string | undefined,
+  rejection: string | undefined,
 ): CertificateSigningRequest {
   const { status = {} } = request;
   if (signed !== undefined)
@@ -82,7 +82,7 @@ function withOutcome(
     type: 'Failed',
     status: 'True',
     reason: 'SignerValidationFailure',
-    message: refusal ?? '',
+    message: rejection ?? '',
   } as const;
   return { ...request, status: { ...status, conditions: [...(status.conditions ?? []), failure] } };
 }
@@ -95,11 +95,11 @@ export function validityOf(
   expirationSeconds: number | undefined,
   nowMillis: number,
 ): Pick<SigningOptions, 'notBeforeMillis' | 'notAfterMillis'> {
-  const askedMillis = expirationSeconds === undefined ? lifeMillisMax : expirationSeconds * 1000;
-  const lifeMillis = Math.max(lifeMillisMin, Math.min(lifeMillisMax, askedMillis));
+  const requestedMillis = expirationSeconds === undefined ? lifetimeMillisMax : expirationSeconds * 1000;
+  const lifetimeMillis = Math.max(lifetimeMillisMin, Math.min(lifetimeMillisMax, requestedMillis));
   const notBeforeMillis = nowMillis - backdateMillis;
   return {
     notBeforeMillis,
-    notAfterMillis: (lifeMillis < longLifeMillis ? nowMillis : notBeforeMillis) + lifeMillis,
+    notAfterMillis: (lifetimeMillis < longLifetimeMillis ? nowMillis : notBeforeMillis) + lifetimeMillis,
   };
 }

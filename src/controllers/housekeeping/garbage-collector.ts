@@ -8,7 +8,7 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { ownersPatch } from '../ownership.ts';
 import { forEachParallel, workOff } from '../reconcile-loop.ts';
 import { kindNameOf } from '../served-objects.ts';
-import { decideDependant, decideOwner, waitsForDependants, type OwnerState } from './garbage-decision.ts';
+import { decideDependent, decideOwner, waitsForDependents, type OwnerState } from './garbage-decision.ts';
 import { OwnedObjects } from './owned-objects.ts';
 
 const workers = 5;
@@ -57,20 +57,20 @@ class GarbageCollector {
     const { ownerReferences = [], deletionTimestamp } = object.metadata;
     if (ownerReferences.length > 0 || deletionTimestamp !== undefined) this.#add(object);
     // Foreground deletion has started, so the dependents must be deleted first.
-    if (waitsForDependants(object) && !(before !== undefined && waitsForDependants(before)))
-      for (const dependant of this.#owned.of(object)) this.#add(dependant);
+    if (waitsForDependents(object) && !(before !== undefined && waitsForDependents(before)))
+      for (const dependent of this.#owned.of(object)) this.#add(dependent);
   }
 
   #gone(object: ApiObject): void {
     this.#owned.changed(object, undefined);
-    for (const dependant of this.#owned.of(object)) this.#add(dependant);
+    for (const dependent of this.#owned.of(object)) this.#add(dependent);
     this.#addWaitingOwners(object);
   }
 
   #addWaitingOwners({ metadata: { namespace, ownerReferences = [] } }: ApiObject): void {
     for (const reference of ownerReferences) {
       const owner = this.#cached(reference, namespace);
-      if (owner !== undefined && waitsForDependants(owner)) this.#add(owner);
+      if (owner !== undefined && waitsForDependents(owner)) this.#add(owner);
     }
   }
 
@@ -89,18 +89,18 @@ class GarbageCollector {
     if (object === undefined) return;
     try {
       await this.#reconcileOwner(object);
-      await this.#reconcileDependant(object);
+      await this.#reconcileDependent(object);
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
     }
   }
 
-  async #reconcileDependant(object: ApiObject): Promise<void> {
+  async #reconcileDependent(object: ApiObject): Promise<void> {
     const { name, namespace, ownerReferences = [], uid, resourceVersion } = object.metadata;
     if (ownerReferences.length === 0) return;
     const states: OwnerState[] = [];
     for (const owner of ownerReferences) states.push(await this.#stateOf(owner, namespace));
-    const decision = decideDependant(object, states, this.#owned.of(object));
+    const decision = decideDependent(object, states, this.#owned.of(object));
     if (decision.action === 'keep') return;
     if (decision.action === 'setOwners') return this.#setOwners(object, decision.ownerReferences);
     if (decision.unblocks) {
@@ -110,7 +110,7 @@ class GarbageCollector {
       );
     }
     await this.#resourceOf(object)?.delete(name, {
-      ...placeOf(object),
+      ...namespaceOption(object),
       uid,
       // The precondition fails if the object has gained another owner.
       resourceVersion,
@@ -123,15 +123,15 @@ class GarbageCollector {
     if (decision.action === 'keep') return;
     const { name, uid, resourceVersion, finalizers = [] } = owner.metadata;
     if (decision.action === 'wait') {
-      for (const dependant of decision.dependants) if (!waitsForDependants(dependant)) this.#add(dependant);
+      for (const dependent of decision.dependants) if (!waitsForDependents(dependent)) this.#add(dependent);
       return;
     }
     if (decision.action === 'orphan') {
-      await forEachParallel(decision.dependants, async (dependant) => {
-        const { ownerReferences = [] } = dependant.metadata;
+      await forEachParallel(decision.dependants, async (dependent) => {
+        const { ownerReferences = [] } = dependent.metadata;
         const left = ownerReferences.filter((reference) => reference.uid !== uid);
         try {
-          await this.#setOwners(dependant, left);
+          await this.#setOwners(dependent, left);
         } catch (error) {
           if (!isApiError(error, 'NotFound')) throw error;
         }
@@ -141,12 +141,15 @@ class GarbageCollector {
     const patch = {
       metadata: { uid, resourceVersion, finalizers: finalizers.filter((each) => each !== served) },
     };
-    await this.#resourceOf(owner)?.patch(name, patch, { type: 'merge', ...placeOf(owner) });
+    await this.#resourceOf(owner)?.patch(name, patch, { type: 'merge', ...namespaceOption(owner) });
   }
 
   async #setOwners(object: ApiObject, owners: readonly OwnerReference[]): Promise<void> {
     const patch = ownersPatch(object, owners);
-    await this.#resourceOf(object)?.patch(object.metadata.name, patch, { type: 'merge', ...placeOf(object) });
+    await this.#resourceOf(object)?.patch(object.metadata.name, patch, {
+      type: 'merge',
+      ...namespaceOption(object),
+    });
   }
 
   /** Returns the owner's state. Absence is confirmed with the server, because the cache may be stale. */
@@ -154,8 +157,8 @@ class GarbageCollector {
     const { uid, name } = reference;
     // Include the namespace, so that a bad reference from another namespace cannot mark the owner absent
     // everywhere.
-    const place = `${kindNameOf(reference)} ${namespace ?? ''}/${name} ${uid}`;
-    if (this.#absent.has(place)) return 'absent';
+    const cacheKey = `${kindNameOf(reference)} ${namespace ?? ''}/${name} ${uid}`;
+    if (this.#absent.has(cacheKey)) return 'absent';
     const ref = this.#context.served.refOf(kindNameOf(reference));
     // A cluster-scoped object cannot have a namespaced owner.
     if (ref === undefined || (ref.namespaced && namespace === undefined)) return 'unknown';
@@ -170,7 +173,7 @@ class GarbageCollector {
       if (!isApiError(error, 'NotFound')) throw error;
     }
     if (this.#absent.size >= absentMax) this.#absent.clear();
-    this.#absent.add(place);
+    this.#absent.add(cacheKey);
     return 'absent';
   }
 
@@ -187,9 +190,9 @@ class GarbageCollector {
 }
 
 function stateOf(owner: ApiObject): OwnerState {
-  return waitsForDependants(owner) ? 'waiting' : 'present';
+  return waitsForDependents(owner) ? 'waiting' : 'present';
 }
 
-function placeOf({ metadata: { namespace } }: ApiObject): { readonly namespace?: string } {
+function namespaceOption({ metadata: { namespace } }: ApiObject): { readonly namespace?: string } {
   return namespace === undefined ? {} : { namespace };
 }

@@ -7,7 +7,7 @@ import type { PropagationPolicy } from '../../client/api-client.ts';
  */
 export type OwnerState = 'present' | 'waiting' | 'absent' | 'unknown';
 
-export type DependantDecision =
+export type DependentDecision =
   | { readonly action: 'keep' }
   /**
    * With `unblocks`, first clear blockOwnerDeletion to break a cycle, because a dependent is itself waiting.
@@ -20,11 +20,11 @@ export type DependantDecision =
  * Decides what to do with an object, given its owners' states in reference order and its own dependents
  * (garbagecollector.go: attemptToDeleteItem).
  */
-export function decideDependant(
+export function decideDependent(
   object: ApiObject,
   states: readonly OwnerState[],
   dependants: readonly ApiObject[],
-): DependantDecision {
+): DependentDecision {
   const { deletionTimestamp, ownerReferences = [], finalizers = [] } = object.metadata;
   if (deletionTimestamp !== undefined) return { action: 'keep' };
   const left = ownerReferences.filter((_owner, i) => states[i] === 'present' || states[i] === 'unknown');
@@ -35,7 +35,7 @@ export function decideDependant(
     return {
       action: 'delete',
       policy: 'Foreground',
-      unblocks: blocks && dependants.some(waitsForDependants),
+      unblocks: blocks && dependants.some(waitsForDependents),
     };
   }
   const policy = finalizers.includes('orphan')
@@ -71,7 +71,7 @@ export function decideOwner(owner: ApiObject, dependants: readonly ApiObject[]):
   return blocking.length === 0 ? { action: 'release' } : { action: 'wait', dependants: blocking };
 }
 
-export function waitsForDependants({ metadata }: ApiObject): boolean {
+export function waitsForDependents({ metadata }: ApiObject): boolean {
   return (
     metadata.deletionTimestamp !== undefined && metadata.finalizers?.includes('foregroundDeletion') === true
   );

@@ -1,35 +1,37 @@
 import type { Condition } from '../../api/meta/conditions.ts';
 
 /** An object that remains in a terminating namespace. */
-export interface Remnant {
+export interface RemainingObject {
   /** The resource and group, such as `deployments.apps`. */
   readonly resource: string;
   readonly finalizers: readonly string[];
 }
 
 /** Everything that blocks the deletion of a namespace. */
-export interface Obstacles {
-  readonly remnants: readonly Remnant[];
+export interface DeletionBlockers {
+  readonly remnants: readonly RemainingObject[];
   /** Each `group/version` whose server is unavailable, so that its content is unknown. */
   readonly stale: readonly string[];
   /** Errors from deleting resources. */
   readonly failures: readonly string[];
 }
 
-type Saying = readonly [reason: string, message: string];
+type ReasonAndMessage = readonly [reason: string, message: string];
 
 /** Returns the five conditions of a terminating namespace, with kube-controller-manager's order and text. */
-export function namespaceConditions({ remnants, stale, failures }: Obstacles): readonly Condition[] {
+export function namespaceConditions({ remnants, stale, failures }: DeletionBlockers): readonly Condition[] {
   const resources = remnants.map(({ resource }) => resource);
   const finalizers = remnants.flatMap((remnant) => remnant.finalizers);
-  const silent = stale.map((place) => `${place}: stale GroupVersion discovery: ${place}`).join(', ');
+  const staleText = stale
+    .map((groupVersion) => `${groupVersion}: stale GroupVersion discovery: ${groupVersion}`)
+    .join(', ');
   return [
     condition(
       'NamespaceDeletionDiscoveryFailure',
       ['ResourcesDiscovered', 'All resources successfully discovered'],
       stale.length > 0 && [
         'DiscoveryFailed',
-        `Discovery failed for some groups, ${stale.length} failing: unable to retrieve the complete list of server APIs: ${silent}`,
+        `Discovery failed for some groups, ${stale.length} failing: unable to retrieve the complete list of server APIs: ${staleText}`,
       ],
     ),
     condition(
@@ -64,9 +66,9 @@ export function namespaceConditions({ remnants, stale, failures }: Obstacles): r
   ];
 }
 
-function condition(type: string, well: Saying, trouble: Saying | false): Condition {
-  const [reason, message] = trouble || well;
-  return { type, status: trouble === false ? 'False' : 'True', reason, message };
+function condition(type: string, healthy: ReasonAndMessage, problem: ReasonAndMessage | false): Condition {
+  const [reason, message] = problem || healthy;
+  return { type, status: problem === false ? 'False' : 'True', reason, message };
 }
 
 function counted(names: readonly string[], link: string): string {

@@ -11,7 +11,7 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { forEachParallel, reconcilingController } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
 import { enqueueFrom } from '../triggers.ts';
-import { namespaceConditions, type Obstacles, type Remnant } from './namespace-conditions.ts';
+import { namespaceConditions, type DeletionBlockers, type RemainingObject } from './namespace-conditions.ts';
 
 const workers = 5;
 const finalizer = 'kubernetes';
@@ -26,25 +26,25 @@ export const namespace: Controller = reconcilingController(
   'namespace-controller',
   workers,
   (context, queue) => {
-    const known = enqueueFrom(context.informers.get(namespaces), queue);
+    const lister = enqueueFrom(context.informers.get(namespaces), queue);
     return async (key) => {
-      const target = known.get(key);
+      const target = lister.get(key);
       if (target?.metadata.deletionTimestamp === undefined) return;
       if (!(target.spec?.finalizers ?? []).includes(finalizer)) return;
-      const obstacles = await empty(context, key);
-      const isBlocked = obstacles.stale.length + obstacles.failures.length > 0;
-      if (obstacles.remnants.length === 0 && !isBlocked) return await finalize(context, target);
-      await report(context, target, obstacles);
+      const blockers = await deleteContent(context, key);
+      const isBlocked = blockers.stale.length + blockers.failures.length > 0;
+      if (blockers.remnants.length === 0 && !isBlocked) return await finalize(context, target);
+      await report(context, target, blockers);
       queue.addAfter(key, isBlocked ? blockedMillis : remainingMillis);
     };
   },
 );
 
 /** Deletes the namespace's content, listing it from the server instead of a cache. */
-async function empty(context: ControllerContext, name: string): Promise<Obstacles> {
-  let remnants: readonly Remnant[] = [];
+async function deleteContent(context: ControllerContext, name: string): Promise<DeletionBlockers> {
+  let remnants: readonly RemainingObject[] = [];
   const failures: string[] = [];
-  const emptyOne = async (ref: ResourceRef<ApiObject>): Promise<void> => {
+  const deleteResource = async (ref: ResourceRef<ApiObject>): Promise<void> => {
     try {
       remnants = remnants.concat(await deleteAll(context, ref, name));
     } catch (error) {
@@ -53,11 +53,12 @@ async function empty(context: ControllerContext, name: string): Promise<Obstacle
     }
   };
   // Delete the pods first, so that none outlives the NetworkPolicy that confines it (KEP-5080).
-  await emptyOne(pods);
+  await deleteResource(pods);
   if (remnants.length + failures.length > 0) return { remnants, failures, stale: [] };
   const { served, stale } = await discoverResources(context.client);
   for (const ref of served) {
-    if (ref.namespaced && ref.verbs.includes('list') && ref.verbs.includes('delete')) await emptyOne(ref);
+    if (ref.namespaced && ref.verbs.includes('list') && ref.verbs.includes('delete'))
+      await deleteResource(ref);
   }
   return { remnants, failures, stale };
 }
@@ -66,7 +67,7 @@ async function deleteAll(
   { client }: ControllerContext,
   ref: ResourceRef<ApiObject>,
   name: string,
-): Promise<readonly Remnant[]> {
+): Promise<readonly RemainingObject[]> {
   const resource = client.resource(ref);
   const { items } = await resource.list({ namespace: name });
   const live = items.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
@@ -88,12 +89,12 @@ async function deleteAll(
 async function report(
   { client, platform }: ControllerContext,
   target: Namespace,
-  obstacles: Obstacles,
+  blockers: DeletionBlockers,
 ): Promise<void> {
   const now = formatTime(platform.clock.wallMillis());
   await writeStatus(client.resource(namespaces), target, (current) => {
     const before = mapOf(current.status);
-    const status = namespaceConditions(obstacles).reduce(
+    const status = namespaceConditions(blockers).reduce(
       (sofar, each) => withCondition(sofar, each, now),
       before,
     );

@@ -4,7 +4,7 @@ import type { HorizontalPodAutoscaler } from '../../../src/api/types/autoscaling
 import {
   limitReplicas,
   limitsOf,
-  remember,
+  updateHistory,
   type ScalingHistory,
 } from '../../../src/controllers/autoscaling/scaling-limits.ts';
 import { meta } from '../builders.ts';
@@ -36,7 +36,7 @@ function follow(
   return wanted.map((desired, index) => {
     const nowMillis = index * 15_000;
     const { replicas } = limitReplicas(limits, history, { current, desired, min: 1, max, nowMillis });
-    history = remember(limits, history, { current, desired, replicas, nowMillis });
+    history = updateHistory(limits, history, { current, desired, replicas, nowMillis });
     current = replicas;
     return replicas;
   });

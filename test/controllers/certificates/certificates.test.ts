@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { RequestedCertificate } from '../../../src/api/certificates/request.ts';
 import type { CertificateSigningRequest } from '../../../src/api/types/certificates.ts';
 import { certificateApproving } from '../../../src/controllers/certificates/approving.ts';
-import { certificateCleaner, endOf } from '../../../src/controllers/certificates/cleaner.ts';
+import { certificateCleaner, deletionTimeOf } from '../../../src/controllers/certificates/cleaner.ts';
 import { proxyClientRule, signerRules } from '../../../src/controllers/certificates/signers.ts';
 import { certificateSigning, validityOf } from '../../../src/controllers/certificates/signing.ts';
 import type { SigningOptions } from '../../../src/platform/credentials.ts';
@@ -201,7 +201,7 @@ describe('requests for certificates', () => {
     const createdMillis = Date.parse('2026-11-23T00:00:00Z');
     const hours = (status: object): number => {
       ask({}, status);
-      return (endOf(shown()!) - createdMillis) / 3_600_000;
+      return (deletionTimeOf(shown()!) - createdMillis) / 3_600_000;
     };
     expect(hours({})).toBe(24);
     expect(hours(approved)).toBe(Infinity);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import type { ApiObject } from '../../../src/api/types/meta.ts';
-import { decideDependant, decideOwner } from '../../../src/controllers/housekeeping/garbage-decision.ts';
+import { decideDependent, decideOwner } from '../../../src/controllers/housekeeping/garbage-decision.ts';
 import type { OwnerState } from '../../../src/controllers/housekeeping/garbage-decision.ts';
 import { ownedByWeb, pod, replicationController } from '../builders.ts';
 
@@ -29,34 +29,34 @@ describe('decideDependant', () => {
     ['nor deletes beside one', ['absent', 'unknown'], 'setOwners'],
   ])('%s', (_name, states, action) => {
     const object = owned(states);
-    const decision = decideDependant(object, states, []);
+    const decision = decideDependent(object, states, []);
     expect(decision.action).toBe(action);
     if (decision.action === 'setOwners')
       expect(decision.ownerReferences).toEqual([object.metadata.ownerReferences![1]]);
   });
 
   it('leaves what is going already', () => {
-    expect(decideDependant(owned(['absent'], { deletionTimestamp }), ['absent'], []).action).toBe('keep');
+    expect(decideDependent(owned(['absent'], { deletionTimestamp }), ['absent'], []).action).toBe('keep');
   });
 
   it('deletes as far down as the owner waits, and breaks circles', () => {
     const below = pod('below');
-    expect(decideDependant(owned(['waiting']), ['waiting'], [below])).toEqual({
+    expect(decideDependent(owned(['waiting']), ['waiting'], [below])).toEqual({
       action: 'delete',
       policy: 'Foreground',
       unblocks: false,
     });
     const above = pod('above', { metadata: { deletionTimestamp, finalizers: ['foregroundDeletion'] } });
-    expect(decideDependant(owned(['waiting']), ['waiting'], [above])).toMatchObject({ unblocks: true });
+    expect(decideDependent(owned(['waiting']), ['waiting'], [above])).toMatchObject({ unblocks: true });
     const ownerReferences = [{ ...reference, blockOwnerDeletion: false }];
     const unblocked = owned(['waiting'], { ownerReferences });
-    expect(decideDependant(unblocked, ['waiting'], [above])).toMatchObject({ unblocks: false });
+    expect(decideDependent(unblocked, ['waiting'], [above])).toMatchObject({ unblocks: false });
   });
 
   it('deletes as the object itself was told', () => {
     const orphaning = owned(['absent'], { finalizers: ['orphan'] });
-    expect(decideDependant(orphaning, ['absent'], [])).toMatchObject({ policy: 'Orphan' });
-    expect(decideDependant(owned(['absent']), ['absent'], [])).toMatchObject({ policy: 'Background' });
+    expect(decideDependent(orphaning, ['absent'], [])).toMatchObject({ policy: 'Orphan' });
+    expect(decideDependent(owned(['absent']), ['absent'], [])).toMatchObject({ policy: 'Background' });
   });
 });
 
