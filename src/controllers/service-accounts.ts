@@ -9,20 +9,20 @@ import { isRefusal } from './reconcile-loop.ts';
 
 const namespace = 'kube-system';
 const tokenSeconds = 3600;
-/** Of a token's life: then there is a new one. */
+/** Fraction of a token's lifetime after which it is renewed. */
 const renewedAfter = 0.8;
 const retryMillis = 500;
-/** How often it is looked whose token is to be renewed: far more often than any is. */
+/** Interval between checks for tokens to renew. It is much shorter than a token's lifetime. */
 const renewalCheckMillis = 60_000;
 
-/** As far as it is read: authentication.k8s.io/v1. */
+/** The fields of an authentication.k8s.io/v1 TokenRequest that are used here. */
 interface TokenRequest {
   readonly status: { readonly token: string; readonly expirationTimestamp: string };
 }
 
 /**
- * Clients that act as the controllers' own service accounts (kube-controller-manager's `--use-service-account-credentials`): each
- * controller may do what its role says, and nobody may do everything.
+ * Provides clients that authenticate as each controller's service account (kube-controller-manager's
+ * `--use-service-account-credentials`), so that every controller has only the permissions of its role.
  */
 export class ControllerAccounts {
   readonly #platform: Platform;
@@ -30,13 +30,16 @@ export class ControllerAccounts {
   readonly #opening = new Map<string, Promise<void>>();
   readonly #tokens = new Map<string, { readonly token: string; readonly renewAtMillis: number }>();
 
-  /** `client` may make service accounts and tokens for them. */
+  /** `client` must be allowed to create service accounts and their tokens. */
   constructor(platform: Platform, client: ApiClient) {
     this.#platform = platform;
     this.#client = client;
   }
 
-  /** Until the account has a token; undefined: it has one. Most controllers have nothing to do in most clusters, and need none. */
+  /**
+   * Obtains a token for the account, or returns undefined if it has one. Tokens are requested lazily, because
+   * most controllers are idle in most clusters.
+   */
   open(name: string, signal: AbortSignal): Promise<void> | undefined {
     if (this.#tokens.has(name)) return undefined;
     let opening = this.#opening.get(name);
@@ -47,7 +50,7 @@ export class ControllerAccounts {
     return opening;
   }
 
-  /** Sends as the account, which is opened before. */
+  /** Returns a client that authenticates as the account. `open` must complete before its first request. */
   clientOf(name: string): ApiClient {
     const tokenOf = (): string => must(this.#tokens.get(name), 'accounts are opened first').token;
     return this.#client.withToken?.(tokenOf) ?? this.#client;

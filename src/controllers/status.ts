@@ -3,8 +3,8 @@ import type { ApiObject } from '../api/types/meta.ts';
 import type { ResourceClient } from '../client/api-client.ts';
 
 /**
- * Writes what was found out about an object into its status, whoever changed the rest meanwhile. `withStatus` gives the object as it
- * should be, or undefined if it is so. Nothing happens to what is gone.
+ * Updates an object's status, retrying once on a conflict. `withStatus` returns the updated object, or
+ * undefined if no change is needed. Does nothing if the object was deleted or replaced.
  */
 export async function writeStatus<T extends ApiObject>(
   client: ResourceClient<T>,

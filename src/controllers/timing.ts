@@ -2,34 +2,34 @@ import { reflectorBackoff } from '../client/backoff.ts';
 import type { BackoffOptions } from '../client/backoff.ts';
 import type { EvictionRates } from './nodes/eviction-limiter.ts';
 
-/** How fast the cluster gives up on what it no longer hears of. A pair of profiles, or one's own. */
+/** Timing of failure detection and eviction. Two profiles are defined below. */
 export interface ControllerTiming {
-  /** How often every node's heartbeat is judged. */
+  /** Interval between checks of the node heartbeats. */
   readonly nodeMonitorPeriodMillis: number;
-  /** A node that has been silent for longer is Unknown. At least three heartbeats. */
+  /** Time without a heartbeat after which a node becomes Unknown. It must cover at least three heartbeats. */
   readonly nodeMonitorGraceMillis: number;
-  /** The same for a node that has never reported its status. */
+  /** The grace period for a node that has never reported its status. */
   readonly nodeStartupGraceMillis: number;
   /**
-   * What the default toleration of not-ready and unreachable nodes (300 s, given to each pod by the
-   * DefaultTolerationSeconds admission) is worth. A toleration of any other length is taken as written.
+   * The effective length of the default 300 s toleration of not-ready and unreachable nodes, which the
+   * DefaultTolerationSeconds admission plugin adds. Tolerations of any other length apply as written.
    */
   readonly evictionAfterMillis: number;
-  /** How many nodes in a second lose their pods, in each zone. */
+  /** Eviction rates per zone, in nodes per second. */
   readonly evictions: EvictionRates;
   readonly podCollectPeriodMillis: number;
   /** How long a node must be missing before its pods are deleted. */
   readonly missingNodeQuarantineMillis: number;
   /**
-   * If set, a pod that has been terminating this long on an unreachable node is deleted by force. Upstream
-   * never does that, because the pod may still run behind a partition. It is safe for replaceable pods, and
-   * not for those that must exist at most once.
+   * If set, a pod that has been terminating this long on an unreachable node is force-deleted. Upstream never
+   * does this, because the pod may still run behind a partition. It is safe for replaceable pods, but not for
+   * those that must run at most once.
    */
   readonly forceDeleteUnreachableAfterMillis?: number;
   readonly informerBackoff: BackoffOptions;
 }
 
-/** Kubernetes' own defaults: a dead node's pods are replaced after almost six minutes. */
+/** The Kubernetes defaults. A dead node's pods are replaced after almost six minutes. */
 export const defaultControllerTiming: ControllerTiming = {
   nodeMonitorPeriodMillis: 5_000,
   nodeMonitorGraceMillis: 50_000,
@@ -41,7 +41,10 @@ export const defaultControllerTiming: ControllerTiming = {
   informerBackoff: reflectorBackoff,
 };
 
-/** For hosts on one LAN that renew their lease every second: replaced after some seven seconds. */
+/**
+ * For hosts on one LAN that renew their lease every second. A dead node's pods are replaced after about seven
+ * seconds.
+ */
 export const fastControllerTiming: ControllerTiming = {
   nodeMonitorPeriodMillis: 1_000,
   nodeMonitorGraceMillis: 4_000,

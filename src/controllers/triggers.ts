@@ -3,8 +3,8 @@ import { keyOf, type Informer, type Lister, type ObjectKey } from '../client/inf
 import type { WorkQueue } from '../client/work-queue.ts';
 
 /**
- * Whatever happens to an object of `informer`, its key comes into the queue, or the keys that `keysOf` names instead: its owner's, say.
- * Its end counts too, so a reconcile may find nothing under its key. Returns where the objects are looked up.
+ * Enqueues keys for every event of `informer`: by default the object's own, or those that `keysOf` returns.
+ * Deletions are included, so a reconcile may find no object. Returns the informer's lister.
  */
 export function enqueueFrom<T extends ApiObject>(
   informer: Informer<T>,

@@ -20,19 +20,19 @@ import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
 
 const workers = 5;
-/** A claim of a pod that is on a node already may still be on its way into the cache. */
+/** Retry delay for a scheduled pod whose claim or volume is not in the cache yet. */
 const unboundMillis = 1_000;
 const outOfServiceTaint = 'node.kubernetes.io/out-of-service';
 
 /**
- * Asks CSI drivers to attach the volumes of a node's pods to it, and to detach what no pod there needs and its kubelet has unmounted. From
- * a node that is gone, or that somebody says is out of service, all is detached. Works node by node.
+ * Attaches the CSI volumes of each node's pods, and detaches those that no pod needs once the kubelet has
+ * unmounted them. All volumes are detached from a deleted or out-of-service node. The queue is keyed by node.
  */
 export const attachDetach: Controller = reconcilingController(
   'persistentvolume-attach-detach-controller',
   workers,
   ({ client, informers }, queue) => {
-    // Clusters without such volumes pay nothing for heartbeats.
+    // Enqueue only nodes with volumes, so that other nodes' heartbeats cost nothing.
     const nodes = enqueueFrom(informers.get(nodeResource), queue, ({ metadata, status = {} }) =>
       [...(status.volumesAttached ?? []), ...(status.volumesInUse ?? [])].length > 0 ? [metadata.name] : [],
     );
@@ -44,7 +44,7 @@ export const attachDetach: Controller = reconcilingController(
     const volumes = informers.get(persistentVolumes).lister;
     const drivers = informers.get(csiDrivers).lister;
 
-    /** By the attachment's name. */
+    /** Returns the attachments that a node needs, by name. */
     const neededOn = (nodeName: string): ReadonlyMap<string, VolumeAttachment['spec']> => {
       const needed = new Map<string, VolumeAttachment['spec']>();
       for (const pod of pods.list()) {
@@ -84,7 +84,7 @@ export const attachDetach: Controller = reconcilingController(
       const stays = (each: VolumeAttachment): boolean =>
         needed.has(each.metadata.name) || inUse.has(volumeOf(each) ?? '');
       const attached = existing.filter((each) => stays(each) && each.status?.attached === true);
-      // Before anything is detached: the kubelet mounts only what is named there.
+      // Update the node status before detaching, because the kubelet mounts only the volumes listed there.
       if (node !== undefined)
         await tell(
           node,
@@ -122,12 +122,12 @@ export const attachDetach: Controller = reconcilingController(
   'attachdetach-controller',
 );
 
-/** As CSI's own tools know it (csi_attacher.go): one for each volume and node. */
+/** Returns the attachment's name for a volume and node, as CSI tools expect it (csi_attacher.go). */
 function attachmentName(csi: NonNullable<PersistentVolume['spec']['csi']>, nodeName: string): string {
   return `csi-${toHex(sha256(encodeUtf8(`${csi.volumeHandle}${csi.driver}${nodeName}`)))}`;
 }
 
-/** As kubelets name it. */
+/** Returns the unique volume name that kubelets use. */
 function volumeName(volume: PersistentVolume | undefined): string | undefined {
   const csi = volume?.spec.csi;
   return csi && `kubernetes.io/csi/${csi.driver}^${csi.volumeHandle}`;

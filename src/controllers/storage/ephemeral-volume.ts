@@ -17,7 +17,7 @@ interface EphemeralSource {
   };
 }
 
-/** Makes the claims of volumes that live as long as their pod; they go with it, for it owns them. */
+/** Creates the claims of generic ephemeral volumes. The pod owns them, so they are deleted with it. */
 export const ephemeralVolume: Controller = reconcilingController(
   'ephemeral-volume-controller',
   workers,

@@ -12,13 +12,16 @@ import { controllerReference } from '../ownership.ts';
 const hostnameLabel = 'kubernetes.io/hostname';
 export const cleanerNamespace = 'kube-system';
 const folderDefault = '/var/lib/drydock/volumes';
-/** `host`: the node's own programs. Runtimes that have no such image are told another in the class's parameter `cleanerImage`. */
+/**
+ * The `host` image uses the node's own programs. For runtimes without it, set the class parameter
+ * `cleanerImage`.
+ */
 const cleanerImageDefault = 'host';
 const cleanerImageAnnotation = 'drydock.dev/cleaner-image';
-/** A node says by it that its containers see its own files, and cannot be given others. */
+/** With the value `process`, a node's containers see the host's files and cannot have mounts. */
 const isolationLabel = 'drydock.dev/isolation';
 
-/** Why the claim cannot have a folder, if so. */
+/** Returns why a local directory cannot satisfy the claim, or undefined if it can. */
 export function problemOf(
   { spec }: PersistentVolumeClaim,
   { volumeBindingMode }: StorageClass,
@@ -33,7 +36,7 @@ export function problemOf(
   return undefined;
 }
 
-/** Named after the claim's own uid: made twice, it is one. */
+/** Returns the volume for a claim. It is named after the claim's uid, which makes creation idempotent. */
 export function volumeFor(
   claim: PersistentVolumeClaim,
   storageClass: StorageClass,
@@ -70,7 +73,9 @@ export function volumeFor(
   };
 }
 
-/** The pod that removes the volume's folder. Goes with the volume, which owns it. */
+/**
+ * Returns the pod that deletes the volume's directory. The volume owns it, so it is deleted with the volume.
+ */
 export function cleanerFor(volume: PersistentVolume, name: string, node: Node): NewObject<Pod> {
   const path = volume.spec.hostPath?.path ?? '';
   const folder = path.slice(0, path.lastIndexOf('/'));

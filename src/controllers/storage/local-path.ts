@@ -23,13 +23,13 @@ import { enqueueFrom } from '../triggers.ts';
 import { cleanerFor, cleanerNamespace, problemOf, volumeFor } from './local-path-decision.ts';
 
 const workers = 5;
-/** After a cleaner has failed: somebody may have to do something about it. */
+/** Retry delay after a cleaner pod fails, which may need an operator's attention. */
 const retryMillis = 60_000;
 
 /**
- * Makes volumes that are folders of a node: of the node that the scheduler has chosen for the claim's first pod, whose kubelet makes the
- * folder when the pod starts. When the claim is gone and the class says Delete, a pod on that node removes the folder; then the volume
- * goes, and the pod with it.
+ * Provisions volumes as directories on the node that the scheduler selected for the claim's first pod. The
+ * kubelet creates the directory when that pod starts. With the Delete policy, a released volume's directory
+ * is removed by a pod on that node, and then the volume and that pod are deleted.
  */
 export const localPath: Controller = reconcilingController(
   'local-path-provisioner',
@@ -73,7 +73,7 @@ class LocalPathProvisioner {
     if (nodeName === undefined) return;
     const node = this.#nodes.get(nodeName) ?? (await this.#findNode(nodeName));
     if (node === undefined) {
-      // Its pod is scheduled anew then.
+      // Removing the annotation makes the scheduler select another node.
       const { [selectedNodeAnnotation]: _gone, ...annotations } = claim.metadata.annotations ?? {};
       await client
         .resource(persistentVolumeClaims)
@@ -84,7 +84,7 @@ class LocalPathProvisioner {
     try {
       await client.resource(persistentVolumes).create(volume);
     } catch (error) {
-      // By its name it is this claim's, from before a crash.
+      // The name contains the claim's uid, so an earlier attempt created this volume.
       if (isApiError(error, 'AlreadyExists')) return;
       throw error;
     }
@@ -96,7 +96,7 @@ class LocalPathProvisioner {
     const volume = this.#volumes.get(name);
     const { annotations = {}, uid } = volume?.metadata ?? {};
     if (volume === undefined || annotations[provisionedByAnnotation] !== localPathProvisioner) return;
-    // The binder says so once the server has told that the claim is gone.
+    // The binder sets Released only after the server has confirmed that the claim is gone.
     if (volume.status?.phase !== 'Released' || volume.spec.persistentVolumeReclaimPolicy !== 'Delete') return;
     const { client, recorder } = this.#context;
     const node = await this.#findNode(annotations[selectedNodeAnnotation] ?? '');
@@ -125,7 +125,7 @@ class LocalPathProvisioner {
     }
   }
 
-  /** From the server: what becomes of data is not decided by a cache. */
+  /** Reads the node from the server, because a stale cache must not decide whether data is deleted. */
   async #findNode(name: string): Promise<Node | undefined> {
     const fieldSelector = `metadata.name=${name}`;
     return (await this.#context.client.resource(nodeResource).list({ fieldSelector })).items[0];

@@ -13,12 +13,18 @@ import { removeFinalizer } from '../finalizers.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
 
-/** Claims and volumes that were deleted stay while somebody uses them; the API server gives each a finalizer for that. */
+/**
+ * Deleted claims and volumes remain while they are in use. The API server adds the finalizers that these
+ * controllers remove.
+ */
 
 const workers = 2;
 const lookAgainMillis = 5_000;
 
-/** Lets a claim go when no pod on a node uses it any more: one without a node will not be started any more. */
+/**
+ * Removes a terminating claim's finalizer once no scheduled pod uses it. Unscheduled pods can no longer start
+ * with it.
+ */
 export const claimProtection: Controller = reconcilingController(
   'persistentvolumeclaim-protection-controller',
   workers,
@@ -34,7 +40,8 @@ export const claimProtection: Controller = reconcilingController(
       const isUser = (pod: Pod): boolean =>
         pod.spec.nodeName !== undefined && !isPodTerminal(pod) && claimsOf(pod).includes(name);
       if (listNamespace(users, namespace).some(isUser)) return;
-      // M3: the data goes with the claim, and the cache may not know of a new pod yet.
+      // Confirm with the server, because the data is at stake and the cache may miss a new pod (M3 in
+      // controller-manager.ts).
       if ((await client.resource(pods).list({ namespace })).items.some(isUser))
         return queue.addAfter(key, lookAgainMillis);
       await removeFinalizer(client.resource(persistentVolumeClaims), claim, 'kubernetes.io/pvc-protection');
@@ -43,7 +50,7 @@ export const claimProtection: Controller = reconcilingController(
   'pvc-protection-controller',
 );
 
-/** Lets a volume go that no claim has. */
+/** Removes a terminating volume's finalizer once it is not bound. */
 export const volumeProtection: Controller = reconcilingController(
   'persistentvolume-protection-controller',
   workers,
@@ -58,13 +65,13 @@ export const volumeProtection: Controller = reconcilingController(
   'pv-protection-controller',
 );
 
-/** Lets a class of attributes go that no volume has, and no claim has or is to have. */
+/** Removes a terminating VolumeAttributesClass's finalizer once no volume or claim refers to it. */
 export const attributesClassProtection: Controller = reconcilingController(
   'volumeattributesclass-protection-controller',
   1,
   ({ informers, client }, queue) => {
     const classes = enqueueFrom(informers.get(volumeAttributesClasses), queue);
-    // One that changes its class does not name the old one any more.
+    // Enqueue all terminating classes, because an object that changed its class no longer names the old one.
     const deleted = (): readonly string[] =>
       classes
         .list()

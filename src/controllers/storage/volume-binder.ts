@@ -25,19 +25,19 @@ import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
 import { writeStatus } from '../status.ts';
 
-/** One at a time: two claims must not be given one volume. */
+/** One worker, so that two claims cannot be bound to the same volume. */
 const workers = 1;
-/** Who makes volumes of a class reads here which claims wait for him; both names are in use. */
+/** Annotations that tell an external provisioner which claims wait for it. Both names are in use. */
 const provisionerAnnotations = [
   'volume.beta.kubernetes.io/storage-provisioner',
   'volume.kubernetes.io/storage-provisioner',
 ];
-/** A claim that waits looks again: a volume may have come while nobody told. */
+/** Retry interval for a pending claim, in case a volume became available without an event. */
 const retryMillis = 15_000;
 
 /**
- * Brings claims and volumes together (pv_controller.go). The volume says first whose it is, then the claim which it has; whoever stops in
- * between goes on from what the two say.
+ * Binds claims to volumes (pv_controller.go). It updates the volume first and then the claim, so an
+ * interrupted binding can be resumed from the two objects.
  */
 export const volumeBinder: Controller = reconcilingController(
   'persistentvolume-binder-controller',
@@ -124,7 +124,10 @@ class VolumeBinder {
     this.#queue.addAfter(key, retryMillis);
   }
 
-  /** A volume that is kept for the claim counts at once; others only when no scheduler is to choose a node first. */
+  /**
+   * Finds a volume for the claim. While the claim waits for its first consumer, only a pre-bound volume
+   * qualifies.
+   */
   #findFor(claim: PersistentVolumeClaim): PersistentVolume | undefined {
     const waits = this.#waitsForPod(claim);
     return bestVolume(claim, this.#volumes.list(), () => !waits);
@@ -191,7 +194,7 @@ class VolumeBinder {
     const { claimRef, persistentVolumeReclaimPolicy: policy } = volume.spec;
     if (claimRef?.uid === undefined) return this.#writeVolume(volume, 'Available');
     const claim = await this.#claimOf(volume);
-    // A claim that has no other one comes here by itself.
+    // Unless the claim is bound to another volume, its own reconcile completes the binding.
     if (claim !== undefined && (!isBound(claim) || claim.spec.volumeName === name)) return;
     if (claim !== undefined && volume.metadata.annotations?.[boundByControllerAnnotation] !== undefined) {
       const { claimRef: _taken, ...spec } = volume.spec;
@@ -205,7 +208,10 @@ class VolumeBinder {
     }
   }
 
-  /** undefined when the server says that it is gone, or another one: the data may be removed then. */
+  /**
+   * Returns the volume's claim. Returns undefined only if the server confirms that it was deleted or
+   * replaced, because the data may then be removed.
+   */
   async #claimOf(volume: PersistentVolume): Promise<PersistentVolumeClaim | undefined> {
     const { name = '', namespace = '' } = volume.spec.claimRef ?? {};
     if (name === '') return undefined;

@@ -15,11 +15,11 @@ import { enqueueFrom } from '../triggers.ts';
 import { isOver } from './job-verdict.ts';
 
 const workers = 5;
-/** Who has missed more runs has a wrong clock, or was away for long: the last of them is enough. */
+/** After this many missed runs, the search skips ahead, because only the latest run matters. */
 const missedMax = 100;
 const scheduledAnnotation = 'batch.kubernetes.io/cronjob-scheduled-timestamp';
 
-/** Makes jobs when they are due. */
+/** Creates Jobs on a CronJob's schedule. */
 export const cronJob: Controller = reconcilingController('cronjob-controller', workers, (context, queue) => {
   const reconciler = new CronJobReconciler(context, queue);
   return (key) => reconciler.reconcile(key);
@@ -74,7 +74,7 @@ class CronJobReconciler {
     const { concurrencyPolicy = 'Allow' } = cronJob.spec;
     const running = own.filter((job) => !isOver(job));
     const lastScheduleTime = formatTime(dueMillis);
-    // The same run has the same name: nobody starts it twice.
+    // The name is derived from the scheduled time, so a run cannot start twice.
     const name = `${cronJob.metadata.name}-${Math.floor(dueMillis / 60_000)}`;
     if (own.some(({ metadata }) => metadata.name === name)) return { ...status, lastScheduleTime };
     if (concurrencyPolicy === 'Forbid' && running.length > 0) {
@@ -138,7 +138,10 @@ class CronJobReconciler {
   }
 }
 
-/** The last run that is due and was not made; undefined: none, or it is too late for it. */
+/**
+ * Returns the latest scheduled time that has not been run, or undefined if there is none within the starting
+ * deadline.
+ */
 function lastDue(
   { spec, metadata, status }: CronJob,
   timeZone: string,
@@ -152,7 +155,7 @@ function lastDue(
     const next = nextRun(spec.schedule, timeZone, at);
     if (next === undefined || next > nowMillis) return due;
     due = next;
-    // Far behind, the last hours are looked through, and not the years.
+    // When far behind, search only the recent past instead of every missed run.
     at = missed < missedMax ? next : Math.max(next, nowMillis - (next - at) * 2);
   }
 }

@@ -8,9 +8,9 @@ import { isPodReady, isPodTerminal, isPodTerminating, millisUntilAvailable } fro
 import { resolveShare } from './rollout.ts';
 import { revisionLabel } from './template-hash.ts';
 
-/** One pod on each node that it fits: which come and go (daemon_controller.go, update.go). */
+/** Decides which pods of a DaemonSet to create and delete (daemon_controller.go, update.go). */
 
-/** A node's daemons stay through its troubles: they may be what mends it. */
+/** Daemon pods tolerate node problems, because they may be what fixes them. */
 const tolerations: readonly Toleration[] = [
   ...['not-ready', 'unreachable'].map((name) => tolerationOf(name, 'NoExecute')),
   ...['disk-pressure', 'memory-pressure', 'pid-pressure', 'unschedulable'].map((name) =>
@@ -22,7 +22,9 @@ function tolerationOf(name: string, effect: 'NoExecute' | 'NoSchedule'): Tolerat
   return { key: `node.kubernetes.io/${name}`, operator: 'Exists', effect };
 }
 
-/** The template's pod for one node, which the scheduler has only to check. */
+/**
+ * Returns the pod spec for one node, pinned by node affinity so that the scheduler only checks that it fits.
+ */
 export function specOn(nodeName: string, spec: PodSpec): PodSpec {
   const { nodeAffinity, ...affinity } = spec.affinity ?? {};
   const required = nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
@@ -42,14 +44,17 @@ export function specOn(nodeName: string, spec: PodSpec): PodSpec {
   };
 }
 
-/** The node that a pod is on, or is made for. */
+/** Returns the node that a pod is bound or pinned to. */
 export function nodeOf({ spec }: Pod): string | undefined {
   const terms =
     spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [];
   return spec.nodeName ?? terms[0]?.matchFields?.find(({ key }) => key === 'metadata.name')?.values?.[0];
 }
 
-/** `mayStay`: a pod that is there is not thrown out for a NoSchedule taint. */
+/**
+ * Reports whether the node should run the daemon. With `mayStay`, NoSchedule taints are ignored for an
+ * existing pod.
+ */
 function suits({ spec: { template } }: DaemonSet, node: Node, mayStay: boolean): boolean {
   const { spec } = template;
   const identity = { name: node.metadata.name, labels: node.metadata.labels ?? {} };
@@ -66,12 +71,15 @@ function suits({ spec: { template } }: DaemonSet, node: Node, mayStay: boolean):
 }
 
 export interface DaemonSteps {
-  /** Names of nodes. */
+  /** Names of the nodes that need a new pod. */
   readonly create: readonly string[];
   readonly remove: readonly Pod[];
 }
 
-/** What can be done now. `hash` is that of the present template, `nowMillis` wall time. */
+/**
+ * Returns the pods to create and delete now. `hash` identifies the current template, and `nowMillis` is wall
+ * time.
+ */
 export function nextSteps(
   set: DaemonSet,
   nodes: readonly Node[],
@@ -88,7 +96,7 @@ export function nextSteps(
   const wanted = nodes.filter((node) => suits(set, node, false));
   const surge = resolveShare(rollingUpdate.maxSurge ?? 0, wanted.length, Math.ceil);
   const unavailableMax = resolveShare(rollingUpdate.maxUnavailable ?? 1, wanted.length, Math.ceil);
-  /** Nodes whose only daemon is of an old template. */
+  /** Nodes whose only daemon pod has an old template. */
   const old: { readonly node: string; readonly pod: Pod }[] = [];
   let unavailable = 0;
   let surging = 0;
@@ -96,7 +104,7 @@ export function nextSteps(
     const { name } = node.metadata;
     const own = byNode.get(name) ?? [];
     byNode.delete(name);
-    // What has ended is made anew.
+    // Terminated pods are deleted, and replaced afterwards.
     remove.push(...own.filter((pod) => isPodTerminal(pod) && !isPodTerminating(pod)));
     const alive = own.filter((pod) => !isPodTerminal(pod) && !isPodTerminating(pod));
     if (!suits(set, node, alive.length > 0)) {
@@ -111,18 +119,18 @@ export function nextSteps(
     if (!alive.some(isAvailable)) unavailable++;
     if (past[0] === undefined) continue;
     if (present[0] === undefined) old.push({ node: name, pod: past[0] });
-    // The new one was made beside it, and has taken over.
+    // The surge pod is available, so the old one can be deleted.
     else if (isAvailable(present[0])) remove.push(past[0]);
     else surging++;
   }
-  // Their nodes are gone.
+  // Delete the pods of nodes that no longer exist.
   for (const left of byNode.values()) remove.push(...left.filter((pod) => !isPodTerminating(pod)));
   if (type === 'OnDelete') return { create, remove };
   for (const { node, pod } of old) {
     if (surge > 0) {
       if (surging++ < surge) create.push(node);
     } else if (!isAvailable(pod)) {
-      // It is of no use as it is.
+      // An unavailable old pod can be replaced without reducing availability.
       remove.push(pod);
     } else if (unavailable < Math.max(1, unavailableMax)) {
       unavailable++;
@@ -143,7 +151,7 @@ export function countedStatus(
   const { generation } = set.metadata;
   let [desired, scheduled, misscheduled, ready, available, updated] = [0, 0, 0, 0, 0, 0];
   for (const node of nodes) {
-    // While a node has two, the older one speaks for it.
+    // If a node has two pods, count the older one.
     const [pod] = (byNode.get(node.metadata.name) ?? []).toSorted(oldestFirst);
     if (!suits(set, node, false)) {
       if (pod !== undefined) misscheduled++;

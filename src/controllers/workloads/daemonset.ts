@@ -18,10 +18,10 @@ import { countedStatus, nextSteps, specOn } from './daemonset-decision.ts';
 import { TemplateHistory } from './template-history.ts';
 
 const workers = 2;
-/** A pod that has failed stays until it is so old: a kubelet that rejects it would reject the next, as fast as they come. */
+/** A failed pod is kept until this age, so that a kubelet that rejects it does not cause a hot loop. */
 const failedPodAgeMillisMin = 10_000;
 
-/** Keeps a pod on each node that it fits. */
+/** Runs one pod on each eligible node. */
 export const daemonSet: Controller = reconcilingController(
   'daemonset-controller',
   workers,
@@ -60,7 +60,7 @@ class DaemonSetReconciler {
     nodes.addHandler({
       added: addAll,
       updated: (before, after) => {
-        // Heartbeats change nothing that daemons look at.
+        // Only labels and taints affect daemons, so heartbeats are ignored.
         const [was, is] = [before, after].map(({ metadata, spec }) => [metadata.labels, spec.taints]);
         if (!equalJson(was, is)) addAll();
       },
@@ -71,7 +71,7 @@ class DaemonSetReconciler {
   async reconcile(key: ObjectKey): Promise<void> {
     const set = this.#pods.owners.get(key);
     if (set === undefined || set.metadata.deletionTimestamp !== undefined) return;
-    // Asked before the cache is read: what arrives in between is then counted.
+    // Check expectations before reading the cache, so that an event in between is not missed.
     const maySettle = this.#pods.isSettled(key);
     const templates = await this.#history.upToDate(set);
     const hash =
@@ -118,7 +118,7 @@ class DaemonSetReconciler {
 }
 
 function hasJustFailed({ metadata, status }: Pod, nowMillis: number): boolean {
-  // Made by another host's clock, which may be far ahead.
+  // Use the absolute value, because the timestamp comes from another host's clock, which may be far ahead.
   const ageMillis = Math.abs(nowMillis - (parseTime(metadata.creationTimestamp) ?? 0));
   return status?.phase === 'Failed' && ageMillis < failedPodAgeMillisMin;
 }

@@ -3,12 +3,12 @@ import { formatTime, parseTime } from '../../api/formats/time.ts';
 import type { Deployment, DeploymentCondition, DeploymentStatus, ReplicaSet } from '../../api/types/apps.ts';
 import { boundsOf } from './rollout.ts';
 
-/** What a deployment says of itself (deployment/progress.go, sync.go: calculateStatus). */
+/** Computes a Deployment's status (deployment/progress.go, sync.go: calculateStatus). */
 
-/** A condition without its times. */
+/** A condition without its timestamps. */
 export type Told = Pick<DeploymentCondition, 'type' | 'status' | 'reason' | 'message'>;
 
-/** `progressDeadlineSeconds` of a deployment that has none. */
+/** The `progressDeadlineSeconds` value that means no deadline. */
 const noDeadline = 2 ** 31 - 1;
 
 export interface Rollout {
@@ -32,7 +32,7 @@ export function isComplete({ spec, metadata }: Deployment, status: DeploymentSta
   );
 }
 
-/** The status that these replica sets amount to, without what is said of progress. */
+/** Returns the status with the replica counts and the Available condition, leaving Progressing unchanged. */
 export function countedStatus(deployment: Deployment, { newest, all, nowMillis }: Rollout): DeploymentStatus {
   const { status: before = {}, metadata, spec } = deployment;
   const availableReplicas = total(all, 'availableReplicas');
@@ -67,7 +67,10 @@ export function countedStatus(deployment: Deployment, { newest, all, nowMillis }
   };
 }
 
-/** The same with what is said of progress: a rollout goes on, has ended, or stands still for too long. */
+/**
+ * Like `countedStatus`, but also updates Progressing to show whether the rollout is advancing, complete or
+ * stalled.
+ */
 export function progressedStatus(deployment: Deployment, rollout: Rollout): DeploymentStatus {
   const counted = countedStatus(deployment, rollout);
   const { newest, all, nowMillis } = rollout;
@@ -118,7 +121,7 @@ function hasProgressed(before: DeploymentStatus, after: DeploymentStatus): boole
   );
 }
 
-/** When a rollout that does not move is to be looked at again; undefined if none is under way. */
+/** Returns the progress deadline of the current rollout, or undefined if none is in progress. */
 export function deadlineMillis({ spec, status }: Deployment): number | undefined {
   const { progressDeadlineSeconds = 600 } = spec;
   const progressing = status?.conditions?.find(({ type }) => type === 'Progressing');
@@ -141,8 +144,8 @@ function isOverdue(deployment: Deployment, nowMillis: number): boolean {
 }
 
 /**
- * The conditions with `told` in them. One that says the same keeps its times, unless the deadline `restarts`;
- * its transition counts from when its status last changed.
+ * Returns the conditions with `update` applied. A condition with the same status and reason keeps its
+ * timestamps, unless the deadline `restarts`. The transition time changes only with the status.
  */
 export function withCondition(
   conditions: readonly DeploymentCondition[],
@@ -166,7 +169,7 @@ export function withCondition(
   return [...conditions.filter((each) => each !== before), after];
 }
 
-/** Whether the API would keep the same for both: it leaves out counts of 0. */
+/** Reports whether both statuses serialize identically, given that the API omits zero counts. */
 export function isSameStatus(a: DeploymentStatus, b: DeploymentStatus): boolean {
   return equalJson(withoutZeros(a), withoutZeros(b));
 }

@@ -45,7 +45,9 @@ import { isSameTemplate, templateHash, templateHashLabel } from './template-hash
 
 const workers = 5;
 
-/** Replaces pods of an old template by those of a new one, at the pace that its strategy allows: one replica set for each template. */
+/**
+ * Rolls out a Deployment's template at the rate that its strategy allows, with one ReplicaSet per template.
+ */
 export const deployment: Controller = reconcilingController(
   'deployment-controller',
   workers,
@@ -55,11 +57,11 @@ export const deployment: Controller = reconcilingController(
   },
 );
 
-/** The replica sets of a deployment, by whether they have its template. */
+/** A Deployment's ReplicaSets: the one with the current template, and the others. */
 interface Sets {
   readonly newest: ReplicaSet | undefined;
   readonly old: readonly ReplicaSet[];
-  /** What was done about the newest. */
+  /** The condition to record if the newest ReplicaSet was just created. */
   readonly told?: Told | undefined;
 }
 
@@ -86,7 +88,7 @@ class DeploymentReconciler {
     this.#setLister = informers.get(replicaSets).lister;
     const pods = informers.get(podResource);
     this.#podLister = pods.lister;
-    // Recreate waits for the last pod of the old template.
+    // The Recreate strategy waits until the last old pod is deleted.
     pods.addHandler({ deleted: (pod) => this.#podGone(pod) });
   }
 
@@ -121,7 +123,7 @@ class DeploymentReconciler {
     return { newest, old: sets.old, told: aboutNewest(sets, newest) };
   }
 
-  /** No pod of the new template before the last of the old one is gone. */
+  /** Runs one step of the Recreate strategy, which starts no new pod until all old ones are gone. */
   async #recreate(deployment: Deployment, sets: Sets): Promise<Sets | undefined> {
     const active = sets.old.filter((set) => replicasOf(set) > 0);
     if (active.length > 0) {
@@ -138,7 +140,10 @@ class DeploymentReconciler {
     return { newest, old: sets.old, told: aboutNewest(sets, newest) };
   }
 
-  /** The replica set of the present template, made or brought up to date. undefined if the next look will find it. */
+  /**
+   * Creates or updates the ReplicaSet of the current template. Returns undefined if a later reconcile must
+   * find it.
+   */
   async #ensureNewest(deployment: Deployment, { newest, old }: Sets): Promise<ReplicaSet | undefined> {
     const next = nextRevision(old);
     const revision = String(next);
@@ -147,7 +152,7 @@ class DeploymentReconciler {
     if (newest === undefined)
       return this.#createNewest(deployment, old, { ...annotations, [revisionAnnotation]: revision });
     const before = newest.metadata.annotations ?? {};
-    // Going back to an older template makes it the newest revision again.
+    // Rolling back to an older template makes it the newest revision.
     const isOlder = revisionOf(newest) < next;
     const after = {
       ...before,
@@ -211,7 +216,10 @@ class DeploymentReconciler {
     }
   }
 
-  /** The name is taken: by our own, which the cache does not show yet, or by another template with the same hash. */
+  /**
+   * Handles a taken name: either this Deployment's own ReplicaSet is not cached yet, or the template hash
+   * collided.
+   */
   async #evade(deployment: Deployment, name: string): Promise<undefined> {
     const { namespace = '', uid } = deployment.metadata;
     const found = await this.#replicaSets.get(name, namespace);
@@ -222,7 +230,7 @@ class DeploymentReconciler {
     return undefined;
   }
 
-  /** `kubectl rollout history` reads it there. */
+  /** Copies the revision annotation to the Deployment, where `kubectl rollout history` reads it. */
   async #showRevision(deployment: Deployment, set: ReplicaSet): Promise<void> {
     const { metadata } = deployment;
     const revision = String(revisionOf(set));
@@ -241,14 +249,14 @@ class DeploymentReconciler {
     };
   }
 
-  /** What is to be said when the deployment was paused or resumed; undefined if that is said already. */
+  /** Returns the status that records a pause or resume, or undefined if it is already recorded. */
   #pauseChange({ spec, status = {} }: Deployment): DeploymentStatus | undefined {
     const { conditions = [] } = status;
     const progressing = conditions.find(({ type }) => type === 'Progressing');
     const isPaused = spec.paused === true;
     if (isPaused === (progressing?.reason === 'DeploymentPaused')) return undefined;
     if (!isPaused && progressing === undefined) return undefined;
-    // What timed out is not said to be paused: it would start anew when it is resumed.
+    // Do not overwrite a timeout with Paused, because resuming would then reset the deadline.
     if (isPaused && progressing?.reason === 'ProgressDeadlineExceeded') return undefined;
     const told: Told = {
       type: 'Progressing',
@@ -286,13 +294,13 @@ class DeploymentReconciler {
     this.#context.recorder.record(deployment, 'Normal', 'ScalingReplicaSet', message);
   }
 
-  /** As many old replica sets stay as one may want to go back to. */
+  /** Deletes the oldest ReplicaSets beyond `revisionHistoryLimit`. */
   async #forgetOldest(deployment: Deployment, { old }: Sets): Promise<void> {
     const { revisionHistoryLimit = 10 } = deployment.spec;
     const byRevision = old
       .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
       .toSorted((a, b) => Number(revisionOf(a) - revisionOf(b)) || oldestFirst(a, b));
-    // Those that still have pods count, and stay.
+    // ReplicaSets that still have pods count towards the limit, but are not deleted.
     const tooMany = byRevision
       .slice(0, Math.max(0, byRevision.length - revisionHistoryLimit))
       .filter(
@@ -313,7 +321,7 @@ class DeploymentReconciler {
   async #write(deployment: Deployment, status: DeploymentStatus): Promise<void> {
     const key = keyOf(deployment);
     const deadline = deadlineMillis({ ...deployment, status });
-    // A rollout that nothing happens to wakes nobody.
+    // Schedule a check, because a stalled rollout produces no events.
     if (deadline !== undefined) {
       this.#queue.addAfter(key, Math.max(1000, deadline + 1000 - this.#context.platform.clock.wallMillis()));
     }
@@ -352,7 +360,7 @@ class DeploymentReconciler {
   }
 }
 
-/** undefined if the deployment has said it already. */
+/** Returns the condition for a newly created ReplicaSet, or undefined if it existed before. */
 function aboutNewest(before: Sets, { metadata: { name } }: ReplicaSet): Told | undefined {
   const type = 'Progressing';
   return before.newest === undefined
@@ -360,7 +368,7 @@ function aboutNewest(before: Sets, { metadata: { name } }: ReplicaSet): Told | u
     : undefined;
 }
 
-/** Whether the wanted number changed since the replica sets were last given theirs. */
+/** Reports whether the desired replica count has changed since the ReplicaSets were last scaled. */
 function wasResized({ spec }: Deployment, { newest, old }: Sets): boolean {
   return [...(newest === undefined ? [] : [newest]), ...old].some((set) => {
     const desired = numberIn(set, desiredReplicasAnnotation);

@@ -5,17 +5,24 @@ import type { DisruptionStatus, PodDisruptionBudget } from '../../api/types/poli
 import { isPodReady, isPodTerminating } from '../../api/pods/state.ts';
 import { resolveShare } from './rollout.ts';
 
-/** How many pods of a sort may be taken down on purpose now: pure functions of a budget and its pods (disruption.go). */
+/**
+ * Computes the status of a PodDisruptionBudget as a pure function of the budget and its pods (disruption.go).
+ */
 
-/** An evicted pod that is still there after this was not evicted, whoever said so. */
+/** If an evicted pod still exists after this long, the eviction is assumed to have failed. */
 const evictionMillisMax = 120_000;
 
-/** Whether the budget speaks of a share of what there should be, not of a number of pods. */
+/**
+ * Reports whether the budget is relative to the controllers' replica counts instead of an absolute number.
+ */
 export function needsScale({ spec }: PodDisruptionBudget): boolean {
   return spec.maxUnavailable !== undefined || typeof spec.minAvailable === 'string';
 }
 
-/** `wanted`: what the controllers of the pods want there to be, or how many there are if no scale is needed. */
+/**
+ * Returns the budget's status. `wanted` is the expected pod count: the controllers' total scale, or the
+ * number of pods.
+ */
 export function disruptionStatus(
   budget: PodDisruptionBudget,
   pods: readonly Pod[],
@@ -47,7 +54,7 @@ export function disruptionStatus(
   };
 }
 
-/** Nothing may be taken down while it is unknown how many pods there should be. */
+/** Returns a status that allows no disruptions, for when the expected pod count is unknown. */
 export function failedStatus(budget: PodDisruptionBudget, why: string, nowMillis: number): DisruptionStatus {
   return {
     currentHealthy: 0,
@@ -60,7 +67,7 @@ export function failedStatus(budget: PodDisruptionBudget, why: string, nowMillis
   };
 }
 
-/** When an eviction runs out that has taken no pod away; undefined: there is none. */
+/** Returns the time until the first pending eviction expires, or undefined if there is none. */
 export function nextExpiryMillis(
   { disruptedPods = {} }: DisruptionStatus,
   nowMillis: number,

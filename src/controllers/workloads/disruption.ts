@@ -28,8 +28,8 @@ import { disruptionStatus, failedStatus, needsScale, nextExpiryMillis } from './
 const workers = 1;
 
 /**
- * Says for each PodDisruptionBudget how many of its pods may be evicted now. The API server counts that down with every eviction;
- * here it is counted again once the pods are seen to go.
+ * Maintains the number of allowed disruptions of each PodDisruptionBudget. The API server decrements it on
+ * every eviction, and this controller recomputes it as the pods change.
  */
 export const disruption: Controller = reconcilingController(
   'disruption-controller',
@@ -40,12 +40,12 @@ export const disruption: Controller = reconcilingController(
   },
 );
 
-/** What has replicas. */
+/** An object with a replica count. */
 interface Scaled extends ApiObject {
   readonly spec: { readonly replicas?: number };
 }
 
-/** What one controller wants. */
+/** The desired replica count of one controller. */
 interface Replicas {
   readonly uid: string;
   readonly replicas: number;
@@ -57,7 +57,7 @@ class DisruptionReconciler {
   readonly #client: ResourceClient<PodDisruptionBudget>;
   readonly #budgets: Lister<PodDisruptionBudget>;
   readonly #pods: Lister<Pod>;
-  /** Of the kinds that most pods are of, by kind: the others are asked for. */
+  /** Listers for the common owner kinds. Other kinds are queried through their scale subresource. */
   readonly #owners: ReadonlyMap<string, Lister<Scaled>>;
 
   constructor(context: ControllerContext, queue: WorkQueue) {
@@ -103,7 +103,7 @@ class DisruptionReconciler {
       typeof wanted === 'number'
         ? disruptionStatus(current, pods, wanted, clock.wallMillis())
         : failedStatus(current, wanted, clock.wallMillis());
-    // What was evicted meanwhile is in the newer one, and counts.
+    // After a conflict, recompute from the newer budget, which includes the evictions since.
     await writeStatus(this.#client, budget, (current) => {
       const status = statusOf(current);
       return equalJson(status, current.status) ? undefined : { ...current, status };
@@ -112,7 +112,7 @@ class DisruptionReconciler {
     if (expiryMillis !== undefined) this.#queue.addAfter(key, expiryMillis);
   }
 
-  /** The sum of what the controllers of these pods want. A string says why nobody can tell. */
+  /** Returns the total desired replicas of the pods' controllers, or an error message. */
   async #wanted(budget: PodDisruptionBudget, pods: readonly Pod[]): Promise<number | string> {
     const { recorder } = this.#context;
     const asked = new Set<string>();
@@ -137,7 +137,7 @@ class DisruptionReconciler {
     return [...replicas.values()].reduce((sum, each) => sum + each, 0);
   }
 
-  /** Of the pod's controller, or of the deployment above it. */
+  /** Returns the scale of the pod's controller, or of the Deployment that owns that controller. */
   async #scaleOf(pod: Pod, owner: OwnerReference): Promise<Replicas | undefined> {
     const { namespace = '' } = pod.metadata;
     if (!this.#owners.has(kindNameOf(owner))) return this.#askScale(owner, namespace);
