@@ -52,7 +52,7 @@ export class ControllerAccounts {
 
   /** Returns a client that authenticates as the account. `open` must complete before its first request. */
   clientOf(name: string): ApiClient {
-    const tokenOf = (): string => must(this.#tokens.get(name), 'accounts are opened first').token;
+    const tokenOf = (): string => must(this.#tokens.get(name), 'the account must be opened before use').token;
     return this.#client.withToken?.(tokenOf) ?? this.#client;
   }
 
@@ -77,7 +77,7 @@ export class ControllerAccounts {
         return;
       } catch (error) {
         if (!isRefusal(error)) throw error;
-        logger.debug('no token for a controller, will try again', { account: name, error: error.message });
+        logger.debug('failed to get a controller token, retrying', { account: name, error: error.message });
         await clock.sleep(retryMillis, signal);
       }
     }

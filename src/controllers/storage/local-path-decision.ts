@@ -27,12 +27,12 @@ export function problemOf(
   { volumeBindingMode }: StorageClass,
 ): string | undefined {
   if (volumeBindingMode !== 'WaitForFirstConsumer')
-    return `folders are on one node: the class needs volumeBindingMode WaitForFirstConsumer`;
-  if (spec.volumeMode === 'Block') return 'folders are no block devices: ask for volumeMode Filesystem';
+    return `local volumes exist on one node: the class must use volumeBindingMode WaitForFirstConsumer`;
+  if (spec.volumeMode === 'Block') return 'local volumes are not block devices: use volumeMode Filesystem';
   const shared = spec.accessModes?.find((mode) => mode !== 'ReadWriteOnce' && mode !== 'ReadWriteOncePod');
-  if (shared !== undefined) return `folders are on one node: ${shared} is not possible, ReadWriteOnce is`;
-  if (spec.selector !== undefined)
-    return 'a claim with a selector is only for volumes that are there already';
+  if (shared !== undefined)
+    return `local volumes exist on one node: ${shared} is not supported, use ReadWriteOnce`;
+  if (spec.selector !== undefined) return 'a claim with a selector can only bind to an existing volume';
   return undefined;
 }
 

@@ -112,7 +112,7 @@ class LocalPathProvisioner {
       return;
     }
     if (phase === 'Failed') {
-      const message = `${podName} in ${cleanerNamespace} could not remove ${volume.spec.hostPath?.path ?? ''}: see its log`;
+      const message = `pod ${podName} in ${cleanerNamespace} failed to remove ${volume.spec.hostPath?.path ?? ''}: see its log`;
       recorder.record(volume, 'Warning', 'VolumeFailedDelete', message);
       this.#queue.addAfter(name, retryMillis);
       return;

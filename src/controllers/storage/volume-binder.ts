@@ -203,7 +203,7 @@ class VolumeBinder {
     }
     await this.#writeVolume(volume, 'Released');
     if (policy === 'Recycle') {
-      const message = 'Recycling is not done here: delete the volume, or use another reclaim policy';
+      const message = 'The Recycle policy is not supported: delete the volume, or use another reclaim policy';
       this.#context.recorder.record(volume, 'Warning', 'VolumeFailedRecycle', message);
     }
   }

@@ -120,7 +120,7 @@ class DisruptionReconciler {
     for (const pod of pods) {
       const owner = controllerOf(pod);
       if (owner === undefined) {
-        const message = `${pod.metadata.name} has no controller: only a number as minAvailable counts such pods`;
+        const message = `${pod.metadata.name} has no controller: such pods are counted only if minAvailable is an integer`;
         recorder.record(budget, 'Warning', 'UnmanagedPods', message);
       } else if (!asked.has(owner.uid)) {
         const scale = await this.#scaleOf(pod, owner);
