@@ -51,7 +51,7 @@ export function claimsOf<D extends ApiObject>(
   const owned: D[] = [];
   const adopt: D[] = [];
   const release: D[] = [];
-  const isGoing = owner.metadata.deletionTimestamp !== undefined;
+  const isTerminating = owner.metadata.deletionTimestamp !== undefined;
   for (const object of objects) {
     const controller = controllerOf(object);
     const isOurs = controller?.uid === owner.metadata.uid;
@@ -59,8 +59,8 @@ export function claimsOf<D extends ApiObject>(
     const matches = selector !== undefined && matchesLabelSelector(selector, object.metadata.labels);
     if (isOurs) {
       if (matches) owned.push(object);
-      else if (!isGoing) release.push(object);
-    } else if (matches && !isGoing && object.metadata.deletionTimestamp === undefined) {
+      else if (!isTerminating) release.push(object);
+    } else if (matches && !isTerminating && object.metadata.deletionTimestamp === undefined) {
       adopt.push(object);
     }
   }

@@ -8,7 +8,7 @@ import { pods } from '../client/resources.ts';
 import type { ControllerContext } from './controller.ts';
 import type { Expectations } from './expectations.ts';
 import { controllerReference } from './ownership.ts';
-import { forEachParallel, isRefusal } from './reconcile-loop.ts';
+import { forEachParallel, isRequestError } from './reconcile-loop.ts';
 
 /**
  * Returns a pod built from the owner's template and controlled by it. `more` overrides the template's
@@ -76,7 +76,7 @@ export class PodControl {
       for (let skipped = next; skipped < wanted.length; skipped++) this.#expectations.creationObserved(key);
       const cause = failures[0];
       if (isNamespaceTerminating(cause)) return;
-      if (isRefusal(cause)) {
+      if (isRequestError(cause)) {
         this.#recorder.record(owner, 'Warning', 'FailedCreate', `Error creating: ${cause.message}`);
       }
       throw cause;

@@ -25,13 +25,13 @@ export function reconcilingController(
     start(context) {
       const queue = new WorkQueue(context.platform.clock);
       const reconcile = setUp(context, queue);
-      return (signal) => workOff(queue, workers, reconcile, context, signal);
+      return (signal) => runWorkers(queue, workers, reconcile, context, signal);
     },
   };
 }
 
 /** Runs `reconcile` for each key in the queue until `signal` aborts. */
-export async function workOff(
+export async function runWorkers(
   queue: WorkQueue,
   workers: number,
   reconcile: Reconcile,
@@ -66,12 +66,12 @@ export function reportFailure(
   error: unknown,
   fields: LogFields = {},
 ): void {
-  if (isRefusal(error)) logger.debug(message, { ...fields, error: error.message });
+  if (isRequestError(error)) logger.debug(message, { ...fields, error: error.message });
   else platform.containment.contain('reconcile', error, { controller, ...fields });
 }
 
 /** Reports whether `error` is an expected request failure, as opposed to a bug. */
-export function isRefusal(error: unknown): error is ApiError | NetworkError {
+export function isRequestError(error: unknown): error is ApiError | NetworkError {
   return error instanceof ApiError || error instanceof NetworkError;
 }
 

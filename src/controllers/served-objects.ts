@@ -6,7 +6,7 @@ import { keyOf, type Informer } from '../client/informer.ts';
 import { createInformer, type Informers } from '../client/shared-informer.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
-import { isRefusal } from './reconcile-loop.ts';
+import { isRequestError } from './reconcile-loop.ts';
 import type { ControllerTiming } from './timing.ts';
 
 /** Interval between discovery runs. */
@@ -96,7 +96,7 @@ export class ServedObjects {
       try {
         this.#follow((await discoverResources(this.#client)).served);
       } catch (error) {
-        if (isRefusal(error)) this.#logger.debug('discovery failed, retrying', { error: error.message });
+        if (isRequestError(error)) this.#logger.debug('discovery failed, retrying', { error: error.message });
         else this.#platform.containment.contain('background-task', error, { task: 'discovery' });
         pauseMillis = this.#timing.informerBackoff.baseMillis;
       }

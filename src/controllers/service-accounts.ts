@@ -5,7 +5,7 @@ import { must } from '../base/assert.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { serviceAccounts } from '../client/resources.ts';
 import type { Platform } from '../platform/platform.ts';
-import { isRefusal } from './reconcile-loop.ts';
+import { isRequestError } from './reconcile-loop.ts';
 
 const namespace = 'kube-system';
 const tokenSeconds = 3600;
@@ -76,7 +76,7 @@ export class ControllerAccounts {
         this.#tokens.set(name, { token, renewAtMillis });
         return;
       } catch (error) {
-        if (!isRefusal(error)) throw error;
+        if (!isRequestError(error)) throw error;
         logger.debug('failed to get a controller token, retrying', { account: name, error: error.message });
         await clock.sleep(retryMillis, signal);
       }

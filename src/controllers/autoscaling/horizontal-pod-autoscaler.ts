@@ -20,7 +20,7 @@ import {
 } from '../../client/resources.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
-import { isRefusal, reconcilingController } from '../reconcile-loop.ts';
+import { isRequestError, reconcilingController } from '../reconcile-loop.ts';
 import { kindNameOf } from '../served-objects.ts';
 import { writeStatus } from '../status.ts';
 import { evaluateMetric, type MetricFailure, type MetricOutcome } from './metric-source.ts';
@@ -118,7 +118,7 @@ class Autoscaler {
     try {
       scale = await target.subresource<Scale>('GET', scaleTargetRef.name, 'scale', { namespace });
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isRequestError(error)) throw error;
       return unable('FailedGetScale', "get the target's current scale", error);
     }
     const conditions = [
@@ -168,7 +168,7 @@ class Autoscaler {
         const body = { ...scale, spec: { ...scale.spec, replicas } };
         await target.subresource('PUT', scaleTargetRef.name, 'scale', { namespace, body });
       } catch (error) {
-        if (!isRefusal(error)) throw error;
+        if (!isRequestError(error)) throw error;
         const failed = unable('FailedUpdateScale', 'update the target scale', error);
         const { desiredReplicas = 0 } = object.status ?? {};
         return {

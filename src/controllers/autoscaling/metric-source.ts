@@ -2,7 +2,7 @@ import { formatQuantity, mustParseQuantity, quantityMilliValue } from '../../api
 import { isSidecar } from '../../api/pods/all-containers.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { MetricSpec, MetricTarget, ObjectName } from '../../api/types/autoscaling.ts';
-import { isRefusal } from '../reconcile-loop.ts';
+import { isRequestError } from '../reconcile-loop.ts';
 import { NoMetricsError, type MetricsApis } from './metrics-apis.ts';
 import {
   replicasForPods,
@@ -52,7 +52,7 @@ export async function evaluateMetric(
     const outcome = await source(apis, spec, context);
     return typeof outcome === 'string' ? failure(outcome) : outcome;
   } catch (error) {
-    if (!isRefusal(error) && !(error instanceof NoMetricsError)) throw error;
+    if (!isRequestError(error) && !(error instanceof NoMetricsError)) throw error;
     return failure(`unable to get metric ${nameOf(spec)}: ${error.message}`);
   }
 }

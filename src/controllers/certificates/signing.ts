@@ -5,7 +5,7 @@ import { emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { certificateSigningRequests } from '../../client/resources.ts';
 import type { SigningOptions } from '../../platform/credentials.ts';
 import type { Controller } from '../controller.ts';
-import { isRefusal, reconcilingController } from '../reconcile-loop.ts';
+import { isRequestError, reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
 import { writeStatus } from '../status.ts';
 import { decisionOf, hasFailed } from './request-state.ts';
@@ -54,7 +54,7 @@ export const certificateSigning: Controller = reconcilingController(
           });
         } catch (error) {
           // A failed API request says nothing about the certificate request, so it is retried.
-          if (isRefusal(error)) throw error;
+          if (isRequestError(error)) throw error;
           rejection = (error as Error).message;
         }
       }

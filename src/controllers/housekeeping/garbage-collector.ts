@@ -6,7 +6,7 @@ import { keyOf } from '../../client/informer.ts';
 import { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { ownersPatch } from '../ownership.ts';
-import { forEachParallel, workOff } from '../reconcile-loop.ts';
+import { forEachParallel, runWorkers } from '../reconcile-loop.ts';
 import { kindNameOf } from '../served-objects.ts';
 import { decideDependent, decideOwner, waitsForDependents, type OwnerState } from './garbage-decision.ts';
 import { OwnedObjects } from './owned-objects.ts';
@@ -47,7 +47,7 @@ class GarbageCollector {
 
   async run(signal: AbortSignal): Promise<void> {
     await this.#context.served.waitForSync(signal);
-    await workOff(this.#queue, workers, (key) => this.#reconcile(key), this.#context, signal);
+    await runWorkers(this.#queue, workers, (key) => this.#reconcile(key), this.#context, signal);
   }
 
   #changed(before: ApiObject | undefined, object: ApiObject): void {

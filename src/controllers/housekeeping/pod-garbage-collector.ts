@@ -59,8 +59,8 @@ class PodCollector {
     for (const name of olderThan(this.#missingSince, nowMillis - timing.missingNodeQuarantineMillis)) {
       if (await this.#isGone(name)) missingNodes.add(name);
     }
-    const giveUpMillis = timing.forceDeleteUnreachableAfterMillis ?? Infinity;
-    const givenUp = new Set(olderThan(this.#strandedSince, nowMillis - giveUpMillis));
+    const forceDeleteMillis = timing.forceDeleteUnreachableAfterMillis ?? Infinity;
+    const givenUp = new Set(olderThan(this.#strandedSince, nowMillis - forceDeleteMillis));
     await forEachParallel(podsToCollect({ pods, nodes, missingNodes, givenUp }), async ({ pod, reason }) => {
       const { name, namespace = '' } = pod.metadata;
       logger.info('force-deleting pod', { pod: name, namespace, reason });

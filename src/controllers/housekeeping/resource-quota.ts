@@ -15,7 +15,7 @@ import { listNamespace } from '../../client/object-store.ts';
 import { pods, resourceQuotas, services } from '../../client/resources.ts';
 import { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
-import { workOff } from '../reconcile-loop.ts';
+import { runWorkers } from '../reconcile-loop.ts';
 
 const workers = 5;
 /** Interval of the full recount. Otherwise, custom resources are recounted only when one is deleted. */
@@ -55,7 +55,7 @@ export const resourceQuota: Controller = {
     }
     return async (signal) => {
       await served.waitForSync(signal);
-      await workOff(queue, workers, (key) => reconcile(context, queue, key), context, signal);
+      await runWorkers(queue, workers, (key) => reconcile(context, queue, key), context, signal);
     };
   },
 };

@@ -13,10 +13,10 @@ export const ttlAfterFinished: Controller = reconcilingController(
   'ttl-after-finished-controller',
   workers,
   ({ informers, client, platform }, queue) => {
-    const known = enqueueFrom(informers.get(jobs), queue);
+    const lister = enqueueFrom(informers.get(jobs), queue);
     return async (key) => {
-      const job = known.get(key);
-      const dueMillis = job === undefined ? undefined : endOf(job);
+      const job = lister.get(key);
+      const dueMillis = job === undefined ? undefined : expiryOf(job);
       if (job === undefined || dueMillis === undefined) return;
       const leftMillis = dueMillis - platform.clock.wallMillis();
       if (leftMillis > 0) return queue.addAfter(key, leftMillis);
@@ -33,7 +33,7 @@ export const ttlAfterFinished: Controller = reconcilingController(
 );
 
 /** Returns the wall-clock time at which the Job expires, or undefined if it does not. */
-function endOf({ spec, status, metadata }: Job): number | undefined {
+function expiryOf({ spec, status, metadata }: Job): number | undefined {
   if (spec.ttlSecondsAfterFinished === undefined || metadata.deletionTimestamp !== undefined)
     return undefined;
   const end = status?.conditions?.find(

@@ -15,13 +15,13 @@ export const clusterRoleAggregation: Controller = reconcilingController(
   ({ client, informers }, queue) => {
     const informer = informers.get(clusterRoles);
     // Any role can affect any aggregated role, and there are few of those, so enqueue them all.
-    const gathering = (): readonly string[] =>
+    const aggregatedKeys = (): readonly string[] =>
       informer.lister.list().flatMap((role) => (role.aggregationRule === undefined ? [] : [keyOf(role)]));
-    const roles = enqueueFrom(informer, queue, gathering);
+    const roles = enqueueFrom(informer, queue, aggregatedKeys);
     return async (name) => {
       const role = roles.get(name);
       if (role?.aggregationRule === undefined) return;
-      const rules = gatheredRules(role, roles.list());
+      const rules = aggregatedRules(role, roles.list());
       if (equalJson(rules, role.rules ?? [])) return;
       await client.resource(clusterRoles).update({ ...role, rules });
     };
@@ -29,7 +29,7 @@ export const clusterRoleAggregation: Controller = reconcilingController(
 );
 
 /** Returns the deduplicated rules of the selected roles, in order of role name. */
-export function gatheredRules(role: ClusterRole, all: readonly ClusterRole[]): readonly PolicyRule[] {
+export function aggregatedRules(role: ClusterRole, all: readonly ClusterRole[]): readonly PolicyRule[] {
   const others = all
     .filter(({ metadata }) => metadata.name !== role.metadata.name)
     .toSorted((a, b) => compareStrings(a.metadata.name, b.metadata.name));

@@ -99,9 +99,9 @@ function hintsOf(
   nodeName: string | undefined,
   zone: string | undefined,
 ): Endpoint['hints'] {
-  const wish = spec.trafficDistribution;
-  const isNode = wish === 'PreferSameNode' && nodeName !== undefined;
-  if (wish === undefined || (zone === undefined && !isNode)) return undefined;
+  const distribution = spec.trafficDistribution;
+  const isNode = distribution === 'PreferSameNode' && nodeName !== undefined;
+  if (distribution === undefined || (zone === undefined && !isNode)) return undefined;
   return {
     ...(zone !== undefined && { forZones: [{ name: zone }] }),
     ...(isNode && { forNodes: [{ name: nodeName }] }),

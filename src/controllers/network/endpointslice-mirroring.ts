@@ -31,13 +31,13 @@ export const endpointSliceMirroring: Controller = reconcilingController(
   workers,
   (context, queue) => {
     const slices = new ManagedSlices(context, queue, managedBy);
-    const given = enqueueFrom(context.informers.get(endpointsResource), queue);
-    const known = enqueueFrom(context.informers.get(services), queue);
+    const endpointsLister = enqueueFrom(context.informers.get(endpointsResource), queue);
+    const serviceLister = enqueueFrom(context.informers.get(services), queue);
     return async (key) => {
       const existing = slices.of(key);
       if (existing === undefined) return;
-      const endpoints = given.get(key);
-      const service = known.get(key);
+      const endpoints = endpointsLister.get(key);
+      const service = serviceLister.get(key);
       const isMirrored =
         endpoints !== undefined &&
         service !== undefined &&

@@ -20,9 +20,9 @@ export const endpointSlice: Controller = reconcilingController(
     const zoneOf = (name: string): string | undefined => nodes.get(name)?.metadata.labels?.[zoneLabel];
     return async (key) => {
       const service = services.get(key);
-      const known = service && slices.of(key);
-      if (service === undefined || known === undefined) return;
-      await slices.write(key, reconcileSlices(service, services.podsOf(service), known, zoneOf));
+      const existing = service && slices.of(key);
+      if (service === undefined || existing === undefined) return;
+      await slices.write(key, reconcileSlices(service, services.podsOf(service), existing, zoneOf));
     };
   },
 );

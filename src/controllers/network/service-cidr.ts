@@ -23,12 +23,12 @@ export const serviceCidr: Controller = reconcilingController(
   ({ client, informers, platform: { clock } }, queue) => {
     const informer = informers.get(serviceCidrs);
     // Any change to ranges or addresses may allow a terminating range to be deleted.
-    const leaving = (): readonly string[] =>
+    const terminatingKeys = (): readonly string[] =>
       informer.lister.list().flatMap((range) => (range.metadata.deletionTimestamp ? [keyOf(range)] : []));
-    const ranges = enqueueFrom(informer, queue, (range) => [keyOf(range), ...leaving()]);
-    const addresses = enqueueFrom(informers.get(ipAddresses), queue, leaving);
+    const ranges = enqueueFrom(informer, queue, (range) => [keyOf(range), ...terminatingKeys()]);
+    const addresses = enqueueFrom(informers.get(ipAddresses), queue, terminatingKeys);
     const resource = client.resource(serviceCidrs);
-    const tell = (range: ServiceCidr, status: 'True' | 'False', reason: string, message: string) =>
+    const setReady = (range: ServiceCidr, status: 'True' | 'False', reason: string, message: string) =>
       writeStatus(resource, range, (current) => {
         const condition = { type: 'Ready', status, reason, message };
         const before = current.status ?? {};
@@ -42,12 +42,12 @@ export const serviceCidr: Controller = reconcilingController(
       if (deletionTimestamp === undefined) {
         // The update requeues the range.
         if (!finalizers.includes(finalizer)) return addFinalizer(resource, range, finalizer);
-        return tell(range, 'True', '', 'Kubernetes Service CIDR is ready');
+        return setReady(range, 'True', '', 'Kubernetes Service CIDR is ready');
       }
       if (isNeeded(range, ranges.list(), addresses.list())) {
         const message =
           'There are still IPAddresses referencing the ServiceCIDR, please remove them or create a new ServiceCIDR';
-        return tell(range, 'False', 'Terminating', message);
+        return setReady(range, 'False', 'Terminating', message);
       }
       const leftMillis = (parseTime(deletionTimestamp) ?? 0) + graceMillis - clock.wallMillis();
       if (leftMillis > 0) return queue.addAfter(name, leftMillis);

@@ -44,8 +44,8 @@ export class ServicesOfPods {
   get(key: ObjectKey): Service | undefined {
     const service = this.#services.get(key);
     if (service === undefined || service.spec.selector === undefined) return undefined;
-    const isGoing = service.metadata.deletionTimestamp !== undefined;
-    return isGoing || service.spec.type === 'ExternalName' ? undefined : service;
+    const isTerminating = service.metadata.deletionTimestamp !== undefined;
+    return isTerminating || service.spec.type === 'ExternalName' ? undefined : service;
   }
 
   has(key: ObjectKey): boolean {

@@ -1,6 +1,6 @@
 import type { Node } from '../../api/types/node.ts';
 import { isNodeReady } from '../../api/nodes/node-state.ts';
-import { isRidOfPods } from './node-health.ts';
+import { hasEvictionTaint } from './node-health.ts';
 
 /**
  * Rate-limits evictions from unhealthy nodes, per zone (node_lifecycle_controller.go). When many nodes fail
@@ -25,7 +25,7 @@ interface Zone {
   downCount: number;
 }
 
-export class EvictionPace {
+export class EvictionLimiter {
   readonly #rates: EvictionRates;
   /** The earliest time of the next eviction, by zone. */
   readonly #nextMillis = new Map<string, number>();
@@ -52,8 +52,8 @@ export class EvictionPace {
     const chosen = new Set<string>();
     for (const node of nodes.filter(isDown)) {
       const name = zoneOf(node);
-      const going = isRidOfPods(node);
-      if (going || this.#take(name, this.#rateOf(zones.get(name)!), nowMillis))
+      const isEvicting = hasEvictionTaint(node);
+      if (isEvicting || this.#take(name, this.#rateOf(zones.get(name)!), nowMillis))
         chosen.add(node.metadata.name);
     }
     return chosen;
@@ -64,8 +64,9 @@ export class EvictionPace {
    * its pods.
    */
   #rateOf({ count, downCount }: Zone): number {
-    const isInTrouble = downCount < count && downCount >= downCountMin && downCount / count >= downPartMin;
-    if (!isInTrouble) return this.#rates.usual;
+    const isPartiallyDisrupted =
+      downCount < count && downCount >= downCountMin && downCount / count >= downPartMin;
+    if (!isPartiallyDisrupted) return this.#rates.usual;
     return count > smallZoneMax ? this.#rates.secondary : 0;
   }
 

@@ -9,7 +9,7 @@ export const unreachableTaint = 'node.kubernetes.io/unreachable';
 export interface Heartbeat {
   readonly uid: string;
   /** The timestamps that the node wrote. They are only compared for changes, never interpreted. */
-  readonly sign: string;
+  readonly fingerprint: string;
   readonly seenMillis: number;
 }
 
@@ -21,8 +21,10 @@ export function observeHeartbeat(
   nowMillis: number,
 ): Heartbeat {
   const { uid } = node.metadata;
-  const sign = JSON.stringify([lease?.spec.renewTime, conditionOf(node, 'Ready')?.lastHeartbeatTime]);
-  return before?.uid === uid && before.sign === sign ? before : { uid, sign, seenMillis: nowMillis };
+  const fingerprint = JSON.stringify([lease?.spec.renewTime, conditionOf(node, 'Ready')?.lastHeartbeatTime]);
+  return before?.uid === uid && before.fingerprint === fingerprint
+    ? before
+    : { uid, fingerprint, seenMillis: nowMillis };
 }
 
 export interface HealthLimits {
@@ -103,7 +105,7 @@ export function nextTaints(node: Node, evict: boolean, nowTime: string): readonl
 }
 
 /** Reports whether the node has a not-ready or unreachable NoExecute taint. */
-export function isRidOfPods({ spec }: Node): boolean {
+export function hasEvictionTaint({ spec }: Node): boolean {
   return (spec.taints ?? []).some(({ key, effect }) => effect === 'NoExecute' && ownNoExecute.has(key));
 }
 

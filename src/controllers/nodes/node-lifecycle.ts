@@ -8,7 +8,7 @@ import type { ResourceClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
 import { leases, nodes as nodeResource, pods as podResource } from '../../client/resources.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
-import { EvictionPace } from './eviction-limiter.ts';
+import { EvictionLimiter } from './eviction-limiter.ts';
 import { isSilent, nextTaints, observeHeartbeat, silentConditions } from './node-health.ts';
 import type { Heartbeat } from './node-health.ts';
 import { isPodReady } from '../../api/pods/state.ts';
@@ -31,7 +31,7 @@ export const nodeLifecycle: Controller = {
     return async (signal) => {
       const { clock } = context.platform;
       do {
-        await monitor.judgeAll();
+        await monitor.checkAll();
       } while (await clock.sleep(context.timing.nodeMonitorPeriodMillis, signal));
     };
   },
@@ -45,13 +45,13 @@ class NodeMonitor {
   readonly #podLister: Lister<Pod>;
   readonly #leaseLister: Lister<Lease>;
   #heartbeats = new Map<string, Heartbeat>();
-  readonly #pace: EvictionPace;
+  readonly #limiter: EvictionLimiter;
   #allSilent = false;
 
   constructor(context: ControllerContext) {
     const { client, informers } = context;
     this.#context = context;
-    this.#pace = new EvictionPace(context.timing.evictions);
+    this.#limiter = new EvictionLimiter(context.timing.evictions);
     this.#nodes = client.resource(nodeResource);
     this.#pods = client.resource(podResource);
     this.#nodeLister = informers.get(nodeResource).lister;
@@ -59,7 +59,7 @@ class NodeMonitor {
     this.#leaseLister = informers.get(leases, { namespace: heartbeatNamespace }).lister;
   }
 
-  async judgeAll(): Promise<void> {
+  async checkAll(): Promise<void> {
     const { platform, timing } = this.#context;
     const nowMillis = platform.clock.monotonicMillis();
     const limits = {
@@ -90,13 +90,13 @@ class NodeMonitor {
       }
       silent.clear();
     }
-    const evicted = this.#pace.choose(nodes, silent, nowMillis);
+    const evicted = this.#limiter.choose(nodes, silent, nowMillis);
     const podsByNode = groupByNode(this.#podLister.list());
     await forEachParallel(nodes, async (node) => {
       const { name } = node.metadata;
       try {
-        const judged = await this.#judge(node, silent.has(name), evicted.has(name));
-        if (!isNodeReady(judged)) await this.#markNotReady(podsByNode.get(name) ?? []);
+        const updated = await this.#updateNode(node, silent.has(name), evicted.has(name));
+        if (!isNodeReady(updated)) await this.#markNotReady(podsByNode.get(name) ?? []);
       } catch (error) {
         // The next pass sees the newer state and decides again.
         reportFailure(this.#context, 'failed to check node health', error, { node: name });
@@ -104,9 +104,9 @@ class NodeMonitor {
     });
   }
 
-  async #judge(node: Node, silent: boolean, evict: boolean): Promise<Node> {
+  async #updateNode(node: Node, silent: boolean, evict: boolean): Promise<Node> {
     const now = this.#now();
-    let judged = node;
+    let updated = node;
     const conditions = silent ? silentConditions(node, now) : undefined;
     if (conditions !== undefined) {
       this.#context.recorder.record(
@@ -115,11 +115,11 @@ class NodeMonitor {
         'NodeNotReady',
         `Node ${node.metadata.name} status is now: NodeNotReady`,
       );
-      judged = await this.#nodes.updateStatus({ ...node, status: { ...node.status, conditions } });
+      updated = await this.#nodes.updateStatus({ ...node, status: { ...node.status, conditions } });
     }
-    const taints = nextTaints(judged, evict, now);
-    if (taints === undefined) return judged;
-    const { name, uid, resourceVersion } = judged.metadata;
+    const taints = nextTaints(updated, evict, now);
+    if (taints === undefined) return updated;
+    const { name, uid, resourceVersion } = updated.metadata;
     return this.#nodes.patch(
       name,
       { metadata: { uid, resourceVersion }, spec: { taints } },

@@ -10,7 +10,7 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { Dependents } from '../dependents.ts';
 import { controllerOf, controllerReference } from '../ownership.ts';
 import { isPodTerminal } from '../../api/pods/state.ts';
-import { forEachParallel, isRefusal, reconcilingController } from '../reconcile-loop.ts';
+import { forEachParallel, isRequestError, reconcilingController } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
 import {
   countedStatus,
@@ -208,7 +208,7 @@ class DeploymentReconciler {
       return created;
     } catch (error) {
       if (isApiError(error, 'AlreadyExists')) return this.#evade(deployment, name);
-      if (!isRefusal(error)) throw error;
+      if (!isRequestError(error)) throw error;
       const { message } = error;
       const told: Told = { type: 'Progressing', status: 'False', reason: 'ReplicaSetCreateError', message };
       await this.#write(deployment, this.#withTold(deployment, told).status ?? {});

@@ -9,7 +9,7 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { Dependents } from '../dependents.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
 import { isPodActive, isPodTerminating } from '../../api/pods/state.ts';
-import { isRefusal, reconcilingController, type Reconcile } from '../reconcile-loop.ts';
+import { isRequestError, reconcilingController, type Reconcile } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
 import {
   nextAvailabilityMillis,
@@ -113,7 +113,7 @@ class ReplicasReconciler<O extends ReplicaOwner> {
       if (deletions.length > 0) await this.#podControl.delete(owner, deletions);
       return undefined;
     } catch (cause) {
-      if (!isRefusal(cause)) throw cause;
+      if (!isRequestError(cause)) throw cause;
       const reason = createCount > 0 ? 'FailedCreate' : 'FailedDelete';
       return { failure: { reason, message: cause.message }, cause };
     }

@@ -2,7 +2,7 @@ import type { ClusterRole, PolicyRule } from '../../../src/api/types/rbac.ts';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { gatheredRules } from '../../../src/controllers/identity/cluster-role-aggregation.ts';
+import { aggregatedRules } from '../../../src/controllers/identity/cluster-role-aggregation.ts';
 import { bootstrapPolicy } from '../../../src/apiserver/authorization/rbac/bootstrap/policy.ts';
 import { compactRules, missingRules } from '../../../src/apiserver/authorization/rbac/coverage.ts';
 import { ruleAllows } from '../../../src/apiserver/authorization/rbac/policy-rule.ts';
@@ -168,7 +168,7 @@ describeRecorded('aggregated roles', () => {
     const ours = bootstrapPolicy()['clusterroles'] as unknown as readonly ClusterRole[];
     const settled = (roles: readonly ClusterRole[]): readonly ClusterRole[] =>
       roles.map((one) =>
-        one.aggregationRule === undefined ? one : { ...one, rules: gatheredRules(one, roles) },
+        one.aggregationRule === undefined ? one : { ...one, rules: aggregatedRules(one, roles) },
       );
     // `admin` aggregates `edit`, which aggregates `view`.
     const all = settled(settled(settled(ours)));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import type { Node } from '../../../src/api/types/node.ts';
-import { EvictionPace } from '../../../src/controllers/nodes/eviction-limiter.ts';
+import { EvictionLimiter } from '../../../src/controllers/nodes/eviction-limiter.ts';
 import { node } from '../builders.ts';
 
 /** Nodes of a zone, the first `down` of which are not ready. */
@@ -15,7 +15,7 @@ function zone(name: string, count: number, down: number): readonly Node[] {
 
 /** How many nodes lose their pods within so many seconds, when it is looked every five. */
 function evicted(nodes: readonly Node[], seconds: number): number {
-  const pace = new EvictionPace({ usual: 0.1, secondary: 0.01 });
+  const pace = new EvictionLimiter({ usual: 0.1, secondary: 0.01 });
   let current = nodes;
   for (let second = 0; second <= seconds; second += 5) {
     const chosen = pace.choose(current, new Set(), second * 1000);
@@ -38,7 +38,7 @@ it.each<readonly [string, readonly Node[], seconds: number, evicted: number]>([
 });
 
 it('what has begun is called off when all are down', () => {
-  const pace = new EvictionPace({ usual: 1, secondary: 1 });
+  const pace = new EvictionLimiter({ usual: 1, secondary: 1 });
   const [first, second] = zone('a', 2, 1) as [Node, Node];
   expect(pace.choose([first, second], new Set(), 0)).toEqual(new Set(['a0']));
   expect(pace.choose([first, second], new Set(['a1']), 1)).toEqual(new Set());
