@@ -7,28 +7,31 @@ import { indexOf, textOfIndexes } from './job-indexes.ts';
 import { isTracked, progressOf, totalOf, type Progress } from './job-progress.ts';
 import { conditionsAfter, verdictOn } from './job-verdict.ts';
 
-/** What becomes of a job: pure functions of it and its pods (job_controller.go). */
+/** Decides a Job's next steps as a pure function of the Job and its pods (job_controller.go). */
 
 const creationsAtOnceMax = 500;
 
-/** To be done in this order. */
+/** The steps of one reconcile, to be applied in field order. */
 export interface JobPlan {
   readonly status: JobStatus;
-  /** They lose their finalizer: the status has them, or they are not to be counted. */
+  /**
+   * Pods whose tracking finalizer can be removed, because the status records them or they must not be
+   * counted.
+   */
   readonly release: readonly Pod[];
   readonly remove: readonly Pod[];
   readonly create: readonly Attempt[];
-  /** When there may be more to do, if nothing happens. */
+  /** Delay after which to reconcile again, even without an event. */
   readonly afterMillis: number | undefined;
 }
 
-/** A new pod. Of a job without indexes neither means anything. */
+/** A pod to create. Both fields are meaningful only for an Indexed Job. */
 export interface Attempt {
   readonly index: number;
   readonly failures: IndexFailures;
 }
 
-/** What can be done now. `nowMillis` is wall time. */
+/** Returns the steps to take now. `nowMillis` is wall time. */
 export function planOf(job: Job, pods: readonly Pod[], nowMillis: number): JobPlan {
   const { spec, status: before = {} } = job;
   const isSuspended = spec.suspend === true;
@@ -95,7 +98,7 @@ function isOpen({ spec }: Job, { completedIndexes, failedIndexes }: Progress, in
   );
 }
 
-/** All whose index needs none or has another, and the last ones that there are too many of. */
+/** Returns the excess pods: those whose index is finished or duplicated, and those beyond `parallelism`. */
 function tooMany(job: Job, progress: Progress): readonly Pod[] {
   const { completionMode, parallelism = 1 } = job.spec;
   const seen = new Set<number>();
@@ -106,7 +109,10 @@ function tooMany(job: Job, progress: Progress): readonly Pod[] {
   return progress.active.filter((pod) => !kept.has(pod));
 }
 
-/** Where failures are counted by index: the last failed pod of each that waits for its next. It knows the count, and stays until then. */
+/**
+ * With `backoffLimitPerIndex`, returns the last failed pod of each index that awaits a retry. That pod holds
+ * the failure count, so it is retained until it is replaced.
+ */
 function witnessesOf(job: Job, progress: Progress): ReadonlyMap<number, Pod> {
   if (job.spec.backoffLimitPerIndex === undefined) return new Map();
   const running = new Set(progress.active.map(indexOf));
@@ -125,13 +131,13 @@ function attemptCount(job: Job, failed: Pod): number {
 
 interface Situation {
   readonly pods: readonly Pod[];
-  /** Those in whose place no other may come yet. */
+  /** Pods that cannot be replaced yet. */
   readonly present: readonly Pod[];
   readonly progress: Progress;
   readonly witnesses: ReadonlyMap<number, Pod>;
 }
 
-/** The pods to make now, and when the first of those that have to wait is due. */
+/** Returns the pods to create now, and the time at which the first delayed one is due. */
 function attemptsOf(
   job: Job,
   { pods, present, progress, witnesses }: Situation,
@@ -141,7 +147,7 @@ function attemptsOf(
   const pausedUntil = backoffLimitPerIndex === undefined ? backoffEndMillis(pods, progress) : 0;
   if (pausedUntil > nowMillis) return { create: [], dueMillis: pausedUntil };
   const succeeded = totalOf(progress.successes);
-  // Without a number no more begin once one has succeeded.
+  // Without `completions`, no more pods start once one has succeeded.
   const open = completions === undefined ? (succeeded > 0 ? 0 : parallelism) : completions - succeeded;
   const count = Math.min(creationsAtOnceMax, Math.min(parallelism, open) - present.length);
   const taken = new Set(present.map(indexOf));
@@ -161,7 +167,7 @@ function attemptsOf(
   return { create, dueMillis };
 }
 
-/** After failures the next pod waits ever longer, until one succeeds. */
+/** Returns the end of the exponential backoff after consecutive failures. A success resets it. */
 function backoffEndMillis(pods: readonly Pod[], { successes, failures }: Progress): number {
   const ended = pods
     .filter(isPodTerminal)
@@ -169,7 +175,7 @@ function backoffEndMillis(pods: readonly Pod[], { successes, failures }: Progres
     .toSorted((a, b) => a.end - b.end);
   const inARow = ended.slice(ended.findLastIndex(({ pod }) => pod.status?.phase === 'Succeeded') + 1);
   const last = inARow.at(-1);
-  // The status remembers those that were deleted since.
+  // The status also counts failed pods that have since been deleted.
   const count = Math.max(inARow.length, totalOf(successes) === 0 ? totalOf(failures) : 0);
   return last === undefined ? 0 : retryAtMillis(last.pod, count);
 }

@@ -3,13 +3,15 @@ import { parseTime } from '../../api/formats/time.ts';
 import type { ContainerStatus, Pod } from '../../api/types/pod.ts';
 import type { FailureRule, Job } from '../../api/types/batch.ts';
 
-/** What the failure of a pod means for its Job (pod_failure_policy.go, backoff_utils.go). */
+/** Evaluates pod failures for a Job (pod_failure_policy.go, backoff_utils.go). */
 
 const countedAnnotation = 'batch.kubernetes.io/job-index-failure-count';
 const ignoredAnnotation = 'batch.kubernetes.io/job-index-ignored-failure-count';
 const backoffMillis = { first: 10_000, most: 600_000 };
 
-/** A pod that is deleted has failed, unless its Job waits to see how it ends. */
+/**
+ * Reports whether the pod counts as failed. A terminating pod does, unless `podReplacementPolicy` is Failed.
+ */
 export function hasFailed({ spec }: Job, pod: Pod): boolean {
   const phase = pod.status?.phase;
   return (
@@ -18,7 +20,7 @@ export function hasFailed({ spec }: Job, pod: Pod): boolean {
   );
 }
 
-/** What the first rule of `podFailurePolicy` says that matches the pod, and why it does. */
+/** Returns the action of the first `podFailurePolicy` rule that matches the pod, and a message. */
 export function rulingOn(
   { spec }: Job,
   pod: Pod,
@@ -52,13 +54,16 @@ export function containerStatusesOf({ status }: Pod): readonly ContainerStatus[]
   return [...(status?.containerStatuses ?? []), ...(status?.initContainerStatuses ?? [])];
 }
 
-/** How often an index has failed. Each of its pods is told, so that it is known when the earlier ones are gone (KEP-3850). */
+/**
+ * The failure counts of an index. Each pod is annotated with them, so that they survive the earlier pods
+ * (KEP-3850).
+ */
 export interface IndexFailures {
   readonly counted: number;
   readonly ignored: number;
 }
 
-/** Those that came before a failed pod, and its own. */
+/** Returns the index's failure counts up to and including this failed pod. */
 export function failuresUpTo(job: Job, pod: Pod): IndexFailures {
   const told = (annotation: string): number => Number(pod.metadata.annotations?.[annotation]) || 0;
   const ignored = rulingOn(job, pod).action === 'Ignore' ? 1 : 0;
@@ -69,12 +74,12 @@ export function failureAnnotations({ counted, ignored }: IndexFailures): Readonl
   return { [countedAnnotation]: `${counted}`, ...(ignored > 0 && { [ignoredAnnotation]: `${ignored}` }) };
 }
 
-/** When the next pod may come, by the wall clock, after `count` failures of which `last` was the last. */
+/** Returns the wall-clock time of the next retry after `count` failures, of which `last` is the latest. */
 export function retryAtMillis(last: Pod, count: number): number {
   return endOf(last) + Math.min(backoffMillis.most, backoffMillis.first * 2 ** (count - 1));
 }
 
-/** When its last container ended, or, if nobody says, when it came. */
+/** Returns when the pod's last container finished, or its creation time if that is unknown. */
 export function endOf(pod: Pod): number {
   const ends = containerStatusesOf(pod).flatMap(({ state }) => state?.terminated?.finishedAt ?? []);
   return parseTime(ends.toSorted().at(-1) ?? pod.metadata.creationTimestamp) ?? 0;

@@ -1,16 +1,16 @@
 import type { Pod } from '../../api/types/pod.ts';
 
-/** The indexes of an Indexed Job: on its pods, and in its status (indexed_job_utils.go). */
+/** Parses and formats the completion indexes of an Indexed Job (indexed_job_utils.go). */
 
 export const indexAnnotation = 'batch.kubernetes.io/job-completion-index';
 
-/** -1: it has none. */
+/** Returns the pod's completion index, or -1 if it has none. */
 export function indexOf({ metadata: { annotations } }: Pod): number {
   const text = annotations?.[indexAnnotation] ?? '';
   return /^\d+$/.test(text) ? Number(text) : -1;
 }
 
-/** `0,3-5` → 0 to 0, 3 to 5. */
+/** Parses text such as `0,3-5` into inclusive ranges. */
 export function rangesIn(text = ''): readonly { readonly first: number; readonly last: number }[] {
   return text.split(',').flatMap((part) => {
     const [first = 0, last = first] = part.split('-').map(Number);
@@ -18,14 +18,14 @@ export function rangesIn(text = ''): readonly { readonly first: number; readonly
   });
 }
 
-/** `0,3-5` → 0, 3, 4, 5. */
+/** Expands text such as `0,3-5` to 0, 3, 4, 5. */
 export function indexesIn(text = ''): readonly number[] {
   return rangesIn(text).flatMap(({ first, last }) =>
     Array.from({ length: last - first + 1 }, (_, i) => first + i),
   );
 }
 
-/** The reverse; two in a row are `0,1`. */
+/** Formats indexes as compressed ranges. Two consecutive indexes are written as `0,1`. */
 export function textOfIndexes(indexes: ReadonlySet<number>): string {
   const firsts = [...indexes].filter((index) => !indexes.has(index - 1)).toSorted((a, b) => a - b);
   const runs = firsts.map((first) => {

@@ -4,16 +4,19 @@ import type { Job } from '../../api/types/batch.ts';
 import { failuresUpTo, hasFailed, rulingOn } from './job-failures.ts';
 import { indexesIn, indexOf } from './job-indexes.ts';
 
-/** How far a Job is: what its status has counted, and what its pods add to that. */
+/** Computes a Job's progress from the counts in its status and its current pods. */
 
-/** A pod with it is not gone before it is counted. */
+/** Prevents a pod from being deleted before it has been counted. */
 export const trackingFinalizer = 'batch.kubernetes.io/job-tracking';
 
 export function isTracked({ metadata }: Pod): boolean {
   return metadata.finalizers?.includes(trackingFinalizer) === true;
 }
 
-/** How many pods ended in one way: those that are counted for good, and the uids of those that still have their finalizer. */
+/**
+ * The pods with one outcome: the number permanently counted, and the uids of those that still have the
+ * finalizer.
+ */
 export interface Tally {
   readonly counted: number;
   readonly waiting: readonly string[];
@@ -25,7 +28,7 @@ export function totalOf({ counted, waiting }: Tally): number {
 
 export interface Progress {
   readonly active: readonly Pod[];
-  /** Pods that have ended so, and are still tracked. */
+  /** Succeeded and failed pods that are still tracked. */
   readonly good: readonly Pod[];
   readonly bad: readonly Pod[];
   readonly successes: Tally;
@@ -34,12 +37,15 @@ export interface Progress {
   readonly failedIndexes: ReadonlySet<number>;
 }
 
-/** `isLost`: the Job has failed, and with it every pod that has not succeeded. */
+/**
+ * Returns the Job's progress. With `isLost`, the Job has failed, so every pod that has not succeeded counts
+ * as failed.
+ */
 export function progressOf(job: Job, pods: readonly Pod[], isLost = false): Progress {
   const { spec, status = {} } = job;
   const { succeeded: knownGood = [], failed: knownBad = [] } = status.uncountedTerminatedPods ?? {};
   const tracked = pods.filter(isTracked);
-  // A deleted pod that was written down as failed may still end well.
+  // A terminating pod that was recorded as failed stays failed, even if it then succeeds.
   const hasSucceeded = (pod: Pod): boolean =>
     pod.status?.phase === 'Succeeded' && !knownBad.includes(pod.metadata.uid);
   const good = tracked.filter(hasSucceeded);
@@ -47,7 +53,7 @@ export function progressOf(job: Job, pods: readonly Pod[], isLost = false): Prog
     (pod) => !hasSucceeded(pod) && (isLost || isPodTerminal(pod) || hasFailed(job, pod)),
   );
   const isIndexed = spec.completionMode === 'Indexed';
-  // A Job can be made smaller while it runs.
+  // `completions` can be reduced while the Job runs.
   const indexes = (text: string | undefined, more: readonly Pod[]): readonly number[] =>
     isIndexed
       ? [...indexesIn(text), ...more.map(indexOf)].filter(
@@ -64,7 +70,7 @@ export function progressOf(job: Job, pods: readonly Pod[], isLost = false): Prog
     active: pods.filter(isPodActive),
     good,
     bad,
-    // Indexes say themselves who succeeded.
+    // In an Indexed Job, the completed indexes already record the successes.
     successes: isIndexed
       ? { counted: completedIndexes.size, waiting: [] }
       : tally(status.succeeded ?? 0, knownGood, good, tracked),
@@ -81,8 +87,8 @@ function endsItsIndex(job: Job, pod: Pod): boolean {
 }
 
 /**
- * Who has ended is written down by uid first; then his finalizer goes, and then he is a number. So nobody is missed or counted twice,
- * wherever the controller stops.
+ * Counts finished pods in three steps: record the uid, remove the finalizer, then increment the counter. No
+ * pod is missed or counted twice, wherever the controller is interrupted.
  */
 function tally(
   counted: number,

@@ -5,7 +5,7 @@ import { containerStatusesOf, rulingOn } from './job-failures.ts';
 import { rangesIn } from './job-indexes.ts';
 import { totalOf, type Progress } from './job-progress.ts';
 
-/** How a Job ends, and the conditions that say so. */
+/** Decides a Job's outcome and its terminal conditions. */
 
 export function isOver({ status }: Job): boolean {
   return (status?.conditions ?? []).some(
@@ -21,7 +21,7 @@ export interface Verdict {
 
 const targets = { Complete: 'SuccessCriteriaMet', Failed: 'FailureTarget' } as const;
 
-/** What was certain before stays so. */
+/** Returns the outcome that the conditions already record. It is final. */
 function verdictIn(conditions: readonly Condition[]): Verdict | undefined {
   for (const type of ['Complete', 'Failed'] as const) {
     const told = conditions.find(
@@ -32,7 +32,10 @@ function verdictIn(conditions: readonly Condition[]): Verdict | undefined {
   return undefined;
 }
 
-/** undefined: it goes on. What fails it comes before what completes it. `isLate`: its deadline has passed. */
+/**
+ * Returns the Job's outcome, or undefined if it continues. Failure takes precedence over success. `isLate`
+ * means that its deadline has passed.
+ */
 export function verdictOn(job: Job, progress: Progress, isLate: boolean): Verdict | undefined {
   return (
     verdictIn(job.status?.conditions ?? []) ?? failureOf(job, progress, isLate) ?? successOf(job, progress)
@@ -45,7 +48,7 @@ function failureOf(job: Job, progress: Progress, isLate: boolean): Verdict | und
   const failed = (reason: string, message: string): Verdict => ({ type: 'Failed', reason, message });
   const fatal = bad.map((pod) => rulingOn(job, pod)).find(({ action }) => action === 'FailJob');
   if (fatal !== undefined) return failed('PodFailurePolicy', fatal.message);
-  // Such a pod never fails: its containers do.
+  // With restartPolicy OnFailure, the pod never fails, so count its container restarts.
   const restarted = template.spec.restartPolicy === 'OnFailure' ? active.flatMap(containerStatusesOf) : [];
   const restarts = restarted.reduce((sum, { restartCount }) => sum + restartCount, 0);
   if (totalOf(failures) > backoffLimit || restarts >= Math.max(1, backoffLimit))
@@ -63,7 +66,7 @@ function failureOf(job: Job, progress: Progress, isLate: boolean): Verdict | und
 
 function successOf({ spec }: Job, { active, successes, completedIndexes }: Progress): Verdict | undefined {
   const rule = (spec.successPolicy?.rules ?? []).findIndex(({ succeededIndexes, succeededCount }) => {
-    // A rule may name two billion.
+    // Work with ranges, because a rule may cover two billion indexes.
     const ranges = rangesIn(succeededIndexes ?? `0-${(spec.completions ?? 1) - 1}`);
     const named = ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
     const count = [...completedIndexes].filter((index) =>
@@ -74,7 +77,7 @@ function successOf({ spec }: Job, { active, successes, completedIndexes }: Progr
   if (rule >= 0)
     return { type: 'Complete', reason: 'SuccessPolicy', message: `Matched rules at index ${rule}` };
   const succeeded = totalOf(successes);
-  // Without a number it is done when one pod says so and the others have ended.
+  // Without `completions`, the Job is complete once one pod has succeeded and the others have finished.
   const isDone =
     spec.completions === undefined ? succeeded > 0 && active.length === 0 : succeeded >= spec.completions;
   return isDone
@@ -82,7 +85,7 @@ function successOf({ spec }: Job, { active, successes, completedIndexes }: Progr
     : undefined;
 }
 
-/** `isFinal`: no pod of it runs or waits to be counted. */
+/** Returns the Job's updated conditions. `isFinal` means that no pod is running or uncounted. */
 export function conditionsAfter(
   before: readonly Condition[],
   isSuspended: boolean,
@@ -106,7 +109,7 @@ export function conditionsAfter(
     });
   }
   if (verdict === undefined) return conditions;
-  // The end is told twice: when it is certain, and when all pods have ended.
+  // The outcome is recorded twice: when it is decided, and when all pods have finished.
   for (const type of [targets[verdict.type], ...(isFinal ? [verdict.type] : [])]) {
     const { reason, message } = verdict;
     if (conditions.some((condition) => condition.type === type)) continue;

@@ -21,13 +21,13 @@ import { isTracked, trackingFinalizer } from './job-progress.ts';
 import { isOver } from './job-verdict.ts';
 
 const workers = 5;
-/** A Job that names another in `managedBy` is that one's. */
+/** Jobs whose `managedBy` has another value belong to another controller. */
 const ownName = 'kubernetes.io/job-controller';
 
-/** Runs pods until enough of them have succeeded, or too many failed. */
+/** Runs a Job's pods until enough have succeeded or too many have failed. */
 export const job: Controller = reconcilingController('job-controller', workers, (context, queue) => {
   const reconciler = new JobReconciler(context, queue);
-  // Beside the keys of Jobs the queue has the names of namespaces.
+  // The queue holds namespace names as well as Job keys.
   return (key) => (key.includes('/') ? reconciler.reconcile(key) : reconciler.releaseOrphans(key));
 });
 
@@ -59,11 +59,11 @@ class JobReconciler {
       .addHandler({ deleted: ({ metadata }) => queue.add(metadata.namespace ?? '') });
   }
 
-  /** Nobody will count the pods of a Job that is gone, and with their finalizer they would stay for ever. */
+  /** Removes the tracking finalizer from pods whose Job is gone. Otherwise, they could never be deleted. */
   async releaseOrphans(namespace: string): Promise<void> {
     const suspects = listNamespace(this.#allPods, namespace).filter((pod) => this.#seemsOrphaned(pod));
     if (suspects.length === 0) return;
-    // M3: a Job may be newer than the cache.
+    // Confirm with the server, because the Job may not be cached yet (M3 in controller-manager.ts).
     const living = new Set((await this.#jobs.list({ namespace })).items.map(({ metadata }) => metadata.uid));
     await this.#letGo(suspects.filter((pod) => !living.has(controllerOf(pod)?.uid ?? '')));
   }
@@ -79,14 +79,14 @@ class JobReconciler {
   async reconcile(key: ObjectKey): Promise<void> {
     const job = this.#pods.owners.get(key);
     if (job === undefined || (job.spec.managedBy ?? ownName) !== ownName) return;
-    // Asked before the cache is read: what arrives in between is then counted.
+    // Check expectations before reading the cache, so that an event in between is not missed.
     const maySettle = this.#pods.isSettled(key);
     const pods = await this.#pods.claim(job);
     if (isOver(job) || job.metadata.deletionTimestamp !== undefined)
       return this.#letGo(pods.filter(isTracked));
     if (!maySettle) return;
     const plan = planOf(job, pods, this.#context.platform.clock.wallMillis());
-    // First, and only over the status that this was decided on: it says who is counted.
+    // Write the status first, without retrying on conflict, because it records which pods have been counted.
     if (!equalJson(plan.status, job.status)) await this.#jobs.updateStatus({ ...job, status: plan.status });
     this.#tell(job, plan.status.conditions ?? []);
     await this.#letGo(plan.release);

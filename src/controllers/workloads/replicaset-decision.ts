@@ -7,10 +7,10 @@ import { compareStrings } from '../../base/order.ts';
 import { selectsLabels } from '../ownership.ts';
 import { isPodReady, millisUntilAvailable, readyCondition } from '../../api/pods/state.ts';
 
-/** No decision creates or deletes more pods than this. */
+/** Maximum number of pods created or deleted by one decision. */
 export const burstReplicas = 500;
 
-/** Replication controllers are replica sets of an older make. */
+/** ReplicationControllers are handled like ReplicaSets. */
 export type ReplicaOwner = ReplicaSet | ReplicationController;
 
 export interface Scaling {
@@ -18,7 +18,10 @@ export interface Scaling {
   readonly deletions: readonly Pod[];
 }
 
-/** What brings the active pods to the wanted number. `nowMillis` is wall time. */
+/**
+ * Returns the creations or deletions that bring the active pods to the desired count. `nowMillis` is wall
+ * time.
+ */
 export function scale(owner: ReplicaOwner, pods: readonly Pod[], nowMillis: number): Scaling {
   if (owner.metadata.deletionTimestamp !== undefined) return { createCount: 0, deletions: [] };
   const wanted = owner.spec.replicas ?? 1;
@@ -28,14 +31,14 @@ export function scale(owner: ReplicaOwner, pods: readonly Pod[], nowMillis: numb
   return { createCount: 0, deletions: ranked.slice(0, Math.min(pods.length - wanted, burstReplicas)) };
 }
 
-/** Which of two pods is the smaller loss: ActivePodsWithRanks, criterion by criterion. */
+/** Returns a comparator that sorts pods by deletion preference, with the criteria of ActivePodsWithRanks. */
 function byDeletionRank(pods: readonly Pod[], nowMillis: number): (a: Pod, b: Pod) => number {
   const podsPerNode = new Map<string, number>();
   for (const { spec } of pods) {
     if (spec.nodeName !== undefined)
       podsPerNode.set(spec.nodeName, (podsPerNode.get(spec.nodeName) ?? 0) + 1);
   }
-  /** Smaller goes first. */
+  /** Pods with a lower rank are deleted first. */
   const ranks: readonly ((pod: Pod) => number)[] = [
     (pod) => (pod.spec.nodeName === undefined ? 0 : 1),
     (pod) => phaseRank(pod),
@@ -65,29 +68,29 @@ function deletionCost(pod: Pod): number {
   return Number.isInteger(cost) ? cost : 0;
 }
 
-/** Ages that differ by less than a factor of two are alike, so that not always the youngest dies. */
+/** Buckets ages by powers of two, so that the youngest pod is not always the one deleted. */
 function ageBucket(time: string | undefined, nowMillis: number): number {
   const sinceMillis = parseTime(time ?? '');
   if (sinceMillis === undefined || sinceMillis >= nowMillis) return 0;
   return Math.floor(Math.log2(nowMillis - sinceMillis));
 }
 
-/** Why the last scaling could not be done. */
+/** Why the last scaling attempt failed. */
 export interface ScalingFailure {
   readonly reason: 'FailedCreate' | 'FailedDelete';
   readonly message: string;
 }
 
-/** What the status tells of. */
+/** The inputs to the status. */
 export interface Observed {
-  /** The active ones. */
+  /** The active pods. */
   readonly pods: readonly Pod[];
-  /** Absent for replication controllers, whose status has no place for it. */
+  /** Absent for ReplicationControllers, whose status has no such field. */
   readonly terminatingCount?: number;
   readonly failure?: ScalingFailure | undefined;
 }
 
-/** The status that this amounts to, or undefined if it is what is written already. */
+/** Returns the new status, or undefined if it is unchanged. */
 export function nextStatus(
   owner: ReplicaOwner,
   { pods, terminatingCount, failure }: Observed,
@@ -135,7 +138,7 @@ function sameConditions(a: readonly Condition[], b: readonly Condition[]): boole
   return a.length === b.length && a.every((condition, i) => condition === b[i]);
 }
 
-/** When a ready pod next becomes available; undefined if none is waiting for that. */
+/** Returns the time until the next ready pod becomes available, or undefined if none is waiting. */
 export function nextAvailabilityMillis(
   owner: { readonly spec: { readonly minReadySeconds?: number } },
   pods: readonly Pod[],

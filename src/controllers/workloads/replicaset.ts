@@ -23,13 +23,13 @@ import {
 
 const workers = 5;
 
-/** Keeps as many pods of a template alive as a ReplicaSet asks for. */
+/** Maintains the desired number of pods for each ReplicaSet. */
 export const replicaSet: Controller = replicasController('replicaset-controller', replicaSets, {
   selectorOf: ({ spec }) => spec.selector,
   countsTerminating: true,
 });
 
-/** The same for ReplicationControllers. */
+/** Maintains the desired number of pods for each ReplicationController. */
 export const replicationController: Controller = replicasController(
   'replicationcontroller-controller',
   replicationControllers,
@@ -83,7 +83,7 @@ class ReplicasReconciler<O extends ReplicaOwner> {
   async reconcile(key: ObjectKey): Promise<void> {
     const owner = this.#pods.owners.get(key);
     if (owner === undefined) return;
-    // Asked before the cache is read: what arrives in between is then counted.
+    // Check expectations before reading the cache, so that an event in between is not missed.
     const mayScale = this.#pods.isSettled(key);
     const pods = await this.#pods.claim(owner, isPodActive);
     const nowMillis = this.#clock.wallMillis();
@@ -123,7 +123,7 @@ class ReplicasReconciler<O extends ReplicaOwner> {
     await writeStatus(this.#owners, owner, (current) => {
       const status = nextStatus(current, observed, this.#clock.wallMillis());
       if (status === undefined) return undefined;
-      // The spec that was acted upon, not the one that is written back unseen.
+      // Report the generation that was reconciled, not that of a newer object fetched after a conflict.
       const { generation } = owner.metadata;
       const { observedGeneration: _, ...counted } = status;
       const observedGeneration = generation === undefined ? {} : { observedGeneration: generation };

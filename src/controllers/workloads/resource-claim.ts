@@ -15,11 +15,11 @@ import { enqueueFrom } from '../triggers.ts';
 
 const workers = 10;
 const claimNameAnnotation = 'resource.kubernetes.io/pod-claim-name';
-/** Whoever allocates devices sets it, so that none is lost with its claim. */
+/** The allocator sets this finalizer, so that deleting a claim cannot leak its devices. */
 const finalizer = 'resource.kubernetes.io/delete-protection';
 const nameCharsMax = 253;
 
-/** Makes the claims for devices that pods have templates for, and gives devices back when no pod uses them any more. */
+/** Creates ResourceClaims from pods' templates, and releases devices that no pod uses any more. */
 export const resourceClaim: Controller = reconcilingController(
   'resourceclaim-controller',
   workers,
@@ -41,7 +41,7 @@ class ClaimKeeper {
     this.#context = context;
     this.#pods = enqueueFrom(informers.get(podResource), queue, keysOfPod);
     this.#claims = enqueueFrom(informers.get(resourceClaims), queue);
-    // Pods may have been waiting for it.
+    // Pods may be waiting for the template.
     this.#templates = enqueueFrom(informers.get(resourceClaimTemplates), queue, ({ metadata }) =>
       this.#pods.list().flatMap((pod) => {
         const isUser = (pod.spec.resourceClaims ?? []).some(
@@ -52,7 +52,7 @@ class ClaimKeeper {
     );
   }
 
-  /** Makes what is missing of a pod's own claims, and tells the pod their names. */
+  /** Creates a pod's missing claims, and records their names in its status. */
   async provide(key: ObjectKey): Promise<void> {
     const pod = this.#pods.get(key);
     if (pod === undefined || !isPodActive(pod)) return;
@@ -97,12 +97,15 @@ class ClaimKeeper {
       });
     } catch (error) {
       if (!isApiError(error, 'AlreadyExists')) throw error;
-      // The cache is behind; if it is not ours, the pod has to wait until that one is gone.
+      // The cache may be stale. If the existing claim belongs to something else, retry until it is gone.
       if (controllerOf(await client.get(name, namespace))?.uid !== pod.metadata.uid) throw error;
     }
   }
 
-  /** Takes pods off a claim that will not use it any more; without any its devices are free, and a pod's own claim goes. */
+  /**
+   * Removes finished pods from a claim's reservations. With none left, deallocates it and deletes it if a pod
+   * owns it.
+   */
   async release(key: ObjectKey): Promise<void> {
     const claim = this.#claims.get(key);
     if (claim === undefined) return;
@@ -116,7 +119,7 @@ class ClaimKeeper {
     const givesBack =
       isFree && allocation !== undefined && (gone.size > 0 || deletionTimestamp !== undefined);
     if (gone.size > 0 || givesBack) {
-      // That change brings it back here.
+      // The update requeues the claim.
       return writeStatus(client, claim, ({ status: { allocation: held, ...rest } = {}, ...current }) => {
         const left = (rest.reservedFor ?? []).filter((user) => !gone.has(user.uid));
         const keeps = left.length > 0 && held !== undefined;
@@ -131,7 +134,7 @@ class ClaimKeeper {
     const owner = controllerOf(claim);
     if (!isFree || owner?.kind !== 'Pod' || deletionTimestamp !== undefined) return;
     const pod = this.#pods.get(`${namespace}/${owner.name}`);
-    // With a pod that is gone the garbage collector takes it.
+    // If the pod is gone, the garbage collector deletes the claim.
     if (pod === undefined || pod.metadata.uid !== owner.uid || !isPodTerminal(pod)) return;
     try {
       await client.delete(name, { namespace, uid });
@@ -140,7 +143,10 @@ class ClaimKeeper {
     }
   }
 
-  /** M3: that a pod is gone the server says, not the cache. */
+  /**
+   * Reports whether a pod is finished or gone. Absence is confirmed with the server (M3 in
+   * controller-manager.ts).
+   */
   async #isOver(namespace: string, name: string, uid: string): Promise<boolean> {
     let pod = this.#pods.get(`${namespace}/${name}`);
     if (pod?.metadata.uid !== uid) {
@@ -156,7 +162,7 @@ class ClaimKeeper {
   }
 }
 
-/** The pod, and the claims that it uses. */
+/** Returns the queue keys of a pod and of the claims that it uses. */
 function keysOfPod(pod: Pod): readonly string[] {
   const { resourceClaims: uses = [] } = pod.spec;
   if (uses.length === 0) return [];
@@ -164,7 +170,10 @@ function keysOfPod(pod: Pod): readonly string[] {
   return [`pod ${keyOf(pod)}`, ...names.map((name) => `${pod.metadata.namespace ?? ''}/${name}`)];
 }
 
-/** Always the same for one pod: a cache that is behind cannot lead to a second claim (M2). */
+/**
+ * Returns a deterministic name, so that a stale cache cannot cause a duplicate claim (M2 in
+ * controller-manager.ts).
+ */
 function claimName({ metadata: { name, uid } }: Pod, use: string): string {
   const end = `-${uid.slice(-5)}`;
   return `${`${name}-${use}`.slice(0, nameCharsMax - end.length)}${end}`;

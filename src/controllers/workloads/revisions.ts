@@ -1,7 +1,7 @@
 import type { Deployment, ReplicaSet } from '../../api/types/apps.ts';
 import { desiredReplicasAnnotation, maxReplicasAnnotation } from './rollout.ts';
 
-/** The numbers by which `kubectl rollout history` and `undo` know the templates that a deployment had. */
+/** Revision numbers, by which `kubectl rollout history` and `undo` identify a Deployment's templates. */
 export const revisionAnnotation = 'deployment.kubernetes.io/revision';
 const historyAnnotation = 'deployment.kubernetes.io/revision-history';
 
@@ -24,13 +24,13 @@ export function revisionOf({ metadata }: ReplicaSet): bigint {
   return revision > revisionMax ? 0n : revision;
 }
 
-/** The revision that follows those of `sets`. It stays at the maximum instead of overflowing. */
+/** Returns the revision that follows those of `sets`. It saturates at the maximum instead of overflowing. */
 export function nextRevision(sets: readonly ReplicaSet[]): bigint {
   const highest = sets.map(revisionOf).reduce((a, b) => (a > b ? a : b), 0n);
   return highest < revisionMax ? highest + 1n : revisionMax;
 }
 
-/** The revisions that a replica set had before its present one. */
+/** Returns the revision history annotation, with the ReplicaSet's current revision appended. */
 export function historyWith({
   metadata: { annotations = {} },
 }: ReplicaSet): Readonly<Record<string, string>> {
@@ -40,7 +40,10 @@ export function historyWith({
   return past.length === 0 ? {} : { [historyAnnotation]: past.join(',') };
 }
 
-/** A deployment's own annotations that its newest replica set gets too, `kubernetes.io/change-cause` among them. */
+/**
+ * Returns the Deployment's annotations that its newest ReplicaSet inherits, such as
+ * `kubernetes.io/change-cause`.
+ */
 export function inheritedAnnotations({ metadata }: Deployment): Readonly<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(metadata.annotations ?? {}).filter(([name]) => !notInherited.has(name)),

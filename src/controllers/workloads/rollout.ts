@@ -2,21 +2,21 @@ import type { Deployment, IntOrPercent, ReplicaSet } from '../../api/types/apps.
 import { compareStrings } from '../../base/order.ts';
 
 /**
- * How many pods each replica set of a deployment is to have: pure arithmetic (deployment/rolling.go, sync.go and
+ * Computes the size of each of a Deployment's ReplicaSets (deployment/rolling.go, sync.go and
  * util/deployment_util.go).
  */
 
-/** What annotations of a replica set remember of its deployment, so that a change of the size is told from a rollout. */
+/** Annotations that record the Deployment's size on a ReplicaSet, to distinguish scaling from a rollout. */
 export const desiredReplicasAnnotation = 'deployment.kubernetes.io/desired-replicas';
 export const maxReplicasAnnotation = 'deployment.kubernetes.io/max-replicas';
 
-/** Pods above and below the wanted number that a rollout may make for a while. */
+/** How far a rollout may temporarily go above and below the desired pod count. */
 export interface Bounds {
   readonly maxSurge: number;
   readonly maxUnavailable: number;
 }
 
-/** A share of `total`, rounded as said; a number as it is. */
+/** Resolves a percentage of `total` with the given rounding. An integer is returned unchanged. */
 export function resolveShare(value: IntOrPercent, total: number, round: (share: number) => number): number {
   return typeof value === 'number' ? value : round((Number.parseInt(value, 10) * total) / 100);
 }
@@ -27,14 +27,14 @@ export function boundsOf({ spec }: Deployment): Bounds {
   if (type === 'Recreate') return { maxSurge: 0, maxUnavailable: 0 };
   const maxSurge = resolveShare(rollingUpdate?.maxSurge ?? '25%', replicas, Math.ceil);
   const maxUnavailable = resolveShare(rollingUpdate?.maxUnavailable ?? '25%', replicas, Math.floor);
-  // Both 0 would never move: rounding must not bring a rollout to a stand.
+  // If rounding made both 0, the rollout could never progress.
   return {
     maxSurge,
     maxUnavailable: maxSurge === 0 && maxUnavailable === 0 ? 1 : Math.min(maxUnavailable, replicas),
   };
 }
 
-/** Name order breaks ties, so that every look gives the same order. */
+/** Sorts by creation time. Ties are broken by name, so that the order is deterministic. */
 export function oldestFirst(a: ReplicaSet, b: ReplicaSet): number {
   return (
     compareStrings(a.metadata.creationTimestamp, b.metadata.creationTimestamp) ||
@@ -49,13 +49,13 @@ const sum = (sets: readonly ReplicaSet[], count: (set: ReplicaSet) => number): n
 
 const availableOf = ({ status }: ReplicaSet): number => status?.availableReplicas ?? 0;
 
-/** A replica set and the number of pods that it is to have. */
+/** A ReplicaSet and its new size. */
 export interface Resize {
   readonly set: ReplicaSet;
   readonly replicas: number;
 }
 
-/** How large the newest replica set may be now (NewRSNewReplicas). */
+/** Returns the size that the newest ReplicaSet may have now (NewRSNewReplicas). */
 export function newestReplicas(
   deployment: Deployment,
   newest: ReplicaSet | undefined,
@@ -69,8 +69,8 @@ export function newestReplicas(
 }
 
 /**
- * The next step of a rolling update: the newest grows as far as the surge lets it; if it does not, old ones shrink as
- * far as enough pods stay available, those first that have pods which are not.
+ * Returns the next step of a rolling update. The newest ReplicaSet grows as far as the surge allows. If it
+ * cannot, old ones shrink as far as availability allows, starting with their unavailable pods.
  */
 export function rollingStep(
   deployment: Deployment,
@@ -93,7 +93,8 @@ export function rollingStep(
     sizes.set(set, replicas - taken);
     left -= taken;
   }
-  // What a set was told to give up is lost, though its status may not say so yet. (kube-controller-manager counts it, and can go below.)
+  // Do not count pods that a set is already scaling away, even if its status still does.
+  // kube-controller-manager counts them, and can fall below the minimum.
   left = sum(all, (set) => Math.min(availableOf(set), replicasOf(set))) - minAvailable;
   for (const [set, replicas] of sizes) {
     const taken = Math.min(left, replicas);
@@ -107,8 +108,8 @@ export function rollingStep(
 }
 
 /**
- * The sizes after a change of the wanted number, in a rollout or out of one: one active replica set takes it all,
- * several share it by their sizes, so that a rollout that stands half way stays half way (sync.go: scale).
+ * Returns the sizes after a change of the desired count. A single active ReplicaSet takes the whole change.
+ * Several share it proportionally, so that a partial rollout keeps its ratio (sync.go: scale).
  */
 export function proportionalSizes(
   deployment: Deployment,
@@ -129,7 +130,7 @@ export function proportionalSizes(
   const allowed = wanted > 0 ? wanted + boundsOf(deployment).maxSurge : 0;
   const total = sum(active, replicasOf);
   const toAdd = allowed - total;
-  // Growing begins with the newest of the largest, shrinking with the oldest of them.
+  // Among sets of equal size, scale up the newest first and scale down the oldest first.
   const byAge = toAdd > 0 ? active.toSorted(oldestFirst).toReversed() : active.toSorted(oldestFirst);
   const ordered = byAge.toSorted((a, b) => replicasOf(b) - replicasOf(a));
   let added = 0;
@@ -144,7 +145,7 @@ export function proportionalSizes(
   return ordered.map((set, i) => ({ set, replicas: sizes[i]! }));
 }
 
-/** By how much a set grows when all grow to `allowed` as they stand to the size that was allowed before. */
+/** Returns a set's proportional change when the allowed total goes from its recorded value to `allowed`. */
 function shareOf(set: ReplicaSet, deployment: Deployment, allowed: number): number {
   const before = numberIn(set, maxReplicasAnnotation) ?? deployment.status?.replicas ?? 0;
   return before === 0 ? 0 : Math.round((replicasOf(set) * allowed) / before) - replicasOf(set);
@@ -155,7 +156,9 @@ export function numberIn({ metadata }: ReplicaSet, annotation: string): number |
   return value !== undefined && /^\d+$/.test(value) ? Number(value) : undefined;
 }
 
-/** The newest set has all the pods that are wanted, and all are there: old ones are left over. */
+/**
+ * Reports whether the newest set has all desired pods available, so that the old sets are no longer needed.
+ */
 function isSaturated(deployment: Deployment, newest: ReplicaSet): boolean {
   const wanted = deployment.spec.replicas ?? 1;
   return (

@@ -7,9 +7,12 @@ import { burstReplicas } from './replicaset-decision.ts';
 import { resolveShare } from './rollout.ts';
 import { revisionLabel } from './template-hash.ts';
 
-/** Which pods of a stateful set come and go, one after the other or at once (stateful_set_control.go). */
+/**
+ * Decides which pods of a StatefulSet to create and delete, in order or in parallel
+ * (stateful_set_control.go).
+ */
 
-/** Of the set's pods by name: `web-3` is 3; undefined: it is none of them. */
+/** Returns a pod's ordinal, such as 3 for `web-3`, or undefined if its name does not belong to the set. */
 export function ordinalOf(
   { metadata: { name: setName } }: StatefulSet,
   { metadata: { name } }: Pod,
@@ -19,13 +22,19 @@ export function ordinalOf(
   return /^(0|[1-9]\d*)$/.test(digits) ? Number(digits) : undefined;
 }
 
-/** Ordinals whose pods stand for the new template only when the rest does: those below the partition. */
+/**
+ * Reports whether the ordinal is below the rolling update's partition, so that its pod keeps the old
+ * template.
+ */
 export function keepsOldTemplate({ spec }: StatefulSet, ordinal: number): boolean {
   const { type = 'RollingUpdate', rollingUpdate } = spec.updateStrategy ?? {};
   return type === 'RollingUpdate' && ordinal < (spec.ordinals?.start ?? 0) + (rollingUpdate?.partition ?? 0);
 }
 
-/** With whom the claims of a pod go: with the pod if it is scaled away, with the set, or with nobody (KEP-1847). */
+/**
+ * Returns the owners of a pod's claims under the retention policy: a scaled-down pod, the set, or none
+ * (KEP-1847).
+ */
 export function claimOwners(set: StatefulSet, pod?: Pod): readonly OwnerReference[] {
   const { replicas = 1, ordinals, persistentVolumeClaimRetentionPolicy: policy } = set.spec;
   if (pod !== undefined && policy?.whenScaled === 'Delete') {
@@ -40,7 +49,10 @@ export interface Steps {
   readonly remove: readonly Pod[];
 }
 
-/** What can be done now. `updateRevision` is the name of the present template's revision, `nowMillis` wall time. */
+/**
+ * Returns the pods to create and delete now. `updateRevision` names the latest revision, and `nowMillis` is
+ * wall time.
+ */
 export function nextSteps(
   set: StatefulSet,
   pods: readonly Pod[],
@@ -60,7 +72,7 @@ export function nextSteps(
     if (pod === undefined) create.push(ordinal);
     else if (isPodTerminal(pod) && !isPodTerminating(pod)) remove.push(pod);
     if (create.length === burstReplicas) return { create, remove };
-    // Whoever comes after it may count on it.
+    // With OrderedReady, later pods must wait for this one.
     if (isInOrder && (pod === undefined || !isHealthy(pod))) return { create, remove };
   }
   const tooMany = [...byOrdinal]
@@ -98,7 +110,7 @@ function isAvailable({ spec }: StatefulSet, pod: Pod, nowMillis: number): boolea
   );
 }
 
-/** What the set's status should say. `currentRevision`: of the template that pods had before the present one. */
+/** Returns the set's status. `currentRevision` is the revision that pods had before the update. */
 export function countedStatus(
   set: StatefulSet,
   pods: readonly Pod[],
@@ -117,7 +129,7 @@ export function countedStatus(
   const readyReplicas = countOf((pod) => pod.status?.phase === 'Running' && isPodReady(pod));
   const updatedReplicas = countOf(isOf(updateRevision));
   const isOnDelete = set.spec.updateStrategy?.type === 'OnDelete';
-  // Everybody has the new template: from now on it is the present one.
+  // Once all pods are updated, the update revision becomes the current one.
   const isComplete =
     !isOnDelete &&
     updatedReplicas === replicas &&

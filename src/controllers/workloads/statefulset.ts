@@ -26,10 +26,10 @@ import { revisionLabel } from './template-hash.ts';
 import { templateOf, TemplateHistory, type Templates } from './template-history.ts';
 
 const workers = 5;
-/** Until it is looked again whether an old claim has gone. */
+/** Delay before rechecking whether an old claim has been deleted. */
 const claimGoneMillis = 1000;
 
-/** Keeps pods with names, and claims to volumes that stay when a pod is made anew. */
+/** Maintains pods with stable names, and claims that persist when a pod is recreated. */
 export const statefulSet: Controller = reconcilingController(
   'statefulset-controller',
   workers,
@@ -67,7 +67,7 @@ class StatefulSetReconciler {
   async reconcile(key: ObjectKey): Promise<void> {
     const set = this.#pods.owners.get(key);
     if (set === undefined || set.metadata.deletionTimestamp !== undefined) return;
-    // Asked before the cache is read: what arrives in between is then counted.
+    // Check expectations before reading the cache, so that an event in between is not missed.
     const maySettle = this.#pods.isSettled(key);
     const templates = await this.#history.upToDate(set);
     const pods = await this.#pods.claim(set, (pod) => ordinalOf(set, pod) !== undefined);
@@ -99,7 +99,10 @@ class StatefulSetReconciler {
     if (waitMillis !== undefined) this.#queue.addAfter(key, waitMillis);
   }
 
-  /** Claims that are there stay: the pod before had them. False: one of them is on its way out, and the pod has to wait for that. */
+  /**
+   * Creates the pod's missing claims and reuses existing ones. Returns false if the pod must wait for one to
+   * be deleted.
+   */
   async #createClaims(set: StatefulSet, ordinal: number): Promise<boolean> {
     const { namespace = '' } = set.metadata;
     const podName = `${set.metadata.name}-${ordinal}`;
@@ -113,7 +116,7 @@ class StatefulSetReconciler {
         annotations: metadata.annotations ?? {},
         ownerReferences: claimOwners(set),
       };
-      // Asked first: a quota that is used up refuses also what exists.
+      // Get before create, because an exhausted quota rejects a create even if the claim exists.
       try {
         const claim = await this.#claimClient.get(name, namespace);
         if (claim.metadata.deletionTimestamp !== undefined || controllerOf(claim)?.name === podName)
@@ -131,7 +134,10 @@ class StatefulSetReconciler {
     return true;
   }
 
-  /** Gives the pod's claims the owners that the set's retention policy asks for: the garbage collector does the rest. */
+  /**
+   * Sets the owners of the pod's claims according to the retention policy. The garbage collector deletes
+   * them.
+   */
   async #keepClaimOwners(set: StatefulSet, pod: Pod): Promise<void> {
     const isOurs = ({ uid }: OwnerReference): boolean => uid === set.metadata.uid || uid === pod.metadata.uid;
     for (const { metadata } of set.spec.volumeClaimTemplates ?? []) {
@@ -139,7 +145,7 @@ class StatefulSetReconciler {
       if (claim === undefined) continue;
       const { ownerReferences: before = [] } = claim.metadata;
       const others = before.filter((owner) => !isOurs(owner));
-      // What somebody else controls is that one's to delete.
+      // A claim with another controller is left to that controller.
       const wanted = others.some(({ controller }) => controller === true) ? [] : claimOwners(set, pod);
       if (equalJson(before.filter(isOurs), wanted)) continue;
       await this.#claimClient.update({
@@ -150,7 +156,7 @@ class StatefulSetReconciler {
   }
 }
 
-/** Its name, its host name and its volumes are its own, whichever template it is made of. */
+/** Returns the pod for an ordinal, with its stable name, host name and volumes. */
 function podOf(
   set: StatefulSet,
   ordinal: number,

@@ -12,29 +12,29 @@ import { controllerOf, controllerReference } from '../ownership.ts';
 import { forEachParallel } from '../reconcile-loop.ts';
 import { isSameTemplate, templateHash } from './template-hash.ts';
 
-/** Names that are tried for one template; each collision needs two templates with one 32-bit hash. */
+/** Maximum number of names to try for a template. Each retry implies a collision of 32-bit hashes. */
 const namesMax = 16;
 
 export interface Templates {
-  /** Of the present template. */
+  /** The revision of the current template. */
   readonly update: ControllerRevision;
-  /** Oldest first; `update` is the last. */
+  /** All revisions, oldest first. `update` is the last. */
   readonly all: readonly ControllerRevision[];
-  /** To be kept in the owner's status. */
+  /** The value to store in the owner's status. */
   readonly collisionCount: number;
 }
 
 /**
- * The templates that an owner had, kept as ControllerRevisions: `kubectl rollout undo` goes back to one of them
+ * Stores an owner's templates as ControllerRevisions, which `kubectl rollout undo` restores
  * (controller_history.go).
  */
 export class TemplateHistory<O extends RevisionedOwner> {
-  /** Of the owner too: its informer's handlers are added here. */
+  /** The owner's revisions. This also registers the handlers that enqueue the owner. */
   readonly revisions: Dependents<O, ControllerRevision>;
   readonly #client: ResourceClient<ControllerRevision>;
   readonly #hashLabel: string;
 
-  /** `hashLabel` is where a revision says its template's hash. */
+  /** `hashLabel` is the label that holds a revision's template hash. */
   constructor(context: ControllerContext, queue: WorkQueue, owners: ResourceRef<O>, hashLabel: string) {
     this.#client = context.client.resource(controllerRevisions);
     this.#hashLabel = hashLabel;
@@ -45,7 +45,10 @@ export class TemplateHistory<O extends RevisionedOwner> {
     });
   }
 
-  /** All templates, the present one as the last: it is written down if it is new, and brought forward if it was there before. */
+  /**
+   * Returns all revisions, with the current template last. Its revision is created if new, or renumbered if
+   * reused.
+   */
   async upToDate(owner: O): Promise<Templates> {
     const known = (await this.revisions.claim(owner)).toSorted(byAge);
     const last = known.at(-1);
@@ -58,7 +61,10 @@ export class TemplateHistory<O extends RevisionedOwner> {
     return { update, all: [...known.filter((each) => each !== same), update], collisionCount };
   }
 
-  /** Keeps as many as the owner says besides those that are `inUse`, by name. */
+  /**
+   * Deletes the oldest revisions beyond the history limit. Those named in `inUse` are retained and not
+   * counted.
+   */
   async forgetOldest({ spec }: O, { all }: Templates, inUse: ReadonlySet<string>): Promise<void> {
     const unused = all.filter(({ metadata }) => !inUse.has(metadata.name));
     const tooMany = unused.slice(0, Math.max(0, unused.length - (spec.revisionHistoryLimit ?? 10)));
@@ -84,7 +90,7 @@ export class TemplateHistory<O extends RevisionedOwner> {
       const taken = async (error: unknown): Promise<ControllerRevision | undefined> => {
         if (!isApiError(error, 'AlreadyExists') || collisionCount >= firstCount + namesMax) throw error;
         const found = await this.#client.get(`${name}-${hash}`, namespace);
-        // Our own, which the cache does not show yet.
+        // The existing revision may be this owner's own, not yet in the cache.
         return controllerOf(found)?.uid === uid && hasTemplate(found, template) ? found : undefined;
       };
       const update = await this.#client
@@ -108,14 +114,14 @@ export class TemplateHistory<O extends RevisionedOwner> {
 }
 
 /**
- * The strategic merge patch that restores a template. Its keys are sorted, because Go clients find the current
- * revision by comparing these bytes with their own encoding of the template.
+ * Returns the strategic merge patch that restores a template. Its keys are sorted, because Go clients find
+ * the current revision by comparing these bytes with their own encoding of the template.
  */
 function patchOf(template: PodTemplateSpec): ControllerRevision['data'] {
   return JSON.parse(sortedJson({ spec: { template: { ...template, $patch: 'replace' } } }));
 }
 
-/** The template that a revision keeps. */
+/** Returns the template stored in a revision. */
 export function templateOf({ data }: ControllerRevision): PodTemplateSpec | undefined {
   const template = mapOf(mapOf(mapOf(data)['spec'])['template']);
   const { $patch: _, ...rest } = template;
