@@ -3,7 +3,7 @@ import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Host } from '../core/host.ts';
 import type { Known } from '../scenario/known.ts';
 import type { World } from '../core/world.ts';
-import type { Ground, GroundHost } from './fault-target.ts';
+import type { FaultTarget, TargetHost } from './fault-target.ts';
 
 /** A JSON Schema (draft 7) fragment. Validation errors quote its `description` as the expected value. */
 export type Schema = Readonly<Record<string, unknown>>;
@@ -11,8 +11,8 @@ export type Schema = Readonly<Record<string, unknown>>;
 /**
  * Gives an action access to the hosts of a run by role. Available both in simulation and on real processes.
  */
-export interface GroundStage<H extends GroundHost = GroundHost> {
-  readonly world: Ground<H>;
+export interface TargetContext<H extends TargetHost = TargetHost> {
+  readonly world: FaultTarget<H>;
   /**
    * Returns the hosts that currently have a role: `leader`, `follower[0]`, `followers`, `servers`, `agents`,
    * `server-2`, `agent-1`, or a name bound by an earlier step's `as`.
@@ -25,28 +25,28 @@ export interface GroundStage<H extends GroundHost = GroundHost> {
 }
 
 /** Adds an API client for actions that act as the cluster operator. */
-export interface OperatedStage<H extends GroundHost = GroundHost> extends GroundStage<H> {
+export interface OperatorContext<H extends TargetHost = TargetHost> extends TargetContext<H> {
   /** The operator's client. Its calls can fail like those of any other client, so actions retry them. */
   readonly api: ApiClient;
 }
 
-export interface Stage extends OperatedStage<Host> {
+export interface SimulationContext extends OperatorContext<Host> {
   readonly world: World;
   /** The scenario's objects, as originally created. */
   readonly objects: readonly NewObject<ApiObject>[];
 }
 
 /** An action that a timeline step can perform. To add one, create a file here and list it in registry.ts. */
-export type Action = SimulatedAction | GroundAction | PartlyGroundAction;
+export type Action = SimulatedAction | PortableAction | PartlyPortableAction;
 
-interface Word {
+interface ActionBase {
   readonly name: string;
   /** Schema of the action's value. */
   readonly schema: Schema;
   /** Returns the roles named in a schema-valid value. Empty if the action does not target hosts. */
   roles(value: unknown): readonly string[];
   /** Keywords, such as `all`, that are accepted in place of a role. */
-  readonly words?: readonly string[];
+  readonly keywords?: readonly string[];
   /**
    * Validates the value beyond its schema, before the run starts. Returns an error message that continues a
    * sentence whose subject is the location in the scenario file.
@@ -55,55 +55,57 @@ interface Word {
 }
 
 /** An action that is only available in simulation. */
-export interface SimulatedAction extends Word {
+export interface SimulatedAction extends ActionBase {
   readonly real?: undefined;
   /**
    * Performs the action and resolves when it is complete. Returns the affected hosts, for the step's `as`.
    */
-  perform(value: unknown, stage: Stage): readonly Host[] | Promise<readonly Host[]>;
+  perform(value: unknown, context: SimulationContext): readonly Host[] | Promise<readonly Host[]>;
 }
 
 /**
  * How real processes are deployed: store members on one machine behind relays, or servers and agents on test
  * hosts.
  */
-export type RealPlace = 'relays' | 'hosts';
+export type RealDeployment = 'relays' | 'hosts';
 
-interface Realized {
+interface RealSupport {
   /**
    * Returns why the deployment does not support the value, in the format of `check`, or undefined if it does.
    */
-  problem(value: unknown, place: RealPlace): string | undefined;
+  problem(value: unknown, deployment: RealDeployment): string | undefined;
 }
 
 /** An action that works both in simulation and on real processes. */
-export interface GroundAction extends Word {
-  readonly real: Realized;
-  perform<H extends GroundHost>(
+export interface PortableAction extends ActionBase {
+  readonly real: RealSupport;
+  perform<H extends TargetHost>(
     value: unknown,
-    stage: OperatedStage<H>,
+    context: OperatorContext<H>,
   ): readonly H[] | Promise<readonly H[]>;
 }
 
 /** An action of which real processes support only a subset, with a separate implementation. */
-export interface PartlyGroundAction extends Word {
-  readonly real: Realized & {
-    perform<H extends GroundHost>(value: unknown, stage: OperatedStage<H>): readonly H[];
+export interface PartlyPortableAction extends ActionBase {
+  readonly real: RealSupport & {
+    perform<H extends TargetHost>(value: unknown, context: OperatorContext<H>): readonly H[];
   };
-  perform(value: unknown, stage: Stage): readonly Host[];
+  perform(value: unknown, context: SimulationContext): readonly Host[];
 }
 
-export function isPartly(action: GroundAction | PartlyGroundAction): action is PartlyGroundAction {
+export function isPartlyPortable(
+  action: PortableAction | PartlyPortableAction,
+): action is PartlyPortableAction {
   return 'perform' in action.real;
 }
 
 /** The `real` field of an action that every real deployment supports in full. */
-export const everywhere: Realized = { problem: () => undefined };
+export const supportedEverywhere: RealSupport = { problem: () => undefined };
 
 /** The `real` field of an action that needs servers and agents, and so is unavailable behind relays. */
-export const onHosts: Realized = {
-  problem: (_value, place) =>
-    place === 'hosts'
+export const supportedOnHosts: RealSupport = {
+  problem: (_value, deployment) =>
+    deployment === 'hosts'
       ? undefined
       : 'requires servers and agents; set `servers: 3` and `agents: 2` in cluster',
 };
@@ -160,9 +162,9 @@ export function rolesOf(value: unknown): readonly string[] {
 }
 
 /** Returns the hosts of a role or a list of roles. */
-export function hostsOf<H extends GroundHost>(
+export function hostsOf<H extends TargetHost>(
   value: unknown,
-  stage: Pick<GroundStage<H>, 'hosts'>,
+  context: Pick<TargetContext<H>, 'hosts'>,
 ): readonly H[] {
-  return rolesOf(value).flatMap((role) => stage.hosts(role));
+  return rolesOf(value).flatMap((role) => context.hosts(role));
 }

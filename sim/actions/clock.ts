@@ -1,5 +1,11 @@
 import { either, hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
-import { drawMillis, drawNumber, drawsOf, durationRangeSchema, signedDurationRangeSchema } from './ranges.ts';
+import {
+  sampleMillis,
+  sampleNumber,
+  stepRandom,
+  durationRangeSchema,
+  signedDurationRangeSchema,
+} from './ranges.ts';
 
 interface ClockFault {
   readonly host: unknown;
@@ -57,18 +63,18 @@ export const clock: Action = {
       ? undefined
       : `has an invalid rate ${rate}; expected a range between ${rateMin} and ${rateMax}, with the lower bound first`;
   },
-  perform(value, stage) {
+  perform(value, context) {
     const { host, jump, offset, rate, strobe } = value as ClockFault;
-    const random = drawsOf('clock', value, stage);
-    const hosts = hostsOf(host, stage);
-    for (const { clock: wrong } of hosts) {
-      if (jump !== undefined) wrong.offsetMillis += drawMillis(jump, random);
-      if (offset !== undefined) wrong.offsetMillis = drawMillis(offset, random);
-      if (rate !== undefined) wrong.rate = drawNumber(rate, random);
+    const random = stepRandom('clock', value, context);
+    const hosts = hostsOf(host, context);
+    for (const { clock: hostClock } of hosts) {
+      if (jump !== undefined) hostClock.offsetMillis += sampleMillis(jump, random);
+      if (offset !== undefined) hostClock.offsetMillis = sampleMillis(offset, random);
+      if (rate !== undefined) hostClock.rate = sampleNumber(rate, random);
       if (strobe !== undefined) {
         const { by, every, for: duration } = strobe;
-        const everyMillis = Math.max(1, drawMillis(every, random));
-        wrong.strobe(drawMillis(by, random), everyMillis, drawMillis(duration, random));
+        const everyMillis = Math.max(1, sampleMillis(every, random));
+        hostClock.strobe(sampleMillis(by, random), everyMillis, sampleMillis(duration, random));
       }
     }
     return hosts;

@@ -1,33 +1,41 @@
-import { everywhere, type GroundAction } from './action.ts';
-import { drawMillis, drawsOf, durationRangeSchema, millisBounds, rangeProblem } from './ranges.ts';
-import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './path-selector.ts';
+import { supportedEverywhere, type PortableAction } from './action.ts';
+import { sampleMillis, stepRandom, durationRangeSchema, millisBounds, validateRange } from './ranges.ts';
+import {
+  validateSelector,
+  selectorProperties,
+  selectorRoles,
+  selectPaths,
+  type PathSelector,
+} from './path-selector.ts';
 
-interface Clog extends Way {
+interface Clog extends PathSelector {
   readonly for?: string;
 }
 
 /**
  * `clog: {host: leader, for: 2s}` holds all packets without dropping any, for the given time or until healed.
  */
-export const clog: GroundAction = {
+export const clog: PortableAction = {
   name: 'clog',
   schema: {
     type: 'object',
     description: '{host: leader, for: 2s}, or {from: leader, to: follower[0]}',
-    properties: { ...wayProperties, for: durationRangeSchema },
+    properties: { ...selectorProperties, for: durationRangeSchema },
     additionalProperties: false,
   },
-  roles: (value) => wayRoles(value as Way),
-  check: (value) => wayProblem(value as Way) ?? rangeProblem((value as Clog).for, millisBounds),
-  real: everywhere,
-  perform(value, stage) {
+  roles: (value) => selectorRoles(value as PathSelector),
+  check: (value) =>
+    validateSelector(value as PathSelector) ?? validateRange((value as Clog).for, millisBounds),
+  real: supportedEverywhere,
+  perform(value, context) {
     const fault = value as Clog;
-    const random = drawsOf('clog', value, stage);
-    const { hosts, paths } = waysOf(fault, stage);
-    const millis = fault.for === undefined ? undefined : drawMillis(fault.for, random);
+    const random = stepRandom('clog', value, context);
+    const { hosts, paths } = selectPaths(fault, context);
+    const millis = fault.for === undefined ? undefined : sampleMillis(fault.for, random);
     for (const path of paths) {
       path.clog();
-      if (millis !== undefined) path.addSpell(stage.world.schedule(millis, 'unclog', () => path.unclog()));
+      if (millis !== undefined)
+        path.addRecurringFault(context.world.schedule(millis, 'unclog', () => path.unclog()));
     }
     return hosts;
   },

@@ -1,6 +1,6 @@
 import { crashPoints, type CrashPoint } from '../../src/platform/fault-points.ts';
 import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
-import { countRangeSchema, drawCount, drawMillis, drawsOf, durationRangeSchema } from './ranges.ts';
+import { countRangeSchema, sampleCount, sampleMillis, stepRandom, durationRangeSchema } from './ranges.ts';
 
 interface CrashAt {
   readonly host: unknown;
@@ -28,15 +28,15 @@ export const crashPoint: Action = {
     additionalProperties: false,
   },
   roles: (value) => rolesOf((value as CrashAt).host),
-  perform(value, stage) {
+  perform(value, context) {
     const { host, point, nth = 1, 'restart-after': restartAfter } = value as CrashAt;
-    const { world } = stage;
-    const random = drawsOf('crash-point', value, stage);
-    const hosts = hostsOf(host, stage);
+    const { world } = context;
+    const random = stepRandom('crash-point', value, context);
+    const hosts = hostsOf(host, context);
     for (const each of hosts) {
-      each.points.arm(point, Math.max(1, drawCount(nth, random)), () => {
+      each.points.arm(point, Math.max(1, sampleCount(nth, random)), () => {
         if (restartAfter === undefined) return;
-        world.schedule(drawMillis(restartAfter, random), 'restart after a crash point', () => {
+        world.schedule(sampleMillis(restartAfter, random), 'restart after a crash point', () => {
           if (!each.isUp) each.restart();
         });
       });

@@ -1,5 +1,5 @@
-import { either, hostsOf, rolesOf, rolesSchema, type GroundAction } from './action.ts';
-import { countRangeSchema, drawCount, drawsOf } from './ranges.ts';
+import { either, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
+import { countRangeSchema, sampleCount, stepRandom } from './ranges.ts';
 
 interface Crash {
   readonly host: unknown;
@@ -12,7 +12,7 @@ interface Crash {
  * connections are not reset. With `after-events: 1..200`, the crash happens after that many more events on
  * the host, in the middle of its work.
  */
-export const crash: GroundAction = {
+export const crash: PortableAction = {
   name: 'crash',
   schema: either(
     { type: 'object' },
@@ -33,22 +33,22 @@ export const crash: GroundAction = {
       : undefined;
   },
   real: {
-    problem(value, place) {
+    problem(value, deployment) {
       const { silently, 'after-events': events } = crashOf(value);
       if (events !== undefined)
         return 'sets after-events, which is not supported on real processes; use `kill`';
-      return silently === true && place === 'relays'
+      return silently === true && deployment === 'relays'
         ? 'sets silently, but the kernel resets the connections of a killed process; remove silently'
         : undefined;
     },
   },
-  perform(value, stage) {
+  perform(value, context) {
     const { host, silently = false, 'after-events': events } = crashOf(value);
-    const random = drawsOf('crash', value, stage);
-    const hosts = hostsOf(host, stage);
+    const random = stepRandom('crash', value, context);
+    const hosts = hostsOf(host, context);
     for (const each of hosts) {
       if (events === undefined) each.crash({ silently });
-      else if (each.isUp) each.crashAfterEvents(drawCount(events, random));
+      else if (each.isUp) each.crashAfterEvents(sampleCount(events, random));
     }
     return hosts;
   },

@@ -1,4 +1,4 @@
-import { either, everywhere, roleSchema, rolesOf, type GroundAction } from './action.ts';
+import { either, supportedEverywhere, roleSchema, rolesOf, type PortableAction } from './action.ts';
 
 interface OneWay {
   readonly from: string;
@@ -12,7 +12,7 @@ interface OneWay {
  * - `cut: [leader, follower[0]]` cuts both directions between the two.
  * - `cut: {from: leader, to: follower[0]}` cuts one direction.
  */
-export const cut: GroundAction = {
+export const cut: PortableAction = {
   name: 'cut',
   schema: either(
     { type: 'object' },
@@ -39,16 +39,16 @@ export const cut: GroundAction = {
     const [a, b] = roles(value);
     return a === b ? `cuts ${a} from itself; specify two different hosts` : undefined;
   },
-  real: everywhere,
-  perform(value, stage) {
-    const { world } = stage;
+  real: supportedEverywhere,
+  perform(value, context) {
+    const { world } = context;
     if (typeof value === 'string') {
-      const group = stage.hosts(value);
+      const group = context.hosts(value);
       world.partition(group);
       return group;
     }
     const oneWay = !Array.isArray(value);
-    const [from, to] = roles(value).map((role) => stage.hosts(role));
+    const [from, to] = roles(value).map((role) => context.hosts(role));
     for (const one of from!) {
       for (const other of to!) {
         world.path(one, other).cut(world.now);

@@ -4,21 +4,21 @@ import type { RandomStream } from '../core/random-streams.ts';
 import {
   either,
   hostsOf,
-  onHosts,
+  supportedOnHosts,
   rolesOf,
   rolesSchema,
-  type PartlyGroundAction,
+  type PartlyPortableAction,
   type Schema,
-  type Stage,
+  type SimulationContext,
 } from './action.ts';
 import {
   bytesRangeSchema,
-  drawBytes,
-  drawMillis,
-  drawsOf,
-  drawShare,
+  sampleBytes,
+  sampleMillis,
+  stepRandom,
+  sampleFraction,
   durationRangeSchema,
-  shareRangeSchema,
+  percentRangeSchema,
 } from './ranges.ts';
 
 interface DiskFault {
@@ -40,7 +40,7 @@ interface DiskFault {
 const errorSchema: Schema = either(
   { const: 'once' },
   { const: 'once' },
-  { ...shareRangeSchema, description: 'a percentage such as 10%, or once' },
+  { ...percentRangeSchema, description: 'a percentage such as 10%, or once' },
 );
 
 /**
@@ -55,7 +55,7 @@ const errorSchema: Schema = either(
  * - `misdirect: 1%` sets the probability that a sync writes a sector to the wrong place.
  * - `rot: any` flips one bit now, in any file or in one whose path contains the given text.
  */
-export const disk: PartlyGroundAction = {
+export const disk: PartlyPortableAction = {
   name: 'disk',
   schema: {
     type: 'object',
@@ -71,8 +71,8 @@ export const disk: PartlyGroundAction = {
       'read-error': errorSchema,
       'write-error': errorSchema,
       'sync-error': errorSchema,
-      'read-rot': shareRangeSchema,
-      misdirect: shareRangeSchema,
+      'read-rot': percentRangeSchema,
+      misdirect: percentRangeSchema,
       rot: { type: 'string', minLength: 1, description: 'any, or a path substring such as wal' },
     },
     required: ['host'],
@@ -85,66 +85,76 @@ export const disk: PartlyGroundAction = {
     return full !== undefined && room !== undefined ? 'sets both full and room; remove one' : undefined;
   },
   real: {
-    problem(value, place) {
+    problem(value, deployment) {
       const { host: _, full: _full, ...others } = value as DiskFault;
       const [other] = Object.keys(others);
       return other === undefined
-        ? onHosts.problem(value, place)
+        ? supportedOnHosts.problem(value, deployment)
         : `sets ${other}, but real hosts support only full; remove it`;
     },
-    perform(value, stage) {
+    perform(value, context) {
       const { host, full = false } = value as DiskFault;
-      const hosts = hostsOf(host, stage);
+      const hosts = hostsOf(host, context);
       for (const each of hosts) each.setDiskFull(full);
       return hosts;
     },
   },
-  perform(value, stage) {
+  perform(value, context) {
     const fault = value as DiskFault;
-    const random = drawsOf('disk', value, stage);
-    const hosts = hostsOf(fault.host, stage);
+    const random = stepRandom('disk', value, context);
+    const hosts = hostsOf(fault.host, context);
     for (const host of hosts) {
-      slowDown(fault, host, stage, random);
+      slowDown(fault, host, context, random);
       fill(fault, host, random);
-      failAt(fault, host.disk.faults, random);
-      destroy(fault, host, stage, random);
+      injectErrors(fault, host.disk.faults, random);
+      corrupt(fault, host, context, random);
     }
     return hosts;
   },
 };
 
-function slowDown(fault: DiskFault, { disk: { faults } }: Host, stage: Stage, random: RandomStream): void {
+function slowDown(
+  fault: DiskFault,
+  { disk: { faults } }: Host,
+  context: SimulationContext,
+  random: RandomStream,
+): void {
   const { 'slow-read': read, 'slow-write': write, 'slow-sync': sync, stall } = fault;
-  if (read !== undefined) faults.slowReadMillis = drawMillis(read, random);
-  if (write !== undefined) faults.slowWriteMillis = drawMillis(write, random);
-  if (sync !== undefined) faults.slowSyncMillis = drawMillis(sync, random);
-  if (stall !== undefined) faults.stalledUntilMillis = stage.world.now + drawMillis(stall, random);
+  if (read !== undefined) faults.slowReadMillis = sampleMillis(read, random);
+  if (write !== undefined) faults.slowWriteMillis = sampleMillis(write, random);
+  if (sync !== undefined) faults.slowSyncMillis = sampleMillis(sync, random);
+  if (stall !== undefined) faults.stalledUntilMillis = context.world.now + sampleMillis(stall, random);
 }
 
 function fill({ full, room }: DiskFault, host: Host, random: RandomStream): void {
   const { faults, usedBytes } = host.disk;
   if (full !== undefined) host.setDiskFull(full);
-  if (room !== undefined) faults.capacityBytes = usedBytes + drawBytes(room, random);
+  if (room !== undefined) faults.capacityBytes = usedBytes + sampleBytes(room, random);
 }
 
-function failAt(fault: DiskFault, faults: DiskFaults, random: RandomStream): void {
+function injectErrors(fault: DiskFault, faults: DiskFaults, random: RandomStream): void {
   const { 'read-error': read, 'write-error': write, 'sync-error': sync } = fault;
   if (read === 'once') faults.failReads = 1;
-  else if (read !== undefined) faults.readErrorProbability = drawShare(read, random);
+  else if (read !== undefined) faults.readErrorProbability = sampleFraction(read, random);
   if (write === 'once') faults.failWrites = 1;
-  else if (write !== undefined) faults.writeErrorProbability = drawShare(write, random);
+  else if (write !== undefined) faults.writeErrorProbability = sampleFraction(write, random);
   if (sync === 'once') faults.failSyncs = 1;
-  else if (sync !== undefined) faults.syncErrorProbability = drawShare(sync, random);
+  else if (sync !== undefined) faults.syncErrorProbability = sampleFraction(sync, random);
 }
 
 /** Applies the faults that destroy data, if the fault atlas allows them. */
-function destroy(fault: DiskFault, host: Host, { world: { atlas } }: Stage, random: RandomStream): void {
+function corrupt(
+  fault: DiskFault,
+  host: Host,
+  { world: { atlas } }: SimulationContext,
+  random: RandomStream,
+): void {
   const { 'read-rot': readRot, misdirect, rot } = fault;
   const { faults } = host.disk;
   if (readRot === undefined && misdirect === undefined && rot === undefined) return;
   if (!atlas.mayDamage(host)) return;
   faults.corruptsTails = atlas.isUnlimited;
-  if (readRot !== undefined) faults.readRotProbability = drawShare(readRot, random);
-  if (misdirect !== undefined) faults.misdirectProbability = drawShare(misdirect, random);
+  if (readRot !== undefined) faults.readRotProbability = sampleFraction(readRot, random);
+  if (misdirect !== undefined) faults.misdirectProbability = sampleFraction(misdirect, random);
   if (rot !== undefined) host.disk.rot(rot === 'any' ? '' : rot, !atlas.isUnlimited);
 }

@@ -6,9 +6,9 @@ export const wipe: Action = {
   name: 'wipe',
   schema: rolesSchema,
   roles: rolesOf,
-  perform(value, stage) {
-    const { world } = stage;
-    const hosts = hostsOf(value, stage);
+  perform(value, context) {
+    const { world } = context;
+    const hosts = hostsOf(value, context);
     for (const host of hosts) {
       if (!world.atlas.mayWipe(host)) continue;
       host.crash();
@@ -35,12 +35,12 @@ export const swapDisks: Action = {
     const [a, b] = rolesOf(value);
     return a === b ? `swaps the disk of ${a} with itself; specify two different hosts` : undefined;
   },
-  perform(value, stage) {
-    const { atlas } = stage.world;
-    const [a, b] = hostsOf(value, stage) as [Host, Host];
+  perform(value, context) {
+    const { atlas } = context.world;
+    const [a, b] = hostsOf(value, context) as [Host, Host];
     if (a === b)
       throw new ScenarioError(`cannot swap the disk of ${a.name} with itself; specify two different hosts`);
-    if (!atlas.mayForget(a) || !atlas.mayForget(b)) return [a, b];
+    if (!atlas.mayReplace(a) || !atlas.mayReplace(b)) return [a, b];
     a.crash();
     b.crash();
     a.disk.swap(b.disk);
@@ -53,8 +53,8 @@ export const copyDisk: Action = {
   name: 'copy-disk',
   schema: rolesSchema,
   roles: rolesOf,
-  perform(value, stage) {
-    const hosts = hostsOf(value, stage);
+  perform(value, context) {
+    const hosts = hostsOf(value, context);
     for (const { disk } of hosts) disk.copy();
     return hosts;
   },
@@ -65,16 +65,16 @@ export const oldDisk: Action = {
   name: 'old-disk',
   schema: rolesSchema,
   roles: rolesOf,
-  perform(value, stage) {
-    const { atlas } = stage.world;
-    const hosts = hostsOf(value, stage);
+  perform(value, context) {
+    const { atlas } = context.world;
+    const hosts = hostsOf(value, context);
     for (const host of hosts) {
       if (!host.disk.hasCopy) {
         throw new ScenarioError(
           `the disk of ${host.name} has no copy; add \`copy-disk: ${host.name}\` in an earlier step`,
         );
       }
-      if (!atlas.mayForget(host)) continue;
+      if (!atlas.mayReplace(host)) continue;
       host.crash();
       host.disk.restore();
     }

@@ -1,5 +1,5 @@
 import type { Timer } from '../../src/platform/clock.ts';
-import type { PathFaults, Spell } from '../network/path.ts';
+import type { PathFaults, RecurringFault } from '../network/path.ts';
 import type { Release } from '../cluster/releases.ts';
 import type { RandomStreams } from '../core/random-streams.ts';
 
@@ -7,7 +7,7 @@ import type { RandomStreams } from '../core/random-streams.ts';
  * The target of fault injection: either a simulated World, or real processes behind relays or on test hosts
  * (sim/live). An action that uses only this interface works on both.
  */
-export interface Ground<H extends GroundHost = GroundHost> {
+export interface FaultTarget<H extends TargetHost = TargetHost> {
   /** Milliseconds since the start of the run. */
   readonly now: number;
   readonly random: RandomStreams;
@@ -15,7 +15,7 @@ export interface Ground<H extends GroundHost = GroundHost> {
   readonly hosts: readonly H[];
   /** Returns the host with this name. @throws AssertionError if there is none */
   host(name: string): H;
-  path(from: H, to: H): GroundPath;
+  path(from: H, to: H): TargetPath;
   /** Cuts both directions between two hosts. */
   cut(a: H, b: H): void;
   /** Clears all network faults between two hosts. */
@@ -26,7 +26,7 @@ export interface Ground<H extends GroundHost = GroundHost> {
   schedule(delayMillis: number, kind: string, fire: () => void): Timer;
 }
 
-export interface GroundHost {
+export interface TargetHost {
   readonly name: string;
   readonly isUp: boolean;
   /** Cuts the host's power. Equivalent to `kill` where power loss cannot be injected. */
@@ -44,14 +44,14 @@ export interface GroundHost {
 }
 
 /** One direction of the network between two hosts. */
-export interface GroundPath {
+export interface TargetPath {
   readonly faults: PathFaults;
   readonly isCut: boolean;
   cut(nowMillis: number): void;
   heal(nowMillis: number): void;
   clog(): void;
   unclog(): void;
-  mend(nowMillis: number): void;
-  addSpell(spell: Spell): void;
+  clearFaults(nowMillis: number): void;
+  addRecurringFault(fault: RecurringFault): void;
   resetConnections(): void;
 }

@@ -1,9 +1,15 @@
-import { everywhere, type GroundAction } from './action.ts';
-import { drawMillis, drawsOf, durationRangeSchema, millisBounds, rangeProblem } from './ranges.ts';
-import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './path-selector.ts';
+import { supportedEverywhere, type PortableAction } from './action.ts';
+import { sampleMillis, stepRandom, durationRangeSchema, millisBounds, validateRange } from './ranges.ts';
+import {
+  validateSelector,
+  selectorProperties,
+  selectorRoles,
+  selectPaths,
+  type PathSelector,
+} from './path-selector.ts';
 import type { Timer } from '../../src/platform/clock.ts';
 
-interface Flap extends Way {
+interface Flap extends PathSelector {
   readonly every: string;
   readonly for: string;
 }
@@ -12,43 +18,45 @@ interface Flap extends Way {
  * `flap: {between: [leader, follower[0]], every: 500ms, for: 10s}` alternately cuts and heals paths, and
  * leaves them healed.
  */
-export const flap: GroundAction = {
+export const flap: PortableAction = {
   name: 'flap',
   schema: {
     type: 'object',
     description: '{between: [leader, follower[0]], every: 500ms, for: 10s}',
-    properties: { ...wayProperties, every: durationRangeSchema, for: durationRangeSchema },
+    properties: { ...selectorProperties, every: durationRangeSchema, for: durationRangeSchema },
     required: ['every', 'for'],
     additionalProperties: false,
   },
-  roles: (value) => wayRoles(value as Way),
+  roles: (value) => selectorRoles(value as PathSelector),
   check(value) {
     const { every, for: duration } = value as Flap;
     const problem =
-      wayProblem(value as Way) ?? rangeProblem(every, millisBounds) ?? rangeProblem(duration, millisBounds);
+      validateSelector(value as PathSelector) ??
+      validateRange(every, millisBounds) ??
+      validateRange(duration, millisBounds);
     if (problem !== undefined) return problem;
     return millisBounds(every)[0] === 0
       ? `has a zero interval (every: ${every}); use a positive duration such as 500ms`
       : undefined;
   },
-  real: everywhere,
-  perform(value, stage) {
+  real: supportedEverywhere,
+  perform(value, context) {
     const { every, for: duration } = value as Flap;
-    const { world } = stage;
-    const random = drawsOf('flap', value, stage);
-    const { hosts, paths } = waysOf(value as Way, stage);
-    const endMillis = world.now + drawMillis(duration, random);
+    const { world } = context;
+    const random = stepRandom('flap', value, context);
+    const { hosts, paths } = selectPaths(value as PathSelector, context);
+    const endMillis = world.now + sampleMillis(duration, random);
     for (const path of paths) {
       let next: Timer;
-      const turn = (): void => {
+      const toggle = (): void => {
         if (path.isCut || world.now >= endMillis) path.heal(world.now);
         else path.cut(world.now);
         if (path.isCut || world.now < endMillis) {
-          next = world.schedule(drawMillis(every, random), 'flap', turn);
+          next = world.schedule(sampleMillis(every, random), 'flap', toggle);
         }
       };
-      turn();
-      path.addSpell({ cancel: () => next.cancel() });
+      toggle();
+      path.addRecurringFault({ cancel: () => next.cancel() });
     }
     return hosts;
   },

@@ -1,5 +1,11 @@
 import type { Action } from './action.ts';
-import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './path-selector.ts';
+import {
+  validateSelector,
+  selectorProperties,
+  selectorRoles,
+  selectPaths,
+  type PathSelector,
+} from './path-selector.ts';
 
 /**
  * `half-open: {from: leader, to: follower[0]}` makes the leader's kernel drop its connections to the follower
@@ -10,13 +16,13 @@ export const halfOpen: Action = {
   schema: {
     type: 'object',
     description: '{from: leader, to: follower[0]} or {host: leader}',
-    properties: wayProperties,
+    properties: selectorProperties,
     additionalProperties: false,
   },
-  roles: (value) => wayRoles(value as Way),
-  check: (value) => wayProblem(value as Way),
-  perform(value, stage) {
-    const { hosts, paths } = waysOf(value as Way, stage);
+  roles: (value) => selectorRoles(value as PathSelector),
+  check: (value) => validateSelector(value as PathSelector),
+  perform(value, context) {
+    const { hosts, paths } = selectPaths(value as PathSelector, context);
     for (const path of paths) path.forgetConnections();
     return hosts;
   },

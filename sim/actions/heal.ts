@@ -1,20 +1,20 @@
-import { everywhere, hostsOf, rolesOf, rolesSchema, type GroundAction } from './action.ts';
+import { supportedEverywhere, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
 
 /** `heal: all` clears all network faults. With roles, it clears the faults on every path of those hosts. */
-export const heal: GroundAction = {
+export const heal: PortableAction = {
   name: 'heal',
   schema: rolesSchema,
-  words: ['all'],
+  keywords: ['all'],
   roles: (value) => (value === 'all' ? [] : rolesOf(value)),
-  real: everywhere,
-  perform(value, stage) {
+  real: supportedEverywhere,
+  perform(value, context) {
     if (value === 'all') {
-      stage.world.healAll();
+      context.world.healAll();
       return [];
     }
-    const hosts = hostsOf(value, stage);
+    const hosts = hostsOf(value, context);
     for (const host of hosts) {
-      for (const other of stage.world.hosts) stage.world.heal(host, other);
+      for (const other of context.world.hosts) context.world.heal(host, other);
     }
     return hosts;
   },

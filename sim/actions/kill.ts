@@ -1,13 +1,13 @@
-import { everywhere, hostsOf, rolesOf, rolesSchema, type GroundAction } from './action.ts';
+import { supportedEverywhere, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
 
 /** `kill: leader` sends SIGKILL to the host's main process. The page cache and child processes survive. */
-export const kill: GroundAction = {
+export const kill: PortableAction = {
   name: 'kill',
   schema: rolesSchema,
   roles: rolesOf,
-  real: everywhere,
-  perform(value, stage) {
-    const hosts = hostsOf(value, stage);
+  real: supportedEverywhere,
+  perform(value, context) {
+    const hosts = hostsOf(value, context);
     for (const host of hosts) host.kill();
     return hosts;
   },

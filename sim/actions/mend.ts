@@ -7,11 +7,11 @@ import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
 export const mend: Action = {
   name: 'mend',
   schema: rolesSchema,
-  words: ['all'],
+  keywords: ['all'],
   roles: (value) => (value === 'all' ? [] : rolesOf(value)),
-  perform(value, stage) {
-    const hosts = value === 'all' ? stage.world.hosts : hostsOf(value, stage);
-    for (const host of hosts) stage.world.clearFaults(host);
+  perform(value, context) {
+    const hosts = value === 'all' ? context.world.hosts : hostsOf(value, context);
+    for (const host of hosts) context.world.clearFaults(host);
     return value === 'all' ? [] : hosts;
   },
 };

@@ -1,18 +1,24 @@
-import type { GroundAction } from './action.ts';
+import type { PortableAction } from './action.ts';
 import {
   bandwidthRangeSchema,
-  drawBytesPerSecond,
-  drawNumber,
-  drawsOf,
-  drawShare,
+  sampleBytesPerSecond,
+  sampleNumber,
+  stepRandom,
+  sampleFraction,
   durationRangeSchema,
   millisBounds,
-  rangeProblem,
-  shareRangeSchema,
+  validateRange,
+  percentRangeSchema,
 } from './ranges.ts';
-import { wayProblem, wayProperties, wayRoles, waysOf, type Way } from './path-selector.ts';
+import {
+  validateSelector,
+  selectorProperties,
+  selectorRoles,
+  selectPaths,
+  type PathSelector,
+} from './path-selector.ts';
 
-interface NetworkFault extends Way {
+interface NetworkFault extends PathSelector {
   readonly loss?: string;
   readonly latency?: string;
   readonly bandwidth?: string;
@@ -25,24 +31,24 @@ interface NetworkFault extends Way {
  * queue behind the bandwidth limit, and `slow` multiplies all delays. Packets are never duplicated or
  * reordered, because all of drydock's traffic uses streams.
  */
-export const network: GroundAction = {
+export const network: PortableAction = {
   name: 'network',
   schema: {
     type: 'object',
     description: '{host: leader, loss: 10%}, or latency: 5ms..2s, bandwidth: 1Mbit, slow: 10',
     properties: {
-      ...wayProperties,
-      loss: shareRangeSchema,
+      ...selectorProperties,
+      loss: percentRangeSchema,
       latency: durationRangeSchema,
       bandwidth: bandwidthRangeSchema,
       slow: { type: 'number', minimum: 1, maximum: 1000 },
     },
     additionalProperties: false,
   },
-  roles: (value) => wayRoles(value as Way),
+  roles: (value) => selectorRoles(value as PathSelector),
   check(value) {
     const fault = value as NetworkFault;
-    const problem = wayProblem(fault) ?? rangeProblem(fault.latency, millisBounds);
+    const problem = validateSelector(fault) ?? validateRange(fault.latency, millisBounds);
     if (problem !== undefined) return problem;
     const { loss, latency, bandwidth, slow } = fault;
     return [loss, latency, bandwidth, slow].every((one) => one === undefined)
@@ -50,22 +56,23 @@ export const network: GroundAction = {
       : undefined;
   },
   real: {
-    problem(value, place) {
+    problem(value, deployment) {
       const { latency, bandwidth, slow } = value as NetworkFault;
-      if (place === 'relays' || [latency, bandwidth, slow].every((one) => one === undefined))
+      if (deployment === 'relays' || [latency, bandwidth, slow].every((one) => one === undefined))
         return undefined;
       return 'delays packets, but the switch between test hosts can only drop them; set only loss';
     },
   },
-  perform(value, stage) {
+  perform(value, context) {
     const fault = value as NetworkFault;
-    const random = drawsOf('network', value, stage);
-    const { hosts, paths } = waysOf(fault, stage);
+    const random = stepRandom('network', value, context);
+    const { hosts, paths } = selectPaths(fault, context);
     for (const { faults } of paths) {
-      if (fault.loss !== undefined) faults.lossProbability = drawShare(fault.loss, random);
+      if (fault.loss !== undefined) faults.lossProbability = sampleFraction(fault.loss, random);
       if (fault.latency !== undefined) faults.latencyMillis = millisBounds(fault.latency);
-      if (fault.bandwidth !== undefined) faults.bytesPerSecond = drawBytesPerSecond(fault.bandwidth, random);
-      if (fault.slow !== undefined) faults.slowness = drawNumber(fault.slow, random);
+      if (fault.bandwidth !== undefined)
+        faults.bytesPerSecond = sampleBytesPerSecond(fault.bandwidth, random);
+      if (fault.slow !== undefined) faults.slowness = sampleNumber(fault.slow, random);
     }
     return hosts;
   },

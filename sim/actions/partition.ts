@@ -1,6 +1,6 @@
 import type { RandomStream } from '../core/random-streams.ts';
-import { everywhere, hostsOf, rolesOf, rolesSchema, type GroundAction } from './action.ts';
-import { drawsOf } from './ranges.ts';
+import { supportedEverywhere, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
+import { stepRandom } from './ranges.ts';
 
 const kinds = ['halves', 'uniform', 'isolate', 'bridge', 'ring', 'random'] as const;
 
@@ -23,7 +23,7 @@ interface Partition {
  * - `ring`: each host reaches only its neighbours.
  * - `random`: each pair is cut with probability 0.5, which usually gives a non-transitive partition.
  */
-export const partition: GroundAction = {
+export const partition: PortableAction = {
   name: 'partition',
   schema: {
     type: 'object',
@@ -33,12 +33,12 @@ export const partition: GroundAction = {
     additionalProperties: false,
   },
   roles: (value) => rolesOf((value as Partition).host ?? 'servers'),
-  real: everywhere,
-  perform(value, stage) {
+  real: supportedEverywhere,
+  perform(value, context) {
     const { kind, host = 'servers', 'one-way': oneWay = false } = value as Partition;
-    const { world } = stage;
-    const random = drawsOf('partition', value, stage);
-    const { first, pairs } = divide(kind, shuffled(hostsOf(host, stage), random), random);
+    const { world } = context;
+    const random = stepRandom('partition', value, context);
+    const { first, pairs } = divide(kind, shuffled(hostsOf(host, context), random), random);
     for (const [a, b] of pairs) {
       if (!oneWay) world.cut(a, b);
       else if (random.chance(0.5)) world.path(a, b).cut(world.now);
@@ -87,8 +87,8 @@ function divide<H>(
       return { first: hosts, pairs: apart };
     }
     case 'random': {
-      const drawn = all.filter(() => random.chance(0.5));
-      return { first: hosts, pairs: drawn.length > 0 ? drawn : [random.pick(all)] };
+      const sampled = all.filter(() => random.chance(0.5));
+      return { first: hosts, pairs: sampled.length > 0 ? sampled : [random.pick(all)] };
     }
   }
 }

@@ -1,5 +1,5 @@
-import { hostsOf, roleSchema, rolesOf, rolesSchema, type GroundStage, type Schema } from './action.ts';
-import type { Ground, GroundHost } from './fault-target.ts';
+import { hostsOf, roleSchema, rolesOf, rolesSchema, type TargetContext, type Schema } from './action.ts';
+import type { FaultTarget, TargetHost } from './fault-target.ts';
 
 /**
  * Selects network paths.
@@ -8,14 +8,14 @@ import type { Ground, GroundHost } from './fault-target.ts';
  * - `between: [leader, follower[0]]`: both directions between the two.
  * - `from` and `to`: one direction. If either is omitted, it stands for all other hosts.
  */
-export interface Way {
+export interface PathSelector {
   readonly host?: unknown;
   readonly between?: readonly string[];
   readonly from?: string;
   readonly to?: string;
 }
 
-export const wayProperties: Readonly<Record<string, Schema>> = {
+export const selectorProperties: Readonly<Record<string, Schema>> = {
   host: rolesSchema,
   between: {
     type: 'array',
@@ -28,7 +28,7 @@ export const wayProperties: Readonly<Record<string, Schema>> = {
   to: roleSchema,
 };
 
-export function wayRoles({ host, between, from, to }: Way): readonly string[] {
+export function selectorRoles({ host, between, from, to }: PathSelector): readonly string[] {
   return [
     ...(host === undefined ? [] : rolesOf(host)),
     ...(between ?? []),
@@ -37,11 +37,11 @@ export function wayRoles({ host, between, from, to }: Way): readonly string[] {
 }
 
 /** Returns a validation error for the selector, or undefined if it is valid. */
-export function wayProblem({ host, between, from, to }: Way): string | undefined {
+export function validateSelector({ host, between, from, to }: PathSelector): string | undefined {
   const given = [host !== undefined, between !== undefined, from !== undefined || to !== undefined];
-  const ways = given.filter(Boolean).length;
+  const count = given.filter(Boolean).length;
   const remedy = 'use exactly one of `host: leader`, `between: [leader, follower[0]]` or `from` and `to`';
-  if (ways !== 1) return `has ${ways === 0 ? 'no' : 'more than one'} path selector; ${remedy}`;
+  if (count !== 1) return `has ${count === 0 ? 'no' : 'more than one'} path selector; ${remedy}`;
   const [a, b] = between ?? [from, to];
   return a !== undefined && a === b
     ? `selects the path from ${a} to itself; specify two different hosts`
@@ -52,25 +52,25 @@ export function wayProblem({ host, between, from, to }: Way): string | undefined
 type PathOf<W extends { path: (...hosts: never[]) => unknown }> = ReturnType<W['path']>;
 
 /** Returns the hosts that the selector names and the paths that it selects. */
-export function waysOf<H extends GroundHost, W extends Ground<H>>(
-  way: Way,
-  stage: Pick<GroundStage<H>, 'hosts'> & { readonly world: W & Ground<H> },
+export function selectPaths<H extends TargetHost, W extends FaultTarget<H>>(
+  selector: PathSelector,
+  context: Pick<TargetContext<H>, 'hosts'> & { readonly world: W & FaultTarget<H> },
 ): { readonly hosts: readonly H[]; readonly paths: readonly PathOf<W>[] } {
-  const { world } = stage;
+  const { world } = context;
   const between = (from: readonly H[], to: readonly H[]): readonly PathOf<W>[] =>
     from.flatMap((a) => to.filter((b) => b !== a).map((b) => world.path(a, b) as PathOf<W>));
   const others = (group: readonly H[]): readonly H[] => world.hosts.filter((host) => !group.includes(host));
-  if (way.host !== undefined) {
-    const hosts = hostsOf(way.host, stage);
+  if (selector.host !== undefined) {
+    const hosts = hostsOf(selector.host, context);
     const rest = others(hosts);
     return { hosts, paths: [...between(hosts, rest), ...between(rest, hosts)] };
   }
-  if (way.between !== undefined) {
-    const [a, b] = way.between.map((role) => stage.hosts(role)) as [readonly H[], readonly H[]];
+  if (selector.between !== undefined) {
+    const [a, b] = selector.between.map((role) => context.hosts(role)) as [readonly H[], readonly H[]];
     return { hosts: [...a, ...b], paths: [...between(a, b), ...between(b, a)] };
   }
-  const from = way.from === undefined ? undefined : stage.hosts(way.from);
-  const to = way.to === undefined ? undefined : stage.hosts(way.to);
+  const from = selector.from === undefined ? undefined : context.hosts(selector.from);
+  const to = selector.to === undefined ? undefined : context.hosts(selector.to);
   const paths = between(from ?? others(to ?? []), to ?? others(from ?? []));
   return { hosts: [...(from ?? []), ...(to ?? [])], paths };
 }

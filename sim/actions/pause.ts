@@ -1,10 +1,10 @@
-import { everywhere, hostsOf, rolesOf, rolesSchema, type GroundAction } from './action.ts';
-import { drawMillis, drawsOf, durationRangeSchema, millisBounds, rangeProblem } from './ranges.ts';
+import { supportedEverywhere, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
+import { sampleMillis, stepRandom, durationRangeSchema, millisBounds, validateRange } from './ranges.ts';
 
 /**
  * `pause: {host: leader, for: 3s}` freezes the host while time advances, so that it resumes with stale state.
  */
-export const pause: GroundAction = {
+export const pause: PortableAction = {
   name: 'pause',
   schema: {
     type: 'object',
@@ -18,14 +18,14 @@ export const pause: GroundAction = {
     const { for: duration } = value as { for: string };
     return millisBounds(duration)[1] === 0
       ? `has a zero duration (for: ${duration}); use a positive duration such as 250ms, 10s or 1.5m`
-      : rangeProblem(duration, millisBounds);
+      : validateRange(duration, millisBounds);
   },
-  real: everywhere,
-  perform(value, stage) {
+  real: supportedEverywhere,
+  perform(value, context) {
     const { host, for: duration } = value as { host: unknown; for: string };
-    const random = drawsOf('pause', value, stage);
-    const hosts = hostsOf(host, stage);
-    for (const each of hosts) each.pause(drawMillis(duration, random));
+    const random = stepRandom('pause', value, context);
+    const hosts = hostsOf(host, context);
+    for (const each of hosts) each.pause(sampleMillis(duration, random));
     return hosts;
   },
 };

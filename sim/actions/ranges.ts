@@ -1,18 +1,18 @@
 import type { RandomStream } from '../core/random-streams.ts';
 import { durationMillis, either, ScenarioError, type Schema } from './action.ts';
-import type { Ground, GroundHost } from './fault-target.ts';
+import type { FaultTarget, TargetHost } from './fault-target.ts';
 
 /**
  * Returns the random stream from which a step samples its ranges (`100ms..2s`; a single value such as `2s` is
  * not sampled). The stream is named after the action and its value, so that removing one step from a timeline
  * does not change the others.
  */
-export function drawsOf<H extends GroundHost>(
+export function stepRandom<H extends TargetHost>(
   action: string,
   value: unknown,
-  stage: { readonly world: Pick<Ground<H>, 'random'> },
+  context: { readonly world: Pick<FaultTarget<H>, 'random'> },
 ): RandomStream {
-  return stage.world.random.stream(`nemesis/${action} ${JSON.stringify(value)}`);
+  return context.world.random.stream(`nemesis/${action} ${JSON.stringify(value)}`);
 }
 
 function rangeSchema(one: string, description: string): Schema {
@@ -32,7 +32,7 @@ export const signedDurationRangeSchema = rangeSchema(
   'a signed duration such as -10s or +10m, or a range such as -5s..5s',
 );
 
-export const shareRangeSchema = rangeSchema(
+export const percentRangeSchema = rangeSchema(
   `${number}%`,
   'a percentage such as 10%, or a range such as 1%..20%',
 );
@@ -57,8 +57,8 @@ export const countRangeSchema: Schema = either(
   { type: 'integer', minimum: 0, description: 'an integer such as 3, or a range such as 1..100' },
 );
 
-export function drawMillis(text: string, random: RandomStream): number {
-  return draw(text, random, signedMillis);
+export function sampleMillis(text: string, random: RandomStream): number {
+  return sample(text, random, signedMillis);
 }
 
 /** Returns the bounds of a duration range. They are equal for a single duration. */
@@ -67,32 +67,32 @@ export function millisBounds(text: string): readonly [number, number] {
 }
 
 /** Samples a percentage range and returns a fraction in [0, 1]. */
-export function drawShare(text: string, random: RandomStream): number {
-  return draw(text, random, (share) => Math.min(1, Number.parseFloat(share) / 100));
+export function sampleFraction(text: string, random: RandomStream): number {
+  return sample(text, random, (share) => Math.min(1, Number.parseFloat(share) / 100));
 }
 
-export function drawBytesPerSecond(text: string, random: RandomStream): number {
-  return draw(text, random, (rate) => amount(rate, { bit: 1, kbit: 1e3, Mbit: 1e6, Gbit: 1e9 }) / 8);
+export function sampleBytesPerSecond(text: string, random: RandomStream): number {
+  return sample(text, random, (rate) => parseQuantity(rate, { bit: 1, kbit: 1e3, Mbit: 1e6, Gbit: 1e9 }) / 8);
 }
 
-export function drawBytes(text: string, random: RandomStream): number {
+export function sampleBytes(text: string, random: RandomStream): number {
   return Math.round(
-    draw(text, random, (size) => amount(size, { B: 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3 })),
+    sample(text, random, (size) => parseQuantity(size, { B: 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3 })),
   );
 }
 
 /** Samples an integer range, including both bounds. */
-export function drawCount(value: number | string, random: RandomStream): number {
+export function sampleCount(value: number | string, random: RandomStream): number {
   const [low, high] = bounds(String(value), Number);
   return low === high ? low : low + random.integer(high - low + 1);
 }
 
-export function drawNumber(value: number | string, random: RandomStream): number {
-  return draw(String(value), random, Number);
+export function sampleNumber(value: number | string, random: RandomStream): number {
+  return sample(String(value), random, Number);
 }
 
 /** Returns a validation error if the range is reversed, and undefined for a valid range or a single value. */
-export function rangeProblem(
+export function validateRange(
   value: unknown,
   read: (text: string) => readonly [number, number],
 ): string | undefined {
@@ -101,7 +101,7 @@ export function rangeProblem(
   return low <= high ? undefined : `is the reversed range ${value}; put the lower bound first`;
 }
 
-function draw(text: string, random: RandomStream, read: (text: string) => number): number {
+function sample(text: string, random: RandomStream, read: (text: string) => number): number {
   const [low, high] = bounds(text, read);
   return low === high ? low : random.between(low, high);
 }
@@ -116,7 +116,7 @@ function signedMillis(text: string): number {
   return sign * durationMillis(text.replace(/^[+-]/, ''));
 }
 
-function amount(text: string, units: Readonly<Record<string, number>>): number {
+function parseQuantity(text: string, units: Readonly<Record<string, number>>): number {
   const [, count, unit] = /^([0-9.]+)([A-Za-z]+)$/.exec(text) ?? [];
   const per = units[unit ?? ''];
   if (per === undefined)

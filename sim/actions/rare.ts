@@ -1,5 +1,5 @@
 import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
-import { drawsOf, drawShare, shareRangeSchema } from './ranges.ts';
+import { stepRandom, sampleFraction, percentRangeSchema } from './ranges.ts';
 
 interface Rare {
   readonly host: unknown;
@@ -20,19 +20,19 @@ export const rare: Action = {
   schema: {
     type: 'object',
     description: '{host: servers} or {host: servers, active: 25%, fires: 25%}',
-    properties: { host: rolesSchema, active: shareRangeSchema, fires: shareRangeSchema },
+    properties: { host: rolesSchema, active: percentRangeSchema, fires: percentRangeSchema },
     required: ['host'],
     additionalProperties: false,
   },
   roles: (value) => rolesOf((value as Rare).host),
-  perform(value, stage) {
+  perform(value, context) {
     const { host, active = activeDefault, fires } = value as Rare;
-    const random = drawsOf('rare', value, stage);
-    const hosts = hostsOf(host, stage);
+    const random = stepRandom('rare', value, context);
+    const hosts = hostsOf(host, context);
     for (const { points } of hosts) {
-      points.beRare({
-        activeProbability: drawShare(active, random),
-        ...(fires === undefined ? {} : { firesProbability: drawShare(fires, random) }),
+      points.enableRareBranches({
+        activeProbability: sampleFraction(active, random),
+        ...(fires === undefined ? {} : { firesProbability: sampleFraction(fires, random) }),
       });
     }
     return hosts;

@@ -3,10 +3,10 @@ import type { Pod } from '../../src/api/types/pod.ts';
 import { isApiError } from '../../src/api/meta/status.ts';
 import { must } from '../../src/base/assert.ts';
 import { pods } from '../../src/client/resources.ts';
-import type { Action, Stage } from './action.ts';
+import type { Action, SimulationContext } from './action.ts';
 import { retry } from './retry.ts';
 
-const lookMillis = 200;
+const pollMillis = 200;
 
 /**
  * `recreate: {pod: db-0}` replaces a pod under the same name, as a StatefulSet does: it deletes the pod,
@@ -28,19 +28,19 @@ export const recreate: Action = {
     if (objects === undefined || podIn(objects, pod) !== undefined) return undefined;
     return `names ${pod}, but \`objects\` has no such Pod; add it there`;
   },
-  perform(value, stage) {
+  perform(value, context) {
     const { pod: name } = value as { readonly pod: string };
-    const object = must(podIn(stage.objects, name)) as NewObject<Pod>;
-    recreatePod(object, name, stage).catch((error: unknown) => stage.world.loop.fail(undefined, error));
+    const object = must(podIn(context.objects, name)) as NewObject<Pod>;
+    recreatePod(object, name, context).catch((error: unknown) => context.world.loop.fail(undefined, error));
     return [];
   },
 };
 
-async function recreatePod(object: NewObject<Pod>, name: string, stage: Stage): Promise<void> {
-  const client = stage.api.resource<Pod>(pods);
+async function recreatePod(object: NewObject<Pod>, name: string, context: SimulationContext): Promise<void> {
+  const client = context.api.resource<Pod>(pods);
   const namespace = object.metadata.namespace ?? 'default';
-  const old = await retry(`reading ${name}`, stage, () => client.get(name, namespace));
-  await retry(`deleting ${name}`, stage, async () => {
+  const old = await retry(`reading ${name}`, context, () => client.get(name, namespace));
+  await retry(`deleting ${name}`, context, async () => {
     try {
       await client.delete(name, { namespace, uid: old.metadata.uid });
     } catch (error) {
@@ -48,7 +48,7 @@ async function recreatePod(object: NewObject<Pod>, name: string, stage: Stage): 
     }
   });
   for (;;) {
-    const gone = await retry(`waiting for the deletion of ${name}`, stage, async () => {
+    const gone = await retry(`waiting for the deletion of ${name}`, context, async () => {
       try {
         const found = await client.get(name, namespace);
         return found.metadata.uid !== old.metadata.uid;
@@ -58,9 +58,9 @@ async function recreatePod(object: NewObject<Pod>, name: string, stage: Stage): 
       }
     });
     if (gone) break;
-    await stage.sleep(lookMillis);
+    await context.sleep(pollMillis);
   }
-  await retry(`creating ${name}`, stage, async () => {
+  await retry(`creating ${name}`, context, async () => {
     try {
       await client.create(object, namespace);
     } catch (error) {

@@ -1,16 +1,16 @@
-import { hostsOf, onHosts, rolesOf, rolesSchema, type GroundAction } from './action.ts';
+import { hostsOf, supportedOnHosts, rolesOf, rolesSchema, type PortableAction } from './action.ts';
 
 /**
  * `renew: server-1` renews the certificates of a running host, like `drydock certs rotate`. It has no effect
  * in simulation, which does not use TLS.
  */
-export const renew: GroundAction = {
+export const renew: PortableAction = {
   name: 'renew',
   schema: rolesSchema,
   roles: rolesOf,
-  real: onHosts,
-  perform(value, stage) {
-    const hosts = hostsOf(value, stage);
+  real: supportedOnHosts,
+  perform(value, context) {
+    const hosts = hostsOf(value, context);
     for (const host of hosts) host.renewCertificates();
     return hosts;
   },

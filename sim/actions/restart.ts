@@ -1,13 +1,13 @@
-import { everywhere, hostsOf, rolesOf, rolesSchema, type GroundAction } from './action.ts';
+import { supportedEverywhere, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
 
 /** `restart: server-1` boots the host, crashing it first if it is up. */
-export const restart: GroundAction = {
+export const restart: PortableAction = {
   name: 'restart',
   schema: rolesSchema,
   roles: rolesOf,
-  real: everywhere,
-  perform(value, stage) {
-    const hosts = hostsOf(value, stage);
+  real: supportedEverywhere,
+  perform(value, context) {
+    const hosts = hostsOf(value, context);
     for (const host of hosts) host.restart();
     return hosts;
   },

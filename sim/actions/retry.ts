@@ -12,21 +12,21 @@ export interface Sleeper {
 /**
  * Retries an API call until it succeeds. Throws ScenarioError if the request is invalid or attempts run out.
  */
-export async function retry<T>(what: string, stage: Sleeper, attempt: () => Promise<T>): Promise<T> {
+export async function retry<T>(operation: string, sleeper: Sleeper, attempt: () => Promise<T>): Promise<T> {
   for (let count = 1; ; count++) {
     try {
       return await attempt();
     } catch (error) {
       if (!(error instanceof NetworkError || error instanceof ApiError)) throw error;
       if (error instanceof ApiError && isFinal(error)) {
-        throw new ScenarioError(`${what} was rejected: ${error.message}`, { cause: error });
+        throw new ScenarioError(`${operation} was rejected: ${error.message}`, { cause: error });
       }
       if (count === attemptsMax) {
-        throw new ScenarioError(`${what} failed ${count} times: ${error.message}`, {
+        throw new ScenarioError(`${operation} failed ${count} times: ${error.message}`, {
           cause: error,
         });
       }
-      await stage.sleep(retryMillis);
+      await sleeper.sleep(retryMillis);
     }
   }
 }

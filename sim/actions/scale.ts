@@ -1,7 +1,7 @@
 import type { ReplicationController, Scale } from '../../src/api/types/core.ts';
 import { suggestion } from '../../src/base/nearest.ts';
 import { replicationControllers } from '../../src/client/resources.ts';
-import { onHosts, type GroundAction } from './action.ts';
+import { supportedOnHosts, type PortableAction } from './action.ts';
 import { retry } from './retry.ts';
 
 interface ScaleTo {
@@ -11,7 +11,7 @@ interface ScaleTo {
 }
 
 /** Sets the replicas of a ReplicationController through its scale subresource, as `kubectl scale` does. */
-export const scale: GroundAction = {
+export const scale: PortableAction = {
   name: 'scale',
   schema: {
     type: 'object',
@@ -37,14 +37,14 @@ export const scale: GroundAction = {
     const others = names.length === 0 ? '; add it there' : `; it has ${names.join(', ')}`;
     return `names ${rc}, but \`objects\` has no such ReplicationController in namespace ${namespace}${others}${suggestion(rc, names)}`;
   },
-  real: onHosts,
-  async perform(value, stage) {
+  real: supportedOnHosts,
+  async perform(value, context) {
     const { rc, replicas, namespace = 'default' } = value as ScaleTo;
-    const client = stage.api.resource<ReplicationController>(replicationControllers);
-    await retry(`scaling ${rc}`, stage, async () => {
+    const client = context.api.resource<ReplicationController>(replicationControllers);
+    await retry(`scaling ${rc}`, context, async () => {
       const current = await client.subresource<Scale>('GET', rc, 'scale', { namespace });
-      const wanted = { ...current, spec: { ...current.spec, replicas } };
-      await client.subresource<Scale>('PUT', rc, 'scale', { namespace, body: wanted });
+      const desired = { ...current, spec: { ...current.spec, replicas } };
+      await client.subresource<Scale>('PUT', rc, 'scale', { namespace, body: desired });
     });
     return [];
   },

@@ -1,6 +1,6 @@
-import { everywhere, hostsOf, rolesOf, rolesSchema, type GroundAction } from './action.ts';
-import { drawMillis, drawsOf, durationRangeSchema, millisBounds, rangeProblem } from './ranges.ts';
-import { waysOf } from './path-selector.ts';
+import { supportedEverywhere, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
+import { sampleMillis, stepRandom, durationRangeSchema, millisBounds, validateRange } from './ranges.ts';
+import { selectPaths } from './path-selector.ts';
 
 interface Swizzle {
   readonly host: unknown;
@@ -12,7 +12,7 @@ interface Swizzle {
  * different order. This is FoundationDB's swizzle-clogging, which its authors found effective at exposing
  * bugs.
  */
-export const swizzle: GroundAction = {
+export const swizzle: PortableAction = {
   name: 'swizzle',
   schema: {
     type: 'object',
@@ -22,21 +22,22 @@ export const swizzle: GroundAction = {
     additionalProperties: false,
   },
   roles: (value) => rolesOf((value as Swizzle).host),
-  check: (value) => rangeProblem((value as Swizzle).for, millisBounds),
-  real: everywhere,
-  perform(value, stage) {
+  check: (value) => validateRange((value as Swizzle).for, millisBounds),
+  real: supportedEverywhere,
+  perform(value, context) {
     const { host, for: duration } = value as Swizzle;
-    const random = drawsOf('swizzle', value, stage);
-    const candidates = hostsOf(host, stage);
-    const halfMillis = drawMillis(duration, random) / 2;
-    const drawn = candidates.filter(() => random.chance(0.5));
-    const hosts = drawn.length > 0 ? drawn : [random.pick(candidates)];
+    const random = stepRandom('swizzle', value, context);
+    const candidates = hostsOf(host, context);
+    const halfMillis = sampleMillis(duration, random) / 2;
+    const sampled = candidates.filter(() => random.chance(0.5));
+    const hosts = sampled.length > 0 ? sampled : [random.pick(candidates)];
     for (const { name } of hosts) {
       const clogMillis = random.between(0, halfMillis);
       const unclogMillis = halfMillis + random.between(0, halfMillis);
-      for (const path of waysOf({ host: name }, { ...stage, hosts: () => [stage.world.host(name)] }).paths) {
-        path.addSpell(stage.world.schedule(clogMillis, 'clog', () => path.clog()));
-        path.addSpell(stage.world.schedule(unclogMillis, 'unclog', () => path.unclog()));
+      for (const path of selectPaths({ host: name }, { ...context, hosts: () => [context.world.host(name)] })
+        .paths) {
+        path.addRecurringFault(context.world.schedule(clogMillis, 'clog', () => path.clog()));
+        path.addRecurringFault(context.world.schedule(unclogMillis, 'unclog', () => path.unclog()));
       }
     }
     return hosts;

@@ -1,23 +1,23 @@
 import type { Release } from '../cluster/releases.ts';
-import { hostsOf, onHosts, rolesOf, rolesSchema, type GroundAction } from './action.ts';
+import { hostsOf, supportedOnHosts, rolesOf, rolesSchema, type PortableAction } from './action.ts';
 
 /** `upgrade: server-1` restarts the host with the newer release on the same data. Pods keep running. */
-export const upgrade: GroundAction = installing('upgrade', 'newer');
+export const upgrade: PortableAction = installAction('upgrade', 'newer');
 
 /**
  * `roll-back: server-1` restarts the host with the older release, which works only while the cluster still
  * supports that release.
  */
-export const rollBack: GroundAction = installing('roll-back', 'older');
+export const rollBack: PortableAction = installAction('roll-back', 'older');
 
-function installing(name: string, release: Release): GroundAction {
+function installAction(name: string, release: Release): PortableAction {
   return {
     name,
     schema: rolesSchema,
     roles: rolesOf,
-    real: onHosts,
-    perform(value, stage) {
-      const hosts = hostsOf(value, stage);
+    real: supportedOnHosts,
+    perform(value, context) {
+      const hosts = hostsOf(value, context);
       for (const host of hosts) host.install(release);
       return hosts;
     },

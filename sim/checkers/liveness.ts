@@ -21,7 +21,7 @@ export function healCore(world: World, store: StoreHosts): readonly Host[] {
   const { hosts } = store;
   const random = world.random.stream('liveness');
   // A member with a damaged disk may never recover. The fault atlas ensures that the others are a majority.
-  const rest = hosts.filter((host) => !world.atlas.harmed.has(host));
+  const rest = hosts.filter((host) => !world.atlas.damaged.has(host));
   // With membership changes the set of voters is not known here, so heal all undamaged members.
   const size = store.changes ? rest.length : Math.floor(hosts.length / 2) + 1;
   const core = pickCore(random, rest, size);

@@ -1,5 +1,5 @@
 import { decodeUtf8 } from '../../src/base/bytes.ts';
-import { describeCall, KvHistory, writesTold, type KvWrite } from '../history/kv-history.ts';
+import { describeCall, KvHistory, acknowledgedWrites, type KvWrite } from '../history/kv-history.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 import { StoreHistory } from './store-history.ts';
 
@@ -27,7 +27,7 @@ export class NoLostAck implements Checker {
         const call = this.#calls.return(observation.client, observation.outcome);
         if (call === undefined || !('revision' in observation.outcome)) return undefined;
         const { revision } = observation.outcome;
-        const lost = writesTold(call).find((write) => !this.#holds(revision, write));
+        const lost = acknowledgedWrites(call).find((write) => !this.#holds(revision, write));
         if (lost === undefined) return undefined;
         const what =
           lost.value === undefined ? `no delete of ${lost.key}` : `no "${lost.value}" in ${lost.key}`;

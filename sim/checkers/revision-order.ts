@@ -3,7 +3,7 @@ import {
   keysOf,
   revisionOf,
   valuesOf,
-  writesTold,
+  acknowledgedWrites,
   type KvCall,
   type KvWrite,
 } from '../history/kv-history.ts';
@@ -123,7 +123,7 @@ function isSerializable({ operation }: KvCall): boolean {
 }
 
 function wrote(call: KvCall): boolean {
-  return call.outcome.type === 'put' || writesTold(call).length > 0;
+  return call.outcome.type === 'put' || acknowledgedWrites(call).length > 0;
 }
 
 /**

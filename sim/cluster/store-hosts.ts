@@ -101,7 +101,7 @@ export class StoreHosts implements MembershipStage {
   #isKnownAsStarted(host: Host): boolean {
     if (this.changes) return false;
     return this.hosts.every((other) => {
-      if (other === host || this.#atlas.harmed.has(other)) return true;
+      if (other === host || this.#atlas.damaged.has(other)) return true;
       const members = this.#members.get(other.name)?.member.members() ?? [];
       return members.some(({ name, started }) => name === host.name && started === true);
     });
@@ -238,7 +238,7 @@ export class StoreHosts implements MembershipStage {
       const broken = error instanceof DiskError || (error instanceof WalError && error.code === 'broken');
       const removed = error instanceof MemberRemovedError;
       const replaced = error instanceof LostDataError && this.#replaced.has(error.memberId);
-      if (!broken && !removed && !replaced && !(refused && this.#atlas.harmed.has(host))) throw error;
+      if (!broken && !removed && !replaced && !(refused && this.#atlas.damaged.has(host))) throw error;
       platform.logger.error('the member does not start', { error: error.message });
       this.#ended(host, error);
       return undefined;
@@ -247,7 +247,7 @@ export class StoreHosts implements MembershipStage {
     this.#ids.set(member.id, host.name);
     void member.failed.then((error) => {
       // On an intact disk, this is a lost write or a false alarm.
-      if (error instanceof LostDataError && !this.#atlas.harmed.has(host)) throw error;
+      if (error instanceof LostDataError && !this.#atlas.damaged.has(host)) throw error;
       platform.logger.error('the member has failed', { error: error.message });
       this.#ended(host, error);
     });

@@ -28,7 +28,7 @@ export class HostClock {
   readonly #host: EventHost;
   readonly #loop: EventLoop;
   readonly #hits: FaultHits;
-  readonly #rateAtFirst: number;
+  readonly #initialRate: number;
   #offsetMillis: number;
   #rate: number;
   /** The oscillator's reading and the simulation time at the last rate change. */
@@ -44,7 +44,7 @@ export class HostClock {
     this.#hits = hits;
     this.#offsetMillis = offsetMillis;
     this.#rate = rate;
-    this.#rateAtFirst = rate;
+    this.#initialRate = rate;
     this.#setAtMillis = loop.nowMillis;
     this.#baseMillis = loop.nowMillis;
   }
@@ -105,9 +105,9 @@ export class HostClock {
    * Stops any strobe and restores the initial rate. Jumps are not undone, because they are not recorded as
    * faults.
    */
-  mend(): void {
+  clearFaults(): void {
     this.#endStrobe();
-    this.rate = this.#rateAtFirst;
+    this.rate = this.#initialRate;
   }
 
   #endStrobe(): void {
@@ -119,14 +119,14 @@ export class HostClock {
 
 /** The Clock of one incarnation. Timers follow the host's oscillator, as they do on a real host. */
 export class SimulatedClock implements Clock {
-  readonly #life: Incarnation;
+  readonly #incarnation: Incarnation;
   readonly #host: HostClock;
-  readonly #bornMillis: number;
+  readonly #startMillis: number;
 
-  constructor(life: Incarnation, host: HostClock) {
-    this.#life = life;
+  constructor(incarnation: Incarnation, host: HostClock) {
+    this.#incarnation = incarnation;
     this.#host = host;
-    this.#bornMillis = host.oscillatorMillis();
+    this.#startMillis = host.oscillatorMillis();
   }
 
   wallMillis(): number {
@@ -135,12 +135,12 @@ export class SimulatedClock implements Clock {
 
   /** Returns the time since this incarnation started. */
   monotonicMillis(): number {
-    return this.#host.oscillatorMillis() - this.#bornMillis;
+    return this.#host.oscillatorMillis() - this.#startMillis;
   }
 
   setTimer(delayMillis: number, fire: () => void): Timer {
     assert(delayMillis >= 0, () => `invalid timer delay: ${delayMillis}`);
-    return this.#life.after(delayMillis / this.#host.rate + timerSlackMillis, timerKind, fire);
+    return this.#incarnation.after(delayMillis / this.#host.rate + timerSlackMillis, timerKind, fire);
   }
 
   sleep(delayMillis: number, signal?: AbortSignal): Promise<boolean> {
@@ -157,7 +157,7 @@ export class SimulatedClock implements Clock {
         resolve(slept);
       };
       const onAbort = () => {
-        if (this.#life.alive) wake(false);
+        if (this.#incarnation.alive) wake(false);
       };
       const timer = this.setTimer(delayMillis, () => wake(true));
       signal.addEventListener('abort', onAbort);

@@ -39,8 +39,8 @@ export interface EventHost {
    * Countdown of this host's events. The event that takes it to 0 is replaced by a call to
    * `onCrashCountdown`. 0 means disabled.
    */
-  fuseEvents: number;
-  blow(): void;
+  crashCountdown: number;
+  onCrashCountdown(): void;
 }
 
 export interface RunOptions {
@@ -141,7 +141,7 @@ export class EventLoop {
   #milliStart = 0;
   #failure: RunFailure | undefined;
   /** Reports whether an unhandled error is expected from its owner, and so does not fail the run. */
-  forgives: (owner: EventOwner, error: unknown) => boolean = () => false;
+  isExpectedError: (owner: EventOwner, error: unknown) => boolean = () => false;
 
   constructor(seed: number | string, engine: Engine, trace: Trace, options: EventLoopOptions = {}) {
     this.#engine = engine;
@@ -171,7 +171,7 @@ export class EventLoop {
     const outside = this.#running && !this.#executing;
     this.#scheduledByEvent++;
     if (!(delayMillis >= 0) || outside || this.#scheduledByEvent > this.#scheduledPerEventMax)
-      this.#refuse(owner, delayMillis, kind);
+      this.#throwScheduleError(owner, delayMillis, kind);
     const atMillis = this.#nowMillis + delayMillis;
     const event = new LoopEvent(atMillis, this.#tie(owner, atMillis), this.#sequence++, owner, kind, fire);
     this.#queue.push(event);
@@ -181,7 +181,7 @@ export class EventLoop {
   /**
    * Throws the error for an invalid `schedule` call. It is separate so that the hot path builds no messages.
    */
-  #refuse(owner: EventOwner | undefined, delayMillis: number, kind: string): never {
+  #throwScheduleError(owner: EventOwner | undefined, delayMillis: number, kind: string): never {
     assert(delayMillis >= 0, `${kind}: invalid delay: ${delayMillis}`);
     const name = (one: EventOwner | undefined): string => one?.name ?? 'the world';
     assert(
@@ -215,7 +215,7 @@ export class EventLoop {
    * the error. Only the first failure is kept.
    */
   fail(owner: EventOwner | undefined, error: unknown): void {
-    if (owner !== undefined && this.forgives(owner, error)) return;
+    if (owner !== undefined && this.isExpectedError(owner, error)) return;
     this.#failure ??= { host: owner?.name ?? 'world', atMillis: this.#nowMillis, error };
   }
 
@@ -269,7 +269,7 @@ export class EventLoop {
     const restore = this.#traps ? setTraps(() => this.#current?.name ?? 'the world') : undefined;
     try {
       this.#executing = true;
-      if (drain !== undefined) this.#mustDrain(drain);
+      if (drain !== undefined) this.#assertDrains(drain);
       for (let count = 0; ; count++) {
         // Without `drainMicrotasks`, the previous event's microtasks ran between the two macrotasks.
         this.#current = undefined;
@@ -284,7 +284,7 @@ export class EventLoop {
           this.#nowMillis = Math.max(this.#nowMillis, endMillis);
           return 'time';
         }
-        if (!burnsOut(event.owner)) this.#execute(event);
+        if (!crashesInstead(event.owner)) this.#execute(event);
         if (drain !== undefined) drain();
       }
     } finally {
@@ -312,12 +312,12 @@ export class EventLoop {
       this.#eventsInMilli = 0;
     }
     this.#eventsInMilli++;
-    const isLiveLock = this.#eventsInMilli > this.#eventsPerMilliMax;
+    const isLivelock = this.#eventsInMilli > this.#eventsPerMilliMax;
     this.#current = event.owner;
     this.#scheduledByEvent = 0;
     this.#trace.event(event.atMillis, event.owner?.host.index ?? -1, event.kind);
     try {
-      if (isLiveLock)
+      if (isLivelock)
         assert(
           false,
           `livelock: ${this.#eventsInMilli} events in one millisecond, the last of kind ${event.kind}`,
@@ -358,7 +358,7 @@ export class EventLoop {
   }
 
   /** Verifies that `drain` works, because V8 silently ignores a nested microtask checkpoint. */
-  #mustDrain(drain: () => void): void {
+  #assertDrains(drain: () => void): void {
     let drained = false;
     queueMicrotask(() => void (drained = true));
     drain();
@@ -370,9 +370,9 @@ export class EventLoop {
  * Advances the crash countdown of the event's host, and reports whether the owner crashed instead of running
  * it.
  */
-function burnsOut(owner: EventOwner | undefined): boolean {
-  if (owner === undefined || owner.host.fuseEvents === 0) return false;
-  if (--owner.host.fuseEvents > 0) return false;
-  owner.host.blow();
+function crashesInstead(owner: EventOwner | undefined): boolean {
+  if (owner === undefined || owner.host.crashCountdown === 0) return false;
+  if (--owner.host.crashCountdown > 0) return false;
+  owner.host.onCrashCountdown();
   return !owner.alive;
 }

@@ -21,7 +21,7 @@ interface ReplicaGroup {
 export class FaultAtlas {
   readonly #hits: FaultHits;
   readonly #groups: ReplicaGroup[] = [];
-  readonly #harmed = new Set<Host>();
+  readonly #damaged = new Set<Host>();
   #unlimited = false;
 
   constructor(hits: FaultHits) {
@@ -43,36 +43,36 @@ export class FaultAtlas {
   }
 
   /** Hosts whose disks have been damaged so far. */
-  get harmed(): ReadonlySet<Host> {
-    return this.#harmed;
+  get damaged(): ReadonlySet<Host> {
+    return this.#damaged;
   }
 
   /** Reports whether sectors of a host's disk may be corrupted. If so, records the host as damaged. */
   mayDamage(host: Host): boolean {
-    return this.#may(host, minorityOf);
+    return this.#allow(host, minorityOf);
   }
 
   /** Reports whether a host's disk may be wiped. If so, records the host as damaged. */
   mayWipe(host: Host): boolean {
-    return this.#may(host, (group) => (group.isKnown(host) ? minorityOf(group) : 0));
+    return this.#allow(host, (group) => (group.isKnown(host) ? minorityOf(group) : 0));
   }
 
   /** Reports whether a host's disk may be replaced by another disk or by an old copy. */
-  mayForget(host: Host): boolean {
-    return this.#may(host, () => 0);
+  mayReplace(host: Host): boolean {
+    return this.#allow(host, () => 0);
   }
 
-  #may(host: Host, most: (group: ReplicaGroup) => number): boolean {
-    const spared = this.#groups.some((group) => {
+  #allow(host: Host, limit: (group: ReplicaGroup) => number): boolean {
+    const exceedsLimit = this.#groups.some((group) => {
       if (!group.replicas.includes(host)) return false;
-      const harmed = group.replicas.filter((one) => one === host || this.#harmed.has(one)).length;
-      return harmed > most(group);
+      const damaged = group.replicas.filter((one) => one === host || this.#damaged.has(one)).length;
+      return damaged > limit(group);
     });
-    if (spared && !this.#unlimited) {
+    if (exceedsLimit && !this.#unlimited) {
       this.#hits.hit('spared');
       return false;
     }
-    this.#harmed.add(host);
+    this.#damaged.add(host);
     return true;
   }
 }

@@ -37,13 +37,13 @@ export class HostFaultPoints {
   }
 
   /** Enables rare branches. Whether a branch is active is decided at random when it is first reached. */
-  beRare(options: RareOptions): void {
+  enableRareBranches(options: RareOptions): void {
     this.#rare = options;
     this.#branches.clear();
   }
 
   /** Disarms all crash points and disables rare branches. */
-  mend(): void {
+  clearFaults(): void {
     this.#armed.clear();
     this.#rare = undefined;
   }
@@ -76,22 +76,22 @@ export class HostFaultPoints {
 }
 
 /** One incarnation's view of its host's fault points. It does nothing after the incarnation ends. */
-export class LifeFaultPoints implements FaultPoints {
-  readonly #life: Incarnation;
+export class IncarnationFaultPoints implements FaultPoints {
+  readonly #incarnation: Incarnation;
   readonly #host: HostFaultPoints;
   readonly #crash: () => void;
 
-  constructor(life: Incarnation, host: HostFaultPoints, crash: () => void) {
-    this.#life = life;
+  constructor(incarnation: Incarnation, host: HostFaultPoints, crash: () => void) {
+    this.#incarnation = incarnation;
     this.#host = host;
     this.#crash = crash;
   }
 
   reach(point: CrashPoint): void {
-    if (this.#life.alive) this.#host.reach(point, this.#crash);
+    if (this.#incarnation.alive) this.#host.reach(point, this.#crash);
   }
 
   rare(branch: RareBranch): boolean {
-    return this.#life.alive && this.#host.rare(branch);
+    return this.#incarnation.alive && this.#host.rare(branch);
   }
 }

@@ -11,7 +11,7 @@ export class Fifo<T> {
 
   push(item: T): void {
     if (this.#size === this.#ring.length) {
-      this.#ring = Array.from({ length: 2 * this.#size }, (_, place) => this.at(place));
+      this.#ring = Array.from({ length: 2 * this.#size }, (_, index) => this.at(index));
       this.#head = 0;
     }
     this.#ring[this.#slot(this.#size++)] = item;
@@ -31,12 +31,12 @@ export class Fifo<T> {
   }
 
   /** Returns the item at the given index, counted from the head. */
-  at(place: number): T | undefined {
-    return place < this.#size ? this.#ring[this.#slot(place)] : undefined;
+  at(index: number): T | undefined {
+    return index < this.#size ? this.#ring[this.#slot(index)] : undefined;
   }
 
   *[Symbol.iterator](): IterableIterator<T> {
-    for (let place = 0; place < this.#size; place++) yield this.at(place)!;
+    for (let index = 0; index < this.#size; index++) yield this.at(index)!;
   }
 
   clear(): void {
@@ -44,7 +44,7 @@ export class Fifo<T> {
     this.#size = 0;
   }
 
-  #slot(place: number): number {
-    return (this.#head + place) & (this.#ring.length - 1);
+  #slot(index: number): number {
+    return (this.#head + index) & (this.#ring.length - 1);
   }
 }

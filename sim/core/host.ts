@@ -8,7 +8,7 @@ import { SimulatedDisk } from '../disk/simulated-disk.ts';
 import { SimulatedFiles } from '../disk/simulated-files.ts';
 import type { EventHost, EventLoop } from './event-loop.ts';
 import type { FaultHits } from './fault-hits.ts';
-import { HostFaultPoints, LifeFaultPoints } from './fault-points.ts';
+import { HostFaultPoints, IncarnationFaultPoints } from './fault-points.ts';
 import { IncarnationRandom } from './incarnation-random.ts';
 import { Incarnation } from './incarnation.ts';
 import { SimulatedLogger, type LogBuffer } from './logger.ts';
@@ -53,7 +53,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   readonly disk: HostDisk;
   /** The host's armed crash points and active rare branches. */
   readonly points: HostFaultPoints;
-  fuseEvents = 0;
+  crashCountdown = 0;
   /** The release that the next boot starts. */
   release: Release = 'newer';
   readonly processes: ProcessTable;
@@ -161,7 +161,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     const end = silently ? 'silence' : 'power';
     this.#hasPower = false;
     this.#pausedUntilMillis = 0;
-    this.fuseEvents = 0;
+    this.crashCountdown = 0;
     this.#incarnation?.end(end);
     this.processes.losePower(end);
     this.disk.losePower();
@@ -171,10 +171,10 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   /** Lets the host run `events` (>= 0) more events, then cuts its power in place of the next one. */
   crashAfterEvents(events: number): void {
     assert(Number.isInteger(events) && events >= 0, () => `invalid event count: ${events}`);
-    this.fuseEvents = events + 1;
+    this.crashCountdown = events + 1;
   }
 
-  blow(): void {
+  onCrashCountdown(): void {
     this.#world.hits.hit('crash-at-event');
     this.crash();
   }
@@ -224,7 +224,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
       processes: new SimulatedProcesses(incarnation, this.processes),
       logger: new SimulatedLogger(incarnation, this.#world.logs),
       containment: noContainment,
-      faults: new LifeFaultPoints(incarnation, this.points, () => this.crash()),
+      faults: new IncarnationFaultPoints(incarnation, this.points, () => this.crash()),
     };
   }
 

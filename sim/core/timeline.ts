@@ -1,6 +1,6 @@
 import type { Platform } from '../../src/platform/platform.ts';
-import { ScenarioError, type GroundStage } from '../actions/action.ts';
-import type { Ground, GroundHost } from '../actions/fault-target.ts';
+import { ScenarioError, type TargetContext } from '../actions/action.ts';
+import type { FaultTarget, TargetHost } from '../actions/fault-target.ts';
 import type { PodsRunning } from '../checkers/pods-running.ts';
 import type { Condition, Scenario, Step } from '../scenario/scenario.ts';
 
@@ -18,12 +18,12 @@ export interface Roles<H> {
   };
 }
 
-export interface TimelineOptions<H extends GroundHost> {
+export interface TimelineOptions<H extends TargetHost> {
   readonly scenario: Scenario;
-  readonly world: Ground<H>;
+  readonly world: FaultTarget<H>;
   readonly cluster: Roles<H>;
   /** Performs one step on the fault target. */
-  readonly perform: (step: Step, context: GroundStage<H>) => readonly H[] | Promise<readonly H[]>;
+  readonly perform: (step: Step, context: TargetContext<H>) => readonly H[] | Promise<readonly H[]>;
   /** Called before roles are resolved, for targets that must query which member is the leader. */
   readonly refreshRoles?: () => Promise<void>;
   /** The checkers that track the steps' `when` conditions during the run. */
@@ -33,10 +33,10 @@ export interface TimelineOptions<H extends GroundHost> {
 }
 
 /** Runs a scenario's steps in order from a dedicated host, in simulation or on real processes. */
-export class Timeline<H extends GroundHost> {
+export class Timeline<H extends TargetHost> {
   readonly #options: TimelineOptions<H>;
   readonly #platform: Platform;
-  readonly #context: GroundStage<H>;
+  readonly #context: TargetContext<H>;
   readonly #named = new Map<string, readonly H[]>();
 
   constructor(platform: Platform, options: TimelineOptions<H>) {

@@ -96,7 +96,7 @@ export class World {
       ...options.network,
     });
     this.logs = new LogBuffer(options.logLevel, undefined, options.onLog);
-    this.loop.forgives = (owner, error) => this.#exitIfDamaged(owner, error);
+    this.loop.isExpectedError = (owner, error) => this.#exitIfDamaged(owner, error);
   }
 
   /** Virtual milliseconds since the start of the simulation. */
@@ -165,8 +165,8 @@ export class World {
 
   /** Clears all network faults between two hosts. */
   heal(a: Host, b: Host): void {
-    this.path(a, b).mend(this.now);
-    this.path(b, a).mend(this.now);
+    this.path(a, b).clearFaults(this.now);
+    this.path(b, a).clearFaults(this.now);
   }
 
   /** Cuts every path between a host in `group` and a host outside it. */
@@ -178,7 +178,7 @@ export class World {
 
   /** Clears all network faults. */
   healAll(): void {
-    for (const path of this.fabric.paths()) path.mend(this.now);
+    for (const path of this.fabric.paths()) path.clearFaults(this.now);
   }
 
   /**
@@ -187,9 +187,9 @@ export class World {
    */
   clearFaults(host: Host): void {
     host.disk.clearFaults();
-    host.clock.mend();
-    host.points.mend();
-    host.fuseEvents = 0;
+    host.clock.clearFaults();
+    host.points.clearFaults();
+    host.crashCountdown = 0;
   }
 
   /**
@@ -199,7 +199,7 @@ export class World {
    */
   #exitIfDamaged({ host: { index }, name }: EventOwner, error: unknown): boolean {
     const host = must(this.hosts[index]);
-    if (!this.atlas.isUnlimited || !this.atlas.harmed.has(host)) return false;
+    if (!this.atlas.isUnlimited || !this.atlas.damaged.has(host)) return false;
     const message = error instanceof Error ? error.message : String(error);
     this.logs.add({
       atMillis: this.now,

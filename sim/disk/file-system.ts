@@ -2,7 +2,7 @@ import { compareStrings } from '../../src/base/order.ts';
 import { DiskError } from '../../src/platform/errors.ts';
 import type { DiskUsage, FileAccess } from '../../src/platform/files.ts';
 import type { RandomStream } from '../core/random-streams.ts';
-import { FileInode, firstAccess } from './inode.ts';
+import { FileInode, defaultFileAccess } from './inode.ts';
 
 export interface DirectoryInode {
   readonly type: 'directory';
@@ -22,8 +22,8 @@ interface LinkInode {
 export type Inode = FileInode | DirectoryInode | LinkInode;
 
 /** Default access of a new directory. */
-const directoryAccess: FileAccess = { ...firstAccess, mode: 0o700 };
-const linkAccess: FileAccess = { ...firstAccess, mode: 0o777 };
+const directoryAccess: FileAccess = { ...defaultFileAccess, mode: 0o700 };
+const linkAccess: FileAccess = { ...defaultFileAccess, mode: 0o777 };
 /** Maximum number of symbolic links followed while resolving one path. */
 const linksMax = 40;
 

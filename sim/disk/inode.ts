@@ -7,7 +7,7 @@ const pageBytes = 4096;
 /** A growing file allocates pages in slabs that double in size up to this many pages. */
 const pagesPerSlabMax = 64;
 /** Default access of a new file. Every simulated program runs as root. */
-export const firstAccess: FileAccess = { mode: 0o600, user: 0, group: 0 };
+export const defaultFileAccess: FileAccess = { mode: 0o600, user: 0, group: 0 };
 /** Shared, and never modified. */
 const zeroSector = new Uint8Array(sectorBytes);
 const noSlab = new Uint8Array(0);
@@ -21,7 +21,7 @@ const spareSectorsMax = 4096;
  */
 export class FileInode {
   readonly type = 'file';
-  access = firstAccess;
+  access = defaultFileAccess;
   #sizeBytes = 0;
   /** Contents by page number. A missing page is all zeros. */
   readonly #pages = new Map<number, Uint8Array>();
@@ -35,7 +35,7 @@ export class FileInode {
    * Sectors that a failed sync marked clean. No later sync writes them unless they are modified again
    * (fsyncgate, 2018).
    */
-  readonly #forsaken = new Map<number, Uint8Array>();
+  readonly #dropped = new Map<number, Uint8Array>();
   /** Sectors whose durable contents differ from the page cache because of misdirected writes. */
   readonly #misplaced = new Map<number, { readonly bytes: Uint8Array; readonly sparesTail: boolean }>();
   #lastWriteOffset = 0;
@@ -83,7 +83,7 @@ export class FileInode {
 
   write(offset: number, bytes: Uint8Array): void {
     const end = offset + bytes.length;
-    this.#remember(offset, end);
+    this.#markDirty(offset, end);
     this.#put(offset, bytes);
     if (!isPadding(bytes)) {
       this.#lastWriteOffset = offset;
@@ -94,7 +94,7 @@ export class FileInode {
 
   truncate(length: number): void {
     if (length < this.#sizeBytes) {
-      this.#remember(length, this.#sizeBytes);
+      this.#markDirty(length, this.#sizeBytes);
       this.#zero(length, this.#sizeBytes);
     }
     this.#sizeBytes = length;
@@ -116,9 +116,9 @@ export class FileInode {
   }
 
   /** Simulates a failed sync: the kernel marks the dirty pages clean without writing them. */
-  forsake(): void {
+  dropDirty(): void {
     for (const [sector, old] of this.#dirty) {
-      if (!this.#forsaken.has(sector)) this.#forsaken.set(sector, old);
+      if (!this.#dropped.has(sector)) this.#dropped.set(sector, old);
     }
     this.#dirty = new Map();
   }
@@ -149,7 +149,7 @@ export class FileInode {
         this.#put(sector * sectorBytes, bytes);
     }
     this.#misplaced.clear();
-    for (const [sector, old] of this.#forsaken) this.#put(sector * sectorBytes, old);
+    for (const [sector, old] of this.#dropped) this.#put(sector * sectorBytes, old);
     if (this.#sizeBytes !== this.#durableSizeBytes && !random.chance(faults.keptProbability)) {
       this.#sizeBytes = this.#durableSizeBytes;
     }
@@ -158,7 +158,7 @@ export class FileInode {
     for (const page of this.#pages.keys()) if (page > lastPage) this.#pages.delete(page);
     this.#zero(this.#sizeBytes, (lastPage + 1) * pageBytes);
     this.#dirty.clear();
-    this.#forsaken.clear();
+    this.#dropped.clear();
     this.#durableSizeBytes = this.#sizeBytes;
     this.#lastWriteOffset = this.#tailOffset;
     return { lost, torn };
@@ -188,7 +188,7 @@ export class FileInode {
     copy.access = this.access;
     for (const [index, page] of this.#pages) copy.#put(index * pageBytes, page);
     for (const [sector, old] of this.#dirty) copy.#put(sector * sectorBytes, old);
-    for (const [sector, old] of this.#forsaken) copy.#put(sector * sectorBytes, old);
+    for (const [sector, old] of this.#dropped) copy.#put(sector * sectorBytes, old);
     copy.#sizeBytes = this.#durableSizeBytes;
     copy.#durableSizeBytes = this.#durableSizeBytes;
     copy.#tailOffset = Math.min(this.#tailOffset, this.#durableSizeBytes);
@@ -203,13 +203,13 @@ export class FileInode {
     if (byte.length === 1) this.#put(offset, Uint8Array.of(byte[0]! ^ (1 << bit)));
   }
 
-  #remember(from: number, to: number): void {
+  #markDirty(from: number, to: number): void {
     for (let sector = Math.floor(from / sectorBytes); sector * sectorBytes < to; sector++) {
       // Rewriting a sector repairs it.
       if (this.#misplaced.size > 0) this.#misplaced.delete(sector);
       if (this.#dirty.has(sector)) continue;
-      this.#dirty.set(sector, this.#forsaken.get(sector) ?? this.#sector(sector));
-      if (this.#forsaken.size > 0) this.#forsaken.delete(sector);
+      this.#dirty.set(sector, this.#dropped.get(sector) ?? this.#sector(sector));
+      if (this.#dropped.size > 0) this.#dropped.delete(sector);
     }
   }
 
@@ -247,7 +247,7 @@ export class FileInode {
 
   #newPage(): Uint8Array {
     if (this.#slabUsed === this.#slab.length) {
-      this.#slab = memoryOutsideTheHeap(
+      this.#slab = allocateOffHeap(
         Math.min(pagesPerSlabMax * pageBytes, Math.max(pageBytes, 2 * this.#slab.length)),
       );
       this.#slabUsed = 0;
@@ -271,7 +271,7 @@ export class FileInode {
  * collection whenever ArrayBuffers have grown by 64 MB, which a cluster's disks do quickly. Shared memory
  * does not count towards that limit.
  */
-function memoryOutsideTheHeap(bytes: number): Uint8Array {
+function allocateOffHeap(bytes: number): Uint8Array {
   return new Uint8Array(
     typeof SharedArrayBuffer === 'undefined' ? new ArrayBuffer(bytes) : new SharedArrayBuffer(bytes),
   );

@@ -8,36 +8,36 @@ import type { FileInode } from './inode.ts';
 
 /** One incarnation's view of its host's disk. */
 export class SimulatedDisk implements Disk {
-  readonly #life: Incarnation;
+  readonly #incarnation: Incarnation;
   readonly #host: HostDisk;
 
-  constructor(life: Incarnation, host: HostDisk) {
-    this.#life = life;
+  constructor(incarnation: Incarnation, host: HostDisk) {
+    this.#incarnation = incarnation;
     this.#host = host;
   }
 
   open(path: string, access: 'read' | 'update' | 'create', mode?: number): Promise<DiskFile> {
-    return this.#names('open', (fs) => {
+    return this.#metadataOperation('open', (fs) => {
       const inode = access === 'create' ? fs.create(path) : fs.file(path);
       if (access === 'create' && mode !== undefined) inode.access = { ...inode.access, mode };
-      return new SimulatedFile(path, inode, access !== 'read', this.#life, this.#host);
+      return new SimulatedFile(path, inode, access !== 'read', this.#incarnation, this.#host);
     });
   }
 
   list(directory: string): Promise<readonly string[]> {
-    return this.#names('list', (fs) => fs.list(directory));
+    return this.#metadataOperation('list', (fs) => fs.list(directory));
   }
 
   exists(path: string): Promise<boolean> {
-    return this.#names('exists', (fs) => fs.exists(path));
+    return this.#metadataOperation('exists', (fs) => fs.exists(path));
   }
 
   makeDirectory(directory: string): Promise<void> {
-    return this.#names('mkdir', (fs) => fs.makeDirectory(directory));
+    return this.#metadataOperation('mkdir', (fs) => fs.makeDirectory(directory));
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#names('rename', (fs) => {
+    return this.#metadataOperation('rename', (fs) => {
       const replacedBytes = fs.sizeOf(to);
       fs.rename(from, to);
       // Renaming a file onto itself replaces nothing.
@@ -46,7 +46,7 @@ export class SimulatedDisk implements Disk {
   }
 
   remove(path: string): Promise<void> {
-    return this.#names('remove', (fs) => {
+    return this.#metadataOperation('remove', (fs) => {
       const removedBytes = fs.sizeOf(path);
       fs.remove(path);
       this.#host.usedBytes -= removedBytes;
@@ -54,40 +54,42 @@ export class SimulatedDisk implements Disk {
   }
 
   removeTree(directory: string): Promise<void> {
-    return this.#names('remove tree', (fs) => {
+    return this.#metadataOperation('remove tree', (fs) => {
       fs.removeTree(directory);
       this.#host.usedBytes = fs.usedBytes();
     });
   }
 
   syncDirectory(directory: string): Promise<void> {
-    return later(this.#life, this.#host, 'sync', 'disk syncDirectory', () => {
+    return later(this.#incarnation, this.#host, 'sync', 'disk syncDirectory', () => {
       this.#host.maybeFail('sync', directory);
       this.#host.fileSystem.syncDirectory(directory);
     });
   }
 
   lock(directory: string): Promise<DiskLock> {
-    return this.#names('lock', (fs) => {
+    return this.#metadataOperation('lock', (fs) => {
       fs.directory(directory);
       const name = parts(directory).join('/');
       const holder = this.#host.locks.get(name);
       if (holder?.alive === true)
         throw new DiskError('ELOCKED', directory, `${directory} is locked by ${holder.name}`);
-      this.#host.locks.set(name, this.#life);
+      this.#host.locks.set(name, this.#incarnation);
       let released = false;
       return {
         release: () =>
-          this.#names('unlock', () => {
-            if (!released && this.#host.locks.get(name) === this.#life) this.#host.locks.delete(name);
+          this.#metadataOperation('unlock', () => {
+            if (!released && this.#host.locks.get(name) === this.#incarnation) this.#host.locks.delete(name);
             released = true;
           }),
       };
     });
   }
 
-  #names<T>(what: string, act: (fileSystem: FileSystem) => T): Promise<T> {
-    return later(this.#life, this.#host, 'metadata', `disk ${what}`, () => act(this.#host.fileSystem));
+  #metadataOperation<T>(operation: string, act: (fileSystem: FileSystem) => T): Promise<T> {
+    return later(this.#incarnation, this.#host, 'metadata', `disk ${operation}`, () =>
+      act(this.#host.fileSystem),
+    );
   }
 }
 
@@ -95,15 +97,15 @@ class SimulatedFile implements DiskFile {
   readonly path: string;
   readonly #inode: FileInode;
   readonly #writable: boolean;
-  readonly #life: Incarnation;
+  readonly #incarnation: Incarnation;
   readonly #host: HostDisk;
   #closed = false;
 
-  constructor(path: string, inode: FileInode, writable: boolean, life: Incarnation, host: HostDisk) {
+  constructor(path: string, inode: FileInode, writable: boolean, incarnation: Incarnation, host: HostDisk) {
     this.path = path;
     this.#inode = inode;
     this.#writable = writable;
-    this.#life = life;
+    this.#incarnation = incarnation;
     this.#host = host;
   }
 
@@ -120,7 +122,7 @@ class SimulatedFile implements DiskFile {
 
   write(offset: number, bytes: Uint8Array): Promise<void> {
     return this.#do('write', 'disk write', () => {
-      this.#mustBeWritable();
+      this.#checkWritable();
       this.#host.maybeFail('write', this.path);
       this.#host.allocate(Math.max(0, offset + bytes.length - this.#inode.sizeBytes), this.path);
       this.#inode.write(offset, bytes);
@@ -129,7 +131,7 @@ class SimulatedFile implements DiskFile {
 
   truncate(length: number): Promise<void> {
     return this.#do('metadata', 'disk truncate', () => {
-      this.#mustBeWritable();
+      this.#checkWritable();
       this.#host.allocate(length - this.#inode.sizeBytes, this.path);
       this.#inode.truncate(length);
     });
@@ -140,7 +142,7 @@ class SimulatedFile implements DiskFile {
       try {
         this.#host.maybeFail('sync', this.path);
       } catch (error) {
-        this.#inode.forsake();
+        this.#inode.dropDirty();
         throw error;
       }
       this.#host.sync(this.#inode);
@@ -148,17 +150,17 @@ class SimulatedFile implements DiskFile {
   }
 
   close(): Promise<void> {
-    return this.#life.later(0, 'disk close', () => {
+    return this.#incarnation.later(0, 'disk close', () => {
       this.#closed = true;
     });
   }
 
-  #do<T>(kind: OperationKind, what: string, act: () => T): Promise<T> {
-    assert(!this.#closed, () => `${what} of ${this.path} after close`);
-    return later(this.#life, this.#host, kind, what, act);
+  #do<T>(kind: OperationKind, operation: string, act: () => T): Promise<T> {
+    assert(!this.#closed, () => `${operation} of ${this.path} after close`);
+    return later(this.#incarnation, this.#host, kind, operation, act);
   }
 
-  #mustBeWritable(): void {
+  #checkWritable(): void {
     if (this.#writable) return;
     throw new DiskError('EACCES', this.path, `${this.path} is open read-only`);
   }
@@ -168,11 +170,11 @@ type OperationKind = Parameters<HostDisk['millis']>[0];
 
 /** Runs `act` after the disk's latency. Requests of an ended incarnation do not affect the disk. */
 function later<T>(
-  life: Incarnation,
+  incarnation: Incarnation,
   host: HostDisk,
   kind: OperationKind,
-  what: string,
+  operation: string,
   act: () => T,
 ): Promise<T> {
-  return life.later(life.alive ? host.millis(kind) : 0, what, act);
+  return incarnation.later(incarnation.alive ? host.millis(kind) : 0, operation, act);
 }

@@ -8,11 +8,11 @@ const filesMax = 1_000_000;
 
 /** One incarnation's view of the symbolic links, ownership and free space on its host's disk. */
 export class SimulatedFiles implements Files {
-  readonly #life: Incarnation;
+  readonly #incarnation: Incarnation;
   readonly #host: HostDisk;
 
-  constructor(life: Incarnation, host: HostDisk) {
-    this.#life = life;
+  constructor(incarnation: Incarnation, host: HostDisk) {
+    this.#incarnation = incarnation;
     this.#host = host;
   }
 
@@ -52,8 +52,8 @@ export class SimulatedFiles implements Files {
     });
   }
 
-  #later<T>(what: string, act: (fileSystem: FileSystem) => T): Promise<T> {
-    const delayMillis = this.#life.alive ? this.#host.millis('metadata') : 0;
-    return this.#life.later(delayMillis, `files ${what}`, () => act(this.#host.fileSystem));
+  #later<T>(operation: string, act: (fileSystem: FileSystem) => T): Promise<T> {
+    const delayMillis = this.#incarnation.alive ? this.#host.millis('metadata') : 0;
+    return this.#incarnation.later(delayMillis, `files ${operation}`, () => act(this.#host.fileSystem));
   }
 }

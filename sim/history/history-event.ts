@@ -68,9 +68,9 @@ export function valueOf({ type, operation, outcome }: HistoryEvent): Plain {
         ? outcome.pairs.map(({ key, value }) => [key, value])
         : null;
     case 'txn': {
-      const told = type === 'ok' && outcome?.type === 'txn' ? outcome : undefined;
-      const steps = told?.succeeded === false ? operation.failure : operation.success;
-      return steps.map((step, i) => microOperation(step, told?.results[i]));
+      const result = type === 'ok' && outcome?.type === 'txn' ? outcome : undefined;
+      const steps = result?.succeeded === false ? operation.failure : operation.success;
+      return steps.map((step, i) => microOperation(step, result?.results[i]));
     }
   }
 }

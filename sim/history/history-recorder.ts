@@ -19,11 +19,11 @@ export class HistoryRecorder implements Checker {
   readonly #processes = new Map<string, number>();
   readonly #outstanding = new Map<string, Outstanding>();
 
-  observe(seen: Observation): undefined {
-    const timeNanos = Math.round(seen.atMillis * nanosPerMilli);
+  observe(observation: Observation): undefined {
+    const timeNanos = Math.round(observation.atMillis * nanosPerMilli);
     const index = this.events.length;
-    if (seen.type === 'client-call') {
-      const { client, operation, node } = seen;
+    if (observation.type === 'client-call') {
+      const { client, operation, node } = observation;
       let process = this.#processes.get(client);
       if (process === undefined) {
         process = this.#processes.size;
@@ -32,13 +32,19 @@ export class HistoryRecorder implements Checker {
       const at = node === undefined ? {} : { node };
       this.#outstanding.set(client, { process, operation, ...at });
       this.events.push({ index, timeNanos, process, type: 'invoke', operation, ...at });
-    } else if (seen.type === 'client-return') {
+    } else if (observation.type === 'client-return') {
       const called = must(
-        this.#outstanding.get(seen.client),
+        this.#outstanding.get(observation.client),
         'a client returned without an outstanding call',
       );
-      this.#outstanding.delete(seen.client);
-      this.events.push({ index, timeNanos, ...called, type: typeOf(seen.outcome), outcome: seen.outcome });
+      this.#outstanding.delete(observation.client);
+      this.events.push({
+        index,
+        timeNanos,
+        ...called,
+        type: typeOf(observation.outcome),
+        outcome: observation.outcome,
+      });
     }
     return undefined;
   }

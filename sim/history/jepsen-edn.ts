@@ -12,8 +12,8 @@ export function jepsenEdn(events: readonly HistoryEvent[]): string {
 function ednLine(event: HistoryEvent): string {
   const { index, timeNanos, process, type, operation } = event;
   const value = valueOf(event);
-  const told = operation.type === 'txn' ? edn(micro(value)) : `[${edn(keyOf(operation))} ${edn(value)}]`;
-  return `{:process ${process}, :type :${type}, :f :${functionOf(operation)}, :value ${told}, :time ${timeNanos}, :index ${index}}`;
+  const formatted = operation.type === 'txn' ? edn(micro(value)) : `[${edn(keyOf(operation))} ${edn(value)}]`;
+  return `{:process ${process}, :type :${type}, :f :${functionOf(operation)}, :value ${formatted}, :time ${timeNanos}, :index ${index}}`;
 }
 
 /** An EDN keyword, such as `:r`. */

@@ -175,7 +175,7 @@ export function valuesOf(operation: KvOperation): readonly KvWrite[] {
 }
 
 /** Returns the writes that a call's response acknowledged. */
-export function writesTold({
+export function acknowledgedWrites({
   operation,
   outcome,
 }: Pick<KvCall, 'operation' | 'outcome'>): readonly KvWrite[] {
@@ -190,14 +190,14 @@ export function writesTold({
         : [];
     case 'txn':
       return operation.type === 'txn'
-        ? stepsTold(outcome.succeeded ? operation.success : operation.failure, outcome.results)
+        ? acknowledgedSteps(outcome.succeeded ? operation.success : operation.failure, outcome.results)
         : [];
     default:
       return [];
   }
 }
 
-function stepsTold(steps: readonly KvStep[], results: readonly KvStepResult[]): readonly KvWrite[] {
+function acknowledgedSteps(steps: readonly KvStep[], results: readonly KvStepResult[]): readonly KvWrite[] {
   return steps.flatMap((step, i): readonly KvWrite[] => {
     const result = results[i];
     if (step.type === 'put') return [{ key: step.key, value: step.value }];

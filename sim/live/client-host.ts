@@ -1,8 +1,8 @@
-import type { GroundHost } from '../actions/fault-target.ts';
+import type { TargetHost } from '../actions/fault-target.ts';
 import { assert } from '../../src/base/assert.ts';
 
 /** A host that only runs a client. Faults can affect its network paths, but never the host itself. */
-export class ClientHost implements GroundHost {
+export class ClientHost implements TargetHost {
   readonly name: string;
   readonly isUp = true;
 

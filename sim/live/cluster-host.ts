@@ -1,4 +1,4 @@
-import type { GroundHost } from '../actions/fault-target.ts';
+import type { TargetHost } from '../actions/fault-target.ts';
 import type { FaultHits } from '../core/fault-hits.ts';
 import { assert } from '../../src/base/assert.ts';
 import type { HostProcess } from './test-hosts/host-process.ts';
@@ -20,7 +20,7 @@ export interface ClusterHostOptions {
 }
 
 /** A test host that runs a server or an agent. Operations on it are queued and run one at a time. */
-export class ClusterHost implements GroundHost {
+export class ClusterHost implements TargetHost {
   readonly name: string;
   readonly machine: TestHost;
   readonly #options: ClusterHostOptions;

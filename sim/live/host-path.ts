@@ -1,14 +1,14 @@
-import type { GroundPath } from '../actions/fault-target.ts';
-import type { PathFaults, Spell } from '../network/path.ts';
+import type { TargetPath } from '../actions/fault-target.ts';
+import type { PathFaults, RecurringFault } from '../network/path.ts';
 
 /**
  * The network path from one test host to another. The switch between them can only drop packets. For TCP, a
  * temporary clog is the same as a cut, because lost packets are retransmitted.
  */
-export class HostPath implements GroundPath {
+export class HostPath implements TargetPath {
   readonly faults: PathFaults;
   readonly #lose: (percent: number) => void;
-  readonly #spells = new Set<Spell>();
+  readonly #spells = new Set<RecurringFault>();
   #loss: number | undefined;
   #cut = false;
   #clogged = false;
@@ -52,11 +52,11 @@ export class HostPath implements GroundPath {
     this.#change(() => (this.#clogged = false));
   }
 
-  addSpell(spell: Spell): void {
+  addRecurringFault(spell: RecurringFault): void {
     this.#spells.add(spell);
   }
 
-  mend(): void {
+  clearFaults(): void {
     for (const spell of this.#spells) spell.cancel();
     this.#spells.clear();
     this.#change(() => {

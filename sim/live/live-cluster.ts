@@ -1,4 +1,4 @@
-import type { Ground, GroundHost } from '../actions/fault-target.ts';
+import type { FaultTarget, TargetHost } from '../actions/fault-target.ts';
 import type { FaultHits } from '../core/fault-hits.ts';
 import type { Roles } from '../core/timeline.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
@@ -8,7 +8,7 @@ import type { MemberClient } from './member-client.ts';
 import type { StoreView } from './store-view.ts';
 
 /** A member of a real store. */
-export interface RealMember extends GroundHost {
+export interface RealMember extends TargetHost {
   readonly id: MemberId;
   readonly client: MemberClient;
 }
@@ -17,7 +17,7 @@ export interface RealMember extends GroundHost {
  * A cluster of real processes that a scenario runs on: members behind relays (relayed-cluster.ts), or servers
  * and agents on test hosts (test-host-cluster.ts).
  */
-export interface LiveCluster extends Ground, Roles<GroundHost> {
+export interface LiveCluster extends FaultTarget, Roles<TargetHost> {
   readonly hits: FaultHits;
   readonly members: readonly RealMember[];
   readonly view: StoreView;
@@ -39,6 +39,6 @@ export interface LiveCluster extends Ground, Roles<GroundHost> {
 }
 
 /** Starts the host if it is down. */
-export function ensureUp(host: GroundHost): void {
+export function ensureUp(host: TargetHost): void {
   if (!host.isUp) host.restart();
 }

@@ -1,5 +1,5 @@
-import { ScenarioError, isPartly, type GroundStage } from '../actions/action.ts';
-import type { GroundHost } from '../actions/fault-target.ts';
+import { ScenarioError, isPartlyPortable, type TargetContext } from '../actions/action.ts';
+import type { TargetHost } from '../actions/fault-target.ts';
 import type { Step } from '../scenario/scenario.ts';
 import { must } from '../../src/base/assert.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
@@ -10,9 +10,9 @@ import type { ApiClient } from '../../src/client/api-client.ts';
  */
 export function performLive(
   { action, value }: Step,
-  stage: GroundStage,
+  stage: TargetContext,
   api: ApiClient | undefined,
-): readonly GroundHost[] | Promise<readonly GroundHost[]> {
+): readonly TargetHost[] | Promise<readonly TargetHost[]> {
   const operated = {
     ...stage,
     get api() {
@@ -20,5 +20,5 @@ export function performLive(
     },
   };
   if (action.real === undefined) throw new ScenarioError('this step is supported only in simulation');
-  return isPartly(action) ? action.real.perform(value, operated) : action.perform(value, operated);
+  return isPartlyPortable(action) ? action.real.perform(value, operated) : action.perform(value, operated);
 }

@@ -1,14 +1,14 @@
-import type { Ground, GroundHost, GroundPath } from '../actions/fault-target.ts';
+import type { FaultTarget, TargetHost, TargetPath } from '../actions/fault-target.ts';
 import { FaultHits } from '../core/fault-hits.ts';
 import { RandomStreams } from '../core/random-streams.ts';
 import { must } from '../../src/base/assert.ts';
 import type { Timer } from '../../src/platform/clock.ts';
 
 /** The base class of fault targets that run in real time, whatever implements their network paths. */
-export abstract class RealTimeTarget<P extends GroundPath> implements Ground {
+export abstract class RealTimeTarget<P extends TargetPath> implements FaultTarget {
   readonly random: RandomStreams;
   readonly hits = new FaultHits();
-  abstract readonly hosts: readonly GroundHost[];
+  abstract readonly hosts: readonly TargetHost[];
   readonly #paths = new Map<string, P>();
   readonly #timers = new Set<NodeJS.Timeout>();
   #startedAtMillis = performance.now();
@@ -17,7 +17,7 @@ export abstract class RealTimeTarget<P extends GroundPath> implements Ground {
     this.random = new RandomStreams(seed);
   }
 
-  protected abstract makePath(from: GroundHost, to: GroundHost): P;
+  protected abstract makePath(from: TargetHost, to: TargetHost): P;
 
   /** Milliseconds since `begin`. */
   get now(): number {
@@ -29,14 +29,14 @@ export abstract class RealTimeTarget<P extends GroundPath> implements Ground {
     this.#startedAtMillis = performance.now();
   }
 
-  host(name: string): GroundHost {
+  host(name: string): TargetHost {
     return must(
       this.hosts.find((host) => host.name === name),
       () => `no host ${name}`,
     );
   }
 
-  path(from: GroundHost, to: GroundHost): P {
+  path(from: TargetHost, to: TargetHost): P {
     const name = `${from.name}->${to.name}`;
     let path = this.#paths.get(name);
     if (path === undefined) {
@@ -46,24 +46,24 @@ export abstract class RealTimeTarget<P extends GroundPath> implements Ground {
     return path;
   }
 
-  cut(a: GroundHost, b: GroundHost): void {
+  cut(a: TargetHost, b: TargetHost): void {
     this.path(a, b).cut(this.now);
     this.path(b, a).cut(this.now);
   }
 
-  heal(a: GroundHost, b: GroundHost): void {
-    this.path(a, b).mend(this.now);
-    this.path(b, a).mend(this.now);
+  heal(a: TargetHost, b: TargetHost): void {
+    this.path(a, b).clearFaults(this.now);
+    this.path(b, a).clearFaults(this.now);
   }
 
-  partition(group: readonly GroundHost[]): void {
+  partition(group: readonly TargetHost[]): void {
     for (const a of group) {
       for (const b of this.hosts) if (!group.includes(b)) this.cut(a, b);
     }
   }
 
   healAll(): void {
-    for (const path of this.#paths.values()) path.mend(this.now);
+    for (const path of this.#paths.values()) path.clearFaults(this.now);
   }
 
   schedule(delayMillis: number, _kind: string, fire: () => void): Timer {

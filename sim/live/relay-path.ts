@@ -1,6 +1,6 @@
-import type { GroundPath } from '../actions/fault-target.ts';
+import type { TargetPath } from '../actions/fault-target.ts';
 import type { FaultHits } from '../core/fault-hits.ts';
-import type { PathFaults, Spell } from '../network/path.ts';
+import type { PathFaults, RecurringFault } from '../network/path.ts';
 import type { RandomStream } from '../core/random-streams.ts';
 
 const noFaults: Readonly<PathFaults> = {
@@ -24,12 +24,12 @@ export interface Lane {
 }
 
 /** The relayed network path from one host to another, with its current faults. */
-export class RelayPath implements GroundPath {
+export class RelayPath implements TargetPath {
   readonly faults: PathFaults = { ...noFaults };
   readonly #random: RandomStream;
   readonly #hits: FaultHits;
   readonly #lanes = new Set<Lane>();
-  readonly #spells = new Set<Spell>();
+  readonly #spells = new Set<RecurringFault>();
   #cut = false;
   #clogged = false;
   /** When the bandwidth limit will have let the last queued byte through. */
@@ -88,11 +88,11 @@ export class RelayPath implements GroundPath {
     this.#resume();
   }
 
-  addSpell(spell: Spell): void {
+  addRecurringFault(spell: RecurringFault): void {
     this.#spells.add(spell);
   }
 
-  mend(): void {
+  clearFaults(): void {
     for (const spell of this.#spells) spell.cancel();
     this.#spells.clear();
     Object.assign(this.faults, noFaults);

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-import type { GroundHost } from '../actions/fault-target.ts';
+import type { TargetHost } from '../actions/fault-target.ts';
 import { must } from '../../src/base/assert.ts';
 import { memberIdOf } from '../../src/etcd/membership/cluster.ts';
 import type { Address } from '../../src/platform/network.ts';
@@ -35,7 +35,7 @@ export interface RelayedClusterOptions {
  */
 export class RelayedCluster extends RealTimeTarget<RelayPath> implements LiveCluster {
   readonly members: readonly MemberProcess[];
-  readonly agents: readonly GroundHost[] = [];
+  readonly agents: readonly TargetHost[] = [];
   readonly store: LiveCluster['store'];
   readonly view: StoreView;
   readonly #addresses: readonly Address[];
@@ -111,11 +111,11 @@ export class RelayedCluster extends RealTimeTarget<RelayPath> implements LiveClu
     return undefined;
   }
 
-  get servers(): readonly GroundHost[] {
+  get servers(): readonly TargetHost[] {
     return this.members;
   }
 
-  get hosts(): readonly GroundHost[] {
+  get hosts(): readonly TargetHost[] {
     return [...this.members, ...this.#actors];
   }
 
@@ -145,7 +145,7 @@ export class RelayedCluster extends RealTimeTarget<RelayPath> implements LiveClu
     await Promise.all(this.members.map((member) => member.close()));
   }
 
-  protected override makePath(from: GroundHost, to: GroundHost): RelayPath {
+  protected override makePath(from: TargetHost, to: TargetHost): RelayPath {
     return new RelayPath(this.random.stream(`network/${from.name}->${to.name}`), this.hits);
   }
 

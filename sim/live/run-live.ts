@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { ScenarioError } from '../actions/action.ts';
-import type { GroundHost } from '../actions/fault-target.ts';
+import type { TargetHost } from '../actions/fault-target.ts';
 import { boundCheckers } from '../checkers/bounds.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import { OfflineChecker } from '../checkers/offline/offline-checker.ts';
@@ -179,7 +179,7 @@ class LiveRun {
     const api = cluster.apiClient(0);
     const { clock } = this.#platform;
     const watching = this.#pollContinuously(cluster);
-    const timeline = new Timeline<GroundHost>(this.#platform, {
+    const timeline = new Timeline<TargetHost>(this.#platform, {
       scenario,
       world: cluster,
       cluster,

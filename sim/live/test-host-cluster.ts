@@ -1,7 +1,7 @@
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { GroundHost } from '../actions/fault-target.ts';
+import type { TargetHost } from '../actions/fault-target.ts';
 import type { ScenarioCluster } from '../scenario/scenario.ts';
 import { assert, must } from '../../src/base/assert.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
@@ -143,11 +143,11 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     };
   }
 
-  get servers(): readonly GroundHost[] {
+  get servers(): readonly TargetHost[] {
     return this.members;
   }
 
-  get hosts(): readonly GroundHost[] {
+  get hosts(): readonly TargetHost[] {
     return [...this.members, ...this.agents, this.#clientHost];
   }
 
@@ -192,7 +192,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     await this.#machines.close();
   }
 
-  protected override makePath(from: GroundHost, to: GroundHost): HostPath {
+  protected override makePath(from: TargetHost, to: TargetHost): HostPath {
     const link = [this.#machineOf(from), this.#machineOf(to)] as const;
     return new HostPath((percent) => {
       if (percent > 0) this.hits.hit(percent === 100 ? 'packet-cut' : 'packet-lost');
@@ -203,7 +203,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     });
   }
 
-  #machineOf({ name }: GroundHost): TestHost {
+  #machineOf({ name }: TargetHost): TestHost {
     return must(this.#machines.all.find((machine) => machine.name === name));
   }
 }

@@ -30,13 +30,13 @@ const resumeMillisMax = 1_000;
  * the receiver is paused and dropped if the receiver has ended.
  */
 export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
-  readonly life: Incarnation;
+  readonly incarnation: Incarnation;
   /** The path to the peer. */
   readonly path: Path;
   #peer: ConnectionEnd | undefined;
   #events: EndEvents | undefined;
   #open = true;
-  #told = false;
+  #closeReported = false;
   /**
    * Items that were sent and have not arrived. Each has one pending arrival event, which delivers the head of
    * the queue.
@@ -55,10 +55,10 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
   /** Whether a packet is in flight to a peer that no longer exists. */
   #probing = false;
 
-  constructor(life: Incarnation, path: Path) {
-    this.life = life;
+  constructor(incarnation: Incarnation, path: Path) {
+    this.incarnation = incarnation;
     this.path = path;
-    life.attach(this);
+    incarnation.attach(this);
     path.attach(this);
   }
 
@@ -78,7 +78,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
   }
 
   get isOpen(): boolean {
-    return this.#open && this.life.alive;
+    return this.#open && this.incarnation.alive;
   }
 
   /** Estimates the bytes in flight. Each item is measured only once. */
@@ -160,7 +160,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
   }
 
   get #nowMillis(): number {
-    return this.life.loop.nowMillis;
+    return this.incarnation.loop.nowMillis;
   }
 
   #push(item: unknown): void {
@@ -174,8 +174,9 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
 
   #scheduleArrival(atMillis: number): void {
     this.#lastArrivalMillis = Math.max(this.#lastArrivalMillis, atMillis);
-    const { life } = this.#peer!;
-    if (life.alive) life.after(this.#lastArrivalMillis - this.#nowMillis, 'packet', this.#onArrival);
+    const { incarnation } = this.#peer!;
+    if (incarnation.alive)
+      incarnation.after(this.#lastArrivalMillis - this.#nowMillis, 'packet', this.#onArrival);
     else this.#probe();
   }
 
@@ -189,11 +190,11 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     if (this.#probing || !this.isOpen) return;
     this.#probing = true;
     const back = this.#peer!.path;
-    this.life.after(this.path.delayMillis() + back.delayMillis(), 'probe', () => {
+    this.incarnation.after(this.path.delayMillis() + back.delayMillis(), 'probe', () => {
       this.#probing = false;
       if (!this.isOpen) return;
-      const answered = this.path.to.hasPower && !this.path.isBlocked && !back.isBlocked;
-      if (answered) this.#shut('ECONNRESET', 'the peer no longer exists');
+      const responds = this.path.to.hasPower && !this.path.isBlocked && !back.isBlocked;
+      if (responds) this.#shut('ECONNRESET', 'the peer no longer exists');
       else this.#armBreak();
     });
   }
@@ -240,10 +241,10 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
 
   #armBreak(): void {
     if (this.#breakTimer !== undefined || !this.isOpen) return;
-    this.#breakTimer = this.life.after(this.path.options.brokenAfterMillis, 'tcp timeout', () => {
+    this.#breakTimer = this.incarnation.after(this.path.options.brokenAfterMillis, 'tcp timeout', () => {
       this.#breakTimer = undefined;
       const peer = this.#peer!;
-      if (this.path.isBlocked || peer.path.isBlocked || !peer.life.alive) this.#timeOut();
+      if (this.path.isBlocked || peer.path.isBlocked || !peer.incarnation.alive) this.#timeOut();
     });
   }
 
@@ -272,7 +273,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     if (peer === undefined) return;
     // A reset does not overtake earlier items.
     const waitMillis = Math.max(delayMillis, this.#lastArrivalMillis - this.#nowMillis);
-    peer.life.after(waitMillis, 'reset', () => {
+    peer.incarnation.after(waitMillis, 'reset', () => {
       if (!peer.isOpen) return;
       if (this.path.isBlocked) {
         this.path.stall({ resume: () => this.resetPeer() });
@@ -285,10 +286,10 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
 
   #shut(code: NetworkErrorCode | undefined, reason: string): void {
     this.#open = false;
-    this.life.detach(this);
+    this.incarnation.detach(this);
     this.path.detach(this);
-    if (this.#told) return;
-    this.#told = true;
-    this.life.after(0, 'connection closed', () => this.#events?.closed(code, reason));
+    if (this.#closeReported) return;
+    this.#closeReported = true;
+    this.incarnation.after(0, 'connection closed', () => this.#events?.closed(code, reason));
   }
 }

@@ -35,11 +35,11 @@ export interface Caller {
 
 export type Acceptor = (end: ConnectionEnd, caller: Caller) => EndEvents;
 
-const sweepAtLeast = 64;
+const sweepSizeMin = 64;
 
 interface Binding extends IncarnationResource {
   readonly protocols: readonly Protocol[];
-  readonly life: Incarnation;
+  readonly incarnation: Incarnation;
   /** The name or address that it listens on, or undefined for all addresses of the host. */
   readonly boundTo: string | undefined;
   readonly accept: Acceptor;
@@ -112,7 +112,7 @@ export class Fabric {
 
   /** @throws NetworkError EADDRNOTAVAIL, EADDRINUSE */
   listen(
-    life: Incarnation,
+    incarnation: Incarnation,
     host: NetworkHost,
     address: Address,
     protocols: Protocol | readonly Protocol[],
@@ -123,7 +123,7 @@ export class Fabric {
     if (!anyAddress.has(wanted) && !ownAddress) {
       throw new NetworkError('EADDRNOTAVAIL', `${host.name} has no address ${wanted}`);
     }
-    const boundTo = anyAddress.has(wanted) ? undefined : normal(wanted);
+    const boundTo = anyAddress.has(wanted) ? undefined : normalizeHost(wanted);
     const ports = this.#bindings.get(host)!;
     const port = address.port === 0 ? this.#freePort(ports) : address.port;
     const bindings = ports.get(port) ?? [];
@@ -141,23 +141,23 @@ export class Fabric {
     };
     const binding: Binding = {
       protocols: [protocols].flat(),
-      life,
+      incarnation,
       boundTo,
       accept,
       ends: new Set(),
-      sweepAt: sweepAtLeast,
+      sweepAt: sweepSizeMin,
       incarnationEnded: unbind,
     };
     ports.set(port, [...bindings, binding]);
-    life.attach(binding);
+    incarnation.attach(binding);
     return {
       address: { host: wanted, port },
       close: () => {
         unbind();
-        life.detach(binding);
+        incarnation.detach(binding);
         for (const end of binding.ends) end.destroy('ECONNRESET', 'the listener closed');
         binding.ends.clear();
-        return life.later(0, 'listener closed', () => {});
+        return incarnation.later(0, 'listener closed', () => {});
       },
     };
   }
@@ -167,7 +167,7 @@ export class Fabric {
    * the first item arrives. A failure to connect is reported through the `closed` callback.
    */
   connect(
-    life: Incarnation,
+    incarnation: Incarnation,
     from: NetworkHost,
     address: Address,
     protocol: Protocol,
@@ -180,19 +180,19 @@ export class Fabric {
   ): ConnectionEnd {
     const toSelf = isLoopback(address.host);
     const to = toSelf ? from : this.#hosts.get(address.host);
-    const there = this.path(from, to ?? from);
-    const end = new ConnectionEnd(life, there);
+    const outbound = this.path(from, to ?? from);
+    const end = new ConnectionEnd(incarnation, outbound);
     const events = makeEvents(end);
     end.events = events;
     const where = `${address.host}:${address.port}`;
     if (to === undefined) {
-      life.after(0, 'no such host', () => end.fail('EHOSTUNREACH', `no route to ${where}`));
+      incarnation.after(0, 'no such host', () => end.fail('EHOSTUNREACH', `no route to ${where}`));
       return end;
     }
     const back = this.path(to, from);
     const remoteHost = toSelf ? '127.0.0.1' : from.name;
     const caller: Caller = { protocol, hello: client.hello, identity: client.identity, remoteHost };
-    const timeout = life.after(
+    const timeout = incarnation.after(
       client.timeoutMillis ?? this.#options.connectTimeoutMillis,
       'connect timeout',
       () => {
@@ -200,36 +200,41 @@ export class Fabric {
       },
     );
     const refuse = (code: NetworkErrorCode, reason: string) => {
-      life.after(back.delayMillis(), 'refused', () => {
+      incarnation.after(back.delayMillis(), 'refused', () => {
         if (!back.isBlocked && !end.isJoined) end.fail(code, reason);
       });
     };
     // A SYN is handled by the server's kernel, which responds even while the host's processes are paused.
-    const knock = (attempt: number) => {
+    const sendSyn = (attempt: number) => {
       if (!end.isOpen) return;
       // Report the first packet to the tap only if it carries a request.
       const packet = client.hello && this.tap.listener?.sent(from.name, to.name, client.hello);
-      this.#loop.schedule(undefined, there.travelMillis(client.hello, this.#loop.nowMillis), 'knock', () => {
-        if (there.isBlocked || back.isBlocked || !to.hasPower || there.losesPacket()) {
-          this.#loop.schedule(undefined, synRetryMillis * 2 ** attempt, 'knock again', () =>
-            knock(attempt + 1),
-          );
-          return;
-        }
-        const binding = this.#bindingAt(to, address);
-        if (binding === undefined) {
-          refuse('ECONNREFUSED', `connection refused by ${where}`);
-          return;
-        }
-        if (!binding.protocols.includes(protocol)) {
-          refuse('ECONNRESET', `${where} serves ${binding.protocols.join(' and ')}, not ${protocol}`);
-          return;
-        }
-        if (typeof packet === 'number') this.tap.listener?.arrived(packet);
-        this.#accept(binding, end, back, caller, () => timeout.cancel());
-      });
+      this.#loop.schedule(
+        undefined,
+        outbound.travelMillis(client.hello, this.#loop.nowMillis),
+        'knock',
+        () => {
+          if (outbound.isBlocked || back.isBlocked || !to.hasPower || outbound.losesPacket()) {
+            this.#loop.schedule(undefined, synRetryMillis * 2 ** attempt, 'knock again', () =>
+              sendSyn(attempt + 1),
+            );
+            return;
+          }
+          const binding = this.#bindingAt(to, address);
+          if (binding === undefined) {
+            refuse('ECONNREFUSED', `connection refused by ${where}`);
+            return;
+          }
+          if (!binding.protocols.includes(protocol)) {
+            refuse('ECONNRESET', `${where} serves ${binding.protocols.join(' and ')}, not ${protocol}`);
+            return;
+          }
+          if (typeof packet === 'number') this.tap.listener?.arrived(packet);
+          this.#accept(binding, end, back, caller, () => timeout.cancel());
+        },
+      );
     };
-    knock(0);
+    sendSyn(0);
     return end;
   }
 
@@ -240,14 +245,14 @@ export class Fabric {
     caller: Caller,
     established: () => void,
   ): void {
-    if (!client.life.alive) return;
-    binding.life.after(0, 'accept', () => {
-      const server = new ConnectionEnd(binding.life, back);
+    if (!client.incarnation.alive) return;
+    binding.incarnation.after(0, 'accept', () => {
+      const server = new ConnectionEnd(binding.incarnation, back);
       ConnectionEnd.join(client, server);
       established();
       if (binding.ends.size >= binding.sweepAt) {
         for (const end of binding.ends) if (!end.isOpen) binding.ends.delete(end);
-        binding.sweepAt = Math.max(sweepAtLeast, 2 * binding.ends.size);
+        binding.sweepAt = Math.max(sweepSizeMin, 2 * binding.ends.size);
       }
       binding.ends.add(server);
       server.events = binding.accept(server, caller);
@@ -258,7 +263,7 @@ export class Fabric {
 
   #bindingAt(host: NetworkHost, address: Address): Binding | undefined {
     const bindings = this.#bindings.get(host)?.get(address.port) ?? [];
-    return bindings.find(({ boundTo }) => boundTo === undefined || boundTo === normal(address.host));
+    return bindings.find(({ boundTo }) => boundTo === undefined || boundTo === normalizeHost(address.host));
   }
 
   #freePort(ports: ReadonlyMap<number, unknown>): number {
@@ -269,7 +274,7 @@ export class Fabric {
   }
 }
 
-function normal(host: string): string {
+function normalizeHost(host: string): string {
   return host === 'localhost' || host === '::1' ? '127.0.0.1' : host;
 }
 

@@ -90,7 +90,7 @@ export interface Stalled {
 }
 
 /** A fault that keeps acting on a path until it is cancelled. */
-export interface Spell {
+export interface RecurringFault {
   cancel(): void;
 }
 
@@ -120,7 +120,7 @@ export class Path {
   /** The connection ends that send on this path. */
   readonly #ends = new Set<Breakable>();
   readonly #stalled = new Set<Stalled>();
-  readonly #spells = new Set<Spell>();
+  readonly #recurringFaults = new Set<RecurringFault>();
   #cutAtMillis: number | undefined;
   #clogged = false;
   /** The time at which the last queued packet will have passed the bandwidth limit. */
@@ -164,19 +164,19 @@ export class Path {
    * packet would otherwise delay all later ones long after the path has healed.
    */
   delayMillis(): number {
-    return Math.min(this.#drawMillis(), this.options.brokenAfterMillis);
+    return Math.min(this.#sampleMillis(), this.options.brokenAfterMillis);
   }
 
-  #drawMillis(): number {
+  #sampleMillis(): number {
     const { options, faults, random } = this;
     if (this.loopback) return options.loopbackMillis;
     if (faults.latencyMillis !== undefined) return random.between(...faults.latencyMillis) * faults.slowness;
-    const draw = random.float();
+    const sample = random.float();
     const fast = 1 - options.slowProbability;
     const { latencyMillisMin: least, latencyMillisMax: most } = options;
-    if (draw < fast) return (least + (draw / fast) * (most - least)) * faults.slowness;
+    if (sample < fast) return (least + (sample / fast) * (most - least)) * faults.slowness;
     this.hits.hit('packet-slow');
-    const share = (draw - fast) / options.slowProbability;
+    const share = (sample - fast) / options.slowProbability;
     return (most + share * Math.max(0, options.slowMillisMax - most)) * faults.slowness;
   }
 
@@ -222,14 +222,14 @@ export class Path {
   }
 
   /** Registers a recurring fault so that `clearFaults` cancels it. */
-  addSpell(spell: Spell): void {
-    this.#spells.add(spell);
+  addRecurringFault(fault: RecurringFault): void {
+    this.#recurringFaults.add(fault);
   }
 
   /** Clears all faults of this path. */
-  mend(nowMillis: number): void {
-    for (const spell of this.#spells) spell.cancel();
-    this.#spells.clear();
+  clearFaults(nowMillis: number): void {
+    for (const fault of this.#recurringFaults) fault.cancel();
+    this.#recurringFaults.clear();
     Object.assign(this.faults, noPathFaults);
     this.#busyUntilMillis = 0;
     this.unclog();

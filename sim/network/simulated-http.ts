@@ -44,7 +44,7 @@ interface Credit {
 const timeoutMillisDefault = 30_000;
 
 /** Joins the values of each repeated header into one string. */
-function joined(repeated: HttpRequest['repeated'] = {}): Readonly<Record<string, string>> {
+function joinRepeated(repeated: HttpRequest['repeated'] = {}): Readonly<Record<string, string>> {
   return Object.fromEntries(Object.entries(repeated).map(([name, values]) => [name, values.join(', ')]));
 }
 
@@ -52,7 +52,10 @@ function joined(repeated: HttpRequest['repeated'] = {}): Readonly<Record<string,
  * Returns a client's identity as verified by a listener. Signatures of CAs that the listener does not trust
  * are ignored.
  */
-function believed(identity: Identity | undefined, tls: HttpServeOptions['tls']): Identity | undefined {
+function verifiedIdentity(
+  identity: Identity | undefined,
+  tls: HttpServeOptions['tls'],
+): Identity | undefined {
   if (identity?.signedBy === undefined) return identity;
   const others = typeof tls === 'object' ? tls.otherAuthorities : undefined;
   const signedBy = identity.signedBy.filter((name) => name === 'ca' || others?.[name] !== undefined);
@@ -64,19 +67,19 @@ function believed(identity: Identity | undefined, tls: HttpServeOptions['tls']):
  * first packet, so its latency matches that of a kept-alive connection. Bodies are passed by reference.
  */
 export class SimulatedHttp implements Http {
-  readonly #life: Incarnation;
+  readonly #incarnation: Incarnation;
   readonly #host: NetworkHost;
   readonly #fabric: Fabric;
   readonly #identity: Identity | undefined;
 
   /** `identity` is the client certificate that requests present. */
   constructor(
-    life: Incarnation,
+    incarnation: Incarnation,
     host: NetworkHost,
     fabric: Fabric,
     identity: Identity | undefined = host.identity,
   ) {
-    this.#life = life;
+    this.#incarnation = incarnation;
     this.#host = host;
     this.#fabric = fabric;
     this.#identity = identity;
@@ -86,10 +89,10 @@ export class SimulatedHttp implements Http {
     const { tls, http2 } = options;
     const secure = tls !== 'none';
     const protocols: readonly Protocol[] = http2 === undefined ? ['http'] : ['http', 'streams'];
-    return this.#life.later(0, 'listen', () =>
-      this.#fabric.listen(this.#life, this.#host, address, protocols, (end, caller) => {
-        const asks = typeof tls !== 'object' || tls.clientCertificates !== 'none';
-        const identity = asks ? believed(caller.identity, tls) : undefined;
+    return this.#incarnation.later(0, 'listen', () =>
+      this.#fabric.listen(this.#incarnation, this.#host, address, protocols, (end, caller) => {
+        const requestsCertificate = typeof tls !== 'object' || tls.clientCertificates !== 'none';
+        const identity = requestsCertificate ? verifiedIdentity(caller.identity, tls) : undefined;
         if (typeof tls === 'object' && tls.clientCertificates === 'required' && identity === undefined) {
           end.destroy('ECONNRESET', 'the server requires a client certificate');
           return { item: () => {}, closed: () => {} };
@@ -98,9 +101,9 @@ export class SimulatedHttp implements Http {
         if (caller.protocol === 'streams') {
           return acceptStream(end, known, address, this.#fabric.options.windowBytes, secure, must(http2));
         }
-        const exchange = new ServerExchange(this.#life, end, this.#fabric.options.windowBytes);
+        const exchange = new ServerExchange(this.#incarnation, end, this.#fabric.options.windowBytes);
         const hello = caller.hello as Hello;
-        if ((hello.tls !== 'none') === secure) exchange.answer(handle, hello.request, known);
+        if ((hello.tls !== 'none') === secure) exchange.handle(handle, hello.request, known);
         else exchange.refuse(`the server expects ${secure ? 'TLS' : 'plain HTTP'}`);
         return exchange;
       }),
@@ -123,7 +126,7 @@ export class SimulatedHttp implements Http {
       const identity = options.tls === 'mutual' ? this.#identity : undefined;
       const timeoutMillis = options.timeoutMillis ?? timeoutMillisDefault;
       this.#fabric.connect(
-        this.#life,
+        this.#incarnation,
         this.#host,
         address,
         'http',
@@ -138,7 +141,7 @@ export class SimulatedHttp implements Http {
             resolve(head);
             return stream;
           });
-          const timer = this.#life.after(timeoutMillis, 'http timeout', () => {
+          const timer = this.#incarnation.after(timeoutMillis, 'http timeout', () => {
             end.destroy(
               'ETIMEDOUT',
               `no response to ${request.method} ${request.path} in ${timeoutMillis} ms`,
@@ -159,19 +162,19 @@ export class SimulatedHttp implements Http {
 }
 
 class ServerExchange implements EndEvents {
-  readonly #life: Incarnation;
+  readonly #incarnation: Incarnation;
   readonly #end: ConnectionEnd;
   #creditBytes: number;
   #wake: (() => void) | undefined;
   #iterator: AsyncIterator<Uint8Array> | undefined;
   #gone = false;
-  #answered = false;
+  #responded = false;
   #upgraded: SimulatedStream | undefined;
   /** Aborted when the client disconnects. It is created lazily because few handlers use it. */
-  #leaving: AbortController | undefined;
+  #disconnected: AbortController | undefined;
 
-  constructor(life: Incarnation, end: ConnectionEnd, windowBytes: number) {
-    this.#life = life;
+  constructor(incarnation: Incarnation, end: ConnectionEnd, windowBytes: number) {
+    this.#incarnation = incarnation;
     this.#end = end;
     this.#creditBytes = windowBytes;
   }
@@ -182,16 +185,16 @@ class ServerExchange implements EndEvents {
   }
 
   /** Runs the handler. By the contract of HttpHandler, a rejection is a server bug. */
-  answer(handle: HttpHandler, request: HttpRequest, caller: Caller): void {
+  handle(handle: HttpHandler, request: HttpRequest, caller: Caller): void {
     const { identity, remoteHost } = caller;
     const response = handle({
       ...request,
-      headers: { ...request.headers, ...joined(request.repeated) },
+      headers: { ...request.headers, ...joinRepeated(request.repeated) },
       remoteHost,
-      disconnectSignal: () => (this.#leaving ??= new AbortController()).signal,
+      disconnectSignal: () => (this.#disconnected ??= new AbortController()).signal,
       ...(identity === undefined ? {} : { identity }),
     });
-    this.#life.guard(response.then((ready) => this.#respond(ready, caller)));
+    this.#incarnation.guard(response.then((ready) => this.#respond(ready, caller)));
   }
 
   item(item: unknown): void {
@@ -204,9 +207,9 @@ class ServerExchange implements EndEvents {
     if (this.#upgraded !== undefined) return this.#upgraded.closed(code, reason);
     this.#gone = true;
     this.#wake?.();
-    if (!this.#answered) this.#leaving?.abort();
+    if (!this.#responded) this.#disconnected?.abort();
     const leaving = this.#iterator?.return?.();
-    if (leaving !== undefined) this.#life.guard(leaving);
+    if (leaving !== undefined) this.#incarnation.guard(leaving);
   }
 
   async #respond(response: HttpResponse, caller: Caller): Promise<void> {
@@ -220,7 +223,7 @@ class ServerExchange implements EndEvents {
     }
     if (body instanceof Uint8Array) {
       this.#send({ type: 'head', status, headers, cookies, body });
-      this.#answered = true;
+      this.#responded = true;
       this.#end.close();
       return;
     }
@@ -247,7 +250,7 @@ class ServerExchange implements EndEvents {
     }
     this.#iterator = undefined;
     this.#send({ type: 'end' });
-    this.#answered = true;
+    this.#responded = true;
     this.#end.close();
   }
 

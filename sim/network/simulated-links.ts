@@ -14,19 +14,19 @@ interface Accepted {
 
 /** The message links of one incarnation. Messages are passed by reference and never copied. */
 export class SimulatedLinks implements Links {
-  readonly #life: Incarnation;
+  readonly #incarnation: Incarnation;
   readonly #host: NetworkHost;
   readonly #fabric: Fabric;
 
-  constructor(life: Incarnation, host: NetworkHost, fabric: Fabric) {
-    this.#life = life;
+  constructor(incarnation: Incarnation, host: NetworkHost, fabric: Fabric) {
+    this.#incarnation = incarnation;
     this.#host = host;
     this.#fabric = fabric;
   }
 
   listen(address: Address, accept: (link: Link) => LinkEvents): Promise<Listener> {
-    return this.#life.later(0, 'listen', () =>
-      this.#fabric.listen(this.#life, this.#host, address, 'links', (end, caller) => {
+    return this.#incarnation.later(0, 'listen', () =>
+      this.#fabric.listen(this.#incarnation, this.#host, address, 'links', (end, caller) => {
         const accepted: Accepted = { accepted: true, identity: this.#host.identity };
         end.send(accepted);
         return linkEvents(
@@ -39,7 +39,7 @@ export class SimulatedLinks implements Links {
   connect(address: Address, events: LinkEvents): Promise<Link> {
     return new Promise((resolve, reject) => {
       const client = { hello: undefined, identity: this.#host.identity };
-      this.#fabric.connect(this.#life, this.#host, address, 'links', client, (end) => {
+      this.#fabric.connect(this.#incarnation, this.#host, address, 'links', client, (end) => {
         let connected: EndEvents | undefined;
         return {
           item: (item) => {

@@ -14,9 +14,9 @@ export class SimulatedNetwork implements Network {
   readonly links: Links;
   readonly streams: Streams;
 
-  constructor(life: Incarnation, host: NetworkHost, fabric: Fabric) {
-    this.http = new SimulatedHttp(life, host, fabric);
-    this.links = new SimulatedLinks(life, host, fabric);
-    this.streams = new SimulatedStreams(life, host, fabric);
+  constructor(incarnation: Incarnation, host: NetworkHost, fabric: Fabric) {
+    this.http = new SimulatedHttp(incarnation, host, fabric);
+    this.links = new SimulatedLinks(incarnation, host, fabric);
+    this.streams = new SimulatedStreams(incarnation, host, fabric);
   }
 }

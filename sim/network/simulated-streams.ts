@@ -22,19 +22,19 @@ interface Hello {
  * The byte streams of one incarnation. They have a flow-control window, so a paused reader slows the writer.
  */
 export class SimulatedStreams implements Streams {
-  readonly #life: Incarnation;
+  readonly #incarnation: Incarnation;
   readonly #host: NetworkHost;
   readonly #fabric: Fabric;
 
-  constructor(life: Incarnation, host: NetworkHost, fabric: Fabric) {
-    this.#life = life;
+  constructor(incarnation: Incarnation, host: NetworkHost, fabric: Fabric) {
+    this.#incarnation = incarnation;
     this.#host = host;
     this.#fabric = fabric;
   }
 
   listen(address: Address, accept: (stream: ByteStream) => StreamEvents): Promise<Listener> {
-    return this.#life.later(0, 'listen', () =>
-      this.#fabric.listen(this.#life, this.#host, address, 'streams', (end, caller) =>
+    return this.#incarnation.later(0, 'listen', () =>
+      this.#fabric.listen(this.#incarnation, this.#host, address, 'streams', (end, caller) =>
         acceptStream(end, caller, address, this.#fabric.options.windowBytes, false, accept),
       ),
     );
@@ -44,13 +44,13 @@ export class SimulatedStreams implements Streams {
     return new Promise((resolve, reject) => {
       const { tls = 'none', timeoutMillis } = options;
       const hello: Hello = { secure: tls !== 'none' };
-      const shown = tls === 'mutual' || (typeof tls === 'object' && tls.cert !== '');
+      const presentsCertificate = tls === 'mutual' || (typeof tls === 'object' && tls.cert !== '');
       const client = {
         hello,
-        identity: shown ? this.#host.identity : undefined,
+        identity: presentsCertificate ? this.#host.identity : undefined,
         ...(timeoutMillis !== undefined && { timeoutMillis }),
       };
-      this.#fabric.connect(this.#life, this.#host, address, 'streams', client, (end) => {
+      this.#fabric.connect(this.#incarnation, this.#host, address, 'streams', client, (end) => {
         let stream: SimulatedStream | undefined;
         return {
           item: (item) => {
@@ -143,7 +143,7 @@ export class SimulatedStream implements ByteStream, EndEvents {
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
-    this.#end.life.after(0, 'stream resumes', () => this.#deliver());
+    this.#end.incarnation.after(0, 'stream resumes', () => this.#deliver());
   }
 
   destroy(): void {

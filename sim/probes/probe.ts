@@ -11,5 +11,5 @@ export interface Probe {
   /** The fact types that the probe observes. */
   readonly sees: readonly FactType[];
   /** Creates the detector for one run. It returns true for each observation that matches. */
-  begin(): (seen: Observation) => boolean;
+  begin(): (observation: Observation) => boolean;
 }

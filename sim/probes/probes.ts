@@ -5,12 +5,12 @@ import { probes } from './registry.ts';
 export class Probes implements Checker {
   readonly name = 'probes';
   readonly sees: readonly FactType[] = [...new Set(probes.flatMap(({ sees }) => sees))];
-  readonly #eyes = probes.map((probe) => ({ name: probe.name, see: probe.begin() }));
+  readonly #detectors = probes.map((probe) => ({ name: probe.name, see: probe.begin() }));
   readonly #counts = new Map<string, number>();
 
-  observe(seen: Observation): undefined {
-    for (const { name, see } of this.#eyes) {
-      if (see(seen)) this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
+  observe(observation: Observation): undefined {
+    for (const { name, see } of this.#detectors) {
+      if (see(observation)) this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
     }
     return undefined;
   }

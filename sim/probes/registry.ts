@@ -8,13 +8,14 @@ function fact<T extends FactType>(
   type: T,
   name: string,
   about: string,
-  isMeant: (seen: Observation & { readonly type: T }) => boolean = () => true,
+  matches: (observation: Observation & { readonly type: T }) => boolean = () => true,
 ): Probe {
   return {
     name,
     about,
     sees: [type],
-    begin: () => (seen) => seen.type === type && isMeant(seen as Observation & { readonly type: T }),
+    begin: () => (observation) =>
+      observation.type === type && matches(observation as Observation & { readonly type: T }),
   };
 }
 
@@ -24,9 +25,10 @@ const leaderChangedDuringInstall: Probe = {
   sees: ['role-changed', 'snapshot-installed'],
   begin: () => {
     let electedAt = -Infinity;
-    return (seen) => {
-      if (seen.type === 'role-changed' && seen.role === 'leader') electedAt = seen.atMillis;
-      return seen.type === 'snapshot-installed' && seen.atMillis - electedAt < 1000;
+    return (observation) => {
+      if (observation.type === 'role-changed' && observation.role === 'leader')
+        electedAt = observation.atMillis;
+      return observation.type === 'snapshot-installed' && observation.atMillis - electedAt < 1000;
     };
   },
 };
@@ -37,13 +39,13 @@ const tailReplaced: Probe = {
   sees: ['log-opened', 'snapshot-saved', 'entries-saved'],
   begin: () => {
     const last = new Map<MemberId, number>();
-    return (seen) => {
-      if (seen.type === 'log-opened')
-        last.set(seen.member, seen.entries.at(-1)?.index ?? seen.snapshot.index);
-      if (seen.type === 'snapshot-saved') last.set(seen.member, seen.metadata.index);
-      if (seen.type !== 'entries-saved') return false;
-      const replaced = seen.entries[0]!.index <= (last.get(seen.member) ?? 0);
-      last.set(seen.member, seen.entries.at(-1)!.index);
+    return (observation) => {
+      if (observation.type === 'log-opened')
+        last.set(observation.member, observation.entries.at(-1)?.index ?? observation.snapshot.index);
+      if (observation.type === 'snapshot-saved') last.set(observation.member, observation.metadata.index);
+      if (observation.type !== 'entries-saved') return false;
+      const replaced = observation.entries[0]!.index <= (last.get(observation.member) ?? 0);
+      last.set(observation.member, observation.entries.at(-1)!.index);
       return replaced;
     };
   },
@@ -55,9 +57,9 @@ const watchResumed: Probe = {
   sees: ['watch-ended', 'watch-started'],
   begin: () => {
     let ended = false;
-    return (seen) => {
-      if (seen.type === 'watch-ended') ended = true;
-      return ended && seen.type === 'watch-started' && seen.afterRevision > 1;
+    return (observation) => {
+      if (observation.type === 'watch-ended') ended = true;
+      return ended && observation.type === 'watch-started' && observation.afterRevision > 1;
     };
   },
 };
@@ -68,11 +70,11 @@ const steppedDown: Probe = {
   sees: ['log-opened', 'role-changed'],
   begin: () => {
     const leading = new Set<MemberId>();
-    return (seen) => {
-      if (seen.type === 'log-opened') leading.delete(seen.member);
-      if (seen.type !== 'role-changed') return false;
-      if (seen.role === 'leader') leading.add(seen.member);
-      return seen.role !== 'leader' && leading.delete(seen.member);
+    return (observation) => {
+      if (observation.type === 'log-opened') leading.delete(observation.member);
+      if (observation.type !== 'role-changed') return false;
+      if (observation.role === 'leader') leading.add(observation.member);
+      return observation.role !== 'leader' && leading.delete(observation.member);
     };
   },
 };
@@ -83,9 +85,9 @@ const resumedBehindCompaction: Probe = {
   sees: ['watch-ended', 'watch-started'],
   begin: () => {
     let compacted = Infinity;
-    return (seen) => {
-      if (seen.type === 'watch-ended') compacted = seen.compactRevision ?? compacted;
-      if (seen.type !== 'watch-started' || seen.afterRevision < compacted - 1) return false;
+    return (observation) => {
+      if (observation.type === 'watch-ended') compacted = observation.compactRevision ?? compacted;
+      if (observation.type !== 'watch-started' || observation.afterRevision < compacted - 1) return false;
       compacted = Infinity;
       return true;
     };
@@ -98,10 +100,11 @@ const versionRaised: Probe = {
   sees: ['request-applied'],
   begin: () => {
     let version: string | undefined;
-    return (seen) => {
-      if (seen.type !== 'request-applied' || seen.request.type !== 'cluster-version') return false;
+    return (observation) => {
+      if (observation.type !== 'request-applied' || observation.request.type !== 'cluster-version')
+        return false;
       const before = version;
-      version = seen.request.version;
+      version = observation.request.version;
       return before !== undefined && isOlder(before, version);
     };
   },

@@ -72,7 +72,7 @@ function readAction(raw: RawStep, path: YamlPath, known: Known, report: Report):
   const place = [...path, action.name];
   const roles = action.roles(value);
   for (const role of roles) {
-    const problem = roleProblem(role, known, action.words);
+    const problem = roleProblem(role, known, action.keywords);
     if (problem !== undefined) report(place, `: ${problem}`);
   }
   const problem = action.check?.(value, known);

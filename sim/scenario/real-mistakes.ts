@@ -1,4 +1,4 @@
-import type { RealPlace } from '../actions/action.ts';
+import type { RealDeployment } from '../actions/action.ts';
 import type { RawScenario } from './parse-scenario.ts';
 import type { Report } from './read-timeline.ts';
 import type { Step } from './scenario.ts';
@@ -12,7 +12,7 @@ export function checkReal(
   report: Report,
   mistakeAt: (line: number, sentence: string) => void,
 ): void {
-  const place: RealPlace = cluster.store === undefined ? 'hosts' : 'relays';
+  const place: RealDeployment = cluster.store === undefined ? 'hosts' : 'relays';
   if ((cluster.spares ?? 0) > 0) {
     report(
       ['cluster', 'spares'],

@@ -310,7 +310,7 @@ class Simulation {
           this.#cluster.agents.reduce((sum, { processes }) => sum + processes.running.size, 0),
         );
       case 'converged':
-        return new Converged(() => this.#cluster.store, this.#world.atlas.harmed);
+        return new Converged(() => this.#cluster.store, this.#world.atlas.damaged);
       case 'release':
         return new ClusterRelease(() => this.#cluster.store, expected.release);
     }

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 
 import type { ApiClient } from '../../src/client/api-client.ts';
-import type { Stage } from '../../sim/actions/action.ts';
+import type { SimulationContext } from '../../sim/actions/action.ts';
 import {
-  drawBytes,
-  drawBytesPerSecond,
-  drawCount,
-  drawMillis,
-  drawNumber,
-  drawShare,
+  sampleBytes,
+  sampleBytesPerSecond,
+  sampleCount,
+  sampleMillis,
+  sampleNumber,
+  sampleFraction,
 } from '../../sim/actions/ranges.ts';
 import { actions } from '../../sim/actions/registry.ts';
 import type { Host } from '../../sim/core/host.ts';
@@ -24,7 +24,7 @@ function stage(count = 4, seed = 1) {
   for (const host of hosts) host.boot();
   const servers = hosts.slice(0, -1);
   world.atlas.protect(servers);
-  const on: Stage = {
+  const on: SimulationContext = {
     world,
     api: {} as ApiClient,
     hosts: (role) => (role === 'servers' ? servers : [world.host(role)]),
@@ -34,7 +34,7 @@ function stage(count = 4, seed = 1) {
   return { world, hosts, servers, on };
 }
 
-function perform(name: string, value: unknown, on: Stage): readonly Host[] {
+function perform(name: string, value: unknown, on: SimulationContext): readonly Host[] {
   return actions.find((one) => one.name === name)!.perform(value, on) as readonly Host[];
 }
 
@@ -56,20 +56,20 @@ describe('ranges', () => {
     const draws: number[] = [];
     const counting = new RandomStream('x', (value) => draws.push(value));
     expect([
-      drawMillis('1.5s', counting),
-      drawMillis('-10s', counting),
-      drawShare('5%', counting),
-      drawBytesPerSecond('1Mbit', counting),
-      drawBytes('64KiB', counting),
-      drawCount(3, counting),
-      drawNumber(1.1, counting),
+      sampleMillis('1.5s', counting),
+      sampleMillis('-10s', counting),
+      sampleFraction('5%', counting),
+      sampleBytesPerSecond('1Mbit', counting),
+      sampleBytes('64KiB', counting),
+      sampleCount(3, counting),
+      sampleNumber(1.1, counting),
     ]).toEqual([1500, -10_000, 0.05, 125_000, 65_536, 3, 1.1]);
     expect(draws).toEqual([]);
     for (let i = 0; i < 100; i++) {
-      const millis = drawMillis('100ms..2s', random);
+      const millis = sampleMillis('100ms..2s', random);
       expect(millis >= 100 && millis < 2000).toBe(true);
     }
-    const counts = new Set(Array.from({ length: 100 }, () => drawCount('1..3', random)));
+    const counts = new Set(Array.from({ length: 100 }, () => sampleCount('1..3', random)));
     expect([...counts].toSorted()).toEqual([1, 2, 3]);
   });
 
@@ -259,7 +259,10 @@ describe('hosts', () => {
     expect(a.platform.faults.rare('peers.twice')).toBe(true);
     perform('mend', 'all', on);
     expect(a.platform.faults.rare('peers.twice')).toBe(false);
-    expect({ faults: a.disk.faults, rate: a.clock.rate, fuse: a.fuseEvents }).toEqual({ ...before, fuse: 0 });
+    expect({ faults: a.disk.faults, rate: a.clock.rate, fuse: a.crashCountdown }).toEqual({
+      ...before,
+      fuse: 0,
+    });
   });
 });
 

@@ -140,7 +140,7 @@ describe('rare branches', () => {
     const host = world.addHost('a');
     host.boot();
     const { faults } = host.platform;
-    if (activeProbability > 0) host.points.beRare({ activeProbability });
+    if (activeProbability > 0) host.points.enableRareBranches({ activeProbability });
     const taken = new Map(
       asked.map((branch) => [branch, Array.from({ length: 1000 }, () => faults.rare(branch))] as const),
     );

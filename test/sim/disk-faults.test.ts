@@ -327,7 +327,7 @@ describe('the atlas', () => {
       const { world, hosts, atlas } = cluster(size);
       const asked = [...hosts, ...hosts].map((host) => atlas.mayDamage(host));
       expect(asked).toEqual([...hosts, ...hosts].map((_, i) => i % size < most));
-      expect(atlas.harmed.size).toBe(most);
+      expect(atlas.damaged.size).toBe(most);
       expect(world.hits.count('spared')).toBe(2 * (size - most));
     }
   });
@@ -342,9 +342,9 @@ describe('the atlas', () => {
   it('lets no replica forget, and all when it is told to', () => {
     const { world, hosts, atlas } = cluster(5);
     const agent = world.addHost('agent');
-    expect([atlas.mayForget(hosts[0]!), atlas.mayForget(agent)]).toEqual([false, true]);
+    expect([atlas.mayReplace(hosts[0]!), atlas.mayReplace(agent)]).toEqual([false, true]);
     atlas.allowAll();
-    expect(hosts.map((host) => atlas.mayForget(host))).toEqual(hosts.map(() => true));
+    expect(hosts.map((host) => atlas.mayReplace(host))).toEqual(hosts.map(() => true));
     expect(atlas.isUnlimited).toBe(true);
   });
 });
@@ -354,7 +354,7 @@ it('a host that was harmed beyond the promise may die of it, loudly, and the run
   const other = world.addHost('b');
   const bug = async (): Promise<never> => Promise.reject(new Error('cannot be'));
   world.atlas.allowAll();
-  world.atlas.mayForget(host);
+  world.atlas.mayReplace(host);
   host.boot(bug);
   expect((await world.run({ forMillis: 10 })).failure).toBeUndefined();
   expect([host.isUp, hits.count('died-of-harm')]).toEqual([false, 1]);

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
 import type { ApiClient } from '../../src/client/api-client.ts';
-import { durationMillis, type Stage } from '../../sim/actions/action.ts';
+import { durationMillis, type SimulationContext } from '../../sim/actions/action.ts';
 import { actions } from '../../sim/actions/registry.ts';
 import type { Host } from '../../sim/core/host.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
@@ -39,7 +39,7 @@ describe('parseScenario', () => {
 
 describe('actions', () => {
   /** Three booted hosts, each its own role. */
-  function stage(): Stage & { readonly a: Host; readonly b: Host; readonly c: Host } {
+  function stage(): SimulationContext & { readonly a: Host; readonly b: Host; readonly c: Host } {
     const world = new World({ seed: 1, engine });
     const [a, b, c] = ['a', 'b', 'c'].map((name) => world.addHost(name)) as [Host, Host, Host];
     for (const host of world.hosts) host.boot();
@@ -55,7 +55,7 @@ describe('actions', () => {
     };
   }
 
-  function perform(name: string, value: unknown, on: Stage): readonly Host[] {
+  function perform(name: string, value: unknown, on: SimulationContext): readonly Host[] {
     const action = actions.find((one) => one.name === name)!;
     return action.perform(value, on) as readonly Host[];
   }

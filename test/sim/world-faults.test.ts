@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { actions } from '../../sim/actions/registry.ts';
-import type { Stage } from '../../sim/actions/action.ts';
+import type { SimulationContext } from '../../sim/actions/action.ts';
 import type { Engine } from '../../sim/core/event-loop.ts';
 import { compareRuns } from '../../sim/core/trace.ts';
 import { World } from '../../sim/core/world.ts';
@@ -40,7 +40,7 @@ const timeline: readonly (readonly [action: string, value: unknown])[] = [
 async function storm(seed: number, runOn: Engine) {
   const world = new World({ seed, engine: runOn, trace: { keepEvents: true } });
   const hosts = names.map((name) => world.addHost(name));
-  const on: Stage = {
+  const on: SimulationContext = {
     world,
     api: {} as ApiClient,
     hosts: (role) => (role === 'servers' ? hosts : [world.host(role)]),

@@ -153,7 +153,7 @@ describe('a relay', () => {
       await once(near, 'close');
       await sleep(shortMillis);
       expect(farClosed).toBe(false);
-      there.mend();
+      there.clearFaults();
       await expect.poll(() => farClosed).toBe(true);
     },
   );
