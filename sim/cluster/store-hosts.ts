@@ -19,7 +19,7 @@ import type { FaultAtlas } from '../core/fault-atlas.ts';
 import type { Host } from '../core/host.ts';
 import { releases, type Release } from './releases.ts';
 import { startService } from './store-service.ts';
-import type { MembershipStage } from '../workloads/workload.ts';
+import type { MembershipControl } from '../workloads/workload.ts';
 import type { World } from '../core/world.ts';
 import { differences } from './differences.ts';
 import { httpsUrl } from '../../src/cluster/address.ts';
@@ -65,7 +65,7 @@ export interface StoreHostsOptions {
  * The hosts `server-1`, `server-2`, … with a member of the store on each but the spare ones, and which member lives on which
  * now. Members may be made on spare hosts and ended for good while the world runs.
  */
-export class StoreHosts implements MembershipStage {
+export class StoreHosts implements MembershipControl {
   /** All that may have a member, those without one too. */
   readonly all: readonly Host[];
   /** Who has a member, and how its life begins: as a founder, or by joining. */

@@ -2,7 +2,7 @@ import type { OfflineChecker } from '../checkers/offline/offline-checker.ts';
 import { compactionRequested } from '../checkers/offline/offline-checker.ts';
 import { connectForWorkload } from '../workloads/boot-workloads.ts';
 import { workloads, type Workloads } from '../workloads/registry.ts';
-import type { Actor, StoreConnection, WorkloadStage } from '../workloads/workload.ts';
+import type { Actor, StoreConnection, WorkloadContext } from '../workloads/workload.ts';
 import { withOverrides } from '../../src/etcd/client/client.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
@@ -75,7 +75,7 @@ export class RealActors {
     };
     let next = index;
     const apiClient = cluster.apiClient(index);
-    const stage: WorkloadStage = {
+    const stage: WorkloadContext = {
       bus: this.#offlineChecker,
       connect: async (_kind, credentials) => {
         const at = next++ % addresses.length;

@@ -49,7 +49,7 @@ export class Recorder implements Checker, PacketListener {
   readonly #steps: RecordedStep[] = [];
   readonly #pods: RecordedPod[] = [];
   readonly #caches: RecordedCache[] = [];
-  readonly #left = new Set<string>();
+  readonly #omitted = new Set<string>();
   readonly #open = new Map<string, Writable<RecordedCall>>();
   #newestVersion = 0;
 
@@ -61,31 +61,37 @@ export class Recorder implements Checker, PacketListener {
     world.fabric.tap.listener = this;
   }
 
-  observe(seen: Observation): undefined {
-    const { atMillis: at } = seen;
-    switch (seen.type) {
+  observe(observation: Observation): undefined {
+    const { atMillis: at } = observation;
+    switch (observation.type) {
       case 'role-changed': {
-        const { role, term, leader } = seen;
-        const host = this.#hostOf(seen.member);
-        this.#keep(this.#roles, { at, host, role, term, leader: this.#hostOf(leader) }, 'roles');
+        const { role, term, leader } = observation;
+        const host = this.#hostOf(observation.member);
+        this.#record(this.#roles, { at, host, role, term, leader: this.#hostOf(leader) }, 'roles');
         break;
       }
       case 'log-opened':
-        this.#keep(this.#power, { at, host: this.#hostOf(seen.member), up: true }, 'restarts');
-        this.#log(at, seen.member, seen.snapshot.index + 1, seen.entries, seen.snapshot.index);
+        this.#record(this.#power, { at, host: this.#hostOf(observation.member), up: true }, 'restarts');
+        this.#log(
+          at,
+          observation.member,
+          observation.snapshot.index + 1,
+          observation.entries,
+          observation.snapshot.index,
+        );
         break;
       case 'entries-saved':
-        this.#log(at, seen.member, seen.entries[0]!.index, seen.entries);
+        this.#log(at, observation.member, observation.entries[0]!.index, observation.entries);
         break;
       case 'snapshot-saved':
-        this.#log(at, seen.member, seen.metadata.index + 1, [], seen.metadata.index);
+        this.#log(at, observation.member, observation.metadata.index + 1, [], observation.metadata.index);
         break;
       case 'entry-applied':
       case 'hard-state-saved':
-        this.#follow(at, seen.member);
+        this.#recordProgress(at, observation.member);
         break;
       case 'client-call': {
-        const { client, operation } = seen;
+        const { client, operation } = observation;
         const call = {
           client,
           called: at,
@@ -96,39 +102,40 @@ export class Recorder implements Checker, PacketListener {
           revision: 0,
         };
         this.#open.set(client, call);
-        this.#keep(this.#calls, call, 'client calls');
+        this.#record(this.#calls, call, 'client calls');
         break;
       }
       case 'client-return': {
-        const call = this.#open.get(seen.client);
+        const call = this.#open.get(observation.client);
         if (call === undefined) break;
-        this.#open.delete(seen.client);
-        call.outcome = outcomeText(seen.outcome);
-        if (seen.outcome.type !== 'unknown') call.returned = at;
-        if ('revision' in seen.outcome) call.revision = seen.outcome.revision;
+        this.#open.delete(observation.client);
+        call.outcome = outcomeText(observation.outcome);
+        if (observation.outcome.type !== 'unknown') call.returned = at;
+        if ('revision' in observation.outcome) call.revision = observation.outcome.revision;
         break;
       }
       case 'watch-started':
-        this.#watch({ at, watch: seen.watch, what: 'started', revision: seen.afterRevision });
+        this.#watch({ at, watch: observation.watch, what: 'started', revision: observation.afterRevision });
         break;
       case 'watch-events': {
-        const { watch, revision, events } = seen;
+        const { watch, revision, events } = observation;
         this.#watch({ at, watch, what: 'events', revision, events: events.length });
         break;
       }
       case 'watch-progress':
-        this.#watch({ at, watch: seen.watch, what: 'progress', revision: seen.revision });
+        this.#watch({ at, watch: observation.watch, what: 'progress', revision: observation.revision });
         break;
       case 'watch-ended':
-        this.#watch({ at, watch: seen.watch, what: 'ended', revision: 0 });
+        this.#watch({ at, watch: observation.watch, what: 'ended', revision: 0 });
         break;
       case 'object-changed':
-        this.#newestVersion = seen.revision;
-        if (seen.object.kind === 'Pod') this.#pod(at, seen.object, seen.change === 'DELETED');
+        this.#newestVersion = observation.revision;
+        if (observation.object.kind === 'Pod')
+          this.#pod(at, observation.object, observation.change === 'DELETED');
         break;
       case 'cache-moved': {
-        const { cache, resourceVersion: version } = seen;
-        this.#keep(this.#caches, { at, cache, version, newest: this.#newestVersion }, 'caches');
+        const { cache, resourceVersion: version } = observation;
+        this.#record(this.#caches, { at, cache, version, newest: this.#newestVersion }, 'caches');
         break;
       }
       default:
@@ -144,7 +151,7 @@ export class Recorder implements Checker, PacketListener {
   step(action: string, hosts: readonly Host[]): void {
     const at = this.#world.now;
     this.#steps.push({ at, action, hosts: hosts.map(({ name }) => this.#index(name)) });
-    for (const host of hosts) this.#lookAt(at, host);
+    for (const host of hosts) this.#recordPower(at, host);
   }
 
   sent(from: string, to: string, item: unknown): number {
@@ -153,7 +160,7 @@ export class Recorder implements Checker, PacketListener {
     this.#kinds.set(kind, known);
     const at = this.#world.now;
     const message = { at, from: this.#index(from), to: this.#index(to), kind: known, arrived: -1 };
-    const kept = this.#keep(this.#messages, detail === '' ? message : { ...message, detail }, 'messages');
+    const kept = this.#record(this.#messages, detail === '' ? message : { ...message, detail }, 'messages');
     return kept ? this.#messages.length - 1 : -1;
   }
 
@@ -181,21 +188,21 @@ export class Recorder implements Checker, PacketListener {
       steps: this.#steps,
       pods: this.#pods,
       caches: this.#caches,
-      left: [...this.#left],
+      left: [...this.#omitted],
     };
   }
 
-  #keep<T>(records: T[], record: T, what: string): boolean {
+  #record<T>(records: T[], record: T, what: string): boolean {
     if (records.length < recordsMax) {
       records.push(record);
       return true;
     }
-    this.#left.add(`only the first ${recordsMax} ${what} were recorded`);
+    this.#omitted.add(`only the first ${recordsMax} ${what} were recorded`);
     return false;
   }
 
   #watch(record: RecordedWatch): void {
-    this.#keep(this.#watches, record, 'watch events');
+    this.#record(this.#watches, record, 'watch events');
   }
 
   #log(
@@ -207,19 +214,19 @@ export class Recorder implements Checker, PacketListener {
   ): void {
     const kept = entries.slice(-termsMax);
     if (kept.length < entries.length)
-      this.#left.add(`only the last ${termsMax} entries of long logs were recorded`);
+      this.#omitted.add(`only the last ${termsMax} entries of long logs were recorded`);
     const record = {
       at,
       host: this.#hostOf(member),
       first: first + entries.length - kept.length,
       terms: kept.map(({ term }) => term),
     };
-    this.#keep(this.#logs, snapshot === undefined ? record : { ...record, snapshot }, 'log changes');
-    this.#follow(at, member);
+    this.#record(this.#logs, snapshot === undefined ? record : { ...record, snapshot }, 'log changes');
+    this.#recordProgress(at, member);
   }
 
   /** Records a member's progress if it has changed. */
-  #follow(at: number, id: MemberId): void {
+  #recordProgress(at: number, id: MemberId): void {
     const host = this.#hostOf(id);
     const member = this.#store().member(this.#world.hosts[host]!);
     if (member === undefined) return;
@@ -227,16 +234,16 @@ export class Recorder implements Checker, PacketListener {
     const { committed, applied } = member;
     const before = this.#progress.findLast((one) => one.host === host);
     if (before?.last === last && before.committed === committed && before.applied === applied) return;
-    this.#keep(this.#progress, { at, host, last, committed, applied, revision }, 'progress updates');
+    this.#record(this.#progress, { at, host, last, committed, applied, revision }, 'progress updates');
   }
 
   /** Records whether a step left the host down or paused. */
-  #lookAt(at: number, host: Host): void {
+  #recordPower(at: number, host: Host): void {
     const index = this.#index(host.name);
-    if (!host.isUp) this.#keep(this.#power, { at, host: index, up: false }, 'restarts');
+    if (!host.isUp) this.#record(this.#power, { at, host: index, up: false }, 'restarts');
     else if (host.pausedUntilMillis > at) {
       const pausedUntil = host.pausedUntilMillis;
-      this.#keep(this.#power, { at, host: index, up: true, pausedUntil }, 'restarts');
+      this.#record(this.#power, { at, host: index, up: true, pausedUntil }, 'restarts');
     }
   }
 
@@ -247,7 +254,7 @@ export class Recorder implements Checker, PacketListener {
     };
     const pod = `${metadata.namespace}/${metadata.name}`;
     const phase = gone ? '' : (status?.phase ?? 'Pending');
-    this.#keep(this.#pods, { at, pod, node: spec?.nodeName ?? '', phase }, 'pod changes');
+    this.#record(this.#pods, { at, pod, node: spec?.nodeName ?? '', phase }, 'pod changes');
   }
 
   #index(name: string): number {

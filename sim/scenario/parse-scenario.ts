@@ -9,7 +9,7 @@ import type { CheckerName } from '../checkers/registry.ts';
 import type { PodsRunningOptions } from '../checkers/pods-running.ts';
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { Release } from '../cluster/releases.ts';
-import { workloadProblems, type Workloads } from '../workloads/registry.ts';
+import { validateWorkloads, type Workloads } from '../workloads/registry.ts';
 import { labelsProblem, type Known } from './known.ts';
 import { readObjects, type RawObject, type ReadFile } from './read-objects.ts';
 import { scenarioSchema } from './scenario-schema.ts';
@@ -176,7 +176,7 @@ function checkExpectations({ cluster, expect, workload }: RawScenario, known: Kn
       report(['expect', 'within'], ` is ${expect.within}, which is no time at all; write 60s, for example`);
     }
   }
-  for (const { at, problem } of workloadProblems(workload ?? {})) report(['workload', ...at], problem);
+  for (const { at, problem } of validateWorkloads(workload ?? {})) report(['workload', ...at], problem);
   if (workload?.api !== undefined && cluster.store !== undefined) {
     report(['workload', 'api'], ' talks to API servers; write `servers: 3` and `agents: 0` in cluster');
   }

@@ -337,7 +337,7 @@ class Simulation {
     bootWorkloads(this.#scenario.workload, {
       world: this.#world,
       bus: this.#bus,
-      doors: {
+      endpoints: {
         linkAddresses: () => store.hosts.map((host) => store.etcdAddress(host)),
         grpcAddresses: () => store.grpcAddresses,
         membership: store.changes ? store : undefined,

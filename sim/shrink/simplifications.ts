@@ -23,8 +23,8 @@ const optionalSettings = [
 const otherWorkloads = ['membership', 'snapshot', 'auth', 'compact', 'lock', 'lease', 'watch'] as const;
 
 export const simplifications: readonly Simplification[] = [
-  earlier,
-  halfTheTime,
+  halveStepTimes,
+  halveDuration,
   ...otherWorkloads.map(
     (name): Simplification =>
       (scenario) =>
@@ -32,9 +32,9 @@ export const simplifications: readonly Simplification[] = [
   ),
   withoutSpares,
   fewerMembers,
-  (scenario) => lessOf(scenario, 'watchers', 0),
-  (scenario) => lessOf(scenario, 'clients', 1),
-  (scenario) => lessOf(scenario, 'keys', 1),
+  (scenario) => halveCount(scenario, 'watchers', 0),
+  (scenario) => halveCount(scenario, 'clients', 1),
+  (scenario) => halveCount(scenario, 'keys', 1),
   withoutOperation,
   ...optionalSettings.map(
     (name): Simplification =>
@@ -44,7 +44,7 @@ export const simplifications: readonly Simplification[] = [
 ];
 
 /** Halves the time of every step. */
-function earlier(scenario: RawScenario): RawScenario | undefined {
+function halveStepTimes(scenario: RawScenario): RawScenario | undefined {
   const timeline = scenario.timeline ?? [];
   const last = timeline.at(-1)?.at;
   if (last === undefined || last.startsWith('+') || durationMillis(last) < shortestMillis) return undefined;
@@ -56,7 +56,7 @@ function earlier(scenario: RawScenario): RawScenario | undefined {
 }
 
 /** Halves the scenario's duration. */
-function halfTheTime(scenario: RawScenario): RawScenario | undefined {
+function halveDuration(scenario: RawScenario): RawScenario | undefined {
   const millis = durationMillis(scenario.duration);
   const next = millis / 2;
   return next < shortestMillis ? undefined : { ...scenario, duration: moment(next) };
@@ -73,7 +73,7 @@ function fewerMembers(scenario: RawScenario): RawScenario | undefined {
   return { ...scenario, cluster: { ...scenario.cluster, store: left } };
 }
 
-function lessOf(
+function halveCount(
   scenario: RawScenario,
   what: 'clients' | 'keys' | 'watchers',
   least: number,

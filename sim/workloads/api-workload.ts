@@ -6,7 +6,7 @@ import { configMaps } from '../../src/client/resources.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { durationMillis, durationSchema } from '../actions/action.ts';
-import { actorsNamed, type Workload, type WorkloadStage } from './workload.ts';
+import { actorsNamed, type Workload, type WorkloadContext } from './workload.ts';
 
 /**
  * Clients that use ConfigMaps through the API servers, each starting at a different server. Writers increment
@@ -42,31 +42,31 @@ export const apiWorkload: Workload = {
     const pauseMillis = durationMillis(pause);
     const groups = ['system:masters'];
     return [
-      ...actorsNamed('api-writer', writers, (platform, stage) => write(platform, stage, pauseMillis)),
-      ...actorsNamed('api-reader', readers, (platform, stage) => read(platform, stage, pauseMillis)),
+      ...actorsNamed('api-writer', writers, (platform, context) => write(platform, context, pauseMillis)),
+      ...actorsNamed('api-reader', readers, (platform, context) => read(platform, context, pauseMillis)),
     ].map((actor) => ({ ...actor, groups }));
   },
 };
 
-async function write(platform: Platform, stage: WorkloadStage, pauseMillis: number): Promise<void> {
+async function write(platform: Platform, context: WorkloadContext, pauseMillis: number): Promise<void> {
   const { clock, random, hostname: client } = platform;
-  const maps = clientOf(stage);
+  const maps = clientOf(context);
   const wrote = ({ metadata }: ConfigMap): void =>
-    stage.bus.emit({ type: 'api-wrote', client, revision: Number(metadata.resourceVersion) });
-  while (!stage.stopped()) {
+    context.bus.emit({ type: 'api-wrote', client, revision: Number(metadata.resourceVersion) });
+  while (!context.stopped()) {
     await clock.sleep(2 * pauseMillis * random.float());
-    const draw = random.float();
-    await trying(async () => {
-      if (draw < 0.5) return wrote(await countOn(maps, `counter-${random.integer(counters)}`));
+    const sample = random.float();
+    await ignoreExpectedErrors(async () => {
+      if (sample < 0.5) return wrote(await increment(maps, `counter-${random.integer(counters)}`));
       const name = `other-${random.integer(others)}`;
-      if (draw < 0.8) return wrote(await maps.create(mapNamed(name)));
+      if (sample < 0.8) return wrote(await maps.create(mapNamed(name)));
       await maps.delete(name, { namespace });
     });
   }
 }
 
 /** Increments a counter. A concurrent write causes a conflict. */
-async function countOn(maps: ResourceClient<ConfigMap>, name: string): Promise<ConfigMap> {
+async function increment(maps: ResourceClient<ConfigMap>, name: string): Promise<ConfigMap> {
   let map: ConfigMap;
   try {
     map = await maps.get(name, namespace);
@@ -77,14 +77,14 @@ async function countOn(maps: ResourceClient<ConfigMap>, name: string): Promise<C
   return maps.update({ ...map, data: { count: String(Number(map.data?.['count']) + 1) } });
 }
 
-async function read(platform: Platform, stage: WorkloadStage, pauseMillis: number): Promise<void> {
+async function read(platform: Platform, context: WorkloadContext, pauseMillis: number): Promise<void> {
   const { clock, random, hostname: client } = platform;
-  const { bus } = stage;
-  const maps = clientOf(stage);
+  const { bus } = context;
+  const maps = clientOf(context);
   let newest = 0;
-  while (!stage.stopped()) {
+  while (!context.stopped()) {
     await clock.sleep(2 * pauseMillis * random.float());
-    await trying(async () => {
+    await ignoreExpectedErrors(async () => {
       // Half of the lists only require the last seen resourceVersion, so they may be served from a cache.
       const atLeast = newest > 0 && random.float() < 0.5 ? newest : undefined;
       bus.emit({ type: 'api-asked', client, atLeast });
@@ -100,10 +100,10 @@ async function read(platform: Platform, stage: WorkloadStage, pauseMillis: numbe
         revision: newest,
         objects: new Map(seen),
       });
-      const leaving = new AbortController();
-      const timer = clock.setTimer(watchMillisMax * random.float(), () => leaving.abort());
+      const cancellation = new AbortController();
+      const timer = clock.setTimer(watchMillisMax * random.float(), () => cancellation.abort());
       try {
-        const options = { namespace, resourceVersion: String(newest), signal: leaving.signal };
+        const options = { namespace, resourceVersion: String(newest), signal: cancellation.signal };
         for await (const { type, object } of maps.watch(options)) {
           const { name, resourceVersion: version } = object.metadata;
           newest = Number(version);
@@ -119,7 +119,7 @@ async function read(platform: Platform, stage: WorkloadStage, pauseMillis: numbe
   }
 }
 
-function clientOf({ apiClient }: WorkloadStage): ResourceClient<ConfigMap> {
+function clientOf({ apiClient }: WorkloadContext): ResourceClient<ConfigMap> {
   return must(apiClient, 'the api workload requires API servers').resource(configMaps);
 }
 
@@ -132,7 +132,7 @@ function mapNamed(name: string): {
 }
 
 /** Runs `act`, ignoring the API and network errors that are expected under faults. */
-async function trying(act: () => Promise<void>): Promise<void> {
+async function ignoreExpectedErrors(act: () => Promise<void>): Promise<void> {
   try {
     await act();
   } catch (error) {

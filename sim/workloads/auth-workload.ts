@@ -5,8 +5,8 @@ import * as pb from '../../src/etcd/proto/rpc.ts';
 import { permissionTypes } from '../../src/mvcc/auth/auth-types.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { callMember, isPassing } from './grpc-call.ts';
-import { actorsNamed, Session, type Workload, type WorkloadStage } from './workload.ts';
+import { callMember, isTransient } from './grpc-call.ts';
+import { actorsNamed, Session, type Workload, type WorkloadContext } from './workload.ts';
 
 /**
  * Users read and write keys, including forbidden ones, while an administrator grants and revokes permissions
@@ -27,7 +27,7 @@ const userPauseMillis = 60;
 const retryMillis = 200;
 const attemptsMax = 30;
 /** Errors that a new token resolves (clientv3's shouldRefreshToken). */
-const tokenRefusals: ReadonlySet<string> = new Set([
+const tokenErrors: ReadonlySet<string> = new Set([
   'etcdserver: invalid auth token',
   'etcdserver: revision of auth store is old',
   'etcdserver: user name is empty',
@@ -44,17 +44,17 @@ export const authWorkload: Workload = {
   actors: (value) => {
     const { users } = value as AuthWorkload;
     return [
-      { name: 'administrator', run: (platform, stage) => administer(platform, stage, users) },
-      ...actorsNamed('user', users, use),
+      { name: 'administrator', run: (platform, context) => administer(platform, context, users) },
+      ...actorsNamed('user', users, runUser),
     ];
   },
 };
 
 /** Runs one user, whose name and password are both its hostname. */
-async function use(platform: Platform, stage: WorkloadStage): Promise<void> {
+async function runUser(platform: Platform, context: WorkloadContext): Promise<void> {
   const { clock, random, hostname } = platform;
-  const session = new Session(platform, stage, 'grpc', { username: hostname, password: hostname });
-  while (!stage.stopped()) {
+  const session = new Session(platform, context, 'grpc', { username: hostname, password: hostname });
+  while (!context.stopped()) {
     await clock.sleep(random.float() * 2 * userPauseMillis);
     const key = `${authPrefix}${random.integer(rolesMax)}/${random.integer(2)}`;
     if (random.integer(3) === 0) await session.perform({ type: 'get', key });
@@ -62,11 +62,11 @@ async function use(platform: Platform, stage: WorkloadStage): Promise<void> {
   }
 }
 
-async function administer(platform: Platform, stage: WorkloadStage, users: number): Promise<void> {
+async function administer(platform: Platform, context: WorkloadContext, users: number): Promise<void> {
   const { clock, random } = platform;
-  const admin = new Administrator(platform, stage);
+  const admin = new Administrator(platform, context);
   await admin.prepare(users);
-  while (!stage.stopped()) {
+  while (!context.stopped()) {
     await clock.sleep(random.float() * 2 * adminPauseMillis);
     const user = `user-${1 + random.integer(users)}`;
     const role = `role-${random.integer(rolesMax)}`;
@@ -79,10 +79,10 @@ async function administer(platform: Platform, stage: WorkloadStage, users: numbe
         await admin.call('UserGrantRole', pb.AuthUserGrantRoleRequest.encode({ user, role }));
         break;
       case 3:
-        await admin.permit(role, random.integer(2) === 0 ? permissionTypes.read : permissionTypes.readWrite);
+        await admin.grant(role, random.integer(2) === 0 ? permissionTypes.read : permissionTypes.readWrite);
         break;
       case 4:
-        await admin.withdraw(role);
+        await admin.revoke(role);
         break;
       default:
         await admin.call('AuthDisable', pb.AuthDisableRequest.encode({}));
@@ -96,13 +96,13 @@ async function administer(platform: Platform, stage: WorkloadStage, users: numbe
 
 class Administrator {
   readonly #platform: Platform;
-  readonly #stage: WorkloadStage;
+  readonly #context: WorkloadContext;
   #next = 0;
   #token: string | undefined;
 
-  constructor(platform: Platform, stage: WorkloadStage) {
+  constructor(platform: Platform, context: WorkloadContext) {
     this.#platform = platform;
-    this.#stage = stage;
+    this.#context = context;
   }
 
   /** Creates the roles, root and the users (whose passwords are their names), then enables authentication. */
@@ -110,7 +110,7 @@ class Administrator {
     await this.call('RoleAdd', pb.AuthRoleAddRequest.encode({ name: 'root' }));
     for (let i = 0; i < rolesMax; i++) {
       await this.call('RoleAdd', pb.AuthRoleAddRequest.encode({ name: `role-${i}` }));
-      await this.permit(`role-${i}`, permissionTypes.readWrite);
+      await this.grant(`role-${i}`, permissionTypes.readWrite);
     }
     for (let i = 1; i <= users; i++) {
       const name = `user-${i}`;
@@ -125,12 +125,12 @@ class Administrator {
     await this.call('AuthEnable', pb.AuthEnableRequest.encode({}));
   }
 
-  async permit(role: string, permType: number): Promise<void> {
+  async grant(role: string, permType: number): Promise<void> {
     const perm = { permType, ...keysOf(role) };
     await this.call('RoleGrantPermission', pb.AuthRoleGrantPermissionRequest.encode({ name: role, perm }));
   }
 
-  async withdraw(role: string): Promise<void> {
+  async revoke(role: string): Promise<void> {
     await this.call(
       'RoleRevokePermission',
       pb.AuthRoleRevokePermissionRequest.encode({ role, ...keysOf(role) }),
@@ -140,32 +140,32 @@ class Administrator {
   /** Calls an Auth method on each member in turn until one gives a definite response. */
   async call(method: string, message: Uint8Array): Promise<void> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const answer = await callMember(
+      const result = await callMember(
         this.#platform,
         this.#address(),
         `Auth/${method}`,
         message,
         this.#token,
       );
-      if (answer.ok) return;
-      if (isPassing(answer.error)) await this.#platform.clock.sleep(retryMillis);
-      else if (tokenRefusals.has(answer.error.message)) await this.#authenticate();
+      if (result.ok) return;
+      if (isTransient(result.error)) await this.#platform.clock.sleep(retryMillis);
+      else if (tokenErrors.has(result.error.message)) await this.#authenticate();
       else return;
     }
   }
 
   async #authenticate(): Promise<void> {
-    const answer = await callMember(
+    const result = await callMember(
       this.#platform,
       this.#address(),
       'Auth/Authenticate',
       pb.AuthenticateRequest.encode({ name: 'root', password: rootPassword }),
     );
-    this.#token = answer.ok ? pb.AuthenticateResponse.decode(answer.value).token : undefined;
+    this.#token = result.ok ? pb.AuthenticateResponse.decode(result.value).token : undefined;
   }
 
   #address(): Address {
-    const { grpcAddresses } = this.#stage;
+    const { grpcAddresses } = this.#context;
     return must(
       grpcAddresses[this.#next++ % grpcAddresses.length],
       'the auth workload requires members that serve gRPC',

@@ -6,15 +6,15 @@ import type { Platform } from '../../src/platform/platform.ts';
 import type { ObservationBus } from '../cluster/observations.ts';
 import type { World } from '../core/world.ts';
 import { workloads, type Workloads } from './registry.ts';
-import type { Actor, MembershipStage, StoreConnection, WorkloadStage } from './workload.ts';
+import type { Actor, MembershipControl, StoreConnection, WorkloadContext } from './workload.ts';
 
 /** The endpoints through which workload clients reach a cluster. */
-export interface StoreDoors {
+export interface StoreEndpoints {
   /** The members' link addresses, in member order. */
   readonly linkAddresses: () => readonly Address[];
   /** The members' gRPC addresses. Empty if they do not serve gRPC. */
   readonly grpcAddresses: () => readonly Address[];
-  readonly membership: MembershipStage | undefined;
+  readonly membership: MembershipControl | undefined;
   /**
    * Creates a client of all API servers that starts with the one at index `first`. Undefined if there are
    * none.
@@ -25,7 +25,7 @@ export interface StoreDoors {
 export interface WorkloadOptions {
   readonly world: World;
   readonly bus: ObservationBus;
-  readonly doors: StoreDoors;
+  readonly endpoints: StoreEndpoints;
   /** Time after which clients start no new operations. */
   readonly durationMillis: number;
   /** Wraps each store connection. Tests use it to inject bugs. */
@@ -50,29 +50,29 @@ export function bootWorkloads(chosen: Workloads, options: WorkloadOptions): void
  * round-robin.
  */
 function boot({ name, groups = [], run }: Actor, index: number, options: WorkloadOptions): void {
-  const { world, bus, doors, durationMillis, storeClient } = options;
+  const { world, bus, endpoints, durationMillis, storeClient } = options;
   const host = world.addHost(name, { identity: { user: name, groups } });
   let next = index;
   host.boot((platform) => {
-    const stage: WorkloadStage = {
+    const context: WorkloadContext = {
       bus,
       connect: async (kind, credentials) => {
-        const addresses = kind === 'link' ? doors.linkAddresses() : doors.grpcAddresses();
+        const addresses = kind === 'link' ? endpoints.linkAddresses() : endpoints.grpcAddresses();
         const address = addresses[next++ % addresses.length]!;
         const etcd =
           kind === 'link'
             ? await connectEtcd(platform.network.links, address)
             : connectForWorkload(platform, address, credentials);
-        return storeClient(named(etcd, address.host));
+        return storeClient(withNode(etcd, address.host));
       },
       get grpcAddresses() {
-        return doors.grpcAddresses();
+        return endpoints.grpcAddresses();
       },
       stopped: () => world.now >= durationMillis,
-      membership: doors.membership,
-      apiClient: doors.apiClient?.(platform, index),
+      membership: endpoints.membership,
+      apiClient: endpoints.apiClient?.(platform, index),
     };
-    return run(platform, stage);
+    return run(platform, context);
   });
 }
 
@@ -80,7 +80,7 @@ function boot({ name, groups = [], run }: Actor, index: number, options: Workloa
 export function connectForWorkload(
   platform: Platform,
   address: Address,
-  credentials: Parameters<WorkloadStage['connect']>[1],
+  credentials: Parameters<WorkloadContext['connect']>[1],
 ): GrpcEtcdClient & { readonly closed: Promise<string> } {
   const etcd = new GrpcEtcdClient(platform, {
     endpoints: [address],
@@ -93,6 +93,6 @@ export function connectForWorkload(
   return Object.assign(etcd, { closed: new Promise<string>(() => {}) });
 }
 
-function named<T extends StoreConnection>(etcd: T, node: string): T {
+function withNode<T extends StoreConnection>(etcd: T, node: string): T {
   return Object.assign(etcd, { node });
 }

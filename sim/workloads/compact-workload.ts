@@ -2,7 +2,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { durationMillis, durationSchema } from '../actions/action.ts';
 import { callMember } from './grpc-call.ts';
 import { DefragmentRequest } from '../../src/etcd/proto/rpc.ts';
-import { Session, type Workload, type WorkloadStage } from './workload.ts';
+import { Session, type Workload, type WorkloadContext } from './workload.ts';
 
 /** Periodically compacts all but the newest revisions, and optionally defragments a member. */
 export interface CompactWorkload {
@@ -28,32 +28,32 @@ export const compactWorkload: Workload = {
     additionalProperties: false,
   },
   actors: (value) => [
-    { name: 'compactor', run: (platform, stage) => compact(platform, stage, value as CompactWorkload) },
+    { name: 'compactor', run: (platform, context) => compact(platform, context, value as CompactWorkload) },
   ],
 };
 
 async function compact(
   platform: Platform,
-  stage: WorkloadStage,
+  context: WorkloadContext,
   { every, keep = keepDefault, defragment = false }: CompactWorkload,
 ): Promise<void> {
   const { clock, random } = platform;
-  const session = new Session(platform, stage);
+  const session = new Session(platform, context);
   const everyMillis = durationMillis(every);
   let compacted = 0;
-  for (let round = 0; !stage.stopped(); round++) {
+  for (let round = 0; !context.stopped(); round++) {
     await clock.sleep(everyMillis * (0.5 + random.float()));
-    const status = await session.ask((etcd) => etcd.status());
+    const status = await session.request((etcd) => etcd.status());
     if (status === undefined) continue;
     const revision = status.revision - random.integer(keep + 1);
     if (revision > compacted) {
-      const done = await session.ask((etcd) => etcd.compact(revision));
+      const done = await session.request((etcd) => etcd.compact(revision));
       if (done !== undefined) compacted = revision;
     }
-    const address = stage.grpcAddresses[round % Math.max(1, stage.grpcAddresses.length)];
+    const address = context.grpcAddresses[round % Math.max(1, context.grpcAddresses.length)];
     if (defragment && address !== undefined) {
       await callMember(platform, address, 'Maintenance/Defragment', DefragmentRequest.encode({}));
     }
-    session.leave();
+    session.disconnect();
   }
 }

@@ -34,7 +34,7 @@ export async function callMember(
 }
 
 /** Reports whether a retry, later or at another member, may succeed. */
-export function isPassing({ code }: GrpcError): boolean {
+export function isTransient({ code }: GrpcError): boolean {
   return code === grpcCode.unavailable || code === grpcCode.deadlineExceeded || code === grpcCode.cancelled;
 }
 

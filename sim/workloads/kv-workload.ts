@@ -4,14 +4,14 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { durationMillis, durationSchema, type Schema } from '../actions/action.ts';
 import type { KvOperation, KvStep } from '../history/kv-history.ts';
 import { LeaseHolder } from './leases.ts';
-import { watchAgainAndAgain } from './watch-loop.ts';
+import { watchRepeatedly } from './watch-loop.ts';
 import {
   actorsNamed,
   clientSchema,
   Session,
   type ClientKind,
   type Workload,
-  type WorkloadStage,
+  type WorkloadContext,
 } from './workload.ts';
 
 export type { StoreConnection } from './workload.ts';
@@ -90,9 +90,11 @@ export const kvWorkload: Workload = {
   actors: (value) => {
     const workload = value as KvWorkload;
     return [
-      ...actorsNamed('client', workload.clients, (platform, stage) => runClient(platform, workload, stage)),
-      ...actorsNamed('watcher', workload.watchers ?? 0, (platform, stage) =>
-        watchAgainAndAgain(platform, stage, workload.client ?? 'link', () => ({
+      ...actorsNamed('client', workload.clients, (platform, context) =>
+        runClient(platform, workload, context),
+      ),
+      ...actorsNamed('watcher', workload.watchers ?? 0, (platform, context) =>
+        watchRepeatedly(platform, context, workload.client ?? 'link', () => ({
           range: all,
           progressNotify: true,
         })),
@@ -106,39 +108,39 @@ function mixOf(mix: Partial<Mix> = {}): Mix {
 }
 
 /** The state that a client has observed. */
-interface Memory {
+interface ClientState {
   readonly values: Map<string, string | undefined>;
   newestRevision: number;
   lease: LeaseId | undefined;
 }
 
-async function runClient(platform: Platform, workload: KvWorkload, stage: WorkloadStage): Promise<void> {
+async function runClient(platform: Platform, workload: KvWorkload, context: WorkloadContext): Promise<void> {
   const { clock, random } = platform;
-  const session = new Session(platform, stage, workload.client);
-  const leases = new LeaseHolder(session, stage);
-  const memory: Memory = { values: new Map(), newestRevision: 0, lease: undefined };
+  const session = new Session(platform, context, workload.client);
+  const leases = new LeaseHolder(session, context);
+  const state: ClientState = { values: new Map(), newestRevision: 0, lease: undefined };
   const mix = Object.entries(mixOf(workload.mix)) as [Kind, number][];
   const pauseMillis = workload.pause === undefined ? pauseMillisDefault : durationMillis(workload.pause);
-  while (!stage.stopped()) {
+  while (!context.stopped()) {
     await clock.sleep(random.float() * 2 * pauseMillis);
     if ((await session.open()) === undefined) continue;
     const key = `${kvPrefix}${random.integer(workload.keys)}`;
-    const kind = draw(mix, platform);
+    const kind = pickWeighted(mix, platform);
     if (kind === 'lease') {
-      memory.lease ??= await leases.grant(leaseSeconds);
-      if (memory.lease === undefined) continue;
+      state.lease ??= await leases.grant(leaseSeconds);
+      if (state.lease === undefined) continue;
     }
-    const operation = operationOf(kind, key, workload.keys, platform, memory, session);
+    const operation = operationOf(kind, key, workload.keys, platform, state, session);
     const outcome = await session.perform(operation);
     if (outcome === undefined) continue;
-    if ('revision' in outcome) memory.newestRevision = Math.max(memory.newestRevision, outcome.revision);
-    if (outcome.type === 'got' && kind === 'get') memory.values.set(key, outcome.value);
+    if ('revision' in outcome) state.newestRevision = Math.max(state.newestRevision, outcome.revision);
+    if (outcome.type === 'got' && kind === 'get') state.values.set(key, outcome.value);
     // The lease has expired, so grant a new one next time.
-    if (kind === 'lease' && outcome.type === 'refused') memory.lease = undefined;
+    if (kind === 'lease' && outcome.type === 'refused') state.lease = undefined;
   }
 }
 
-function draw(kinds: readonly (readonly [Kind, share: number])[], { random }: Platform): Kind {
+function pickWeighted(kinds: readonly (readonly [Kind, share: number])[], { random }: Platform): Kind {
   let left = random.integer(kinds.reduce((sum, [, share]) => sum + share, 0));
   for (const [kind, share] of kinds) if ((left -= share) < 0) return kind;
   return 'get';
@@ -149,7 +151,7 @@ function operationOf(
   key: string,
   keys: number,
   { random }: Platform,
-  memory: Memory,
+  state: ClientState,
   session: Session,
 ): KvOperation {
   switch (kind) {
@@ -158,7 +160,7 @@ function operationOf(
     case 'put':
       return { type: 'put', key, value: session.newValue() };
     case 'cas':
-      return { type: 'cas', key, from: memory.values.get(key), to: session.newValue() };
+      return { type: 'cas', key, from: state.values.get(key), to: session.newValue() };
     case 'delete':
       return { type: 'delete', key };
     case 'lease':
@@ -166,10 +168,10 @@ function operationOf(
         type: 'put',
         key,
         value: session.newValue(),
-        ...(memory.lease === undefined ? {} : { lease: memory.lease }),
+        ...(state.lease === undefined ? {} : { lease: state.lease }),
       };
     case 'txn':
-      return transaction(key, `${kvPrefix}${random.integer(keys)}`, memory, session);
+      return transaction(key, `${kvPrefix}${random.integer(keys)}`, state, session);
     case 'range':
       return rangeOf(random.integer(4));
     case 'stale':
@@ -177,7 +179,7 @@ function operationOf(
         ? { type: 'get', key, serializable: true }
         : { ...rangeOf(0), serializable: true };
     case 'past': {
-      const revision = Math.max(1, memory.newestRevision - random.integer(pastRevisionsMax));
+      const revision = Math.max(1, state.newestRevision - random.integer(pastRevisionsMax));
       return { type: 'get', key, revision };
     }
   }
@@ -198,12 +200,12 @@ function rangeOf(limit: number): KvOperation & { readonly type: 'range' } {
  * Returns a transaction that writes both keys if `key` has its last seen value, and otherwise deletes `key`
  * and reads the other. If the two keys are equal, it writes only once.
  */
-function transaction(key: string, other: string, memory: Memory, session: Session): KvOperation {
+function transaction(key: string, other: string, state: ClientState, session: Session): KvOperation {
   const value = session.newValue();
   const second: readonly KvStep[] = other === key ? [] : [{ type: 'put', key: other, value: `${value}'` }];
   return {
     type: 'txn',
-    compare: [{ key, value: memory.values.get(key) }],
+    compare: [{ key, value: state.values.get(key) }],
     success: [{ type: 'get', key: other }, { type: 'put', key, value }, ...second],
     failure: [
       { type: 'delete', key },

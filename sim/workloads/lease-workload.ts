@@ -6,7 +6,7 @@ import {
   Session,
   type ClientKind,
   type Workload,
-  type WorkloadStage,
+  type WorkloadContext,
 } from './workload.ts';
 
 /**
@@ -23,7 +23,7 @@ export interface LeaseWorkload {
 const leasePrefix = '/lease/';
 const keysDefault = 2;
 const ttlSecondsMin = 2;
-const ttlSecondsMore = 3;
+const ttlSecondsSpread = 3;
 /** Maximum extra time that a holder waits after its lease should have expired. */
 const afterMillis = 3000;
 
@@ -41,21 +41,21 @@ export const leaseWorkload: Workload = {
   },
   actors: (value) => {
     const workload = value as LeaseWorkload;
-    return actorsNamed('holder', workload.holders, (platform, stage) => hold(platform, stage, workload));
+    return actorsNamed('holder', workload.holders, (platform, context) => hold(platform, context, workload));
   },
 };
 
 async function hold(
   platform: Platform,
-  stage: WorkloadStage,
+  context: WorkloadContext,
   { keys = keysDefault, client }: LeaseWorkload,
 ): Promise<void> {
   const { clock, random, hostname } = platform;
-  const session = new Session(platform, stage, client);
-  const leases = new LeaseHolder(session, stage);
-  while (!stage.stopped()) {
+  const session = new Session(platform, context, client);
+  const leases = new LeaseHolder(session, context);
+  while (!context.stopped()) {
     await clock.sleep(random.float() * 200);
-    const ttlSeconds = ttlSecondsMin + random.integer(ttlSecondsMore);
+    const ttlSeconds = ttlSecondsMin + random.integer(ttlSecondsSpread);
     const lease = await leases.grant(ttlSeconds);
     if (lease === undefined) continue;
     for (let i = 0; i < keys; i++) {

@@ -2,18 +2,18 @@ import { assert } from '../../src/base/assert.ts';
 import type { EtcdClient, LeaseId } from '../../src/etcd/client/client.ts';
 import { noLease } from '../../src/mvcc/types.ts';
 import type { LeaseFact } from '../cluster/observations.ts';
-import type { Session, WorkloadStage } from './workload.ts';
+import type { Session, WorkloadContext } from './workload.ts';
 
 type LeaseOutcome = (LeaseFact & { readonly type: 'lease-return' })['outcome'];
 
 /** Makes one client's lease calls, one at a time, and reports them to the observation bus. */
 export class LeaseHolder {
   readonly #session: Session;
-  readonly #stage: WorkloadStage;
+  readonly #context: WorkloadContext;
 
-  constructor(session: Session, stage: WorkloadStage) {
+  constructor(session: Session, context: WorkloadContext) {
     this.#session = session;
-    this.#stage = stage;
+    this.#context = context;
   }
 
   /** Grants a lease. Returns undefined if the call failed or its outcome is unknown. */
@@ -47,12 +47,12 @@ export class LeaseHolder {
     send: (etcd: EtcdClient) => Promise<LeaseOutcome>,
   ): Promise<LeaseOutcome | undefined> {
     const session = this.#session;
-    const { bus } = this.#stage;
+    const { bus } = this.#context;
     if ((await session.open()) === undefined) return undefined;
     const { client } = session;
     bus.emit({ type: 'lease-call', client, call, lease });
     let unknown = false;
-    const outcome = await session.ask(send, (error) => {
+    const outcome = await session.request(send, (error) => {
       unknown = error.outcomeUnknown;
     });
     assert(outcome === undefined || !unknown, 'a lease call produced both a response and an error');

@@ -9,7 +9,7 @@ import {
   Session,
   type ClientKind,
   type Workload,
-  type WorkloadStage,
+  type WorkloadContext,
 } from './workload.ts';
 
 /**
@@ -28,7 +28,7 @@ export interface LockWorkload {
 const ttlSeconds = 2;
 const pollMillis = 100;
 const waitMillisMax = 8000;
-const writesPerTurnMax = 4;
+const writesPerHoldMax = 4;
 
 export const lockWorkload: Workload = {
   name: 'lock',
@@ -44,42 +44,44 @@ export const lockWorkload: Workload = {
   },
   actors: (value) => {
     const workload = value as LockWorkload;
-    return actorsNamed('locker', workload.holders, (platform, stage) => takeTurns(platform, stage, workload));
+    return actorsNamed('locker', workload.holders, (platform, context) =>
+      runLocker(platform, context, workload),
+    );
   },
 };
 
-async function takeTurns(
+async function runLocker(
   platform: Platform,
-  stage: WorkloadStage,
+  context: WorkloadContext,
   { locks = 1, client }: LockWorkload,
 ): Promise<void> {
   const { clock, random } = platform;
-  const session = new Session(platform, stage, client);
-  const leases = new LeaseHolder(session, stage);
-  for (let turn = 0; !stage.stopped(); turn++) {
+  const session = new Session(platform, context, client);
+  const leases = new LeaseHolder(session, context);
+  for (let round = 0; !context.stopped(); round++) {
     await clock.sleep(random.float() * 300);
     const name = `${lockPrefix}${random.integer(locks)}/`;
     const lease = await leases.grant(ttlSeconds);
     if (lease === undefined) continue;
-    await takeTurn(platform, stage, session, leases, { name, lease, turn });
+    await lockAndWrite(platform, context, session, leases, { name, lease, turn: round });
     // Revoking the lease deletes the key, whatever the outcome of the attempt was.
     await leases.revoke(lease);
-    session.leave();
+    session.disconnect();
   }
 }
 
-async function takeTurn(
+async function lockAndWrite(
   platform: Platform,
-  stage: WorkloadStage,
+  context: WorkloadContext,
   session: Session,
   leases: LeaseHolder,
-  { name, lease, turn }: { readonly name: string; readonly lease: LeaseId; readonly turn: number },
+  { name, lease, turn: round }: { readonly name: string; readonly lease: LeaseId; readonly turn: number },
 ): Promise<void> {
   const { clock, random, hostname } = platform;
-  const { bus } = stage;
-  const key = `${name}${hostname}.${turn}`;
-  const holder = `${hostname}.${turn}`;
-  const created = await session.ask((etcd) =>
+  const { bus } = context;
+  const key = `${name}${hostname}.${round}`;
+  const holder = `${hostname}.${round}`;
+  const created = await session.request((etcd) =>
     etcd.txn({
       compare: [{ key, target: 'create', result: 'equal', createRevision: 0 }],
       success: [{ type: 'put', request: { key, value: encodeUtf8(holder), lease } }],
@@ -88,13 +90,13 @@ async function takeTurn(
   );
   if (created === undefined || !created.succeeded) return;
   const fence = created.header.revision;
-  if (!(await awaitTurn(platform, session, leases, name, fence, lease))) return;
+  if (!(await awaitLock(platform, session, leases, name, fence, lease))) return;
   bus.emit({ type: 'lock-acquired', lock: name, holder, key, fence });
   const guarded = `${guardedPrefix}${name.slice(lockPrefix.length, -1)}`;
-  const writes = 1 + random.integer(writesPerTurnMax);
+  const writes = 1 + random.integer(writesPerHoldMax);
   for (let i = 0; i < writes; i++) {
     const value = encodeUtf8(`${fence} ${session.newValue()}`);
-    const written = await session.ask((etcd) =>
+    const written = await session.request((etcd) =>
       etcd.txn({
         compare: [{ key, target: 'create', result: 'equal', createRevision: fence }],
         success: [{ type: 'put', request: { key: guarded, value } }],
@@ -105,11 +107,11 @@ async function takeTurn(
     await clock.sleep(random.float() * 200);
   }
   bus.emit({ type: 'lock-released', lock: name, holder });
-  await session.ask((etcd) => etcd.deleteRange({ key }));
+  await session.request((etcd) => etcd.deleteRange({ key }));
 }
 
 /** Waits until no key older than this client's exists. Returns false on timeout or if the lease has ended. */
-async function awaitTurn(
+async function awaitLock(
   { clock }: Platform,
   session: Session,
   leases: LeaseHolder,
@@ -118,15 +120,15 @@ async function awaitTurn(
   lease: LeaseId,
 ): Promise<boolean> {
   const deadline = clock.monotonicMillis() + waitMillisMax;
-  for (let look = 0; clock.monotonicMillis() < deadline; look++) {
-    const before = await session.ask((etcd) =>
+  for (let poll = 0; clock.monotonicMillis() < deadline; poll++) {
+    const before = await session.request((etcd) =>
       etcd.range({ key: name, rangeEnd: prefixEnd(name), maxCreateRevision: fence }),
     );
     if (before !== undefined) {
       if (!before.kvs.some(({ createRevision }) => createRevision === fence)) return false;
       if (before.kvs.length === 1) return true;
     }
-    if (look % 5 === 4 && (await leases.keepAlive(lease)) === 0) return false;
+    if (poll % 5 === 4 && (await leases.keepAlive(lease)) === 0) return false;
     await clock.sleep(pollMillis);
   }
   return false;

@@ -9,8 +9,8 @@ import {
 } from '../../src/etcd/proto/rpc.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { durationMillis, durationSchema } from '../actions/action.ts';
-import { callMember, isPassing } from './grpc-call.ts';
-import type { MembershipStage, Workload, WorkloadStage } from './workload.ts';
+import { callMember, isTransient } from './grpc-call.ts';
+import type { MembershipControl, Workload, WorkloadContext } from './workload.ts';
 
 /**
  * Replaces members one at a time: it adds a learner, boots it, promotes it once it has caught up, and removes
@@ -34,45 +34,45 @@ export const membershipWorkload: Workload = {
   actors: (value) => [
     {
       name: 'personnel',
-      run: (platform, stage) => replaceMembers(platform, stage, value as MembershipWorkload),
+      run: (platform, context) => replaceMembers(platform, context, value as MembershipWorkload),
     },
   ],
 };
 
 async function replaceMembers(
   platform: Platform,
-  stage: WorkloadStage,
+  context: WorkloadContext,
   { every }: MembershipWorkload,
 ): Promise<void> {
   const { clock, random } = platform;
-  const membership = must(stage.membership, 'this cluster has no spare hosts for new members');
+  const membership = must(context.membership, 'this cluster has no spare hosts for new members');
   const everyMillis = durationMillis(every);
-  while (!stage.stopped()) {
+  while (!context.stopped()) {
     await clock.sleep(everyMillis * (0.5 + random.float()));
-    await replaceOne(platform, stage, membership);
+    await replaceOne(platform, context, membership);
   }
 }
 
 async function replaceOne(
   platform: Platform,
-  { grpcAddresses }: WorkloadStage,
-  membership: MembershipStage,
+  { grpcAddresses }: WorkloadContext,
+  membership: MembershipControl,
 ): Promise<void> {
   const { clock, random } = platform;
-  const ask = async (method: string, message: Uint8Array): Promise<Uint8Array | undefined> => {
+  const callCluster = async (method: string, message: Uint8Array): Promise<Uint8Array | undefined> => {
     for (const address of grpcAddresses) {
-      const answer = await callMember(platform, address, `Cluster/${method}`, message);
-      if (answer.ok) return answer.value;
-      if (!isPassing(answer.error)) return undefined;
+      const result = await callMember(platform, address, `Cluster/${method}`, message);
+      if (result.ok) return result.value;
+      if (!isTransient(result.error)) return undefined;
     }
     return undefined;
   };
   const [host] = membership.hostsForMembers();
-  const listed = await ask('MemberList', MemberListRequest.encode({ linearizable: true }));
+  const listed = await callCluster('MemberList', MemberListRequest.encode({ linearizable: true }));
   if (host === undefined || listed === undefined) return;
   const before = MemberListResponse.decode(listed).members;
   const peerURLs = [...membership.peerUrls(host)];
-  const added = await ask('MemberAdd', MemberAddRequest.encode({ peerURLs, isLearner: true }));
+  const added = await callCluster('MemberAdd', MemberAddRequest.encode({ peerURLs, isLearner: true }));
   if (added === undefined) return;
   const { member } = MemberAddResponse.decode(added);
   const id = must(member, 'the MemberAdd response has no member').ID;
@@ -80,11 +80,11 @@ async function replaceOne(
   let promoted = false;
   for (let i = 0; i < promoteAttemptsMax && !promoted; i++) {
     await clock.sleep(promoteMillis);
-    promoted = (await ask('MemberPromote', MemberPromoteRequest.encode({ ID: id }))) !== undefined;
+    promoted = (await callCluster('MemberPromote', MemberPromoteRequest.encode({ ID: id }))) !== undefined;
   }
   // Remove an old member, or the new one if it was never promoted.
   const old = before[random.integer(before.length)]!;
   const leaving = promoted ? old.ID : id;
-  const removed = await ask('MemberRemove', MemberRemoveRequest.encode({ ID: leaving }));
+  const removed = await callCluster('MemberRemove', MemberRemoveRequest.encode({ ID: leaving }));
   if (removed !== undefined) membership.retire(promoted ? old.name : host);
 }

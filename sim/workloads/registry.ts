@@ -48,7 +48,7 @@ export const workloadsSchema: Schema = {
  * Validates workloads beyond their schemas. Each error has a path under `workload` and a message that
  * continues it.
  */
-export function workloadProblems(
+export function validateWorkloads(
   chosen: Workloads,
 ): readonly { readonly at: readonly string[]; readonly problem: string }[] {
   return workloads.flatMap(({ name, check }) => {

@@ -7,7 +7,7 @@ import { Store } from '../../src/mvcc/store.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { durationMillis, durationSchema } from '../actions/action.ts';
 import { readStream } from './grpc-call.ts';
-import type { Workload, WorkloadStage } from './workload.ts';
+import type { Workload, WorkloadContext } from './workload.ts';
 
 /**
  * Takes a snapshot from each member in turn while other clients write, and opens it as a store. Members must
@@ -35,7 +35,7 @@ export const snapshotWorkload: Workload = {
 
 async function takeSnapshots(
   platform: Platform,
-  { bus, grpcAddresses, stopped }: WorkloadStage,
+  { bus, grpcAddresses, stopped }: WorkloadContext,
   { every }: SnapshotWorkload,
 ): Promise<void> {
   const { clock, random, hostname } = platform;

@@ -1,6 +1,6 @@
 import type { KeyRange, Watch } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { reconnectMillis, Session, type ClientKind, type WorkloadStage } from './workload.ts';
+import { reconnectMillis, Session, type ClientKind, type WorkloadContext } from './workload.ts';
 
 /** The options and behaviour of one watch. */
 export interface WatchPlan {
@@ -11,7 +11,7 @@ export interface WatchPlan {
   /** Replays this many already seen revisions. 0 or unset resumes after the last one seen. */
   readonly back?: number;
   /** Interval between progress requests. */
-  readonly askProgressMillis?: number;
+  readonly progressIntervalMillis?: number;
   /** Pauses the watch once, so that it falls behind the store. */
   readonly pause?: { readonly afterMillis: number; readonly forMillis: number };
   /** Cancels the watch after this time. If unset, the watch lasts as long as the connection. */
@@ -19,21 +19,21 @@ export interface WatchPlan {
 }
 
 /** Runs watches one after another, each at the next member and with a new plan. */
-export async function watchAgainAndAgain(
+export async function watchRepeatedly(
   platform: Platform,
-  stage: WorkloadStage,
+  context: WorkloadContext,
   kind: ClientKind,
   planOf: () => WatchPlan,
 ): Promise<void> {
   const { clock, hostname } = platform;
-  const session = new Session(platform, stage, kind);
+  const session = new Session(platform, context, kind);
   let lastRevision: number | undefined;
-  for (let life = 0; !stage.stopped(); life++) {
+  for (let attempt = 0; !context.stopped(); attempt++) {
     const plan = planOf();
     const etcd = await session.open();
     if (etcd === undefined) continue;
-    lastRevision = await watchOnce(platform, stage, etcd, `${hostname}.${life}`, plan, lastRevision);
-    session.leave();
+    lastRevision = await watchOnce(platform, context, etcd, `${hostname}.${attempt}`, plan, lastRevision);
+    session.disconnect();
     await clock.sleep(reconnectMillis);
   }
 }
@@ -41,13 +41,13 @@ export async function watchAgainAndAgain(
 /** Runs one watch and returns the revision after which the next one should resume. */
 function watchOnce(
   { clock }: Platform,
-  { bus }: WorkloadStage,
+  { bus }: WorkloadContext,
   etcd: NonNullable<Awaited<ReturnType<Session['open']>>>,
   watch: string,
   plan: WatchPlan,
   lastRevision: number | undefined,
 ): Promise<number | undefined> {
-  const { range, back = 0, endAfterMillis, pause, askProgressMillis } = plan;
+  const { range, back = 0, endAfterMillis, pause, progressIntervalMillis } = plan;
   const startRevision = lastRevision === undefined ? 0 : Math.max(1, lastRevision + 1 - back);
   const options = {
     ...(plan.prevKv === undefined ? {} : { prevKv: plan.prevKv }),
@@ -55,11 +55,11 @@ function watchOnce(
   };
   return new Promise((resolve) => {
     let started = false;
-    let over = false;
+    let ended = false;
     let seen = lastRevision;
     const end = (compactRevision?: number): void => {
-      if (over) return;
-      over = true;
+      if (ended) return;
+      ended = true;
       const compacted = compactRevision === undefined ? {} : { compactRevision };
       if (started) bus.emit({ type: 'watch-ended', watch, ...compacted });
       // After a compaction, etcd's clients would read the range again. This one skips the compacted
@@ -75,7 +75,7 @@ function watchOnce(
       },
       {
         created: (revision) => {
-          if (over) return;
+          if (ended) return;
           started = true;
           const afterRevision = startRevision === 0 ? revision : startRevision - 1;
           seen = Math.max(seen ?? 0, afterRevision);
@@ -98,17 +98,17 @@ function watchOnce(
         clock.setTimer(pause.forMillis, () => handle.resume());
       });
     }
-    if (askProgressMillis !== undefined) {
-      const ask = (): void => {
-        if (over) return;
+    if (progressIntervalMillis !== undefined) {
+      const requestProgress = (): void => {
+        if (ended) return;
         handle.requestProgress();
-        clock.setTimer(askProgressMillis, ask);
+        clock.setTimer(progressIntervalMillis, requestProgress);
       };
-      clock.setTimer(askProgressMillis, ask);
+      clock.setTimer(progressIntervalMillis, requestProgress);
     }
     if (endAfterMillis !== undefined) {
       clock.setTimer(endAfterMillis, () => {
-        if (over) return;
+        if (ended) return;
         handle.cancel();
         end();
       });

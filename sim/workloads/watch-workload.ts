@@ -1,7 +1,7 @@
 import { prefixEnd } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { kvPrefix } from './kv-workload.ts';
-import { watchAgainAndAgain, type WatchPlan } from './watch-loop.ts';
+import { watchRepeatedly, type WatchPlan } from './watch-loop.ts';
 import { actorsNamed, clientSchema, type ClientKind, type Workload } from './workload.ts';
 
 /**
@@ -18,9 +18,9 @@ export interface WatchWorkload {
 
 const keysDefault = 3;
 const backRevisionsMax = 30;
-const lifeMillisMax = 4000;
+const watchMillisMax = 4000;
 const pauseMillisMax = 1500;
-const askMillis = 300;
+const progressIntervalMillis = 300;
 
 export const watchWorkload: Workload = {
   name: 'watch',
@@ -36,13 +36,13 @@ export const watchWorkload: Workload = {
   },
   actors: (value) => {
     const { watchers, keys = keysDefault, client = 'link' } = value as WatchWorkload;
-    return actorsNamed('observer', watchers, (platform, stage) =>
-      watchAgainAndAgain(platform, stage, client, () => drawPlan(platform, keys)),
+    return actorsNamed('observer', watchers, (platform, context) =>
+      watchRepeatedly(platform, context, client, () => randomPlan(platform, keys)),
     );
   },
 };
 
-function drawPlan({ random }: Platform, keys: number): WatchPlan {
+function randomPlan({ random }: Platform, keys: number): WatchPlan {
   const chance = (): boolean => random.integer(3) === 0;
   const key = `${kvPrefix}${random.integer(keys)}`;
   const range =
@@ -53,18 +53,18 @@ function drawPlan({ random }: Platform, keys: number): WatchPlan {
         : { key };
   return {
     range,
-    endAfterMillis: 50 + random.float() * lifeMillisMax,
+    endAfterMillis: 50 + random.float() * watchMillisMax,
     ...(chance() ? { back: random.integer(backRevisionsMax) } : {}),
     ...(random.integer(2) === 0 ? { prevKv: true } : {}),
     ...(chance() ? { filters: [random.integer(2) === 0 ? 'no-put' : 'no-delete'] as const } : {}),
     ...(chance() ? { progressNotify: true } : {}),
-    ...(chance() ? { askProgressMillis: askMillis } : {}),
-    ...(chance() ? { pause: drawPause(random) } : {}),
+    ...(chance() ? { progressIntervalMillis } : {}),
+    ...(chance() ? { pause: randomPause(random) } : {}),
   };
 }
 
 /** Samples a pause. A third start immediately, before the watch has caught up. */
-function drawPause(random: Platform['random']): NonNullable<WatchPlan['pause']> {
-  const afterMillis = random.integer(3) === 0 ? 0 : random.float() * lifeMillisMax;
+function randomPause(random: Platform['random']): NonNullable<WatchPlan['pause']> {
+  const afterMillis = random.integer(3) === 0 ? 0 : random.float() * watchMillisMax;
   return { afterMillis, forMillis: random.float() * pauseMillisMax };
 }

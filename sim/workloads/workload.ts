@@ -40,14 +40,14 @@ export interface Actor {
   /** The groups in the actor's certificate. Defaults to none. */
   readonly groups?: readonly string[];
   /** Runs the actor until `context.stopped()` returns true. */
-  run(platform: Platform, stage: WorkloadStage): Promise<void>;
+  run(platform: Platform, context: WorkloadContext): Promise<void>;
 }
 
 /** How clients reach members: over a link of the simulated network, or with gRPC over its streams. */
 export type ClientKind = 'link' | 'grpc';
 
 /** The environment in which a workload's actors run. */
-export interface WorkloadStage {
+export interface WorkloadContext {
   readonly bus: FactSink;
   /** Connects to one member. Each call uses the next member. @throws NetworkError */
   connect(kind: ClientKind, credentials?: EtcdCredentials): Promise<StoreConnection>;
@@ -55,13 +55,13 @@ export interface WorkloadStage {
   readonly grpcAddresses: readonly Address[];
   /** Reports whether the actor should stop. It is checked before each call. */
   readonly stopped: () => boolean;
-  readonly membership: MembershipStage | undefined;
+  readonly membership: MembershipControl | undefined;
   /** A Kubernetes API client, if the cluster has API servers. */
   readonly apiClient?: ApiClient | undefined;
 }
 
 /** Starts and stops members on spare hosts, for workloads that change the membership. */
-export interface MembershipStage {
+export interface MembershipControl {
   /** Returns the names of the hosts that are free for a new member. */
   hostsForMembers(): readonly string[];
   /** Returns the peer URLs of a future member on `host`, which must be added to the cluster first. */
@@ -93,29 +93,29 @@ export const clientSchema: Schema = {
  */
 export class Session {
   readonly #platform: Platform;
-  readonly #stage: WorkloadStage;
+  readonly #context: WorkloadContext;
   readonly #kind: ClientKind;
   readonly #credentials: EtcdCredentials | undefined;
   #etcd: StoreConnection | undefined;
   #connections = 0;
-  #life = 0;
+  #generation = 0;
   #values = 0;
 
   constructor(
     platform: Platform,
-    stage: WorkloadStage,
+    context: WorkloadContext,
     kind: ClientKind = 'link',
     credentials?: EtcdCredentials,
   ) {
     this.#platform = platform;
-    this.#stage = stage;
+    this.#context = context;
     this.#kind = kind;
     this.#credentials = credentials;
   }
 
   /** The client name under which calls are reported. */
   get client(): string {
-    return `${this.#platform.hostname}.${this.#life}`;
+    return `${this.#platform.hostname}.${this.#generation}`;
   }
 
   /** Returns a value that is unique within the run. */
@@ -127,7 +127,7 @@ export class Session {
   async open(): Promise<StoreConnection | undefined> {
     if (this.#etcd !== undefined) return this.#etcd;
     try {
-      this.#etcd = await this.#stage.connect(this.#kind, this.#credentials);
+      this.#etcd = await this.#context.connect(this.#kind, this.#credentials);
       this.#connections++;
     } catch (error) {
       assert(error instanceof NetworkError, () => `unexpected connection error: ${String(error)}`);
@@ -137,14 +137,14 @@ export class Session {
   }
 
   /** Closes the connection, so that the next call goes to the next member. */
-  leave(): void {
+  disconnect(): void {
     this.#etcd?.close?.();
     this.#etcd = undefined;
   }
 
   /** Switches to a new client name, because the last call may still take effect (W1). */
-  becomeAnother(): void {
-    this.#life++;
+  rotateName(): void {
+    this.#generation++;
   }
 
   /**
@@ -157,7 +157,7 @@ export class Session {
     const { client } = this;
     const { node } = etcd;
     const user = this.#credentials?.username;
-    this.#stage.bus.emit({
+    this.#context.bus.emit({
       type: 'client-call',
       client,
       operation,
@@ -166,9 +166,9 @@ export class Session {
       ...(user === undefined ? {} : { user }),
     });
     const outcome = await outcomeOf(etcd, operation);
-    this.#stage.bus.emit({ type: 'client-return', client, outcome });
-    if (outcome.type === 'unknown') this.becomeAnother();
-    if (outcome.type === 'unknown' || outcome.type === 'refused') this.leave();
+    this.#context.bus.emit({ type: 'client-return', client, outcome });
+    if (outcome.type === 'unknown') this.rotateName();
+    if (outcome.type === 'unknown' || outcome.type === 'refused') this.disconnect();
     return outcome;
   }
 
@@ -176,18 +176,18 @@ export class Session {
    * Makes a request that is not part of the operation history. Returns undefined if no member was reachable
    * or the request failed, in which case `failed` receives the error.
    */
-  async ask<T>(
-    question: (etcd: StoreConnection) => Promise<T>,
+  async request<T>(
+    send: (etcd: StoreConnection) => Promise<T>,
     failed?: (error: EtcdError) => void,
   ): Promise<T | undefined> {
     const etcd = await this.open();
     if (etcd === undefined) return undefined;
     try {
-      return await question(etcd);
+      return await send(etcd);
     } catch (error) {
       assert(error instanceof EtcdError, () => `a store client rejected with ${String(error)}`);
       failed?.(error);
-      if (error.outcomeUnknown) this.leave();
+      if (error.outcomeUnknown) this.disconnect();
       return undefined;
     }
   }
