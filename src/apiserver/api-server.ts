@@ -1,4 +1,4 @@
-import type { ProcessFacts } from '../base/process-metrics.ts';
+import type { ProcessStats } from '../base/process-metrics.ts';
 import { runContained } from '../platform/containment.ts';
 import type { HttpResponse, HttpServeOptions, HttpServerRequest } from '../platform/http.ts';
 import type { Address, Listener } from '../platform/network.ts';
@@ -96,7 +96,7 @@ export interface ApiServerOptions
   /** The interval between store compactions, or 0 to disable them. Defaults to five minutes. */
   readonly compactionIntervalMillis?: number | undefined;
   /** Supplies the `process_*` metrics. It is unset in simulation. */
-  readonly processFacts?: () => ProcessFacts;
+  readonly processFacts?: () => ProcessStats;
 }
 
 export const defaultVersion = 'v1.36.0+drydock';

@@ -1,4 +1,4 @@
-import { decodeUtf8, gatherBytes } from '../base/bytes.ts';
+import { decodeUtf8, readAllBytes } from '../base/bytes.ts';
 import type { HttpResponse } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
 
@@ -18,5 +18,5 @@ export async function readResponseText(
   body: HttpResponse['body'],
   bytesMax = responseBytesMax,
 ): Promise<string> {
-  return decodeUtf8(await gatherBytes(body, bytesMax));
+  return decodeUtf8(await readAllBytes(body, bytesMax));
 }

@@ -2,7 +2,7 @@ import type { Resource } from '../api/meta/resource.ts';
 import { dictionary } from '../base/dictionary.ts';
 import { Histogram, HistogramFamily, Metrics } from '../base/metrics.ts';
 import type { Counter, CounterFamily } from '../base/metrics.ts';
-import { addProcessMetrics, type ProcessFacts } from '../base/process-metrics.ts';
+import { addProcessMetrics, type ProcessStats } from '../base/process-metrics.ts';
 import { withOverrides, type EtcdClient, type TxnRequest } from '../etcd/client/client.ts';
 import { addContainmentMetrics, type Containment } from '../platform/containment.ts';
 import type { Clock } from '../platform/clock.ts';
@@ -54,7 +54,7 @@ export class ServerMetrics {
       readonly isServed: (info: RequestInfo) => boolean;
       readonly counts: () => Iterable<readonly [Resource, number]>;
       readonly containment: Containment;
-      readonly processFacts?: (() => ProcessFacts) | undefined;
+      readonly processFacts?: (() => ProcessStats) | undefined;
     },
   ) {
     const { version, isServed, counts, processFacts } = options;
@@ -65,7 +65,7 @@ export class ServerMetrics {
       'code',
       ...requestLabels,
     ]);
-    metrics.observed(
+    metrics.registerHistogram(
       'apiserver_request_duration_seconds',
       'Response latency in seconds, excluding watches.',
       this.#durations,
@@ -85,7 +85,7 @@ export class ServerMetrics {
         ['plugin'],
       ),
     };
-    metrics.observed(
+    metrics.registerHistogram(
       'etcd_request_duration_seconds',
       'Latency of etcd requests in seconds.',
       this.#storeDurations,

@@ -57,7 +57,7 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
 }
 
 /** Reads a whole body. Stops reading once more than `bytesMax` bytes have arrived, and returns those. */
-export async function gatherBytes(
+export async function readAllBytes(
   body: Uint8Array | AsyncIterable<Uint8Array>,
   bytesMax: number,
 ): Promise<Uint8Array> {

@@ -15,7 +15,7 @@ export class Metrics {
   }
 
   /** Registers a counter whose value is read from a function. */
-  counted(name: string, help: string, read: () => number): void {
+  counterFunc(name: string, help: string, read: () => number): void {
     this.#add(name, help, 'counter', () => [{ suffix: '', labels: '', value: read() }]);
   }
 
@@ -57,13 +57,13 @@ export class Metrics {
   /** Registers a histogram. `bounds` are the buckets' upper bounds in ascending order, without +Inf. */
   histogram(name: string, help: string, bounds: readonly number[]): Histogram {
     const histogram = new Histogram(bounds);
-    this.observed(name, help, histogram);
+    this.registerHistogram(name, help, histogram);
     return histogram;
   }
 
   /** Registers an existing histogram or histogram family. */
-  observed(name: string, help: string, kept: Histogram | HistogramFamily): void {
-    this.#add(name, help, 'histogram', () => kept.samples());
+  registerHistogram(name: string, help: string, existing: Histogram | HistogramFamily): void {
+    this.#add(name, help, 'histogram', () => existing.samples());
   }
 
   /** Renders all metric families, sorted by name. */

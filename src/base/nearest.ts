@@ -8,7 +8,7 @@ export function nearest(wrong: string, words: readonly string[]): string | undef
   let best: string | undefined;
   let bestDistance = Math.ceil(wrong.length / 3) + 1;
   for (const word of words) {
-    const distance = distanceOf(wrong.toLowerCase(), word.toLowerCase());
+    const distance = editDistance(wrong.toLowerCase(), word.toLowerCase());
     if (distance < bestDistance) [best, bestDistance] = [word, distance];
   }
   return best;
@@ -21,7 +21,7 @@ export function suggestion(wrong: string, words: readonly string[]): string {
 }
 
 /** Returns the Damerau-Levenshtein distance, in which swapping adjacent characters counts as one edit. */
-function distanceOf(a: string, b: string): number {
+function editDistance(a: string, b: string): number {
   const rows: number[][] = [Array.from({ length: b.length + 1 }, (_, j) => j)];
   for (let i = 1; i <= a.length; i++) {
     const [above, row] = [rows[i - 1]!, [i]];

@@ -9,12 +9,12 @@ export function sortedEntries<V>(map: ReadonlyMap<string, V>): [string, V][] {
 }
 
 /** Up to this length, insertion sort beats V8's sort, which first allocates about a kilobyte of state. */
-const insertedMax = 16;
+const insertionSortMax = 16;
 
 /** Sorts `texts` in place in the order of `compareStrings`, and returns the array. */
-export function sortTexts(texts: string[]): string[] {
+export function sortStrings(texts: string[]): string[] {
   // eslint-disable-next-line unicorn/no-array-sort
-  if (texts.length > insertedMax) return texts.sort();
+  if (texts.length > insertionSortMax) return texts.sort();
   for (let i = 1; i < texts.length; i++) {
     const text = texts[i]!;
     let at = i;

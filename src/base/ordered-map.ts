@@ -47,7 +47,7 @@ export class OrderedMap<V> {
   #root: Node<V> = new Leaf<V>();
   #size = 0;
   /** The separator produced by the last `#split`: the smallest key of the right half. */
-  #dividingKey = '';
+  #splitKey = '';
 
   get size(): number {
     return this.#size;
@@ -65,7 +65,7 @@ export class OrderedMap<V> {
     const right = this.#insert(left, key, value);
     if (right === undefined) return;
     const root = new Branch<V>();
-    root.separators.push(this.#dividingKey);
+    root.separators.push(this.#splitKey);
     root.children.push(left, right);
     root.size = left.size + right.size;
     this.#root = root;
@@ -154,10 +154,10 @@ export class OrderedMap<V> {
       const right = this.#insert(node.children[at]!, key, value);
       node.size += this.#size - before;
       if (right === undefined) return undefined;
-      node.separators.splice(at, 0, this.#dividingKey);
+      node.separators.splice(at, 0, this.#splitKey);
       node.children.splice(at + 1, 0, right);
     }
-    return node.fanout > fanoutMax ? this.#divide(node) : undefined;
+    return node.fanout > fanoutMax ? this.#split(node) : undefined;
   }
 
   #remove(node: Node<V>, key: string): void {
@@ -193,8 +193,8 @@ export class OrderedMap<V> {
       left.size += right.size;
     }
     if (left.fanout > fanoutMax) {
-      parent.children[at + 1] = this.#divide(left);
-      parent.separators[at] = this.#dividingKey;
+      parent.children[at + 1] = this.#split(left);
+      parent.separators[at] = this.#splitKey;
     } else {
       parent.children.splice(at + 1, 1);
       parent.separators.splice(at, 1);
@@ -202,7 +202,7 @@ export class OrderedMap<V> {
   }
 
   /** Moves the right half of `node` to a new node, and stores the separator in `#splitKey`. */
-  #divide(node: Node<V>): Node<V> {
+  #split(node: Node<V>): Node<V> {
     const middle = node.fanout >> 1;
     if (node instanceof Leaf) {
       const right = new Leaf<V>();
@@ -210,13 +210,13 @@ export class OrderedMap<V> {
       right.values = node.values.splice(middle);
       right.next = node.next;
       node.next = right;
-      this.#dividingKey = right.keys[0]!;
+      this.#splitKey = right.keys[0]!;
       return right;
     }
     const right = new Branch<V>();
     right.children = node.children.splice(middle);
     right.separators = node.separators.splice(middle);
-    this.#dividingKey = must(node.separators.pop());
+    this.#splitKey = must(node.separators.pop());
     for (const child of right.children) right.size += child.size;
     node.size -= right.size;
     return right;

@@ -4,8 +4,8 @@
  */
 export async function inParallel<T>(
   items: readonly T[],
-  atOnceMax: number,
-  act: (item: T) => Promise<void>,
+  concurrency: number,
+  action: (item: T) => Promise<void>,
 ): Promise<void> {
   let next = 0;
   const failures: unknown[] = [];
@@ -13,12 +13,12 @@ export async function inParallel<T>(
     while (next < items.length) {
       const item = items[next++]!;
       try {
-        await act(item);
+        await action(item);
       } catch (error) {
         failures.push(error);
       }
     }
   };
-  await Promise.all(Array.from({ length: Math.min(atOnceMax, items.length) }, worker));
+  await Promise.all(Array.from({ length: Math.min(concurrency, items.length) }, worker));
   if (failures.length > 0) throw failures[0];
 }

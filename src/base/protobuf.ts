@@ -61,7 +61,7 @@ export class ProtoReader {
     if (this.#at >= this.#end) return 0;
     this.#tagAt = this.#at;
     const field = this.#tag();
-    if (field <= 0 || this.wireType === groupEnd) throw this.#notATag();
+    if (field <= 0 || this.wireType === groupEnd) throw this.#invalidTagError();
     return field;
   }
 
@@ -81,16 +81,16 @@ export class ProtoReader {
     return (this.#highLow().high << 29) | (low >>> 3);
   }
 
-  #tagAgain(): { readonly field: number; readonly tag: bigint } {
+  #rereadTag(): { readonly field: number; readonly tag: bigint } {
     this.#at = this.#tagAt;
     const { high, low } = this.#highLow();
     const tag = (BigInt(high) << 32n) | BigInt(low);
     return { field: Number(BigInt.asIntN(32, tag >> 3n)), tag };
   }
 
-  #notATag(): ProtoError {
+  #invalidTagError(): ProtoError {
     const name = this.#names.name.slice(this.#names.name.lastIndexOf('.') + 1);
-    const { field, tag } = this.#tagAgain();
+    const { field, tag } = this.#rereadTag();
     // gogo/protobuf prints the whole tag as the "wire type".
     return new ProtoError(
       this.wireType === groupEnd
@@ -146,7 +146,7 @@ export class ProtoReader {
 
   /** Returns a view of the field's bytes, without copying. */
   bytes(): Uint8Array {
-    const end = this.#run();
+    const end = this.#readLengthDelimited();
     const view = this.#bytes.subarray(this.#at, end);
     this.#at = end;
     return view;
@@ -154,7 +154,7 @@ export class ProtoReader {
 
   /** Reads the field as a string with one code unit (0–255) per byte. */
   byteString(): string {
-    const end = this.#run();
+    const end = this.#readLengthDelimited();
     const text = byteStringOf(this.#bytes, this.#at, end);
     this.#at = end;
     return text;
@@ -170,7 +170,7 @@ export class ProtoReader {
 
   /** Reads the field as UTF-8. Invalid sequences become U+FFFD. */
   string(): string {
-    const end = this.#run();
+    const end = this.#readLengthDelimited();
     const start = this.#at;
     this.#at = end;
     // Most strings are short ASCII, for which a view and a TextDecoder cost more than a loop.
@@ -192,7 +192,7 @@ export class ProtoReader {
 
   /** Returns a reader for the embedded message in this field. */
   message(names: MessageNames = unnamed): ProtoReader {
-    const end = this.#run();
+    const end = this.#readLengthDelimited();
     const reader = new ProtoReader(this.#bytes, names, this.#at, end);
     this.#at = end;
     return reader;
@@ -217,7 +217,7 @@ export class ProtoReader {
           this.#advance(8);
           break;
         case wire.bytes:
-          this.#at = this.#run();
+          this.#at = this.#readLengthDelimited();
           break;
         case groupStart:
           groups++;
@@ -239,12 +239,12 @@ export class ProtoReader {
 
   #expect(wireType: number): void {
     if (this.wireType === wireType) return;
-    const field = this.#names.fieldName(this.#tagAgain().field);
+    const field = this.#names.fieldName(this.#rereadTag().field);
     throw new ProtoError(`proto: wrong wireType = ${this.wireType} for field ${field}`);
   }
 
   /** Reads the length of a length-delimited field and returns the field's end offset. */
-  #run(): number {
+  #readLengthDelimited(): number {
     this.#expect(wire.bytes);
     const length = this.#varint64();
     if (length < 0) throw new ProtoError('proto: negative length found during unmarshaling');
@@ -543,7 +543,7 @@ export class ProtoWriter {
   }
 
   /** Writes the tag and length of a field whose contents the caller supplies separately. */
-  announce(field: number, length: number): void {
+  fieldHeader(field: number, length: number): void {
     this.#reserve(15);
     this.#at = putVarint(this.#bytes, this.#tag(field, wire.bytes), length);
   }

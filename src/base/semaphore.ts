@@ -1,5 +1,5 @@
 /** A semaphore that runs at most `count` tasks concurrently. Waiting tasks start in FIFO order. */
-export class Slots {
+export class Semaphore {
   #free: number;
   readonly #waiting: (() => void)[] = [];
 

@@ -1,5 +1,5 @@
 /** The number of successors cached per list. Callers rarely append many different items to one list. */
-const continuationsMax = 4;
+const successorsMax = 4;
 
 /**
  * An immutable list with structural sharing. Appending the same item to the same list returns the same
@@ -10,7 +10,7 @@ export class SharedList<T> {
   readonly length: number;
   readonly #before: SharedList<T> | undefined;
   readonly #item: T | undefined;
-  #continuations: SharedList<T>[] | undefined;
+  #successors: SharedList<T>[] | undefined;
   #items: readonly T[] | undefined;
 
   /** Creates an empty list, or the list `before` followed by `item`. */
@@ -21,13 +21,13 @@ export class SharedList<T> {
   }
 
   append(item: T): SharedList<T> {
-    const continuations = (this.#continuations ??= []);
-    for (let i = 0; i < continuations.length; i++) {
-      if (continuations[i]!.#item === item) return continuations[i]!;
+    const successors = (this.#successors ??= []);
+    for (let i = 0; i < successors.length; i++) {
+      if (successors[i]!.#item === item) return successors[i]!;
     }
     const list = new SharedList(this, item);
-    if (continuations.length === continuationsMax) continuations.shift();
-    continuations.push(list);
+    if (successors.length === successorsMax) successors.shift();
+    successors.push(list);
     return list;
   }
 
@@ -46,7 +46,7 @@ export class SharedList<T> {
   }
 
   /** Drops the cached successors, so that later appends create new lists. */
-  forgetContinuations(): void {
-    this.#continuations = undefined;
+  clearSuccessors(): void {
+    this.#successors = undefined;
   }
 }

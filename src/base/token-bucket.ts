@@ -14,7 +14,7 @@ export class TokenBucket {
 
   /** Takes a token. Returns false if none is available. */
   take(nowMillis: number): boolean {
-    this.#earn(nowMillis);
+    this.#refill(nowMillis);
     if (this.#tokens < 1) return false;
     this.#tokens--;
     return true;
@@ -22,13 +22,13 @@ export class TokenBucket {
 
   /** Returns the time until a token is available, or 0 if there is one now. */
   millisUntilToken(nowMillis: number): number {
-    this.#earn(nowMillis);
+    this.#refill(nowMillis);
     return Math.max(0, Math.ceil(((1 - this.#tokens) / this.#perSecond) * 1000));
   }
 
-  #earn(nowMillis: number): void {
-    const earned = ((nowMillis - this.#atMillis) / 1000) * this.#perSecond;
-    this.#tokens = Math.min(this.#burst, this.#tokens + earned);
+  #refill(nowMillis: number): void {
+    const added = ((nowMillis - this.#atMillis) / 1000) * this.#perSecond;
+    this.#tokens = Math.min(this.#burst, this.#tokens + added);
     this.#atMillis = nowMillis;
   }
 }

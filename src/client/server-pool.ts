@@ -1,5 +1,5 @@
 import { must } from '../base/assert.ts';
-import { emptyBytes, gatherBytes } from '../base/bytes.ts';
+import { emptyBytes, readAllBytes } from '../base/bytes.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
@@ -250,7 +250,7 @@ function failureOf({ brokenBecause }: StreamGuard, error: NetworkError): Network
 
 /** The whole body. @throws NetworkError */
 export async function readAll(response: Pick<HttpResponse, 'body'>): Promise<Uint8Array> {
-  const body = await gatherBytes(response.body, bodyBytesMax);
+  const body = await readAllBytes(response.body, bodyBytesMax);
   if (body.length > bodyBytesMax)
     throw new NetworkError('EOTHER', `a response exceeds ${bodyBytesMax} bytes`);
   return body;

@@ -124,7 +124,8 @@ export class GrpcChannel {
     const scheme = (this.#options.tls ?? 'none') === 'none' ? 'http' : 'https';
     const fields = [':method', 'POST', ':scheme', scheme, ':path', path, ':authority', this.#authority];
     fields.push('te', 'trailers', 'content-type', 'application/grpc', 'user-agent', 'drydock');
-    if (options.timeoutMillis !== undefined) fields.push('grpc-timeout', timeoutText(options.timeoutMillis));
+    if (options.timeoutMillis !== undefined)
+      fields.push('grpc-timeout', formatTimeout(options.timeoutMillis));
     for (const [name, value] of Object.entries(options.metadata ?? {})) fields.push(name, value);
     const block = encodeHeaders(fields);
     // The cache is small, because the paths are a service's methods.
@@ -265,7 +266,7 @@ class Relay implements StreamEvents {
  * Formats a `grpc-timeout`, which has at most eight digits and a unit. Rounds up, so that the server does not
  * time out before the client.
  */
-function timeoutText(millis: number): string {
+function formatTimeout(millis: number): string {
   const whole = Math.max(0, Math.ceil(millis));
   if (whole < 1e8) return `${whole}m`;
   const seconds = Math.ceil(whole / 1000);

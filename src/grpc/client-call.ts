@@ -74,7 +74,7 @@ export class ClientCall implements StreamOwner, MessageReceiver {
 
   /** Cancels the call, which ends with CANCELLED. */
   cancel(message = 'context canceled'): void {
-    this.#giveUp({ code: grpcCode.cancelled, message });
+    this.#abort({ code: grpcCode.cancelled, message });
   }
 
   // ——— Used by the channel ———
@@ -97,7 +97,7 @@ export class ClientCall implements StreamOwner, MessageReceiver {
     if (timeoutMillis !== undefined) {
       const delay = Math.min(Math.max(0, timeoutMillis), timerMillisMax);
       const status = { code: grpcCode.deadlineExceeded, message: 'context deadline exceeded' };
-      this.#timer = this.#clock.setTimer(delay, () => this.#giveUp(status));
+      this.#timer = this.#clock.setTimer(delay, () => this.#abort(status));
     }
     if (signal === undefined) return;
     const abort = (): void => this.cancel();
@@ -144,13 +144,13 @@ export class ClientCall implements StreamOwner, MessageReceiver {
     if (code !== undefined) {
       const known = /^\d{1,3}$/.test(code);
       const message = decodeStatusMessage(block.get('grpc-message') ?? '');
-      this.#leave(endStream);
+      this.#closeStream(endStream);
       if (!known) this.#end({ code: grpcCode.unknown, message: `malformed grpc-status: ${code}` });
       else if (Number(code) === grpcCode.ok && this.#reader.isInside) {
         this.#end({ code: grpcCode.internal, message: 'the reply was truncated' });
       } else this.#end({ code: Number(code), message });
     } else if (this.#httpStatus !== '200') {
-      this.#leave(endStream);
+      this.#closeStream(endStream);
       this.#end({
         code: codeOfHttp(this.#httpStatus),
         message: `unexpected HTTP status code ${this.#httpStatus}`,
@@ -185,7 +185,7 @@ export class ClientCall implements StreamOwner, MessageReceiver {
 
   tooLarge(length: number): void {
     const message = `grpc: received message larger than max (${length} vs. ${this.#bytesMax})`;
-    this.#giveUp({ code: grpcCode.resourceExhausted, message });
+    this.#abort({ code: grpcCode.resourceExhausted, message });
   }
 
   /** Always allows buffering, because the client trusts its server and replies may be large. */
@@ -194,20 +194,20 @@ export class ClientCall implements StreamOwner, MessageReceiver {
   }
 
   compressed(): void {
-    this.#giveUp({
+    this.#abort({
       code: grpcCode.internal,
       message: 'the server sent a compressed message, but no compression was negotiated',
     });
   }
 
-  #giveUp(status: GrpcStatus): void {
+  #abort(status: GrpcStatus): void {
     if (this.isOver) return;
     this.#stream?.reset(errorCode.cancel);
     this.#end(status);
   }
 
   /** Resets the stream if either side is still open, because the response is complete. */
-  #leave(endStream: boolean): void {
+  #closeStream(endStream: boolean): void {
     const stream = this.#stream;
     if (stream === undefined || stream.localClosed) {
       if (endStream) return;

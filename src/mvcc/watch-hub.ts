@@ -307,7 +307,7 @@ export class WatchHub {
   #deliver(): void {
     const touched = this.#touched;
     this.#touched = [];
-    noEvents.forgetContinuations();
+    noEvents.clearSuccessors();
     for (const watcher of touched) {
       const { items } = watcher.pending;
       watcher.pending = noEvents;

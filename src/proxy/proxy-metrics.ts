@@ -1,5 +1,5 @@
 import { exponentialBounds, Metrics, type Histogram } from '../base/metrics.ts';
-import { addProcessMetrics, type ProcessFacts } from '../base/process-metrics.ts';
+import { addProcessMetrics, type ProcessStats } from '../base/process-metrics.ts';
 import { addContainmentMetrics, noContainment, type Containment } from '../platform/containment.ts';
 
 /** The metrics of a standalone proxy process, under kube-proxy's names (pkg/proxy/metrics). */
@@ -9,7 +9,7 @@ export class ProxyMetrics {
   #lastSeconds: number | undefined;
   #ruleCount = 0;
 
-  constructor(processFacts: () => ProcessFacts, containment: Containment = noContainment) {
+  constructor(processFacts: () => ProcessStats, containment: Containment = noContainment) {
     addProcessMetrics(this.#metrics, processFacts);
     addContainmentMetrics(this.#metrics, containment);
     this.#durations = this.#metrics.histogram(

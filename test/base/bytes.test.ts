@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { gatherBytes, isZero } from '../../src/base/bytes.ts';
+import { readAllBytes, isZero } from '../../src/base/bytes.ts';
 
 it('finds the one byte that is not zero, wherever the bytes begin and end', () => {
   fc.assert(
@@ -30,7 +30,7 @@ it('gathers a body up to its bound, and lets go of one that goes on', async () =
       isLetGo = true;
     }
   }
-  expect([...(await gatherBytes(counting(Infinity), 3))]).toEqual([0, 1, 2, 3]);
+  expect([...(await readAllBytes(counting(Infinity), 3))]).toEqual([0, 1, 2, 3]);
   expect(isLetGo).toBe(true);
-  expect([...(await gatherBytes(counting(3), 3))]).toEqual([0, 1, 2]);
+  expect([...(await readAllBytes(counting(3), 3))]).toEqual([0, 1, 2]);
 });

@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { compareStrings, sortTexts } from '../../src/base/order.ts';
+import { compareStrings, sortStrings } from '../../src/base/order.ts';
 
 it('sorts few texts and many by their code units', () => {
   fc.assert(
     fc.property(fc.array(fc.string({ unit: 'binary' }), { maxLength: 24, size: 'max' }), (texts) => {
-      expect(sortTexts([...texts])).toEqual(texts.toSorted(compareStrings));
+      expect(sortStrings([...texts])).toEqual(texts.toSorted(compareStrings));
     }),
   );
 });

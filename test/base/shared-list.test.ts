@@ -14,7 +14,7 @@ describe('SharedList', () => {
         for (const [i, [which, item]] of steps.entries()) {
           lists[which] = lists[which]!.append(item);
           models[which]!.push(item);
-          if (i % 10 === 9) start.forgetContinuations();
+          if (i % 10 === 9) start.clearSuccessors();
           if (i % 7 === 0) expect(lists[which]!.items).toEqual(models[which]);
         }
         expect(lists.map(({ items }) => items)).toEqual(models);
@@ -40,7 +40,7 @@ describe('SharedList', () => {
     for (let i = 2; i < 6; i++) start.append(i);
     expect(start.append(1)).not.toBe(one);
     const again = start.append(1);
-    start.forgetContinuations();
+    start.clearSuccessors();
     expect(start.append(1)).not.toBe(again);
   });
 });

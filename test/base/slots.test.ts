@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
 import { deferred } from '../../src/base/deferred.ts';
-import { Slots } from '../../src/base/semaphore.ts';
+import { Semaphore } from '../../src/base/semaphore.ts';
 
 describe('Slots', () => {
   it('lets so many go on at once, and the next begin when one has ended or failed', async () => {
-    const slots = new Slots(2);
+    const slots = new Semaphore(2);
     const begun: number[] = [];
     const works = Array.from({ length: 5 }, () => deferred<void>());
     const results = works.map(({ promise }, i) =>

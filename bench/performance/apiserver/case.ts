@@ -1,5 +1,5 @@
 import { inParallel } from '../../../src/base/parallel.ts';
-import type { Slots } from '../../../src/base/semaphore.ts';
+import type { Semaphore } from '../../../src/base/semaphore.ts';
 import type { LoadClient } from './client.ts';
 import type { Server } from './server.ts';
 
@@ -25,7 +25,7 @@ export interface Context {
   readonly scale: number;
   readonly pods: number;
   /** A single slot shared by the servers being compared, so that they take turns under load. */
-  readonly turn: Slots;
+  readonly turn: Semaphore;
 }
 
 export type Case = (context: Context) => AsyncGenerator<Figure, void>;

@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
-import type { Slots } from '../../../src/base/semaphore.ts';
+import type { Semaphore } from '../../../src/base/semaphore.ts';
 import type { LoadClient } from './client.ts';
 import { callAll, measureCpuMicros, type Case, type Context, type Figure } from './case.ts';
 import { flood } from './flood.ts';
@@ -37,7 +37,7 @@ const pods = '/api/v1/namespaces/default/pods';
 /**
  * Returns the context for running the cases on one server. `scale` is the fraction of the workload to run.
  */
-export function contextOf(server: Server, client: LoadClient, scale: number, turn: Slots): Context {
+export function contextOf(server: Server, client: LoadClient, scale: number, turn: Semaphore): Context {
   return { server, client, scale, turn, pods: Math.ceil(podCount * scale) };
 }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import Table from 'cli-table3';
 import { Command, Option } from 'commander';
 
-import { Slots } from '../../../src/base/semaphore.ts';
+import { Semaphore } from '../../../src/base/semaphore.ts';
 import { stdoutColors as colors } from '../../../src/host/terminal/colors.ts';
 import { Workspace } from '../etcd/processes.ts';
 import { machine } from '../machine.ts';
@@ -29,7 +29,7 @@ interface Options {
 
 const results = join(process.cwd(), 'bench/results');
 const drydock = join(import.meta.dirname, '../../../program/cli/drydock.js');
-const turn = new Slots(1);
+const turn = new Semaphore(1);
 const realFlags = [
   '--advertise-address=127.0.0.1',
   '--endpoint-reconciler-type=none',

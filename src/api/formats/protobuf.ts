@@ -102,7 +102,7 @@ export function encodeProtobufList(
 /** Returns the chunks that embed an encoded message in a list. */
 export function protobufListItem(message: Uint8Array): readonly Uint8Array[] {
   writer.clear();
-  writer.announce(2, message.length);
+  writer.fieldHeader(2, message.length);
   return [writer.finish(), message];
 }
 

@@ -1,5 +1,5 @@
 import { memoized } from '../../base/memo.ts';
-import { sortTexts } from '../../base/order.ts';
+import { sortStrings } from '../../base/order.ts';
 import { equalJson, isMap } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import type { FieldType, Struct } from '../schema/schema.ts';
@@ -33,7 +33,7 @@ function fieldsBelow(
 ): JsonMap | undefined {
   let result: Record<string, unknown> | undefined;
   if (shape.kind === 'map' && isMap(value)) {
-    for (const key of sortTexts(Object.keys(value))) {
+    for (const key of sortStrings(Object.keys(value))) {
       const step = stepOf(key);
       const before = isMap(empty) ? at(empty, key) : undefined;
       const fields = fieldsAt(shape.child(key), value[key], before, step, subtrees, exactPaths);
@@ -41,7 +41,7 @@ function fieldsBelow(
     }
   } else if (shape.kind === 'list') {
     const items = itemsByStep(shape, value);
-    for (const step of sortTexts([...items.keys()])) {
+    for (const step of sortStrings([...items.keys()])) {
       const fields = fieldsAt(shape.element, items.get(step), undefined, step, subtrees, exactPaths);
       if (fields !== undefined) (result ??= isMember ? { '.': leaf } : {})[step] = fields;
     }

@@ -1,4 +1,4 @@
-import { sortTexts } from '../../base/order.ts';
+import { sortStrings } from '../../base/order.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { base64Problem } from '../formats/base64.ts';
@@ -185,7 +185,7 @@ class Walk {
     const like = isMap(known) ? known : emptyMap;
     const keys = Object.keys(value);
     let isSame = isSortedMap(keys);
-    if (!isSame) sortTexts(keys);
+    if (!isSame) sortStrings(keys);
     const elements: unknown[] = [];
     for (const key of keys) {
       const element = this.#element(type.element, value[key], `\0${key}`, owner, like[key]);

@@ -66,7 +66,7 @@ export function unknownAround(
 ): readonly Uint8Array[] {
   const writer = new ProtoWriter();
   writeType(writer, apiVersion, kind);
-  writer.announce(
+  writer.fieldHeader(
     2,
     raw.reduce((sum, { length }) => sum + length, 0),
   );

@@ -1,4 +1,4 @@
-import { sortTexts } from '../../base/order.ts';
+import { sortStrings } from '../../base/order.ts';
 import { must } from '../../base/assert.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
@@ -69,7 +69,7 @@ function writeZero(writer: ProtoWriter, number: number, type: FieldType): void {
 }
 
 function writeMap(writer: ProtoWriter, number: number, element: FieldType, map: JsonMap): void {
-  const keys = sortTexts(Object.keys(map));
+  const keys = sortStrings(Object.keys(map));
   for (const key of keys) {
     const start = writer.begin(number);
     writer.elementString(1, key);

@@ -6,7 +6,7 @@ import { isTooDeep } from '../../api/formats/nesting.ts';
 import { decodeProtobufObject } from '../../api/formats/protobuf.ts';
 import { parseExactJson } from '../../api/schema/json-reader.ts';
 import { formatMicroTime } from '../../api/formats/time.ts';
-import { decodeUtf8, emptyBytes, gatherBytes } from '../../base/bytes.ts';
+import { decodeUtf8, emptyBytes, readAllBytes } from '../../base/bytes.ts';
 import type { Counter, CounterFamily } from '../../base/metrics.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
@@ -169,7 +169,7 @@ export class Audit {
         if (attributes.verb === 'list' && headers['content-length'] !== undefined) {
           const isWanted = level === 'RequestResponse' && Number(headers['content-length']) <= listBytesMax;
           if (!isWanted) return complete(response, emptyBytes);
-          return gatherBytes(body, listBytesMax).then((whole) =>
+          return readAllBytes(body, listBytesMax).then((whole) =>
             complete({ ...response, body: whole }, whole),
           );
         }

@@ -11,7 +11,7 @@ import { isApiError } from '../../api/meta/status.ts';
 import { formatTime } from '../../api/formats/time.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { compareStrings } from '../../base/order.ts';
-import { Slots } from '../../base/semaphore.ts';
+import { Semaphore } from '../../base/semaphore.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { ChangeSignal } from './change-signal.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
@@ -82,7 +82,7 @@ export class DefinitionController {
   /** Keyed by the name of the definition. */
   readonly #served = new Map<string, Served>();
   readonly #cleanups = new Set<string>();
-  readonly #statusWrites = new Slots(statusWritesAtOnceMax);
+  readonly #statusWrites = new Semaphore(statusWritesAtOnceMax);
   readonly #announce: () => Promise<void>;
   #isSynced = false;
 

@@ -154,7 +154,7 @@ export class MemberMetrics {
         this.leasesExpired,
       ],
     ];
-    for (const [name, help, counter] of counters) metrics.counted(name, help, () => counter.value);
+    for (const [name, help, counter] of counters) metrics.counterFunc(name, help, () => counter.value);
     const histograms: readonly (readonly [name: string, help: string, Histogram | HistogramFamily])[] = [
       [
         'etcd_server_apply_duration_seconds',
@@ -188,7 +188,7 @@ export class MemberMetrics {
         this.compactionMillis,
       ],
     ];
-    for (const [name, help, histogram] of histograms) metrics.observed(name, help, histogram);
+    for (const [name, help, histogram] of histograms) metrics.registerHistogram(name, help, histogram);
     metrics.gauge(
       'etcd_disk_defrag_inflight',
       'Whether or not defrag is active on the member. 1 means active, 0 means not.',

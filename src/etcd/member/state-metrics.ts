@@ -106,7 +106,7 @@ export function addMemberMetrics(
     ['etcd_mvcc_delete_total', 'Total number of deletes seen by this member.', 'deletes'],
     ['etcd_mvcc_txn_total', 'Total number of txns seen by this member.', 'txns'],
   ] as const;
-  for (const [name, help, field] of totals) metrics.counted(name, help, () => member.store.totals[field]);
+  for (const [name, help, field] of totals) metrics.counterFunc(name, help, () => member.store.totals[field]);
   gauge(
     'etcd_debugging_mvcc_total_put_size_in_bytes',
     'The total size of put kv pairs seen by this member.',

@@ -137,7 +137,7 @@ export class MemberWatch implements Watch {
   #flushEvents(): void {
     const { items } = this.#events;
     this.#events = noEvents;
-    noEvents.forgetContinuations();
+    noEvents.clearSuccessors();
     if (items.length > 0) this.#consumer.events(items, must(this.#eventsRevision));
   }
 

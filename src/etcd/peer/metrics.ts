@@ -105,7 +105,7 @@ export class AllPeerMetrics {
           ([member, { disconnections }]) => [[self, member], disconnections.value] as const,
         ),
     );
-    metrics.observed(
+    metrics.registerHistogram(
       'etcd_network_peer_round_trip_time_seconds',
       'Round-Trip-Time histogram between peers',
       this.#roundTripSeconds,

@@ -47,7 +47,7 @@ const handlingBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 export function countCalls(methods: GrpcMethods, metrics: Metrics, clock?: Clock): GrpcMethods {
   const handling = new HistogramFamily(labelNames, handlingBounds);
   if (clock !== undefined) {
-    metrics.observed(
+    metrics.registerHistogram(
       'grpc_server_handling_seconds',
       'Histogram of response latency (seconds) of gRPC that had been application-level handled by the server.',
       handling,

@@ -20,7 +20,7 @@ import { Member } from '../member/member.ts';
 import type { MemberOptions } from '../member/options.ts';
 import { addMemberMetrics, countLeaderChanges } from '../member/state-metrics.ts';
 import { Metrics } from '../../base/metrics.ts';
-import { addProcessMetrics, type ProcessFacts } from '../../base/process-metrics.ts';
+import { addProcessMetrics, type ProcessStats } from '../../base/process-metrics.ts';
 import { authService } from '../services/auth.ts';
 import { clusterService } from '../services/cluster.ts';
 import { electionService } from '../services/election.ts';
@@ -68,7 +68,7 @@ export interface ClientServingOptions {
   readonly progressNotifyMillis: number;
   readonly keepalive: KeepaliveOptions;
   /** The source of the `process_*` metrics. Absent in simulation. */
-  readonly processFacts?: () => ProcessFacts;
+  readonly processFacts?: () => ProcessStats;
 }
 
 /** The allowance for a gRPC message beyond the request size limit (etcd's grpcOverheadBytes). */

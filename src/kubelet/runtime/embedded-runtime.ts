@@ -1,7 +1,7 @@
 import { must } from '../../base/assert.ts';
 import { decodeUtf8, encodeUtf8, toHex } from '../../base/bytes.ts';
 import { compareStrings } from '../../base/order.ts';
-import { Slots } from '../../base/semaphore.ts';
+import { Semaphore } from '../../base/semaphore.ts';
 import { DiskError, ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { DetachedExit, DetachedProcess } from '../../platform/processes.ts';
@@ -75,7 +75,7 @@ export class EmbeddedRuntime implements Runtime {
   readonly #running = new Map<string, RunningContainer>();
   readonly #listeners = new Set<(podUid: string) => void>();
   readonly #exitHandlers = new Set<Promise<void>>();
-  readonly #starts = new Slots(concurrentStartsMax);
+  readonly #starts = new Semaphore(concurrentStartsMax);
   /** Undefined if containers have no root file system of their own. */
   readonly #writableLayers: WritableLayers | undefined;
   #isShutDown = false;

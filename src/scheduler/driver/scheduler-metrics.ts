@@ -1,6 +1,6 @@
 import { exponentialBounds, HistogramFamily, Metrics } from '../../base/metrics.ts';
 import type { CounterFamily } from '../../base/metrics.ts';
-import { addProcessMetrics, type ProcessFacts } from '../../base/process-metrics.ts';
+import { addProcessMetrics, type ProcessStats } from '../../base/process-metrics.ts';
 import { addContainmentMetrics, type Containment } from '../../platform/containment.ts';
 import type { QueueCounts } from '../queue.ts';
 
@@ -19,7 +19,7 @@ export class SchedulerMetrics {
   /** Returns the queue sizes of the current term. Empty while another scheduler leads. */
   pending: () => Partial<QueueCounts> = () => ({});
 
-  constructor(processFacts: () => ProcessFacts, containment: Containment) {
+  constructor(processFacts: () => ProcessStats, containment: Containment) {
     addContainmentMetrics(this.#metrics, containment);
     addProcessMetrics(this.#metrics, processFacts);
     this.#attempts = this.#metrics.counters(
@@ -27,7 +27,7 @@ export class SchedulerMetrics {
       'Attempts to schedule a pod, by result.',
       attemptLabels,
     );
-    this.#metrics.observed(
+    this.#metrics.registerHistogram(
       'scheduler_scheduling_attempt_duration_seconds',
       'Duration of a scheduling attempt, including binding.',
       this.#durations,

@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8, gatherBytes } from '../../base/bytes.ts';
+import { decodeUtf8, encodeUtf8, readAllBytes } from '../../base/bytes.ts';
 import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
@@ -317,7 +317,7 @@ function field(response: JsonMap, name: string): unknown {
 type Verb = 'filterVerb' | 'prioritizeVerb' | 'preemptVerb' | 'bindVerb';
 
 async function readBody(body: Uint8Array | AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const whole = await gatherBytes(body, responseBytesMax);
+  const whole = await readAllBytes(body, responseBytesMax);
   if (whole.length > responseBytesMax) throw new NetworkError('EOTHER', 'response is too large');
   return whole;
 }

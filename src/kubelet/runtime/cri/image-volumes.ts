@@ -7,7 +7,7 @@
  */
 
 import { decodeUtf8 } from '../../../base/bytes.ts';
-import { Slots } from '../../../base/semaphore.ts';
+import { Semaphore } from '../../../base/semaphore.ts';
 import { DiskError, ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { listIfExists } from '../files.ts';
@@ -24,7 +24,7 @@ export class ImageVolumes {
   readonly #client: CriClient;
   readonly #directory: string;
   /** Containers of one pod share a mount, so they must not create it concurrently. */
-  readonly #mutex = new Slots(1);
+  readonly #mutex = new Semaphore(1);
 
   constructor(platform: Platform, client: CriClient, directory: string) {
     this.#platform = platform;

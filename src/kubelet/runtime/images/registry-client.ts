@@ -1,6 +1,6 @@
 import { textOf } from '../../../api/formats/json.ts';
 import { encodeBase64 } from '../../../base/base64.ts';
-import { emptyBytes, encodeUtf8, gatherBytes } from '../../../base/bytes.ts';
+import { emptyBytes, encodeUtf8, readAllBytes } from '../../../base/bytes.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import { NetworkError } from '../../../platform/errors.ts';
 import type { HttpResponse } from '../../../platform/http.ts';
@@ -153,7 +153,7 @@ export class RegistryClient {
 }
 
 async function collect(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const whole = await gatherBytes(body, jsonBytesMax);
+  const whole = await readAllBytes(body, jsonBytesMax);
   if (whole.length > jsonBytesMax)
     throw new RuntimeError('ImagePull', "the registry's response exceeds the size limit for a manifest");
   return whole;
