@@ -71,8 +71,8 @@ export class ControllerAccounts {
     while (!signal.aborted) {
       try {
         const { token, expirationTimestamp } = await this.#request(name);
-        const lifeMillis = (parseTime(expirationTimestamp) ?? 0) - clock.wallMillis();
-        const renewAtMillis = clock.monotonicMillis() + lifeMillis * renewedAfter;
+        const lifetimeMillis = (parseTime(expirationTimestamp) ?? 0) - clock.wallMillis();
+        const renewAtMillis = clock.monotonicMillis() + lifetimeMillis * renewedAfter;
         this.#tokens.set(name, { token, renewAtMillis });
         return;
       } catch (error) {
@@ -90,10 +90,10 @@ export class ControllerAccounts {
       kind: 'TokenRequest',
       spec: { expirationSeconds: tokenSeconds },
     };
-    const ask = async (): Promise<TokenRequest['status']> =>
+    const requestToken = async (): Promise<TokenRequest['status']> =>
       (await accounts.subresource<TokenRequest>('POST', name, 'token', { namespace, body })).status;
     try {
-      return await ask();
+      return await requestToken();
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
     }
@@ -103,6 +103,6 @@ export class ControllerAccounts {
     } catch (error) {
       if (!isApiError(error, 'AlreadyExists')) throw error;
     }
-    return ask();
+    return requestToken();
   }
 }

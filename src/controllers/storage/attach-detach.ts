@@ -39,7 +39,7 @@ export const attachDetach: Controller = reconcilingController(
     const pods = enqueueFrom(informers.get(podResource), queue, (pod) =>
       pod.spec.nodeName !== undefined && claimsOf(pod).length > 0 ? [pod.spec.nodeName] : [],
     );
-    const known = enqueueFrom(informers.get(volumeAttachments), queue, ({ spec }) => [spec.nodeName]);
+    const attachments = enqueueFrom(informers.get(volumeAttachments), queue, ({ spec }) => [spec.nodeName]);
     const claims = informers.get(persistentVolumeClaims).lister;
     const volumes = informers.get(persistentVolumes).lister;
     const drivers = informers.get(csiDrivers).lister;
@@ -74,19 +74,21 @@ export const attachDetach: Controller = reconcilingController(
 
     return async (nodeName) => {
       const node = nodes.get(nodeName);
-      const isOut =
+      const isOutOfService =
         node === undefined || (node.spec.taints ?? []).some(({ key }) => key === outOfServiceTaint);
-      const needed = isOut ? new Map<string, VolumeAttachment['spec']>() : neededOn(nodeName);
-      const existing = known.list().filter((each) => each.spec.nodeName === nodeName && isManaged(each));
+      const needed = isOutOfService ? new Map<string, VolumeAttachment['spec']>() : neededOn(nodeName);
+      const existing = attachments
+        .list()
+        .filter((each) => each.spec.nodeName === nodeName && isManaged(each));
       const volumeOf = ({ spec }: VolumeAttachment): string | undefined =>
         volumeName(volumes.get(spec.source.persistentVolumeName ?? ''));
-      const inUse = new Set(isOut ? [] : (node.status?.volumesInUse ?? []));
+      const inUse = new Set(isOutOfService ? [] : (node.status?.volumesInUse ?? []));
       const stays = (each: VolumeAttachment): boolean =>
         needed.has(each.metadata.name) || inUse.has(volumeOf(each) ?? '');
       const attached = existing.filter((each) => stays(each) && each.status?.attached === true);
       // Update the node status before detaching, because the kubelet mounts only the volumes listed there.
       if (node !== undefined)
-        await tell(
+        await updateVolumesAttached(
           node,
           attached.flatMap((each) => volumeOf(each) ?? []),
         );
@@ -110,7 +112,10 @@ export const attachDetach: Controller = reconcilingController(
       }
     };
 
-    async function tell({ metadata, status }: Node, names: readonly string[]): Promise<void> {
+    async function updateVolumesAttached(
+      { metadata, status }: Node,
+      names: readonly string[],
+    ): Promise<void> {
       const volumesAttached = names.map((name) => ({ name, devicePath: '' }));
       if (equalJson(volumesAttached, status?.volumesAttached ?? [])) return;
       const change = { metadata: { uid: metadata.uid }, status: { volumesAttached } };

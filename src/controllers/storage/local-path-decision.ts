@@ -11,7 +11,7 @@ import { controllerReference } from '../ownership.ts';
 
 const hostnameLabel = 'kubernetes.io/hostname';
 export const cleanerNamespace = 'kube-system';
-const folderDefault = '/var/lib/drydock/volumes';
+const directoryDefault = '/var/lib/drydock/volumes';
 /**
  * The `host` image uses the node's own programs. For runtimes without it, set the class parameter
  * `cleanerImage`.
@@ -67,7 +67,10 @@ export function volumeFor(
       persistentVolumeReclaimPolicy: reclaimPolicy,
       storageClassName: storageClass.metadata.name,
       volumeMode: 'Filesystem',
-      hostPath: { path: `${parameters['path'] ?? folderDefault}/${volumeName}`, type: 'DirectoryOrCreate' },
+      hostPath: {
+        path: `${parameters['path'] ?? directoryDefault}/${volumeName}`,
+        type: 'DirectoryOrCreate',
+      },
       nodeAffinity: { required: { nodeSelectorTerms: [term] } },
     },
   };
@@ -78,7 +81,7 @@ export function volumeFor(
  */
 export function cleanerFor(volume: PersistentVolume, name: string, node: Node): NewObject<Pod> {
   const path = volume.spec.hostPath?.path ?? '';
-  const folder = path.slice(0, path.lastIndexOf('/'));
+  const directory = path.slice(0, path.lastIndexOf('/'));
   const mounts = node.metadata.labels?.[isolationLabel] !== 'process';
   const image = volume.metadata.annotations?.[cleanerImageAnnotation] ?? cleanerImageDefault;
   return {
@@ -95,10 +98,10 @@ export function cleanerFor(volume: PersistentVolume, name: string, node: Node): 
           name: 'remove',
           image,
           command: ['rm', '-rf', '--', path],
-          ...(mounts && { volumeMounts: [{ name: 'volumes', mountPath: folder }] }),
+          ...(mounts && { volumeMounts: [{ name: 'volumes', mountPath: directory }] }),
         },
       ],
-      ...(mounts && { volumes: [{ name: 'volumes', hostPath: { path: folder } }] }),
+      ...(mounts && { volumes: [{ name: 'volumes', hostPath: { path: directory } }] }),
     },
   };
 }

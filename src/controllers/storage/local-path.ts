@@ -36,7 +36,7 @@ export const localPath: Controller = reconcilingController(
   workers,
   (context, queue) => {
     const provisioner = new LocalPathProvisioner(context, queue);
-    return (key) => (key.includes('/') ? provisioner.provide(key) : provisioner.reclaim(key));
+    return (key) => (key.includes('/') ? provisioner.provision(key) : provisioner.reclaim(key));
   },
   'persistent-volume-binder',
 );
@@ -61,7 +61,7 @@ class LocalPathProvisioner {
     this.#nodes = informers.get(nodeResource).lister;
   }
 
-  async provide(key: ObjectKey): Promise<void> {
+  async provision(key: ObjectKey): Promise<void> {
     const claim = this.#claims.get(key);
     if (claim === undefined || isBound(claim) || claim.metadata.deletionTimestamp !== undefined) return;
     const storageClass = this.#classes.get(claim.spec.storageClassName ?? '');

@@ -19,7 +19,7 @@ import { enqueueFrom } from '../triggers.ts';
  */
 
 const workers = 2;
-const lookAgainMillis = 5_000;
+const recheckMillis = 5_000;
 
 /**
  * Removes a terminating claim's finalizer once no scheduled pod uses it. Unscheduled pods can no longer start
@@ -43,7 +43,7 @@ export const claimProtection: Controller = reconcilingController(
       // Confirm with the server, because the data is at stake and the cache may miss a new pod (M3 in
       // controller-manager.ts).
       if ((await client.resource(pods).list({ namespace })).items.some(isUser))
-        return queue.addAfter(key, lookAgainMillis);
+        return queue.addAfter(key, recheckMillis);
       await removeFinalizer(client.resource(persistentVolumeClaims), claim, 'kubernetes.io/pvc-protection');
     };
   },

@@ -98,7 +98,7 @@ class VolumeBinder {
     const volume = volumeName === '' ? undefined : this.#volumes.get(volumeName);
     if (isBound(claim)) {
       if (volume === undefined) {
-        return this.#lose(
+        return this.#markLost(
           claim,
           'ClaimLost',
           'Bound claim has lost its PersistentVolume. Data on the volume is lost!',
@@ -106,7 +106,7 @@ class VolumeBinder {
       }
       if (volume.spec.claimRef !== undefined && !isVolumeBoundToClaim(volume, claim)) {
         const message = 'Two claims are bound to the same volume, this one is bound incorrectly';
-        return this.#lose(claim, 'ClaimMisbound', message);
+        return this.#markLost(claim, 'ClaimMisbound', message);
       }
       return this.#bind(volume, claim);
     }
@@ -115,10 +115,12 @@ class VolumeBinder {
     const isFree =
       chosen !== undefined && (chosen.spec.claimRef === undefined || isVolumeBoundToClaim(chosen, claim));
     if (isFree && satisfiesClaim(chosen, claim)) return this.#bind(chosen, claim);
-    if (volumeName === '') await this.#askForVolume(claim);
+    if (volumeName === '') await this.#requestProvisioning(claim);
     else if (chosen !== undefined) {
-      const why = isFree ? 'requested volume does not suit the claim' : 'already bound to a different claim.';
-      this.#tell(claim, 'Warning', 'FailedBinding', `volume "${volumeName}" ${why}`);
+      const detail = isFree
+        ? 'requested volume does not suit the claim'
+        : 'already bound to a different claim.';
+      this.#recordEvent(claim, 'Warning', 'FailedBinding', `volume "${volumeName}" ${detail}`);
     }
     await this.#writeClaim(claim, { phase: 'Pending' });
     this.#queue.addAfter(key, retryMillis);
@@ -144,25 +146,25 @@ class VolumeBinder {
     );
   }
 
-  async #askForVolume(claim: PersistentVolumeClaim): Promise<void> {
+  async #requestProvisioning(claim: PersistentVolumeClaim): Promise<void> {
     const provisioner = this.#classOf(claim)?.provisioner ?? noProvisioner;
     if (this.#waitsForPod(claim)) {
       const message = 'waiting for first consumer to be created before binding';
-      return this.#tell(claim, 'Normal', 'WaitForFirstConsumer', message);
+      return this.#recordEvent(claim, 'Normal', 'WaitForFirstConsumer', message);
     }
     if (provisioner === noProvisioner) {
       const message = 'no persistent volumes available for this claim and no storage class is set';
-      return this.#tell(claim, 'Normal', 'FailedBinding', message);
+      return this.#recordEvent(claim, 'Normal', 'FailedBinding', message);
     }
     const { annotations = {} } = claim.metadata;
     if (provisionerAnnotations.some((name) => annotations[name] !== provisioner)) {
-      const asked = Object.fromEntries(provisionerAnnotations.map((name) => [name, provisioner]));
-      await this.#claimClient.update(annotated(claim, asked));
+      const provisionerValues = Object.fromEntries(provisionerAnnotations.map((name) => [name, provisioner]));
+      await this.#claimClient.update(annotated(claim, provisionerValues));
     }
     const message =
       `Waiting for a volume to be created either by the external provisioner '${provisioner}' or manually by the system administrator. ` +
       'If volume creation is delayed, please verify that the provisioner is running and correctly registered.';
-    this.#tell(claim, 'Normal', 'ExternalProvisioning', message);
+    this.#recordEvent(claim, 'Normal', 'ExternalProvisioning', message);
   }
 
   async #bind(volume: PersistentVolume, claim: PersistentVolumeClaim): Promise<void> {
@@ -170,7 +172,7 @@ class VolumeBinder {
     const owned = claimed === undefined ? volume : await this.#volumeClient.update(claimed);
     await this.#writeVolume(owned, 'Bound');
     const isNamed = (claim.spec.volumeName ?? '') !== '';
-    const known = isBound(claim)
+    const current = isBound(claim)
       ? claim
       : await this.#claimClient.update({
           ...annotated(claim, {
@@ -180,11 +182,11 @@ class VolumeBinder {
           spec: { ...claim.spec, volumeName: volume.metadata.name },
         });
     const { accessModes = [], capacity = {} } = volume.spec;
-    await this.#writeClaim(known, { phase: 'Bound', accessModes, capacity });
+    await this.#writeClaim(current, { phase: 'Bound', accessModes, capacity });
   }
 
-  async #lose(claim: PersistentVolumeClaim, reason: string, message: string): Promise<void> {
-    if (claim.status?.phase !== 'Lost') this.#tell(claim, 'Warning', reason, message);
+  async #markLost(claim: PersistentVolumeClaim, reason: string, message: string): Promise<void> {
+    if (claim.status?.phase !== 'Lost') this.#recordEvent(claim, 'Warning', reason, message);
     await this.#writeClaim(claim, { phase: 'Lost' });
   }
 
@@ -215,8 +217,8 @@ class VolumeBinder {
   async #claimOf(volume: PersistentVolume): Promise<PersistentVolumeClaim | undefined> {
     const { name = '', namespace = '' } = volume.spec.claimRef ?? {};
     if (name === '') return undefined;
-    const known = this.#claims.get(`${namespace}/${name}`);
-    if (known !== undefined && isVolumeBoundToClaim(volume, known)) return known;
+    const current = this.#claims.get(`${namespace}/${name}`);
+    if (current !== undefined && isVolumeBoundToClaim(volume, current)) return current;
     try {
       const claim = await this.#claimClient.get(name, namespace);
       return isVolumeBoundToClaim(volume, claim) ? claim : undefined;
@@ -243,7 +245,12 @@ class VolumeBinder {
     );
   }
 
-  #tell(claim: PersistentVolumeClaim, type: 'Normal' | 'Warning', reason: string, message: string): void {
+  #recordEvent(
+    claim: PersistentVolumeClaim,
+    type: 'Normal' | 'Warning',
+    reason: string,
+    message: string,
+  ): void {
     this.#context.recorder.record(claim, type, reason, message);
   }
 }

@@ -50,15 +50,15 @@ class CronJobReconciler {
     const cronJob = this.#cronJobLister.get(key);
     if (cronJob === undefined || cronJob.metadata.deletionTimestamp !== undefined) return;
     const { spec, metadata } = cronJob;
-    const own = listNamespace(this.#jobLister, metadata.namespace ?? '').filter(
+    const ownedJobs = listNamespace(this.#jobLister, metadata.namespace ?? '').filter(
       (job) => controllerOf(job)?.uid === metadata.uid,
     );
-    await this.#forgetOldest(cronJob, own);
-    let status = statusOf(cronJob, own);
+    await this.#pruneHistory(cronJob, ownedJobs);
+    let status = statusOf(cronJob, ownedJobs);
     const nowMillis = this.#context.platform.clock.wallMillis();
     const timeZone = spec.timeZone ?? 'UTC';
     const dueMillis = spec.suspend === true ? undefined : lastDue(cronJob, timeZone, nowMillis);
-    if (dueMillis !== undefined) status = await this.#run(cronJob, own, dueMillis, status);
+    if (dueMillis !== undefined) status = await this.#run(cronJob, ownedJobs, dueMillis, status);
     if (!equalJson(status, cronJob.status ?? {})) await this.#cronJobs.updateStatus({ ...cronJob, status });
     const next = spec.suspend === true ? undefined : nextRun(spec.schedule, timeZone, nowMillis);
     if (next !== undefined) this.#queue.addAfter(key, next - nowMillis + 100);
@@ -66,17 +66,17 @@ class CronJobReconciler {
 
   async #run(
     cronJob: CronJob,
-    own: readonly Job[],
+    ownedJobs: readonly Job[],
     dueMillis: number,
     status: CronJobStatus,
   ): Promise<CronJobStatus> {
     const { recorder } = this.#context;
     const { concurrencyPolicy = 'Allow' } = cronJob.spec;
-    const running = own.filter((job) => !isOver(job));
+    const running = ownedJobs.filter((job) => !isOver(job));
     const lastScheduleTime = formatTime(dueMillis);
     // The name is derived from the scheduled time, so a run cannot start twice.
     const name = `${cronJob.metadata.name}-${Math.floor(dueMillis / 60_000)}`;
-    if (own.some(({ metadata }) => metadata.name === name)) return { ...status, lastScheduleTime };
+    if (ownedJobs.some(({ metadata }) => metadata.name === name)) return { ...status, lastScheduleTime };
     if (concurrencyPolicy === 'Forbid' && running.length > 0) {
       const message = 'Not starting job because prior execution is running and concurrency policy is Forbid';
       recorder.record(cronJob, 'Normal', 'JobAlreadyActive', message);
@@ -89,9 +89,9 @@ class CronJobReconciler {
       }
     }
     const { metadata = {}, spec } = cronJob.spec.jobTemplate;
-    let made: Job;
+    let created: Job;
     try {
-      made = await this.#jobs.create({
+      created = await this.#jobs.create({
         apiVersion: 'batch/v1',
         kind: 'Job',
         metadata: {
@@ -109,15 +109,15 @@ class CronJobReconciler {
     }
     recorder.record(cronJob, 'Normal', 'SuccessfulCreate', `Created job ${name}`);
     const active = concurrencyPolicy === 'Replace' ? [] : (status.active ?? []);
-    return { ...status, active: [...active, referenceTo(made)], lastScheduleTime };
+    return { ...status, active: [...active, referenceTo(created)], lastScheduleTime };
   }
 
-  async #forgetOldest({ spec }: CronJob, own: readonly Job[]): Promise<void> {
+  async #pruneHistory({ spec }: CronJob, ownedJobs: readonly Job[]): Promise<void> {
     for (const [type, limit] of [
       ['Complete', spec.successfulJobsHistoryLimit ?? 3],
       ['Failed', spec.failedJobsHistoryLimit ?? 1],
     ] as const) {
-      const over = own
+      const over = ownedJobs
         .filter(({ status }) =>
           status?.conditions?.some((each) => each.type === type && each.status === 'True'),
         )
@@ -160,9 +160,9 @@ function lastDue(
   }
 }
 
-function statusOf({ status = {} }: CronJob, own: readonly Job[]): CronJobStatus {
-  const active = own.filter((job) => !isOver(job)).map(referenceTo);
-  const ends = own.flatMap(({ status: each }) => each?.completionTime ?? []).toSorted();
+function statusOf({ status = {} }: CronJob, ownedJobs: readonly Job[]): CronJobStatus {
+  const active = ownedJobs.filter((job) => !isOver(job)).map(referenceTo);
+  const ends = ownedJobs.flatMap(({ status: each }) => each?.completionTime ?? []).toSorted();
   const lastSuccessfulTime = [status.lastSuccessfulTime ?? '', ends.at(-1) ?? ''].toSorted().at(-1)!;
   return {
     ...(active.length > 0 && { active }),

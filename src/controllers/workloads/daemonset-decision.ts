@@ -55,7 +55,7 @@ export function nodeOf({ spec }: Pod): string | undefined {
  * Reports whether the node should run the daemon. With `mayStay`, NoSchedule taints are ignored for an
  * existing pod.
  */
-function suits({ spec: { template } }: DaemonSet, node: Node, mayStay: boolean): boolean {
+function shouldRunOn({ spec: { template } }: DaemonSet, node: Node, mayStay: boolean): boolean {
   const { spec } = template;
   const identity = { name: node.metadata.name, labels: node.metadata.labels ?? {} };
   if (spec.nodeName !== undefined && spec.nodeName !== identity.name) return false;
@@ -93,7 +93,7 @@ export function nextSteps(
   const isAvailable = (pod: Pod): boolean =>
     !isPodTerminating(pod) && millisUntilAvailable(pod, set.spec.minReadySeconds ?? 0, nowMillis) === 0;
   const { type = 'RollingUpdate', rollingUpdate = {} } = set.spec.updateStrategy ?? {};
-  const wanted = nodes.filter((node) => suits(set, node, false));
+  const wanted = nodes.filter((node) => shouldRunOn(set, node, false));
   const surge = resolveShare(rollingUpdate.maxSurge ?? 0, wanted.length, Math.ceil);
   const unavailableMax = resolveShare(rollingUpdate.maxUnavailable ?? 1, wanted.length, Math.ceil);
   /** Nodes whose only daemon pod has an old template. */
@@ -107,7 +107,7 @@ export function nextSteps(
     // Terminated pods are deleted, and replaced afterwards.
     remove.push(...own.filter((pod) => isPodTerminal(pod) && !isPodTerminating(pod)));
     const alive = own.filter((pod) => !isPodTerminal(pod) && !isPodTerminating(pod));
-    if (!suits(set, node, alive.length > 0)) {
+    if (!shouldRunOn(set, node, alive.length > 0)) {
       remove.push(...alive);
       continue;
     }
@@ -153,7 +153,7 @@ export function countedStatus(
   for (const node of nodes) {
     // If a node has two pods, count the older one.
     const [pod] = (byNode.get(node.metadata.name) ?? []).toSorted(oldestFirst);
-    if (!suits(set, node, false)) {
+    if (!shouldRunOn(set, node, false)) {
       if (pod !== undefined) misscheduled++;
       continue;
     }

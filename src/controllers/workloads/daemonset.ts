@@ -72,7 +72,7 @@ class DaemonSetReconciler {
     const set = this.#pods.owners.get(key);
     if (set === undefined || set.metadata.deletionTimestamp !== undefined) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
-    const maySettle = this.#pods.isSettled(key);
+    const isSettled = this.#pods.isSettled(key);
     const templates = await this.#history.upToDate(set);
     const hash =
       templates.update.metadata.labels?.[revisionLabel] ??
@@ -82,7 +82,7 @@ class DaemonSetReconciler {
     const nowMillis = this.#context.platform.clock.wallMillis();
     const waitMillis = nextAvailabilityMillis(set, pods, nowMillis);
     if (waitMillis !== undefined) this.#queue.addAfter(key, waitMillis);
-    if (maySettle) {
+    if (isSettled) {
       const { create, remove } = nextSteps(set, nodes, pods, hash, nowMillis);
       const due = remove.filter((pod) => !hasJustFailed(pod, nowMillis));
       if (due.length < remove.length) this.#queue.addAfter(key, failedPodAgeMillisMin);
@@ -94,11 +94,11 @@ class DaemonSetReconciler {
         [revisionLabel]: hash,
         ...(generation !== undefined && { 'pod-template-generation': generation }),
       };
-      const made = create.map((node) => {
+      const newPods = create.map((node) => {
         const pod = podFromTemplate(set, template, { generateName: `${set.metadata.name}-`, labels });
         return { ...pod, spec: specOn(node, pod.spec) };
       });
-      if (made.length > 0) await this.#podControl.create(set, made);
+      if (newPods.length > 0) await this.#podControl.create(set, newPods);
     }
     const status = countedStatus(
       set,

@@ -6,7 +6,7 @@ import { boundsOf } from './rollout.ts';
 /** Computes a Deployment's status (deployment/progress.go, sync.go: calculateStatus). */
 
 /** A condition without its timestamps. */
-export type Told = Pick<DeploymentCondition, 'type' | 'status' | 'reason' | 'message'>;
+export type ConditionUpdate = Pick<DeploymentCondition, 'type' | 'status' | 'reason' | 'message'>;
 
 /** The `progressDeadlineSeconds` value that means no deadline. */
 const noDeadline = 2 ** 31 - 1;
@@ -38,7 +38,7 @@ export function countedStatus(deployment: Deployment, { newest, all, nowMillis }
   const availableReplicas = total(all, 'availableReplicas');
   const wanted = spec.replicas ?? 1;
   const isAvailable = availableReplicas >= wanted - boundsOf(deployment).maxUnavailable;
-  const available: Told = isAvailable
+  const available: ConditionUpdate = isAvailable
     ? {
         type: 'Available',
         status: 'True',
@@ -90,23 +90,23 @@ export function progressedStatus(deployment: Deployment, rollout: Rollout): Depl
     newest === undefined
       ? `Deployment "${deployment.metadata.name}"`
       : `ReplicaSet "${newest.metadata.name}"`;
-  const say = (
+  const withProgress = (
     status: 'True' | 'False',
     reason: string,
     message: string,
     restart = false,
   ): DeploymentStatus => {
-    const told: Told = { type: 'Progressing', status, reason, message: `${subject} ${message}` };
-    return { ...counted, conditions: withCondition(failed, told, nowMillis, restart) };
+    const update: ConditionUpdate = { type: 'Progressing', status, reason, message: `${subject} ${message}` };
+    return { ...counted, conditions: withCondition(failed, update, nowMillis, restart) };
   };
   if (isComplete(deployment, counted))
-    return say('True', 'NewReplicaSetAvailable', 'has successfully progressed.');
+    return withProgress('True', 'NewReplicaSetAvailable', 'has successfully progressed.');
   if (wasComplete) return { ...counted, conditions: failed };
   if (hasProgressed(deployment.status ?? {}, counted)) {
-    return say('True', 'ReplicaSetUpdated', 'is progressing.', true);
+    return withProgress('True', 'ReplicaSetUpdated', 'is progressing.', true);
   }
   if (isOverdue(deployment, nowMillis)) {
-    return say('False', 'ProgressDeadlineExceeded', 'has timed out progressing.');
+    return withProgress('False', 'ProgressDeadlineExceeded', 'has timed out progressing.');
   }
   return { ...counted, conditions: failed };
 }
@@ -149,14 +149,14 @@ function isOverdue(deployment: Deployment, nowMillis: number): boolean {
  */
 export function withCondition(
   conditions: readonly DeploymentCondition[],
-  told: Told,
+  update: ConditionUpdate,
   nowMillis: number,
   restarts = false,
 ): readonly DeploymentCondition[] {
-  const before = conditions.find(({ type }) => type === told.type);
-  if (!restarts && before?.status === told.status && before.reason === told.reason) return conditions;
+  const before = conditions.find(({ type }) => type === update.type);
+  if (!restarts && before?.status === update.status && before.reason === update.reason) return conditions;
   const now = formatTime(nowMillis);
-  const { type, status, reason, message } = told;
+  const { type, status, reason, message } = update;
   const transition = before?.status === status ? (before.lastTransitionTime ?? now) : now;
   const after: DeploymentCondition = {
     type,

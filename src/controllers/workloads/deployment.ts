@@ -20,7 +20,7 @@ import {
   progressedStatus,
   withCondition,
   type Rollout,
-  type Told,
+  type ConditionUpdate,
 } from './deployment-status.ts';
 import {
   historyWith,
@@ -62,7 +62,7 @@ interface Sets {
   readonly newest: ReplicaSet | undefined;
   readonly old: readonly ReplicaSet[];
   /** The condition to record if the newest ReplicaSet was just created. */
-  readonly told?: Told | undefined;
+  readonly conditionUpdate?: ConditionUpdate | undefined;
 }
 
 class DeploymentReconciler {
@@ -103,7 +103,7 @@ class DeploymentReconciler {
     if (paused !== undefined) return this.#write(deployment, paused);
     if (deployment.spec.paused === true || wasResized(deployment, sets)) {
       await this.#resize(deployment, proportionalSizes(deployment, sets.newest, sets.old));
-      if (deployment.spec.paused === true) await this.#forgetOldest(deployment, sets);
+      if (deployment.spec.paused === true) await this.#pruneHistory(deployment, sets);
       return this.#write(deployment, countedStatus(deployment, this.#rollout(sets)));
     }
     const after =
@@ -111,8 +111,11 @@ class DeploymentReconciler {
         ? await this.#recreate(deployment, sets)
         : await this.#roll(deployment, sets);
     if (after === undefined) return;
-    const status = progressedStatus(this.#withTold(deployment, after.told), this.#rollout(after));
-    if (isComplete(deployment, status)) await this.#forgetOldest(deployment, after);
+    const status = progressedStatus(
+      this.#withCondition(deployment, after.conditionUpdate),
+      this.#rollout(after),
+    );
+    if (isComplete(deployment, status)) await this.#pruneHistory(deployment, after);
     await this.#write(deployment, status);
   }
 
@@ -120,7 +123,7 @@ class DeploymentReconciler {
     const newest = await this.#ensureNewest(deployment, sets);
     if (newest === undefined) return undefined;
     await this.#resize(deployment, rollingStep(deployment, newest, sets.old));
-    return { newest, old: sets.old, told: aboutNewest(sets, newest) };
+    return { newest, old: sets.old, conditionUpdate: creationCondition(sets, newest) };
   }
 
   /** Runs one step of the Recreate strategy, which starts no new pod until all old ones are gone. */
@@ -137,7 +140,7 @@ class DeploymentReconciler {
     const newest = await this.#ensureNewest(deployment, sets);
     if (newest === undefined) return undefined;
     await this.#resize(deployment, [{ set: newest, replicas: deployment.spec.replicas ?? 1 }]);
-    return { newest, old: sets.old, told: aboutNewest(sets, newest) };
+    return { newest, old: sets.old, conditionUpdate: creationCondition(sets, newest) };
   }
 
   /**
@@ -169,7 +172,7 @@ class DeploymentReconciler {
           metadata: { ...newest.metadata, annotations: after },
           spec: { ...newest.spec, minReadySeconds },
         });
-    await this.#showRevision(deployment, current);
+    await this.#syncRevision(deployment, current);
     return current;
   }
 
@@ -203,15 +206,20 @@ class DeploymentReconciler {
           template: { ...template, metadata: { ...template.metadata, labels } },
         },
       });
-      if (replicas > 0) this.#tellScaled(deployment, name, 0, replicas);
-      await this.#showRevision(deployment, created);
+      if (replicas > 0) this.#recordScaled(deployment, name, 0, replicas);
+      await this.#syncRevision(deployment, created);
       return created;
     } catch (error) {
-      if (isApiError(error, 'AlreadyExists')) return this.#evade(deployment, name);
+      if (isApiError(error, 'AlreadyExists')) return this.#handleCollision(deployment, name);
       if (!isRequestError(error)) throw error;
       const { message } = error;
-      const told: Told = { type: 'Progressing', status: 'False', reason: 'ReplicaSetCreateError', message };
-      await this.#write(deployment, this.#withTold(deployment, told).status ?? {});
+      const update: ConditionUpdate = {
+        type: 'Progressing',
+        status: 'False',
+        reason: 'ReplicaSetCreateError',
+        message,
+      };
+      await this.#write(deployment, this.#withCondition(deployment, update).status ?? {});
       throw error;
     }
   }
@@ -220,7 +228,7 @@ class DeploymentReconciler {
    * Handles a taken name: either this Deployment's own ReplicaSet is not cached yet, or the template hash
    * collided.
    */
-  async #evade(deployment: Deployment, name: string): Promise<undefined> {
+  async #handleCollision(deployment: Deployment, name: string): Promise<undefined> {
     const { namespace = '', uid } = deployment.metadata;
     const found = await this.#replicaSets.get(name, namespace);
     const isOurs = controllerOf(found)?.uid === uid && found.spec.template !== undefined;
@@ -231,7 +239,7 @@ class DeploymentReconciler {
   }
 
   /** Copies the revision annotation to the Deployment, where `kubectl rollout history` reads it. */
-  async #showRevision(deployment: Deployment, set: ReplicaSet): Promise<void> {
+  async #syncRevision(deployment: Deployment, set: ReplicaSet): Promise<void> {
     const { metadata } = deployment;
     const revision = String(revisionOf(set));
     if (metadata.annotations?.[revisionAnnotation] === revision) return;
@@ -239,13 +247,13 @@ class DeploymentReconciler {
     await this.#deployments.update({ ...deployment, metadata: { ...metadata, annotations } });
   }
 
-  #withTold(deployment: Deployment, told: Told | undefined): Deployment {
-    if (told === undefined) return deployment;
+  #withCondition(deployment: Deployment, update: ConditionUpdate | undefined): Deployment {
+    if (update === undefined) return deployment;
     const { status = {} } = deployment;
     const nowMillis = this.#context.platform.clock.wallMillis();
     return {
       ...deployment,
-      status: { ...status, conditions: withCondition(status.conditions ?? [], told, nowMillis) },
+      status: { ...status, conditions: withCondition(status.conditions ?? [], update, nowMillis) },
     };
   }
 
@@ -258,7 +266,7 @@ class DeploymentReconciler {
     if (!isPaused && progressing === undefined) return undefined;
     // Do not overwrite a timeout with Paused, because resuming would then reset the deadline.
     if (isPaused && progressing?.reason === 'ProgressDeadlineExceeded') return undefined;
-    const told: Told = {
+    const update: ConditionUpdate = {
       type: 'Progressing',
       status: 'Unknown',
       ...(isPaused
@@ -267,7 +275,7 @@ class DeploymentReconciler {
     };
     return {
       ...status,
-      conditions: withCondition(conditions, told, this.#context.platform.clock.wallMillis()),
+      conditions: withCondition(conditions, update, this.#context.platform.clock.wallMillis()),
     };
   }
 
@@ -276,26 +284,26 @@ class DeploymentReconciler {
     await forEachParallel(sizes, async ({ set, replicas }) => {
       const { metadata, spec } = set;
       const before = replicasOf(set);
-      const isTold = Object.entries(annotations).every(
+      const isAnnotated = Object.entries(annotations).every(
         ([name, value]) => metadata.annotations?.[name] === value,
       );
-      if (before === replicas && isTold) return;
+      if (before === replicas && isAnnotated) return;
       await this.#replicaSets.update({
         ...set,
         metadata: { ...metadata, annotations: { ...metadata.annotations, ...annotations } },
         spec: { ...spec, replicas },
       });
-      if (before !== replicas) this.#tellScaled(deployment, metadata.name, before, replicas);
+      if (before !== replicas) this.#recordScaled(deployment, metadata.name, before, replicas);
     });
   }
 
-  #tellScaled(deployment: Deployment, name: string, from: number, to: number): void {
+  #recordScaled(deployment: Deployment, name: string, from: number, to: number): void {
     const message = `Scaled ${to > from ? 'up' : 'down'} replica set ${name} from ${from} to ${to}`;
     this.#context.recorder.record(deployment, 'Normal', 'ScalingReplicaSet', message);
   }
 
   /** Deletes the oldest ReplicaSets beyond `revisionHistoryLimit`. */
-  async #forgetOldest(deployment: Deployment, { old }: Sets): Promise<void> {
+  async #pruneHistory(deployment: Deployment, { old }: Sets): Promise<void> {
     const { revisionHistoryLimit = 10 } = deployment.spec;
     const byRevision = old
       .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
@@ -361,7 +369,7 @@ class DeploymentReconciler {
 }
 
 /** Returns the condition for a newly created ReplicaSet, or undefined if it existed before. */
-function aboutNewest(before: Sets, { metadata: { name } }: ReplicaSet): Told | undefined {
+function creationCondition(before: Sets, { metadata: { name } }: ReplicaSet): ConditionUpdate | undefined {
   const type = 'Progressing';
   return before.newest === undefined
     ? { type, status: 'True', reason: 'NewReplicaSetCreated', message: `Created new replica set "${name}"` }

@@ -55,7 +55,11 @@ export function disruptionStatus(
 }
 
 /** Returns a status that allows no disruptions, for when the expected pod count is unknown. */
-export function failedStatus(budget: PodDisruptionBudget, why: string, nowMillis: number): DisruptionStatus {
+export function failedStatus(
+  budget: PodDisruptionBudget,
+  message: string,
+  nowMillis: number,
+): DisruptionStatus {
   return {
     currentHealthy: 0,
     desiredHealthy: 0,
@@ -63,7 +67,7 @@ export function failedStatus(budget: PodDisruptionBudget, why: string, nowMillis
     ...budget.status,
     ...observed(budget),
     disruptionsAllowed: 0,
-    conditions: [allowedCondition(budget, false, 'SyncFailed', why, nowMillis)],
+    conditions: [allowedCondition(budget, false, 'SyncFailed', message, nowMillis)],
   };
 }
 
@@ -84,10 +88,10 @@ function stillDisrupted(
   nowMillis: number,
 ): Readonly<Record<string, string>> {
   const { disruptedPods = {} } = status ?? {};
-  const there = new Set(pods.filter((pod) => !isPodTerminating(pod)).map(({ metadata }) => metadata.name));
+  const existing = new Set(pods.filter((pod) => !isPodTerminating(pod)).map(({ metadata }) => metadata.name));
   return Object.fromEntries(
     Object.entries(disruptedPods).filter(
-      ([name, time]) => there.has(name) && evictedMillis(time) + evictionMillisMax > nowMillis,
+      ([name, time]) => existing.has(name) && evictedMillis(time) + evictionMillisMax > nowMillis,
     ),
   );
 }

@@ -70,7 +70,7 @@ class DisruptionReconciler {
     this.#pods = pods.lister;
     const addBudgetsOf = (pod: Pod): void => {
       for (const budget of listNamespace(this.#budgets, pod.metadata.namespace ?? ''))
-        if (isFor(budget, pod)) queue.add(keyOf(budget));
+        if (selectsPod(budget, pod)) queue.add(keyOf(budget));
     };
     pods.addHandler({
       added: addBudgetsOf,
@@ -94,11 +94,11 @@ class DisruptionReconciler {
     if (budget === undefined) return;
     const { clock } = this.#context.platform;
     const pods = listNamespace(this.#pods, budget.metadata.namespace ?? '').filter((pod) =>
-      isFor(budget, pod),
+      selectsPod(budget, pod),
     );
     if (pods.length === 0)
       this.#context.recorder.record(budget, 'Normal', 'NoPods', 'No matching pods found');
-    const wanted = needsScale(budget) ? await this.#wanted(budget, pods) : pods.length;
+    const wanted = needsScale(budget) ? await this.#expectedPodCount(budget, pods) : pods.length;
     const statusOf = (current: PodDisruptionBudget): DisruptionStatus =>
       typeof wanted === 'number'
         ? disruptionStatus(current, pods, wanted, clock.wallMillis())
@@ -113,24 +113,24 @@ class DisruptionReconciler {
   }
 
   /** Returns the total desired replicas of the pods' controllers, or an error message. */
-  async #wanted(budget: PodDisruptionBudget, pods: readonly Pod[]): Promise<number | string> {
+  async #expectedPodCount(budget: PodDisruptionBudget, pods: readonly Pod[]): Promise<number | string> {
     const { recorder } = this.#context;
-    const asked = new Set<string>();
+    const visited = new Set<string>();
     const replicas = new Map<string, number>();
     for (const pod of pods) {
       const owner = controllerOf(pod);
       if (owner === undefined) {
         const message = `${pod.metadata.name} has no controller: such pods are counted only if minAvailable is an integer`;
         recorder.record(budget, 'Warning', 'UnmanagedPods', message);
-      } else if (!asked.has(owner.uid)) {
+      } else if (!visited.has(owner.uid)) {
         const scale = await this.#scaleOf(pod, owner);
         if (scale === undefined) {
-          const why = `found no controllers for pod "${pod.metadata.name}"`;
-          const message = `Failed to calculate the number of expected pods: ${why}`;
+          const cause = `found no controllers for pod "${pod.metadata.name}"`;
+          const message = `Failed to calculate the number of expected pods: ${cause}`;
           recorder.record(budget, 'Warning', 'CalculateExpectedPodCountFailed', message);
-          return why;
+          return cause;
         }
-        asked.add(owner.uid);
+        visited.add(owner.uid);
         replicas.set(scale.uid, scale.replicas);
       }
     }
@@ -140,19 +140,19 @@ class DisruptionReconciler {
   /** Returns the scale of the pod's controller, or of the Deployment that owns that controller. */
   async #scaleOf(pod: Pod, owner: OwnerReference): Promise<Replicas | undefined> {
     const { namespace = '' } = pod.metadata;
-    if (!this.#owners.has(kindNameOf(owner))) return this.#askScale(owner, namespace);
-    const set = this.#known(owner, namespace);
+    if (!this.#owners.has(kindNameOf(owner))) return this.#getScale(owner, namespace);
+    const set = this.#cachedOwner(owner, namespace);
     const above = set && controllerOf(set);
-    const scaled = (above && this.#known(above, namespace)) ?? set;
+    const scaled = (above && this.#cachedOwner(above, namespace)) ?? set;
     return scaled && { uid: scaled.metadata.uid, replicas: scaled.spec.replicas ?? 1 };
   }
 
-  #known(owner: OwnerReference, namespace: string): Scaled | undefined {
+  #cachedOwner(owner: OwnerReference, namespace: string): Scaled | undefined {
     const found = this.#owners.get(kindNameOf(owner))?.get(`${namespace}/${owner.name}`);
     return found?.metadata.uid === owner.uid ? found : undefined;
   }
 
-  async #askScale(owner: OwnerReference, namespace: string): Promise<Replicas | undefined> {
+  async #getScale(owner: OwnerReference, namespace: string): Promise<Replicas | undefined> {
     const ref = this.#context.served.refOf(kindNameOf(owner));
     if (ref === undefined) return undefined;
     try {
@@ -168,6 +168,6 @@ class DisruptionReconciler {
   }
 }
 
-function isFor({ spec }: PodDisruptionBudget, pod: Pod): boolean {
+function selectsPod({ spec }: PodDisruptionBudget, pod: Pod): boolean {
   return spec.selector !== undefined && matchesLabelSelector(spec.selector, pod.metadata.labels);
 }
