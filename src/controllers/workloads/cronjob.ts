@@ -12,7 +12,7 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { controllerOf, controllerReference } from '../ownership.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
-import { isOver } from './job-verdict.ts';
+import { isJobFinished } from './job-verdict.ts';
 
 const workers = 5;
 /** After this many missed runs, the search skips ahead, because only the latest run matters. */
@@ -72,7 +72,7 @@ class CronJobReconciler {
   ): Promise<CronJobStatus> {
     const { recorder } = this.#context;
     const { concurrencyPolicy = 'Allow' } = cronJob.spec;
-    const running = ownedJobs.filter((job) => !isOver(job));
+    const running = ownedJobs.filter((job) => !isJobFinished(job));
     const lastScheduleTime = formatTime(dueMillis);
     // The name is derived from the scheduled time, so a run cannot start twice.
     const name = `${cronJob.metadata.name}-${Math.floor(dueMillis / 60_000)}`;
@@ -161,7 +161,7 @@ function lastDue(
 }
 
 function statusOf({ status = {} }: CronJob, ownedJobs: readonly Job[]): CronJobStatus {
-  const active = ownedJobs.filter((job) => !isOver(job)).map(referenceTo);
+  const active = ownedJobs.filter((job) => !isJobFinished(job)).map(referenceTo);
   const ends = ownedJobs.flatMap(({ status: each }) => each?.completionTime ?? []).toSorted();
   const lastSuccessfulTime = [status.lastSuccessfulTime ?? '', ends.at(-1) ?? ''].toSorted().at(-1)!;
   return {

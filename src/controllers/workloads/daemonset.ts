@@ -73,7 +73,7 @@ class DaemonSetReconciler {
     if (set === undefined || set.metadata.deletionTimestamp !== undefined) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
     const isSettled = this.#pods.isSettled(key);
-    const templates = await this.#history.upToDate(set);
+    const templates = await this.#history.sync(set);
     const hash =
       templates.update.metadata.labels?.[revisionLabel] ??
       templateHash(set.spec.template, templates.collisionCount);
@@ -113,7 +113,7 @@ class DaemonSetReconciler {
     const hashes = new Set(pods.flatMap((pod) => pod.metadata.labels?.[revisionLabel] ?? []));
     const inUse = templates.all.filter(({ metadata }) => hashes.has(metadata.labels?.[revisionLabel] ?? ''));
     const names = [templates.update, ...inUse].map(({ metadata }) => metadata.name);
-    await this.#history.forgetOldest(set, templates, new Set(names));
+    await this.#history.prune(set, templates, new Set(names));
   }
 }
 

@@ -42,14 +42,14 @@ export function planOf(job: Job, pods: readonly Pod[], nowMillis: number): JobPl
   const progress = verdict?.type === 'Failed' ? progressOf(job, pods, true) : soFar;
   const { active, good, bad, successes, failures } = progress;
   const isStopping = verdict !== undefined || isSuspended;
-  const remove = isStopping ? active : tooMany(job, progress);
+  const remove = isStopping ? active : excessPods(job, progress);
   const stays = active.filter((pod) => !remove.includes(pod));
   const leaving = pods.filter((pod) => isPodTerminating(pod) && !isPodTerminal(pod));
-  const witnesses = witnessesOf(job, progress);
+  const lastFailed = lastFailedByIndex(job, progress);
   const present = [...active, ...(spec.podReplacementPolicy === 'Failed' ? leaving : [])];
   const { create, dueMillis } = isStopping
     ? { create: [], dueMillis: Infinity }
-    : attemptsOf(job, { pods, present, progress, witnesses }, nowMillis);
+    : attemptsOf(job, { pods, present, progress, witnesses: lastFailed }, nowMillis);
   const nextMillis = isStopping ? Infinity : Math.min(dueMillis, deadline);
   const terminating = leaving.length + remove.length;
   const isFinal =
@@ -57,7 +57,7 @@ export function planOf(job: Job, pods: readonly Pod[], nowMillis: number): JobPl
   const conditions = conditionsAfter(before.conditions ?? [], isSuspended, verdict, isFinal, nowMillis);
   const finished =
     verdict === undefined
-      ? [...good, ...bad.filter((pod) => witnesses.get(indexOf(pod)) !== pod), ...remove]
+      ? [...good, ...bad.filter((pod) => lastFailed.get(indexOf(pod)) !== pod), ...remove]
       : pods;
   return {
     status: {
@@ -99,7 +99,7 @@ function isOpen({ spec }: Job, { completedIndexes, failedIndexes }: Progress, in
 }
 
 /** Returns the excess pods: those whose index is finished or duplicated, and those beyond `parallelism`. */
-function tooMany(job: Job, progress: Progress): readonly Pod[] {
+function excessPods(job: Job, progress: Progress): readonly Pod[] {
   const { completionMode, parallelism = 1 } = job.spec;
   const seen = new Set<number>();
   const isNeeded = (index: number): boolean =>
@@ -113,7 +113,7 @@ function tooMany(job: Job, progress: Progress): readonly Pod[] {
  * With `backoffLimitPerIndex`, returns the last failed pod of each index that awaits a retry. That pod holds
  * the failure count, so it is retained until it is replaced.
  */
-function witnessesOf(job: Job, progress: Progress): ReadonlyMap<number, Pod> {
+function lastFailedByIndex(job: Job, progress: Progress): ReadonlyMap<number, Pod> {
   if (job.spec.backoffLimitPerIndex === undefined) return new Map();
   const running = new Set(progress.active.map(indexOf));
   const waiting = progress.bad.filter(
@@ -129,7 +129,7 @@ function attemptCount(job: Job, failed: Pod): number {
   return counted + ignored;
 }
 
-interface Situation {
+interface CreationState {
   readonly pods: readonly Pod[];
   /** Pods that cannot be replaced yet. */
   readonly present: readonly Pod[];
@@ -140,7 +140,7 @@ interface Situation {
 /** Returns the pods to create now, and the time at which the first delayed one is due. */
 function attemptsOf(
   job: Job,
-  { pods, present, progress, witnesses }: Situation,
+  { pods, present, progress, witnesses: lastFailed }: CreationState,
   nowMillis: number,
 ): { readonly create: readonly Attempt[]; readonly dueMillis: number } {
   const { parallelism = 1, completions, completionMode, backoffLimitPerIndex } = job.spec;
@@ -155,7 +155,7 @@ function attemptsOf(
   let dueMillis = Infinity;
   for (let index = 0; create.length < count && index < (completions ?? count); index++) {
     if (completionMode === 'Indexed' && (taken.has(index) || !isOpen(job, progress, index))) continue;
-    const last = witnesses.get(index);
+    const last = lastFailed.get(index);
     const atMillis = last === undefined ? 0 : retryAtMillis(last, attemptCount(job, last));
     if (atMillis > nowMillis) dueMillis = Math.min(dueMillis, atMillis);
     else

@@ -21,7 +21,7 @@ export function hasFailed({ spec }: Job, pod: Pod): boolean {
 }
 
 /** Returns the action of the first `podFailurePolicy` rule that matches the pod, and a message. */
-export function rulingOn(
+export function matchFailurePolicy(
   { spec }: Job,
   pod: Pod,
 ): { readonly action: FailureRule['action']; readonly message: string } {
@@ -34,18 +34,18 @@ export function rulingOn(
 }
 
 function matchOf({ onExitCodes, onPodConditions }: FailureRule, pod: Pod): string | undefined {
-  const who = `${pod.metadata.namespace ?? ''}/${pod.metadata.name}`;
+  const podKey = `${pod.metadata.namespace ?? ''}/${pod.metadata.name}`;
   if (onExitCodes === undefined) {
     const met = pod.status?.conditions?.find(({ type, status }) =>
       onPodConditions?.some((one) => one.type === type && one.status === status),
     );
-    return met && `Pod ${who} has condition ${met.type}`;
+    return met && `Pod ${podKey} has condition ${met.type}`;
   }
   const { containerName, operator, values } = onExitCodes;
   for (const { name, state } of containerStatusesOf(pod)) {
     const code = state?.terminated?.exitCode ?? 0;
     if (code !== 0 && name === (containerName ?? name) && values.includes(code) === (operator === 'In'))
-      return `Container ${name} for pod ${who} failed with exit code ${code}`;
+      return `Container ${name} for pod ${podKey} failed with exit code ${code}`;
   }
   return undefined;
 }
@@ -65,9 +65,12 @@ export interface IndexFailures {
 
 /** Returns the index's failure counts up to and including this failed pod. */
 export function failuresUpTo(job: Job, pod: Pod): IndexFailures {
-  const told = (annotation: string): number => Number(pod.metadata.annotations?.[annotation]) || 0;
-  const ignored = rulingOn(job, pod).action === 'Ignore' ? 1 : 0;
-  return { counted: told(countedAnnotation) + 1 - ignored, ignored: told(ignoredAnnotation) + ignored };
+  const annotated = (annotation: string): number => Number(pod.metadata.annotations?.[annotation]) || 0;
+  const ignored = matchFailurePolicy(job, pod).action === 'Ignore' ? 1 : 0;
+  return {
+    counted: annotated(countedAnnotation) + 1 - ignored,
+    ignored: annotated(ignoredAnnotation) + ignored,
+  };
 }
 
 export function failureAnnotations({ counted, ignored }: IndexFailures): Readonly<Record<string, string>> {

@@ -1,7 +1,7 @@
 import { isPodActive, isPodTerminal } from '../../api/pods/state.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Job } from '../../api/types/batch.ts';
-import { failuresUpTo, hasFailed, rulingOn } from './job-failures.ts';
+import { failuresUpTo, hasFailed, matchFailurePolicy } from './job-failures.ts';
 import { indexesIn, indexOf } from './job-indexes.ts';
 
 /** Computes a Job's progress from the counts in its status and its current pods. */
@@ -43,11 +43,12 @@ export interface Progress {
  */
 export function progressOf(job: Job, pods: readonly Pod[], isLost = false): Progress {
   const { spec, status = {} } = job;
-  const { succeeded: knownGood = [], failed: knownBad = [] } = status.uncountedTerminatedPods ?? {};
+  const { succeeded: recordedSucceeded = [], failed: recordedFailed = [] } =
+    status.uncountedTerminatedPods ?? {};
   const tracked = pods.filter(isTracked);
   // A terminating pod that was recorded as failed stays failed, even if it then succeeds.
   const hasSucceeded = (pod: Pod): boolean =>
-    pod.status?.phase === 'Succeeded' && !knownBad.includes(pod.metadata.uid);
+    pod.status?.phase === 'Succeeded' && !recordedFailed.includes(pod.metadata.uid);
   const good = tracked.filter(hasSucceeded);
   const bad = tracked.filter(
     (pod) => !hasSucceeded(pod) && (isLost || isPodTerminal(pod) || hasFailed(job, pod)),
@@ -65,7 +66,7 @@ export function progressOf(job: Job, pods: readonly Pod[], isLost = false): Prog
     status.failedIndexes,
     bad.filter((pod) => endsItsIndex(job, pod)),
   );
-  const counting = bad.filter((pod) => rulingOn(job, pod).action !== 'Ignore');
+  const counting = bad.filter((pod) => matchFailurePolicy(job, pod).action !== 'Ignore');
   return {
     active: pods.filter(isPodActive),
     good,
@@ -73,8 +74,8 @@ export function progressOf(job: Job, pods: readonly Pod[], isLost = false): Prog
     // In an Indexed Job, the completed indexes already record the successes.
     successes: isIndexed
       ? { counted: completedIndexes.size, waiting: [] }
-      : tally(status.succeeded ?? 0, knownGood, good, tracked),
-    failures: tally(status.failed ?? 0, knownBad, counting, tracked),
+      : tally(status.succeeded ?? 0, recordedSucceeded, good, tracked),
+    failures: tally(status.failed ?? 0, recordedFailed, counting, tracked),
     completedIndexes,
     failedIndexes: new Set(givenUp.filter((index) => !completedIndexes.has(index))),
   };
@@ -83,7 +84,7 @@ export function progressOf(job: Job, pods: readonly Pod[], isLost = false): Prog
 function endsItsIndex(job: Job, pod: Pod): boolean {
   const { backoffLimitPerIndex: limit } = job.spec;
   if (limit === undefined || !hasFailed(job, pod)) return false;
-  return rulingOn(job, pod).action === 'FailIndex' || failuresUpTo(job, pod).counted > limit;
+  return matchFailurePolicy(job, pod).action === 'FailIndex' || failuresUpTo(job, pod).counted > limit;
 }
 
 /**

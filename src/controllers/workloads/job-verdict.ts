@@ -1,13 +1,13 @@
 import { formatTime } from '../../api/formats/time.ts';
 import type { Condition } from '../../api/types/meta.ts';
 import type { Job } from '../../api/types/batch.ts';
-import { containerStatusesOf, rulingOn } from './job-failures.ts';
+import { containerStatusesOf, matchFailurePolicy } from './job-failures.ts';
 import { rangesIn } from './job-indexes.ts';
 import { totalOf, type Progress } from './job-progress.ts';
 
 /** Decides a Job's outcome and its terminal conditions. */
 
-export function isOver({ status }: Job): boolean {
+export function isJobFinished({ status }: Job): boolean {
   return (status?.conditions ?? []).some(
     ({ type, status: is }) => (type === 'Complete' || type === 'Failed') && is === 'True',
   );
@@ -46,7 +46,7 @@ function failureOf(job: Job, progress: Progress, isLate: boolean): Verdict | und
   const { backoffLimit = 6, maxFailedIndexes = Infinity, completions = 0, template } = job.spec;
   const { active, bad, failures, failedIndexes, completedIndexes } = progress;
   const failed = (reason: string, message: string): Verdict => ({ type: 'Failed', reason, message });
-  const fatal = bad.map((pod) => rulingOn(job, pod)).find(({ action }) => action === 'FailJob');
+  const fatal = bad.map((pod) => matchFailurePolicy(job, pod)).find(({ action }) => action === 'FailJob');
   if (fatal !== undefined) return failed('PodFailurePolicy', fatal.message);
   // With restartPolicy OnFailure, the pod never fails, so count its container restarts.
   const restarted = template.spec.restartPolicy === 'OnFailure' ? active.flatMap(containerStatusesOf) : [];
@@ -95,8 +95,8 @@ export function conditionsAfter(
 ): readonly Condition[] {
   const time = formatTime(nowMillis);
   const conditions = [...before];
-  const known = before.find(({ type }) => type === 'Suspended');
-  if (isSuspended !== (known?.status === 'True')) {
+  const existing = before.find(({ type }) => type === 'Suspended');
+  if (isSuspended !== (existing?.status === 'True')) {
     const told = isSuspended
       ? { status: 'True' as const, reason: 'JobSuspended', message: 'Job suspended' }
       : { status: 'False' as const, reason: 'JobResumed', message: 'Job resumed' };

@@ -18,7 +18,7 @@ import { planOf, type Attempt } from './job-decision.ts';
 import { failureAnnotations } from './job-failures.ts';
 import { indexAnnotation } from './job-indexes.ts';
 import { isTracked, trackingFinalizer } from './job-progress.ts';
-import { isOver } from './job-verdict.ts';
+import { isJobFinished } from './job-verdict.ts';
 
 const workers = 5;
 /** Jobs whose `managedBy` has another value belong to another controller. */
@@ -64,32 +64,34 @@ class JobReconciler {
     const suspects = listNamespace(this.#allPods, namespace).filter((pod) => this.#seemsOrphaned(pod));
     if (suspects.length === 0) return;
     // Confirm with the server, because the Job may not be cached yet (M3 in controller-manager.ts).
-    const living = new Set((await this.#jobs.list({ namespace })).items.map(({ metadata }) => metadata.uid));
-    await this.#letGo(suspects.filter((pod) => !living.has(controllerOf(pod)?.uid ?? '')));
+    const existing = new Set(
+      (await this.#jobs.list({ namespace })).items.map(({ metadata }) => metadata.uid),
+    );
+    await this.#removeFinalizers(suspects.filter((pod) => !existing.has(controllerOf(pod)?.uid ?? '')));
   }
 
   #seemsOrphaned(pod: Pod): boolean {
     if (!isTracked(pod)) return false;
     const owner = controllerOf(pod);
     if (owner === undefined) return true;
-    const known = this.#pods.owners.get(`${pod.metadata.namespace ?? ''}/${owner.name}`);
-    return owner.kind === 'Job' && known?.metadata.uid !== owner.uid;
+    const cached = this.#pods.owners.get(`${pod.metadata.namespace ?? ''}/${owner.name}`);
+    return owner.kind === 'Job' && cached?.metadata.uid !== owner.uid;
   }
 
   async reconcile(key: ObjectKey): Promise<void> {
     const job = this.#pods.owners.get(key);
     if (job === undefined || (job.spec.managedBy ?? ownName) !== ownName) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
-    const maySettle = this.#pods.isSettled(key);
+    const isSettled = this.#pods.isSettled(key);
     const pods = await this.#pods.claim(job);
-    if (isOver(job) || job.metadata.deletionTimestamp !== undefined)
-      return this.#letGo(pods.filter(isTracked));
-    if (!maySettle) return;
+    if (isJobFinished(job) || job.metadata.deletionTimestamp !== undefined)
+      return this.#removeFinalizers(pods.filter(isTracked));
+    if (!isSettled) return;
     const plan = planOf(job, pods, this.#context.platform.clock.wallMillis());
     // Write the status first, without retrying on conflict, because it records which pods have been counted.
     if (!equalJson(plan.status, job.status)) await this.#jobs.updateStatus({ ...job, status: plan.status });
-    this.#tell(job, plan.status.conditions ?? []);
-    await this.#letGo(plan.release);
+    this.#recordEvents(job, plan.status.conditions ?? []);
+    await this.#removeFinalizers(plan.release);
     if (plan.remove.length > 0) await this.#podControl.delete(job, plan.remove);
     if (plan.create.length > 0) {
       await this.#podControl.create(
@@ -100,7 +102,7 @@ class JobReconciler {
     if (plan.afterMillis !== undefined) this.#queue.addAfter(key, plan.afterMillis);
   }
 
-  #tell(job: Job, conditions: NonNullable<Job['status']>['conditions'] = []): void {
+  #recordEvents(job: Job, conditions: NonNullable<Job['status']>['conditions'] = []): void {
     const isNew = ({ type }: { type: string }): boolean =>
       !(job.status?.conditions ?? []).some((before) => before.type === type);
     for (const { type, reason = '', message = '' } of conditions.filter(isNew)) {
@@ -109,7 +111,7 @@ class JobReconciler {
     }
   }
 
-  async #letGo(pods: readonly Pod[]): Promise<void> {
+  async #removeFinalizers(pods: readonly Pod[]): Promise<void> {
     await forEachParallel(pods, async ({ metadata }) => {
       const { name, namespace = '', uid, resourceVersion } = metadata;
       const finalizers = (metadata.finalizers ?? []).filter((each) => each !== trackingFinalizer);
@@ -129,14 +131,14 @@ function podOf(job: Job, { index, failures }: Attempt): NewObject<Pod> {
   const finalizers = [...(template.metadata?.finalizers ?? []), trackingFinalizer];
   if (completionMode !== 'Indexed')
     return podFromTemplate(job, template, { generateName: `${name}-`, finalizers });
-  const told = { [indexAnnotation]: `${index}` };
+  const indexLabels = { [indexAnnotation]: `${index}` };
   const pod = podFromTemplate(job, template, {
     generateName: `${name}-${index}-`,
     finalizers,
-    labels: { ...template.metadata?.labels, ...told },
+    labels: { ...template.metadata?.labels, ...indexLabels },
     annotations: {
       ...template.metadata?.annotations,
-      ...told,
+      ...indexLabels,
       ...(backoffLimitPerIndex !== undefined && failureAnnotations(failures)),
     },
   });

@@ -41,7 +41,7 @@ export const replicationController: Controller = replicasController(
   },
 );
 
-interface Make<O extends ReplicaOwner> {
+interface OwnerVariant<O extends ReplicaOwner> {
   readonly selectorOf: (owner: O) => LabelSelector | undefined;
   readonly countsTerminating: boolean;
   readonly account?: string;
@@ -50,32 +50,37 @@ interface Make<O extends ReplicaOwner> {
 function replicasController<O extends ReplicaOwner>(
   name: string,
   owners: ResourceRef<O>,
-  make: Make<O>,
+  variant: OwnerVariant<O>,
 ): Controller {
   const setUp = (context: ControllerContext, queue: WorkQueue): Reconcile => {
-    const reconciler = new ReplicasReconciler(context, queue, owners, make);
+    const reconciler = new ReplicasReconciler(context, queue, owners, variant);
     return (key) => reconciler.reconcile(key);
   };
-  return reconcilingController(name, workers, setUp, make.account);
+  return reconcilingController(name, workers, setUp, variant.account);
 }
 
 class ReplicasReconciler<O extends ReplicaOwner> {
   readonly #clock: Clock;
   readonly #queue: WorkQueue;
-  readonly #make: Make<O>;
+  readonly #variant: OwnerVariant<O>;
   readonly #owners: ResourceClient<O>;
   readonly #pods: Dependents<O, Pod>;
   readonly #podControl: PodControl;
 
-  constructor(context: ControllerContext, queue: WorkQueue, owners: ResourceRef<O>, make: Make<O>) {
+  constructor(
+    context: ControllerContext,
+    queue: WorkQueue,
+    owners: ResourceRef<O>,
+    variant: OwnerVariant<O>,
+  ) {
     this.#clock = context.platform.clock;
     this.#queue = queue;
-    this.#make = make;
+    this.#variant = variant;
     this.#owners = context.client.resource(owners);
     this.#pods = new Dependents(context, queue, {
       owners,
       dependents: podResource,
-      selectorOf: make.selectorOf,
+      selectorOf: variant.selectorOf,
     });
     this.#podControl = new PodControl(context, this.#pods.expectations);
   }
@@ -88,7 +93,7 @@ class ReplicasReconciler<O extends ReplicaOwner> {
     const pods = await this.#pods.claim(owner, isPodActive);
     const nowMillis = this.#clock.wallMillis();
     const failed = mayScale ? await this.#scale(owner, scale(owner, pods, nowMillis)) : undefined;
-    const terminating = this.#make.countsTerminating
+    const terminating = this.#variant.countsTerminating
       ? { terminatingCount: this.#pods.controlledBy(owner).filter(isPodTerminating).length }
       : {};
     await this.#writeStatus(owner, { pods, ...terminating, failure: failed?.failure });

@@ -24,13 +24,14 @@ export const resourceClaim: Controller = reconcilingController(
   'resourceclaim-controller',
   workers,
   (context, queue) => {
-    const keeper = new ClaimKeeper(context, queue);
-    return (key) => (key.startsWith('pod ') ? keeper.provide(key.slice('pod '.length)) : keeper.release(key));
+    const reconciler = new ClaimReconciler(context, queue);
+    return (key) =>
+      key.startsWith('pod ') ? reconciler.ensureClaims(key.slice('pod '.length)) : reconciler.release(key);
   },
   'resource-claim-controller',
 );
 
-class ClaimKeeper {
+class ClaimReconciler {
   readonly #context: ControllerContext;
   readonly #pods: Lister<Pod>;
   readonly #claims: Lister<ResourceClaim>;
@@ -53,11 +54,11 @@ class ClaimKeeper {
   }
 
   /** Creates a pod's missing claims, and records their names in its status. */
-  async provide(key: ObjectKey): Promise<void> {
+  async ensureClaims(key: ObjectKey): Promise<void> {
     const pod = this.#pods.get(key);
     if (pod === undefined || !isPodActive(pod)) return;
     const { name, namespace = '', uid } = pod.metadata;
-    const made: { readonly name: string; readonly resourceClaimName: string }[] = [];
+    const statuses: { readonly name: string; readonly resourceClaimName: string }[] = [];
     for (const { name: use, resourceClaimTemplateName } of pod.spec.resourceClaims ?? []) {
       if (resourceClaimTemplateName === undefined) continue;
       const template = this.#templates.get(`${namespace}/${resourceClaimTemplateName}`);
@@ -66,10 +67,10 @@ class ClaimKeeper {
         if (template === undefined) continue;
         await this.#create(pod, use, resourceClaimName, template);
       }
-      made.push({ name: use, resourceClaimName });
+      statuses.push({ name: use, resourceClaimName });
     }
-    if (made.length === 0 || equalJson(made, pod.status?.resourceClaimStatuses)) return;
-    const change = { metadata: { uid }, status: { resourceClaimStatuses: made } };
+    if (statuses.length === 0 || equalJson(statuses, pod.status?.resourceClaimStatuses)) return;
+    const change = { metadata: { uid }, status: { resourceClaimStatuses: statuses } };
     try {
       const options = { type: 'merge', namespace, subresource: 'status' } as const;
       await this.#context.client.resource(podResource).patch(name, change, options);
@@ -114,11 +115,11 @@ class ClaimKeeper {
     const { reservedFor = [], allocation } = claim.status ?? {};
     const gone = new Set<string>();
     for (const { resource, name: user, uid: userUid } of reservedFor)
-      if (resource === 'pods' && (await this.#isOver(namespace, user, userUid))) gone.add(userUid);
+      if (resource === 'pods' && (await this.#isPodDone(namespace, user, userUid))) gone.add(userUid);
     const isFree = gone.size === reservedFor.length;
-    const givesBack =
+    const deallocates =
       isFree && allocation !== undefined && (gone.size > 0 || deletionTimestamp !== undefined);
-    if (gone.size > 0 || givesBack) {
+    if (gone.size > 0 || deallocates) {
       // The update requeues the claim.
       return writeStatus(client, claim, ({ status: { allocation: held, ...rest } = {}, ...current }) => {
         const left = (rest.reservedFor ?? []).filter((user) => !gone.has(user.uid));
@@ -147,7 +148,7 @@ class ClaimKeeper {
    * Reports whether a pod is finished or gone. Absence is confirmed with the server (M3 in
    * controller-manager.ts).
    */
-  async #isOver(namespace: string, name: string, uid: string): Promise<boolean> {
+  async #isPodDone(namespace: string, name: string, uid: string): Promise<boolean> {
     let pod = this.#pods.get(`${namespace}/${name}`);
     if (pod?.metadata.uid !== uid) {
       try {

@@ -68,24 +68,24 @@ class StatefulSetReconciler {
     const set = this.#pods.owners.get(key);
     if (set === undefined || set.metadata.deletionTimestamp !== undefined) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
-    const maySettle = this.#pods.isSettled(key);
-    const templates = await this.#history.upToDate(set);
+    const isSettled = this.#pods.isSettled(key);
+    const templates = await this.#history.sync(set);
     const pods = await this.#pods.claim(set, (pod) => ordinalOf(set, pod) !== undefined);
     const nowMillis = this.#context.platform.clock.wallMillis();
     const updateRevision = templates.update.metadata.name;
     const known = templates.all.find(({ metadata }) => metadata.name === set.status?.currentRevision);
     const currentRevision = (known ?? templates.update).metadata.name;
-    if (maySettle) {
-      for (const pod of pods) await this.#keepClaimOwners(set, pod);
+    if (isSettled) {
+      for (const pod of pods) await this.#syncClaimOwners(set, pod);
       const { create, remove } = nextSteps(set, pods, updateRevision, nowMillis);
       if (remove.length > 0) await this.#podControl.delete(set, remove);
-      const made: NewObject<Pod>[] = [];
+      const newPods: NewObject<Pod>[] = [];
       for (const ordinal of create) {
         if (await this.#createClaims(set, ordinal))
-          made.push(podOf(set, ordinal, templates, currentRevision));
+          newPods.push(podOf(set, ordinal, templates, currentRevision));
         else this.#queue.addAfter(key, claimGoneMillis);
       }
-      if (made.length > 0) await this.#podControl.create(set, made);
+      if (newPods.length > 0) await this.#podControl.create(set, newPods);
     }
     const { collisionCount } = templates;
     const revisions = { currentRevision, updateRevision, collisionCount };
@@ -94,7 +94,7 @@ class StatefulSetReconciler {
       equalJson(current.status, status) ? undefined : { ...current, status },
     );
     const inUse = pods.flatMap((pod) => pod.metadata.labels?.[revisionLabel] ?? []);
-    await this.#history.forgetOldest(set, templates, new Set([currentRevision, updateRevision, ...inUse]));
+    await this.#history.prune(set, templates, new Set([currentRevision, updateRevision, ...inUse]));
     const waitMillis = nextAvailabilityMillis(set, pods, nowMillis);
     if (waitMillis !== undefined) this.#queue.addAfter(key, waitMillis);
   }
@@ -109,7 +109,7 @@ class StatefulSetReconciler {
     for (const { metadata, spec } of set.spec.volumeClaimTemplates ?? []) {
       const name = `${metadata.name}-${podName}`;
       const labels = { ...metadata.labels, ...set.spec.selector.matchLabels };
-      const own = {
+      const claimMetadata = {
         name,
         namespace,
         labels,
@@ -126,7 +126,7 @@ class StatefulSetReconciler {
         await this.#claimClient.create({
           apiVersion: 'v1',
           kind: 'PersistentVolumeClaim',
-          metadata: own,
+          metadata: claimMetadata,
           spec,
         });
       }
@@ -138,7 +138,7 @@ class StatefulSetReconciler {
    * Sets the owners of the pod's claims according to the retention policy. The garbage collector deletes
    * them.
    */
-  async #keepClaimOwners(set: StatefulSet, pod: Pod): Promise<void> {
+  async #syncClaimOwners(set: StatefulSet, pod: Pod): Promise<void> {
     const isOurs = ({ uid }: OwnerReference): boolean => uid === set.metadata.uid || uid === pod.metadata.uid;
     for (const { metadata } of set.spec.volumeClaimTemplates ?? []) {
       const claim = this.#claims.get(`${set.metadata.namespace ?? ''}/${metadata.name}-${pod.metadata.name}`);

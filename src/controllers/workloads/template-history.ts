@@ -49,23 +49,23 @@ export class TemplateHistory<O extends RevisionedOwner> {
    * Returns all revisions, with the current template last. Its revision is created if new, or renumbered if
    * reused.
    */
-  async upToDate(owner: O): Promise<Templates> {
-    const known = (await this.revisions.claim(owner)).toSorted(byAge);
-    const last = known.at(-1);
-    const same = known.findLast((each) => hasTemplate(each, owner.spec.template));
+  async sync(owner: O): Promise<Templates> {
+    const existing = (await this.revisions.claim(owner)).toSorted(byAge);
+    const last = existing.at(-1);
+    const same = existing.findLast((each) => hasTemplate(each, owner.spec.template));
     const collisionCount = owner.status?.collisionCount ?? 0;
-    if (same !== undefined && same === last) return { update: same, all: known, collisionCount };
+    if (same !== undefined && same === last) return { update: same, all: existing, collisionCount };
     const revision = (last?.revision ?? 0) + 1;
-    if (same === undefined) return this.#create(owner, known, revision, collisionCount);
+    if (same === undefined) return this.#create(owner, existing, revision, collisionCount);
     const update = await this.#client.update({ ...same, revision });
-    return { update, all: [...known.filter((each) => each !== same), update], collisionCount };
+    return { update, all: [...existing.filter((each) => each !== same), update], collisionCount };
   }
 
   /**
    * Deletes the oldest revisions beyond the history limit. Those named in `inUse` are retained and not
    * counted.
    */
-  async forgetOldest({ spec }: O, { all }: Templates, inUse: ReadonlySet<string>): Promise<void> {
+  async prune({ spec }: O, { all }: Templates, inUse: ReadonlySet<string>): Promise<void> {
     const unused = all.filter(({ metadata }) => !inUse.has(metadata.name));
     const tooMany = unused.slice(0, Math.max(0, unused.length - (spec.revisionHistoryLimit ?? 10)));
     await forEachParallel(tooMany, async ({ metadata: { name, namespace = '', uid } }) => {
@@ -79,7 +79,7 @@ export class TemplateHistory<O extends RevisionedOwner> {
 
   async #create(
     owner: O,
-    known: readonly ControllerRevision[],
+    existing: readonly ControllerRevision[],
     revision: number,
     firstCount: number,
   ): Promise<Templates> {
@@ -108,7 +108,7 @@ export class TemplateHistory<O extends RevisionedOwner> {
           revision,
         })
         .catch(taken);
-      if (update !== undefined) return { update, all: [...known, update], collisionCount };
+      if (update !== undefined) return { update, all: [...existing, update], collisionCount };
     }
   }
 }
@@ -129,8 +129,8 @@ export function templateOf({ data }: ControllerRevision): PodTemplateSpec | unde
 }
 
 function hasTemplate(revision: ControllerRevision, template: PodTemplateSpec): boolean {
-  const kept = templateOf(revision);
-  return kept !== undefined && isSameTemplate(kept, template);
+  const stored = templateOf(revision);
+  return stored !== undefined && isSameTemplate(stored, template);
 }
 
 function byAge(a: ControllerRevision, b: ControllerRevision): number {
