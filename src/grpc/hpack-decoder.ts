@@ -4,13 +4,13 @@ import { HeaderBlock } from './header-block.ts';
 import { decodeHuffman } from './huffman.ts';
 import { staticTable, type TableEntry } from './static-table.ts';
 
-/** RFC 7541 §4.1. */
+/** The per-entry overhead in table size accounting (RFC 7541 §4.1). */
 const entryOverheadBytes = 32;
-/** The dynamic table we let the peer use: the default, which we never change. */
+/** The size of the peer's dynamic table. We always leave it at the default. */
 const tableBytesMax = 4_096;
-/** Distinct blocks remembered while the table stays as it is. */
+/** Number of decoded blocks cached while the dynamic table is unchanged. */
 const cachedBlocksMax = 16;
-/** Longer blocks are decoded anew each time. */
+/** Larger blocks are not cached. */
 const cachedBlockBytesMax = 512;
 
 interface CachedBlock {
@@ -19,14 +19,14 @@ interface CachedBlock {
 }
 
 /**
- * HPACK decoder of one direction of one connection (RFC 7541).
+ * The HPACK decoder for one direction of one connection (RFC 7541).
  *
- * gRPC clients send the same few blocks again and again. While the dynamic table does not change, equal bytes mean
- * equal headers: those are looked up, not decoded.
+ * gRPC clients send the same few blocks repeatedly. While the dynamic table is unchanged, equal bytes decode
+ * to equal headers, so such blocks are served from a cache.
  */
 export class HpackDecoder {
   readonly #listBytesMax: number;
-  /** The newest first. */
+  /** The dynamic table, newest entry first. */
   #table: TableEntry[] = [];
   #tableBytes = 0;
   #tableBytesLimit = tableBytesMax;
@@ -39,7 +39,7 @@ export class HpackDecoder {
     this.#listBytesMax = listBytesMax;
   }
 
-  /** @throws ConnectionError COMPRESSION_ERROR */
+  /** Decodes a header block. @throws ConnectionError with COMPRESSION_ERROR */
   decode(bytes: Uint8Array, start: number, end: number): HeaderBlock {
     for (const cached of this.#cache) if (equalRange(cached.bytes, bytes, start, end)) return cached.block;
     this.#bytes = bytes;
@@ -61,7 +61,7 @@ export class HpackDecoder {
         this.#insert({ name, value });
         changed.table = true;
       } else if (first >= 0x20) {
-        // §4.2: a change of size comes first in a block.
+        // A size update must come at the start of a block (§4.2).
         if (fields.length > 0) throw malformed('a table size update inside a header block');
         this.#resize(this.#integer(5));
         changed.table = true;
@@ -72,7 +72,7 @@ export class HpackDecoder {
         value = this.#string();
       }
       listBytes += name.length + value.length + entryOverheadBytes;
-      // The rest must still be decoded: it may change the table.
+      // Keep decoding past the limit, because the remaining fields may change the table.
       if (listBytes <= this.#listBytesMax) fields.push(name, value);
     }
     const block = new HeaderBlock(fields, listBytes > this.#listBytesMax);
@@ -97,7 +97,7 @@ export class HpackDecoder {
   #insert(entry: TableEntry): void {
     const size = entry.name.length + entry.value.length + entryOverheadBytes;
     this.#evict(this.#tableBytesLimit - size);
-    // §4.4: an entry larger than the table just empties it.
+    // An entry larger than the table only empties it (§4.4).
     if (size > this.#tableBytesLimit) return;
     this.#table.unshift(entry);
     this.#tableBytes += size;
@@ -117,7 +117,7 @@ export class HpackDecoder {
     }
   }
 
-  /** §5.1. */
+  /** Reads a prefixed integer (§5.1). */
   #integer(prefixBits: number): number {
     const mask = (1 << prefixBits) - 1;
     let value = this.#byte() & mask;
@@ -130,7 +130,7 @@ export class HpackDecoder {
     throw malformed('an integer is too long');
   }
 
-  /** §5.2. */
+  /** Reads a string literal (§5.2). */
   #string(): string {
     const coded = this.#at < this.#end && this.#bytes[this.#at]! >= 0x80;
     const length = this.#integer(7);
@@ -158,7 +158,7 @@ function malformed(message: string): ConnectionError {
 function equalRange(cached: Uint8Array, bytes: Uint8Array, start: number, end: number): boolean {
   const length = end - start;
   if (cached.length !== length) return false;
-  // From the back: blocks differ there, they begin with the same pseudo-headers.
+  // Compare from the end, because blocks start with the same pseudo-headers.
   for (let i = length - 1; i >= 0; i--) if (cached[i] !== bytes[start + i]) return false;
   return true;
 }

@@ -1,20 +1,20 @@
 import { Slab } from '../base/slab.ts';
 import { staticTable } from './static-table.ts';
 
-/** The first entry of each name; those of one name follow each other. */
+/** The first static table index of each name. Entries with the same name are adjacent. */
 const named = new Map<string, number>();
 for (let index = staticTable.length - 1; index > 0; index--) named.set(staticTable[index]!.name, index);
 
-/** Before a text: the field's first octet, and a length of 32 bits. */
+/** The maximum overhead per string: the field's first octet and a 32-bit length. */
 const prefixBytesMax = 7;
-/** Room for a usual block while it is made. */
+/** A reusable buffer that fits typical blocks. */
 const scratch = new Uint8Array(2048);
 const slab = new Slab(8192);
 
 /**
- * Encodes header fields (name, value, name, value, …; one character per octet) with the static table and literals that
- * are not indexed (RFC 7541 §6.2.2). Without a dynamic table a block has no state: it is encoded once and used on every
- * connection, and a decoder recognises its bytes.
+ * Encodes header fields (alternating names and values, one character per octet) with the static table and
+ * unindexed literals (RFC 7541 §6.2.2). Because it uses no dynamic table, a block is stateless: it can be
+ * encoded once and sent on any connection, and a decoder can cache it.
  */
 export function encodeHeaders(fields: readonly string[]): Uint8Array {
   const bytesMax = fields.reduce((sum, text) => sum + prefixBytesMax + text.length, 0);
@@ -46,7 +46,7 @@ function indexOfValue(first: number, value: string): number | undefined {
   return undefined;
 }
 
-/** §5.1. Returns where it ends. */
+/** Writes a prefixed integer (§5.1) and returns the offset after it. */
 function writeInteger(
   out: Uint8Array,
   start: number,
@@ -64,7 +64,7 @@ function writeInteger(
   return at;
 }
 
-/** §5.2. Returns where it ends. */
+/** Writes a string literal (§5.2) and returns the offset after it. */
 function writeString(out: Uint8Array, start: number, text: string): number {
   const at = writeInteger(out, start, 0, 7, text.length);
   for (let i = 0; i < text.length; i++) out[at + i] = text.charCodeAt(i);

@@ -13,7 +13,7 @@ import type { HeaderBlock } from './header-block.ts';
 import { encodeHeaders } from './hpack-encoder.ts';
 import type { Http2Stream, StreamOwner } from './http2-stream.ts';
 
-/** What a server does with its plain HTTP requests. */
+/** A server's handler and options for plain HTTP requests. */
 export interface HttpService {
   readonly handle: HttpHandler;
   readonly containment: Containment;
@@ -21,7 +21,7 @@ export interface HttpService {
   readonly reportsLargeBodies: boolean;
 }
 
-/** A plain HTTP request on an HTTP/2 stream, answered by an HttpHandler. */
+/** Serves one plain HTTP request on an HTTP/2 stream with an HttpHandler. */
 export class HttpExchange implements StreamOwner {
   readonly #stream: Http2Stream;
   readonly #service: HttpService;
@@ -32,7 +32,7 @@ export class HttpExchange implements StreamOwner {
   #isBodyTooLarge = false;
   #isHeadSent = false;
   #hasLeft = false;
-  /** Few handlers want to know. */
+  /** Created lazily, because few handlers watch for disconnects. */
   #leaving: AbortController | undefined;
   #iterator: AsyncIterator<Uint8Array> | undefined;
   #wake: (() => void) | undefined;
@@ -79,7 +79,7 @@ export class HttpExchange implements StreamOwner {
     this.#wake?.();
   }
 
-  /** Aborted when the client leaves before the whole answer has gone out. */
+  /** Returns a signal that aborts if the client disconnects before the response is complete. */
   #left(): AbortSignal {
     if (this.#leaving === undefined) {
       this.#leaving = new AbortController();
@@ -157,7 +157,7 @@ export class HttpExchange implements StreamOwner {
         next = await iterator.next();
       } catch (error) {
         if (!(error instanceof NetworkError || error instanceof DiskError)) throw error;
-        // The environment failed under the body: the client sees it break too.
+        // The body's source failed, so reset the client's stream too.
         this.#stream.reset(errorCode.internalError);
         return;
       }
@@ -174,12 +174,12 @@ export class HttpExchange implements StreamOwner {
     this.#stream.sendData(emptyBytes, emptyBytes, true);
   }
 
-  /** `length`: of a body that is all there. */
+  /** Sends the response headers. `length` is set if the body's size is known. */
   #writeHead({ status, headers, cookies }: Omit<HttpResponse, 'body'>, length?: number): void {
     const fields = [':status', String(status)];
     for (const name in headers) {
       const lower = name.toLowerCase();
-      // RFC 9113 §8.2.2: they have no place in HTTP/2.
+      // Connection-specific headers are forbidden in HTTP/2 (RFC 9113 §8.2.2).
       if (lower === 'connection' || lower === 'transfer-encoding') continue;
       if (lower !== 'content-length' || length === undefined) fields.push(lower, headers[name]!);
     }
@@ -190,7 +190,7 @@ export class HttpExchange implements StreamOwner {
   }
 }
 
-/** A client chooses the names: `constructor` is one like any other. */
+/** Collects the headers of a block. Names are untrusted, so `constructor` must work like any other. */
 function headersOf({ fields }: HeaderBlock): Required<Pick<HttpRequest, 'headers' | 'repeated'>> {
   const headers: Record<string, string> = {};
   const repeated: Record<string, string[]> = {};

@@ -1,15 +1,16 @@
 /**
- * grpc/: HTTP/2, HPACK and gRPC of our own, server and client: bytes in, events out, bytes out.
+ * grpc/ implements HTTP/2, HPACK and gRPC for both servers and clients. This file is the HTTP/2 connection.
  *
- * Boundary: runs over a ByteStream, so it runs in both worlds. Knows message bytes, never protobuf. Time comes from the
- * platform's clock.
+ * It runs over a ByteStream and uses the platform's clock, so it works both in production and in simulation.
+ * The transport handles messages as bytes and does not parse protobuf.
  *
- * Invariants
- *   G1  However the bytes are cut, the events are the same.
- *   G2  What a peer sends wrong ends its stream or its connection with the code RFC 9113 names; never the process.
- *   G3  All frames of a turn go out in one write; nothing waits for a timer to be sent.
- *   G4  Memory per connection is bounded, whatever the peer sends or does not read: by the limits below.
- *   G5  DATA never exceeds the peer's windows, and its bytes are copied once on the way out.
+ * Invariants:
+ * - G1: the events do not depend on how the input is split into chunks.
+ * - G2: invalid input ends its stream or connection with the error code from RFC 9113, and never crashes the
+ *   process.
+ * - G3: all frames of one event loop iteration are sent in one write, and are not delayed beyond it.
+ * - G4: the limits below bound the memory per connection, whatever the peer sends or fails to read.
+ * - G5: DATA never exceeds the peer's windows, and its bytes are copied once on the way out.
  */
 import { emptyBytes } from '../base/bytes.ts';
 import type { Clock, Timer } from '../platform/clock.ts';
@@ -36,46 +37,57 @@ import type { Message } from './message.ts';
 import { Output } from './output.ts';
 import { TokenBucket } from '../base/token-bucket.ts';
 
-/** Largest frame we accept: the default; larger ones would only make others wait. */
+/**
+ * The largest frame that we accept. It stays at the default, because larger frames would only delay other
+ * streams.
+ */
 const receiveFrameBytesMax = defaultMaxFrameBytes;
-/** What a peer may send ahead, per stream and in all. Bytes are handed on as they come, so these are never full. */
+/**
+ * The receive windows per stream and per connection. Data is consumed as it arrives, so they never fill up.
+ */
 const streamWindowBytes = 1_048_576;
 const connectionWindowBytes = 16_777_216;
-/** Header lists, by the count of RFC 9113 §6.5.2; also the bound of a block spread over CONTINUATION frames. */
+/**
+ * Limits a header list, measured as in RFC 9113 §6.5.2, and also an encoded block that spans CONTINUATION
+ * frames.
+ */
 const headerListBytesMax = 65_536;
-/** Streams a client may have open at once. */
+/** Maximum number of concurrent streams per client connection. */
 export const concurrentStreamsMax = 4_096;
 /**
- * Unfinished requests of all streams together, beyond what one message may have: 4096 streams that each hold back the
- * end of a message would otherwise be 8 GiB.
+ * Limits the buffered, incomplete requests of all streams together. Otherwise 4096 streams that each withhold
+ * the end of a message could use 8 GiB.
  */
 const unfinishedBytesMax = 67_108_864;
-/** Bytes that are written early, before the turn is over: one more frame of 16 KiB and they would not fit into one slab. */
+/** Output is flushed early at this size, because one more 16 KiB frame would not fit into a slab. */
 const earlyFlushBytes = 239 * 1024;
-/** And when a stream ends with so many, they go out before another stream's are made: what was just written is in the CPU's cache. */
+/** Output above this size is flushed when a stream ends, while it is still in the CPU cache. */
 const longAnswerBytes = 65_536;
-/** Answers to control frames that may pile up for a peer that does not read. */
+/** Limits the responses to control frames that may queue up for a peer that does not read. */
 const controlBytesMax = 1_048_576;
-/** Resets, settings, empty frames: a burst, and so many a second (CVE-2023-44487 and its kin). */
+/** The burst and rate limit for resets, settings and empty frames (CVE-2023-44487 and similar attacks). */
 const nuisanceBurst = 1_000;
 const nuisancePerSecond = 100;
-/** How long a connection that was ended waits for the peer to end it too. */
+/** How long a half-closed connection waits for the peer to close its side. */
 const lingerMillis = 1_000;
-/** Streams we reset whose late frames are let pass. */
+/** Number of locally reset streams whose late frames are ignored. */
 const resetStreamsRemembered = 256;
 
 export interface Http2Events {
-  /** A stream was opened by the peer (servers only). Its owner hears of the rest. */
+  /**
+   * Called when the peer opens a stream (servers only). The returned owner receives the stream's later
+   * events.
+   */
   opened(stream: Http2Stream, block: HeaderBlock, endStream: boolean): StreamOwner | undefined;
-  /** A PING that is no answer. */
+  /** Called for each PING that is not an ACK. */
   pinged?(): void;
-  /** The peer will take no new streams; those above `lastStreamId` it has not begun. */
+  /** Called on GOAWAY. The peer accepts no new streams, and has not processed those above `lastStreamId`. */
   goingAway?(lastStreamId: number, code: number, debug: string): void;
-  /** The peer's settings came: the first time they did, it is ready. */
+  /** Called when the peer's first SETTINGS frame arrives, which means that it is ready. */
   settled?(): void;
-  /** A stream has ended. */
+  /** Called when a stream has closed. */
   streamClosed?(): void;
-  /** Last. All streams have been told. */
+  /** Called last, after all streams have been notified. */
   closed(reason: string): void;
 }
 
@@ -83,11 +95,11 @@ export class Http2Connection implements StreamEvents {
   readonly transport: ByteStream;
   /** Streams that are open or half closed. */
   readonly streams = new Map<number, Http2Stream>();
-  /** Set by DATA and HEADERS that we send: pings that follow are no strikes. */
+  /** Set when we send DATA or HEADERS. A ping that follows them is not a strike. */
   sentSincePing = false;
-  /** Counts what came in, so that keepalive sees whether the peer is alive. */
+  /** Counts received chunks, so that keepalive can detect whether the peer is alive. */
   receivedCount = 0;
-  /** Room that unfinished messages and bodies of this connection have taken. */
+  /** The bytes buffered for incomplete messages and bodies on this connection. */
   #unfinishedBytes = 0;
   peerStreamsMax = Number.POSITIVE_INFINITY;
   isClosed = false;
@@ -102,7 +114,7 @@ export class Http2Connection implements StreamEvents {
   readonly #resetStreams = new Set<number>();
   #prefaceLeft: number;
   #settingsSeen = false;
-  /** A frame whose end has not come yet, and how much of it has. */
+  /** The buffer for a partially received frame, of which `#pendingLength` bytes are filled. */
   #pending: Uint8Array = new Uint8Array(frameHeaderBytes);
   #pendingLength = 0;
   readonly #streamsMax: number;
@@ -121,13 +133,13 @@ export class Http2Connection implements StreamEvents {
   #flushPlanned = false;
   #lastTaken = streamIdMax;
   #goawaySent = false;
-  /** Answers to control frames since the transport asked to wait. */
+  /** The bytes of control responses written since the transport signalled backpressure. */
   #controlBytes = 0;
   #ended = false;
   #pingAnswered: (() => void) | undefined;
   #lingerTimer: Timer | undefined;
 
-  /** @param streamsMax what a client may have open at a time; no more than `concurrentStreamsMax` */
+  /** @param streamsMax the limit on a client's concurrent streams, capped at `concurrentStreamsMax` */
   constructor(
     role: 'server' | 'client',
     transport: ByteStream,
@@ -171,7 +183,7 @@ export class Http2Connection implements StreamEvents {
     this.planFlush();
   }
 
-  // ——— what comes in ———
+  // ——— Receiving ———
 
   data(bytes: Uint8Array): void {
     if (this.#ended) return;
@@ -189,7 +201,7 @@ export class Http2Connection implements StreamEvents {
 
   drained(): void {
     this.#output.reclaim();
-    // Node says it after any long write.
+    // Node emits `drain` after any large write, even if we were not blocked.
     if (!this.#blocked) return;
     this.#blocked = false;
     this.#sendLine();
@@ -197,7 +209,7 @@ export class Http2Connection implements StreamEvents {
   }
 
   ended(): void {
-    // Nobody will ask any more; a client that half closes has no use for answers it cannot acknowledge.
+    // A peer that half-closes cannot acknowledge further data, so close the whole connection.
     this.#shut('the peer closed the connection');
     this.transport.end();
   }
@@ -242,7 +254,7 @@ export class Http2Connection implements StreamEvents {
     }
   }
 
-  /** Takes from `chunk` what the pending frame lacks. Returns where to go on. */
+  /** Fills the pending frame from `chunk`. Returns the offset of the first unconsumed byte. */
   #completePending(chunk: Uint8Array, at: number): number {
     const missing = this.#pending.length - this.#pendingLength;
     const taken = Math.min(missing, chunk.length - at);
@@ -319,7 +331,7 @@ export class Http2Connection implements StreamEvents {
         this.#onContinuation(bytes, start, end, flags);
         break;
       default:
-        // §4.1: unknown types are ignored.
+        // Unknown frame types must be ignored (§4.1).
         this.#nuisanceFrame('unknown');
     }
   }
@@ -419,7 +431,7 @@ export class Http2Connection implements StreamEvents {
   }
 
   #onBlock(id: number, bytes: Uint8Array, start: number, end: number, endStream: boolean): void {
-    // Always decoded: the dynamic table must follow the peer's.
+    // Always decode the block, to keep the dynamic table in sync with the peer's.
     const block = this.#decoder.decode(bytes, start, end);
     const stream = this.streams.get(id);
     if (stream !== undefined) {
@@ -449,7 +461,7 @@ export class Http2Connection implements StreamEvents {
     if (id <= this.#lastPeerStream)
       throw new ConnectionError(errorCode.streamClosed, `stream ${id} was used before`);
     this.#lastPeerStream = id;
-    // §6.8: streams beyond what GOAWAY said are ignored.
+    // Ignore streams above the id that we sent in GOAWAY (§6.8).
     if (id > this.#lastTaken) return;
     if (this.streams.size >= this.#streamsMax) {
       this.#nuisanceFrame('refused HEADERS');
@@ -532,7 +544,8 @@ export class Http2Connection implements StreamEvents {
         this.#peerFrameBytesMax = value;
         break;
       default:
-      // HEADER_TABLE_SIZE: our encoder has no dynamic table. MAX_HEADER_LIST_SIZE: our lists are short. Others: §6.5.2.
+      // Ignore HEADER_TABLE_SIZE because our encoder has no dynamic table, MAX_HEADER_LIST_SIZE because our
+      // lists are short, and unknown settings as §6.5.2 requires.
     }
   }
 
@@ -622,9 +635,9 @@ export class Http2Connection implements StreamEvents {
     owner?.broken(code, reason);
   }
 
-  // ——— what goes out ———
+  // ——— Sending ———
 
-  /** Opens a stream (clients only). Undefined when ids are used up. */
+  /** Opens a stream (clients only). Returns undefined if stream ids are exhausted. */
   open(owner: StreamOwner): Http2Stream | undefined {
     if (this.#nextStream > streamIdMax) return undefined;
     const stream = new Http2Stream(this, this.#nextStream, this.#peerInitialWindow);
@@ -634,20 +647,20 @@ export class Http2Connection implements StreamEvents {
     return stream;
   }
 
-  /** The peer has not begun with the streams above `lastStreamId`, and will not (§6.8). */
+  /** Fails the streams above `lastStreamId`, which the peer will never process (§6.8). */
   refuseAbove(lastStreamId: number, reason: string): void {
     for (const stream of this.streams.values()) {
       if (stream.id > lastStreamId) this.#breakStream(stream, errorCode.refusedStream, reason);
     }
   }
 
-  /** Whether frames may be written now rather than queued. */
+  /** Whether frames may be written now instead of being queued. */
   get mayWrite(): boolean {
     if (this.#output.length > earlyFlushBytes) this.#flushNow();
     return !this.#blocked && !this.#ended;
   }
 
-  /** Whether `length` bytes of DATA may go out at once, in one frame. */
+  /** Reports whether `length` bytes of DATA can be sent immediately in one frame. */
   mayWriteData(stream: Http2Stream, length: number): boolean {
     return (
       length <= stream.sendWindow &&
@@ -707,25 +720,25 @@ export class Http2Connection implements StreamEvents {
     this.#output.range(bytes, start, end);
   }
 
-  /** Puts a stream in line to be sent when there is room. */
+  /** Adds a stream to the send queue. */
   lineUp(stream: Http2Stream): void {
     if (stream.inLine) return;
     stream.inLine = true;
     this.#line.push(stream);
   }
 
-  /** Tries to send what was just queued. Whether all of it went out. */
+  /** Tries to send the stream's queued data. Returns whether all of it was sent. */
   sendQueued(stream: Http2Stream): boolean {
     this.#sendLine();
     return !stream.hasQueued;
   }
 
-  /** So many bytes of DATA are about to be written, if the windows allow it. */
+  /** Hints that `count` bytes of DATA are about to be written, if the windows allow it. */
   expectData(count: number): void {
     this.#output.expect(Math.min(count, earlyFlushBytes));
   }
 
-  /** Our side of a stream has been sent to its end. */
+  /** Called once our side of a stream has been completely sent. */
   streamSent(stream: Http2Stream): void {
     if (this.#output.length > longAnswerBytes) this.#flushNow();
     if (stream.remoteClosedAfterSend && !stream.remoteClosed) this.resetStream(stream, errorCode.noError);
@@ -743,14 +756,17 @@ export class Http2Connection implements StreamEvents {
     this.planFlush();
   }
 
-  /** Takes room for a part of a message whose end has not come; false when there is none. Negative: gives it back. */
+  /**
+   * Reserves buffer space for an incomplete message, or releases it if `bytes` is negative. Returns false if
+   * the limit is reached.
+   */
   hold(bytes: number): boolean {
     if (this.#unfinishedBytes + bytes > unfinishedBytesMax && bytes > 0) return false;
     this.#unfinishedBytes += bytes;
     return true;
   }
 
-  /** Sends a PING; `answered` is called when its answer comes. One at a time. */
+  /** Sends a PING and calls `onAck` when it is acknowledged. Only one may be outstanding. */
   ping(answered: () => void): void {
     this.#pingAnswered = answered;
     this.#output.frameHeader(8, frameType.ping, 0, 0);
@@ -759,7 +775,7 @@ export class Http2Connection implements StreamEvents {
     this.planFlush();
   }
 
-  /** Says that new streams will be refused; `final` once the peer knows. */
+  /** Sends GOAWAY. A `final` one fixes the last stream id, and is sent once the peer has seen the first. */
   sendGoaway(code: number, debug: string, final: boolean): void {
     if (this.#ended) return;
     this.#goawaySent = true;
@@ -774,7 +790,7 @@ export class Http2Connection implements StreamEvents {
     if (final) this.#endIfIdle();
   }
 
-  /** Ends the connection with GOAWAY. */
+  /** Closes the connection with GOAWAY. */
   fail(code: number, reason: string): void {
     if (this.#ended) return;
     this.sendGoaway(code, reason, true);
@@ -783,13 +799,13 @@ export class Http2Connection implements StreamEvents {
     this.#hangUp();
   }
 
-  /** Breaks the connection without a word. */
+  /** Closes the connection immediately, without GOAWAY. */
   destroy(reason: string): void {
     this.#shut(reason);
     this.transport.destroy();
   }
 
-  /** Writes what has been produced: now when nothing is under way, at the end of the turn otherwise. */
+  /** Writes the buffered output. During input processing, it is written when that finishes instead. */
   flush(): void {
     if (this.#inTurn) return;
     this.#flushNow();
@@ -802,8 +818,8 @@ export class Http2Connection implements StreamEvents {
       this.#flushPlanned = false;
       this.#flushNow();
     };
-    // A client's calls are asked for by many connections of its own, each of which is read in a turn of its own: those that come together
-    // leave together, for to write costs more than what is written.
+    // A client's calls often originate from many incoming connections, each read in its own callback. A
+    // zero-delay timer batches them into one write, which costs more than its payload.
     if (this.#role === 'client') this.#clock.setTimer(0, flush);
     else queueMicrotask(flush);
   }
@@ -812,7 +828,7 @@ export class Http2Connection implements StreamEvents {
     if (this.#output.length > 0 && !this.#ended) this.#output.flush();
   }
 
-  /** One frame of each stream in line, round and round, while there is room. */
+  /** Sends from the queued streams in round-robin order while the windows and the transport allow it. */
   #sendLine(): void {
     let stuck = 0;
     while (this.#line.length > stuck && this.mayWrite) {
@@ -827,7 +843,7 @@ export class Http2Connection implements StreamEvents {
         if (stream.localClosed) this.streamSent(stream);
         else stream.owner?.drained();
       } else if (stream.sendWindow <= 0) {
-        // Its next WINDOW_UPDATE puts it in line again.
+        // The stream's next WINDOW_UPDATE queues it again.
         stream.inLine = false;
       } else {
         this.#line.push(stream);
@@ -891,7 +907,7 @@ export class Http2Connection implements StreamEvents {
     this.#events.closed(reason);
   }
 
-  /** Half closes. A peer that reads nothing and closes nothing is not waited for. */
+  /** Half-closes the transport, and destroys it if the peer does not close its side in time. */
   #hangUp(): void {
     this.transport.end();
     this.#lingerTimer = this.#clock.setTimer(lingerMillis, () => this.transport.destroy());

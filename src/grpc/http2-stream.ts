@@ -4,17 +4,17 @@ import type { HeaderBlock } from './header-block.ts';
 import type { Http2Connection } from './http2-connection.ts';
 import type { Message } from './message.ts';
 
-/** What the user of a stream hears. */
+/** Receives the events of a stream. */
 export interface StreamOwner {
   headers(block: HeaderBlock, endStream: boolean): void;
   data(bytes: Uint8Array, endStream: boolean): void;
-  /** The stream is over before its regular end: reset by the peer or with its connection. Last. */
+  /** Called last if the stream ends early, because the peer reset it or the connection closed. */
   broken(code: number, reason: string): void;
-  /** Everything that was queued has gone out. */
+  /** Called when all queued data has been sent. */
   drained(): void;
 }
 
-/** Something in line to be sent on a stream: pieces of DATA, or a header block. */
+/** An item in a stream's send queue: pieces of DATA, or a header block. */
 interface Queued {
   readonly pieces: readonly Uint8Array[];
   readonly isHeaders: boolean;
@@ -23,22 +23,22 @@ interface Queued {
   left: number;
 }
 
-/** One HTTP/2 stream (RFC 9113 §5): its two windows, and what waits to be sent on it. */
+/** One HTTP/2 stream (RFC 9113 §5), with its flow-control windows and send queue. */
 export class Http2Stream {
   readonly id: number;
   readonly connection: Http2Connection;
   owner: StreamOwner | undefined;
-  /** §6.9: what the peer lets us send. Negative after it shrank its initial window. */
+  /** The send window (§6.9). It can be negative after the peer shrinks its initial window. */
   sendWindow: number;
-  /** Received and not yet given back to the peer's window. */
+  /** Bytes received and not yet returned to the peer with WINDOW_UPDATE. */
   receivedBytes = 0;
   remoteClosed = false;
   localClosed = false;
-  /** In line for the connection's round of sending. */
+  /** Whether the stream is in the connection's send queue. */
   inLine = false;
   queuedBytes = 0;
   readonly #queue: Queued[] = [];
-  /** Where the head of the queue stands. */
+  /** The send position within the first queued item. */
   #piece = 0;
   #offset = 0;
 
@@ -67,9 +67,7 @@ export class Http2Stream {
     }
   }
 
-  /**
-   * Sends DATA; `prefix` goes before the bytes. False when some of it had to be queued.
-   */
+  /** Sends `prefix` and `message` as DATA. Returns false if some of it had to be queued. */
   sendData(prefix: Uint8Array, message: Message, endStream: boolean): boolean {
     if (this.localClosed) return true;
     if (endStream) this.localClosed = true;
@@ -86,22 +84,22 @@ export class Http2Stream {
     return this.connection.sendQueued(this);
   }
 
-  /** Ends the stream at once; nothing more is heard of it. */
+  /** Resets the stream. Its owner receives no further events. */
   reset(code: number): void {
     this.connection.resetStream(this, code);
   }
 
-  /** §8.1: an answer is complete before its request: tell the peer to stop sending. */
+  /** Asks the peer to stop sending, because the response is complete before the request (§8.1). */
   stopReceiving(): void {
     if (this.remoteClosed) return;
     if (this.#queue.length > 0) this.remoteClosedAfterSend = true;
     else this.connection.resetStream(this, errorCode.noError);
   }
 
-  /** Reset with NO_ERROR as soon as everything has gone out. */
+  /** Whether to reset the stream with NO_ERROR once everything has been sent. */
   remoteClosedAfterSend = false;
 
-  /** Sends as much of the queue as the windows allow. False when something is left. */
+  /** Sends as much of the queue as the windows allow. Returns false if data remains. */
   flushQueue(): boolean {
     const { connection } = this;
     while (this.#queue.length > 0 && connection.mayWrite) {
@@ -123,7 +121,7 @@ export class Http2Stream {
     this.#offset = 0;
   }
 
-  /** Sends one DATA frame of the head, more of it the next time. False when a window is shut. */
+  /** Sends one DATA frame from the first queued item. Returns false if a window is exhausted. */
   #sendHead(head: Queued): boolean {
     const { connection } = this;
     const { left } = head;

@@ -1,6 +1,6 @@
 /**
- * HPACK's Huffman code (RFC 7541 appendix B). The code is canonical: codes ascend by length, then by symbol, so the
- * lengths say everything. Decoding walks its tree four bits at a time.
+ * HPACK's Huffman code (RFC 7541 appendix B). The code is canonical (ordered by length, then by symbol), so
+ * the code lengths define it completely. Decoding walks the tree four bits at a time.
  */
 import { byteStringOf } from '../base/protobuf.ts';
 
@@ -20,7 +20,8 @@ const lengths: readonly number[] = lengthRuns.split(' ').flatMap((run) => {
 });
 
 /**
- * The tree: entry `node * 2 + bit` is the next node, or `-1 - symbol` at a leaf. Node 0 is the root.
+ * The decoding tree. Entry `node * 2 + bit` is the next node, or `-1 - symbol` for a leaf. Node 0 is the
+ * root.
  */
 const tree = buildTree();
 
@@ -54,8 +55,8 @@ function buildTree(): Int16Array {
 const noSymbol = 257;
 
 /**
- * Entry `node * 16 + nibble` is the node where those four bits lead, and above its eight bits the symbol that they end. No code is
- * shorter than five bits, so there is at most one.
+ * The transition table. Entry `node * 16 + nibble` has the next node in its low eight bits, and any completed
+ * symbol above them. Every code has at least five bits, so a nibble completes at most one symbol.
  */
 const steps = Int32Array.from({ length: (tree.length / 2) * 16 }, (_, entry) => {
   let node = entry >> 4;
@@ -67,16 +68,16 @@ const steps = Int32Array.from({ length: (tree.length / 2) * 16 }, (_, entry) => 
   return (symbol << 8) | node;
 });
 
-/** Where up to seven ones lead: there a text may end. */
+/** The nodes reached by up to seven 1 bits of padding, where a string may end. */
 const paddedEnds = [0];
 while (paddedEnds.length < 8) paddedEnds.push(tree[paddedEnds.at(-1)! * 2 + 1]!);
 
-/** Room for a usual text while it is decoded. */
+/** A reusable buffer that fits typical strings. */
 const scratch = new Uint8Array(2048);
 
 /**
- * Text of coded bytes, one character per octet; undefined when they are no valid code: EOS inside, padding longer than
- * seven bits or not of ones (RFC 7541 §5.2).
+ * Decodes to a string with one character per octet. Returns undefined if the input contains EOS, or if its
+ * padding is longer than seven bits or not all ones (RFC 7541 §5.2).
  */
 export function decodeHuffman(bytes: Uint8Array, start: number, end: number): string | undefined {
   const lengthMax = 2 * (end - start);

@@ -3,20 +3,20 @@ import { errorCode } from './frame.ts';
 import type { Http2Connection } from './http2-connection.ts';
 
 export interface KeepaliveOptions {
-  /** Pings that follow each other faster are strikes. Default 5 s. */
+  /** The minimum interval between client pings. A faster ping is a strike. Defaults to 5 seconds. */
   readonly minTimeMillis?: number;
-  /** Silence after which the server pings; 0: never. Default 2 h. */
+  /** The idle time before the server pings the client. 0 disables pings. Defaults to 2 hours. */
   readonly intervalMillis?: number;
-  /** How long the answer may take; 0: nobody is pinged. Default 20 s. */
+  /** The timeout for a ping's acknowledgement. 0 disables pings. Defaults to 20 seconds. */
   readonly timeoutMillis?: number;
 }
 
-/** Strikes a connection survives, as in grpc-go. */
+/** The number of strikes that a connection may accumulate, as in grpc-go. */
 const pingStrikesMax = 2;
-/** Without calls a ping is a strike unless it comes after this time. */
+/** The minimum interval between pings on a connection with no calls. */
 const idlePingMillis = 7_200_000;
 
-/** Pings a silent peer, and breaks the connection when it does not answer. */
+/** Pings an idle peer, and closes the connection if it does not respond. */
 export class Keepalive {
   readonly #connection: Http2Connection;
   readonly #clock: Clock;
@@ -26,7 +26,10 @@ export class Keepalive {
   #timer: Timer | undefined;
   #seen = -1;
 
-  /** @param idleToo also while there are no calls, which servers do not take from clients (PingEnforcement) */
+  /**
+   * @param permitWithoutStream whether to ping when there are no calls. Servers penalize clients for that
+   * (see PingEnforcement).
+   */
   constructor(
     connection: Http2Connection,
     clock: Clock,
@@ -66,7 +69,7 @@ export class Keepalive {
   }
 }
 
-/** Counts pings that come too often, as grpc-go's keepalive enforcement does. */
+/** Counts excessive pings, like grpc-go's keepalive enforcement policy. */
 export class PingEnforcement {
   readonly #connection: Http2Connection;
   readonly #clock: Clock;

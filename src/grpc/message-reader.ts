@@ -1,20 +1,29 @@
 import { emptyBytes } from '../base/bytes.ts';
 
 const prefixBytes = 5;
-/** First guess for a message that comes in several frames; it doubles, so that a length alone takes no memory. */
+/**
+ * The initial buffer size for a multi-frame message. It doubles as data arrives, so a large length prefix
+ * alone allocates little.
+ */
 const firstBodyBytes = 65_536;
 
 export interface MessageReceiver {
   message(bytes: Uint8Array): void;
-  /** A message of that length is above the limit. Nothing more is read. */
+  /** Called for a message whose length exceeds the limit. Reading stops. */
   tooLarge(length: number): void;
-  /** A message is flagged as compressed. Nothing more is read. */
+  /** Called for a message that is flagged as compressed. Reading stops. */
   compressed(): void;
-  /** Room for an unfinished message is wanted, or given back (negative). False: there is none; nothing more is read. */
+  /**
+   * Reserves buffer space for an incomplete message, or releases it if `bytes` is negative. Reading stops if
+   * it returns false.
+   */
   hold(bytes: number): boolean;
 }
 
-/** Cuts the DATA of one stream into gRPC's length-prefixed messages. Whole messages are views, not copies. */
+/**
+ * Splits a stream's DATA into gRPC's length-prefixed messages. A message that arrives in one piece is passed
+ * as a view, without copying.
+ */
 export class MessageReader {
   readonly #receiver: MessageReceiver;
   readonly #bytesMax: number;
@@ -30,12 +39,12 @@ export class MessageReader {
     this.#bytesMax = bytesMax;
   }
 
-  /** Whether a message has begun and not ended. */
+  /** Whether a message is partially read. */
   get isInside(): boolean {
     return this.#prefixLength > 0;
   }
 
-  /** Ends reading: the stream is over. */
+  /** Stops reading because the stream has ended. */
   stop(): void {
     this.#stopped = true;
     this.#dropBody();
@@ -102,7 +111,7 @@ export class MessageReader {
     this.#body = undefined;
   }
 
-  /** Looks at a prefix. Returns the length of its message. */
+  /** Validates a message prefix and returns the message's length. */
   #begin(bytes: Uint8Array, at: number): number {
     const length =
       bytes[at + 1]! * 0x1000000 + ((bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]!);

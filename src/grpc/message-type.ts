@@ -1,12 +1,12 @@
 /**
- * Protobuf messages and gRPC services as tables of names and field numbers. From one table follow the TypeScript type, the codec, and
- * where somebody wants them JSON and descriptors. They know no meaning.
+ * Describes protobuf messages and gRPC services as tables of names and field numbers. The TypeScript type,
+ * the codec, and optionally the JSON mapping and descriptors all derive from one table.
  */
 
 import { emptyBytes } from '../base/bytes.ts';
 import { type MessageNames, ProtoError, ProtoReader, ProtoWriter, wire } from '../base/protobuf.ts';
 
-/** Scalar types by their proto names. 64-bit integers are numbers, those that are ids (`…Id`) bigints. */
+/** Scalar types by their protobuf names. 64-bit integers are numbers, except that ids (`…Id`) are bigints. */
 type Scalar = 'int32' | 'uint32' | 'int64' | 'uint64' | 'int64Id' | 'uint64Id' | 'bool' | 'string' | 'bytes';
 
 interface ScalarValues {
@@ -30,9 +30,9 @@ export interface Field<T = unknown> {
   readonly number: number;
   readonly type: Scalar | EnumType | (() => MessageType<object>);
   readonly repeated: boolean;
-  /** Of these only one is set; and being set is told also for zero. */
+  /** The field's oneof group. At most one member is set, and it is encoded even if it is zero. */
   readonly oneof: string | undefined;
-  /** Carries the TypeScript type; never there. */
+  /** A phantom property that carries the TypeScript type. */
   readonly value?: T;
 }
 
@@ -42,10 +42,12 @@ type Camel<S extends string> = S extends `${infer Head}_${infer Tail}`
 type Fields = Readonly<Record<string, Field>>;
 type ValueOf<F> = F extends Field<infer T> ? T : never;
 
-/** The type of a message: every field is there, absent messages and members of a oneof are undefined. */
+/**
+ * A decoded message. Every field is present, but absent submessages and unset oneof members are undefined.
+ */
 export type Value<F extends Fields> = { readonly [K in keyof F & string as Camel<K>]: ValueOf<F[K]> };
 
-/** What an encoder takes: fields may be missing, in messages within the message too. */
+/** The input to an encoder, in which fields may be omitted at any depth. */
 export type Sparse<T> = T extends Uint8Array
   ? T
   : T extends readonly (infer One)[]
@@ -56,10 +58,12 @@ export type Sparse<T> = T extends Uint8Array
 
 export interface MessageType<T extends object> extends MessageNames {
   readonly fields: readonly (Field & { readonly protoName: string; readonly property: string })[];
-  /** Absent fields are zero. Unknown ones are passed over. @throws ProtoError */
+  /**
+   * Decodes a message. Absent fields get their zero value, and unknown fields are skipped. @throws ProtoError
+   */
   decode(bytes: Uint8Array): T;
   encode(value: Partial<T> | Sparse<T>): Uint8Array;
-  /** Carries the TypeScript type; never there. */
+  /** A phantom property that carries the TypeScript type. */
   readonly value?: T;
 }
 
@@ -81,7 +85,7 @@ export function enumeration(number: number, type: EnumType): Field<number> {
   return { number, type, repeated: false, oneof: undefined };
 }
 
-/** `type` is a function, so that messages can refer to each other. */
+/** Declares a submessage field. `type` is a function so that messages can refer to each other. */
 export function nested<T extends object>(number: number, type: () => MessageType<T>): Field<T | undefined> {
   return { number, type, repeated: false, oneof: undefined };
 }
@@ -132,8 +136,9 @@ export function message<const F extends Fields>(
 }
 
 /**
- * A message of Google's protobuf, which refuses text that is no UTF-8; gogo/protobuf, of which etcd's own messages are, takes
- * any. It passes over a field of another wire type, and does not tell what is wrong with other bytes.
+ * Declares a message that decodes as in Google's protobuf instead of gogo/protobuf, which etcd's own messages
+ * use. It rejects invalid UTF-8, skips fields with the wrong wire type, and gives no details about other
+ * malformed input.
  */
 export function googleMessage<const F extends Fields>(name: string, fields: F): MessageType<Value<F>> {
   const type = message(name, fields, utf8);
@@ -150,12 +155,12 @@ export function googleMessage<const F extends Fields>(name: string, fields: F): 
   };
 }
 
-/** `range_end` → `rangeEnd`; names without an underscore stay as they are. */
+/** Converts `range_end` to `rangeEnd`. Names without an underscore are unchanged. */
 export function propertyOf(protoName: string): string {
   return protoName.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
 }
 
-/** What the field is called in Go, hence in errors: `range_end` → `RangeEnd`. */
+/** Returns the field's Go name, which appears in errors: `range_end` becomes `RangeEnd`. */
 function goName(protoName: string): string {
   return protoName.replace(/(?:^|_)([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }
@@ -255,7 +260,7 @@ function writeField(writer: ProtoWriter, field: Field, value: unknown): void {
     for (const one of list) writeOne(writer, field, one);
     return;
   }
-  // Zero is not written, but for messages and the member of a oneof that is set.
+  // Omit zero values, except for submessages and the set member of a oneof.
   const isZero = value === 0 || value === 0n || value === false || value === '';
   const isEmpty = type === 'bytes' && (value as Uint8Array).length === 0;
   if ((isZero || isEmpty) && field.oneof === undefined) return;
@@ -294,12 +299,12 @@ export interface MethodType {
   readonly response: MessageType<object>;
   readonly clientStreams: boolean;
   readonly serverStreams: boolean;
-  /** Where the JSON gateway serves it, by POST; the first is the main one. */
+  /** The JSON gateway's POST paths for the method. The first is the primary one. */
   readonly paths: readonly string[];
 }
 
 export interface ServiceType {
-  /** `etcdserverpb.KV` */
+  /** The full service name, such as `etcdserverpb.KV`. */
   readonly name: string;
   readonly methods: readonly MethodType[];
 }

@@ -1,6 +1,6 @@
 /**
- * A message to be sent: its bytes, or pieces that make it up in order. Pieces are copied once, into DATA frames; they
- * may be shared by many messages. Nobody changes them once they are handed over.
+ * An outgoing message, as one array or as consecutive pieces. Pieces are copied once, into DATA frames, and
+ * may be shared by many messages. They must not be modified after they are passed in.
  */
 export type Message = Uint8Array | MessagePieces;
 

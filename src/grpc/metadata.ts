@@ -2,12 +2,13 @@ import { decodeBase64 } from '../base/base64.ts';
 import type { HeaderBlock } from './header-block.ts';
 
 /**
- * Custom headers of a call. Names are in lower case. Values of names that end in `-bin` are bytes, base64 on the wire.
+ * The custom headers of a call. Names are lower case. Names that end in `-bin` have binary values, sent as
+ * base64.
  */
 export interface Metadata {
-  /** The value; several of one name are joined by commas, as HTTP does. */
+  /** Returns a header's value. Repeated values are joined with commas, as in HTTP. */
   get(name: string): string | undefined;
-  /** The bytes of a `-bin` header; undefined when it is absent or no base64. */
+  /** Returns the bytes of a `-bin` header, or undefined if it is absent or not valid base64. */
   getBytes(name: string): Uint8Array | undefined;
 }
 

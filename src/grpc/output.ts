@@ -1,13 +1,16 @@
 import { frameHeaderBytes, writeFrameHeader } from './frame.ts';
 
-/** What most turns write. */
+/** The size of a small slab, which fits most flushes. */
 const slabBytes = 65_536;
-/** For long messages, so that a page of a list goes out in one write. */
+/** The size of a large slab, which lets a page of a list be sent in one write. */
 const largeSlabBytes = 262_144;
-/** Slabs that wait for their next use, per size: as many as turns need at once. More are left to the collector. */
+/**
+ * Maximum number of pooled slabs per size, enough for typical concurrent use. Extra slabs are garbage
+ * collected.
+ */
 const idleSlabsMax = 16;
 
-/** Slabs of one size, for all connections: those that were used just now are in the CPU's cache. */
+/** A LIFO pool of equally sized slabs for all connections. Recently used slabs are still in the CPU cache. */
 class SlabPool {
   readonly #bytes: number;
   readonly #idle: Uint8Array[] = [];
@@ -16,12 +19,12 @@ class SlabPool {
     this.#bytes = bytes;
   }
 
-  /** Its contents are of no meaning. */
+  /** Returns a slab with arbitrary contents. */
   take(): Uint8Array {
     return this.#idle.pop() ?? new Uint8Array(this.#bytes);
   }
 
-  /** Only a slab that nobody reads any more. */
+  /** Returns a slab to the pool. Nothing may still be reading it. */
   give(slab: Uint8Array): void {
     if (this.#idle.length < idleSlabsMax) this.#idle.push(slab);
   }
@@ -31,17 +34,18 @@ const slabs = new SlabPool(slabBytes);
 const largeSlabs = new SlabPool(largeSlabBytes);
 const noSlab = new Uint8Array(0);
 
-/** Where an Output's bytes go. */
+/** The destination of an Output. */
 export interface OutputSink {
-  /** Must not come back to the Output. */
+  /** Writes bytes. It must not re-enter the Output. */
   write(bytes: Uint8Array): void;
-  /** Whether all that was written so far was copied on its way out, so that its slabs may be used again. */
+  /** Whether the sink has finished with all written bytes, so that their slabs may be reused. */
   readonly isWrittenOut: boolean;
 }
 
 /**
- * Bytes to be written, copied together into slabs so that all frames of a turn go out in one write. A slab that was
- * handed over is not written to again unless the sink says that it has no use for it: the socket may still hold it.
+ * A write buffer that copies frames into slabs, so that all frames of one event loop iteration are sent in
+ * one write. Flushed bytes are not overwritten until the sink has finished with them, because the socket may
+ * still hold them.
  */
 export class Output {
   readonly #sink: OutputSink;
@@ -50,7 +54,7 @@ export class Output {
   #end = 0;
   #full: Uint8Array[] = [];
   #fullBytes = 0;
-  /** Slabs that the sink may still read. TLS holds every write until the event loop's next turn. */
+  /** Slabs that the sink may still be reading. TLS holds every write until the next event loop iteration. */
   readonly #lent: Uint8Array[] = [];
 
   constructor(sink: OutputSink) {
@@ -61,12 +65,14 @@ export class Output {
     return this.#fullBytes + this.#end - this.#start;
   }
 
-  /** So many bytes are about to follow: what does not fit into a small slab is to have a large one. */
+  /**
+   * Hints that `count` bytes will follow, and switches to a large slab if they do not fit into a small one.
+   */
   expect(count: number): void {
     if (count > slabBytes && this.#slab.length < largeSlabBytes) this.#next(largeSlabs);
   }
 
-  /** A frame's header. Its payload is to follow with `bytes`. */
+  /** Writes a frame header. The caller must write the payload next. */
   frameHeader(length: number, type: number, flags: number, streamId: number): void {
     this.#reserve(frameHeaderBytes);
     writeFrameHeader(this.#slab, this.#end, length, type, flags, streamId);
@@ -93,7 +99,7 @@ export class Output {
       this.#spread(source, 0, length);
       return;
     }
-    // A call of `set` costs more than a few dozen bytes.
+    // For a few dozen bytes, a loop is faster than `set`.
     if (length < 48) {
       const slab = this.#slab;
       let at = this.#end;
@@ -109,7 +115,7 @@ export class Output {
     else this.#spread(source, start, end);
   }
 
-  /** Hands over all bytes, in order. */
+  /** Passes all buffered bytes to the sink, in order. */
   flush(): void {
     const full = this.#full;
     const slab = this.#slab;
@@ -122,7 +128,8 @@ export class Output {
     }
     if (last.length > 0) this.#sink.write(last);
     for (const { buffer } of full) this.#lend(new Uint8Array(buffer));
-    // The rest of a small slab serves on meanwhile; a large one would be much to keep for a connection that is idle.
+    // Keep using the rest of a small slab, but release a large one, which is too much for an idle connection
+    // to hold.
     if (this.#sink.isWrittenOut || slab.length > slabBytes) {
       this.#lend(slab);
       this.#slab = noSlab;
@@ -132,7 +139,7 @@ export class Output {
     this.reclaim();
   }
 
-  /** Lets others use the slabs that the sink has read. To be called when it has written all out. */
+  /** Returns the slabs that the sink has finished with to the pool. Call it when the sink has drained. */
   reclaim(): void {
     if (this.#lent.length === 0 || !this.#sink.isWrittenOut) return;
     for (const slab of this.#lent) giveBack(slab);
@@ -157,7 +164,10 @@ export class Output {
     if (this.#slab.length - this.#end < count) this.#next(this.length > slabBytes / 2 ? largeSlabs : slabs);
   }
 
-  /** What waits in a small slab moves along: a second write would cost more than the copy, and Node would copy both. */
+  /**
+   * Switches to a new slab. Pending bytes in a small slab are copied over, because a second write would cost
+   * more, and Node would copy both anyway.
+   */
   #next(pool: SlabPool): void {
     const before = this.#slab;
     const waiting = before.subarray(this.#start, this.#end);

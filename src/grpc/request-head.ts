@@ -1,16 +1,19 @@
 import type { HeaderBlock } from './header-block.ts';
 import { BlockMetadata, type Metadata } from './metadata.ts';
 
-/** What a server reads out of the header block that opens a stream. Derived once per distinct block. */
+/**
+ * The request fields that a server parses from a stream's first header block. They are computed once per
+ * distinct block.
+ */
 export interface RequestHead {
-  /** Why this is no HTTP/2 request (RFC 9113 §8.3). */
+  /** The reason why the request is malformed (RFC 9113 §8.3), if it is. */
   readonly malformed: string | undefined;
   readonly method: string;
   readonly path: string;
   readonly isGrpc: boolean;
-  /** The message compression the client uses: `identity` or none. */
+  /** The client's message encoding. `identity` means no compression. */
   readonly encoding: string;
-  /** `undefined`: no limit. `malformed`: the header is none. */
+  /** The `grpc-timeout` header: undefined if it is absent, or `malformed` if it is invalid. */
   readonly timeoutMillis: number | undefined | 'malformed';
   readonly metadata: Metadata;
 }
@@ -35,7 +38,7 @@ function parse(block: HeaderBlock): RequestHead {
 }
 
 const requestPseudoHeaders: ReadonlySet<string> = new Set([':method', ':scheme', ':path', ':authority']);
-/** RFC 9113 §8.2.2. */
+/** Connection-specific headers, which HTTP/2 forbids (RFC 9113 §8.2.2). */
 const connectionHeaders: ReadonlySet<string> = new Set([
   'connection',
   'proxy-connection',
@@ -74,7 +77,7 @@ const unitMillis: Readonly<Record<string, number>> = {
   n: 1e-6,
 };
 
-/** gRPC over HTTP/2, "Timeout": at most eight digits and a unit. */
+/** Parses a `grpc-timeout`, which has at most eight digits and a unit. */
 function parseTimeout(text: string | undefined): number | undefined | 'malformed' {
   if (text === undefined) return undefined;
   const match = /^(\d{1,8})([HMSmun])$/.exec(text);

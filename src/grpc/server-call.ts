@@ -13,24 +13,27 @@ import type { RequestHead } from './request-head.ts';
 import type { CallEvents, GrpcMethod, ServerCall } from './service.ts';
 import { encodeStatusMessage, grpcCode, okStatus, unexpectedStatus, type GrpcStatus } from './status.ts';
 
-/** Messages queued on one call before `send` says false, beyond what fits the client's window. */
+/** The bytes that a call may queue beyond the client's window before `send` returns false. */
 const sendQueueBytesMax = 1_048_576;
 
-/** A timer cannot be set further ahead; no client waits for 24 days. */
+/** The longest possible timer, about 24 days. No client waits longer. */
 const timerMillisMax = 2 ** 31 - 1;
 
 const responseFields = [':status', '200', 'content-type', 'application/grpc'] as const;
 const responseHeaders = encodeHeaders(responseFields);
 const okTrailers = encodeHeaders(['grpc-status', '0']);
-/** Flag 0 (not compressed) and the length. Overwritten for every message; whoever queues it takes a copy. */
+/**
+ * The message prefix: flag 0 (uncompressed) and the length. It is reused for every message, so it must be
+ * copied when queued.
+ */
 const prefix = new Uint8Array(5);
 
-/** What a call needs of its server. */
+/** The server's settings and services that a call uses. */
 export interface CallHome {
   readonly messageBytesMax: number;
   readonly clock: Clock;
   readonly containment: Containment;
-  /** Has `armDeadline` called at the end of the turn: most calls are answered by then and need no timer. */
+  /** Schedules `armDeadline` in a microtask. Most calls have finished by then and need no timer. */
   watchDeadline(call: StreamCall): void;
 }
 
@@ -45,7 +48,7 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
   readonly #method: GrpcMethod;
   #reader: MessageReader | undefined;
   #events: CallEvents | undefined;
-  /** The request of a unary call, until its client has sent all. */
+  /** The request of a unary call, held until the client half-closes. */
   #request: Uint8Array | undefined;
   #headersSent = false;
   #finished = false;
@@ -85,7 +88,7 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
     return this.#stream.queuedBytes;
   }
 
-  // ——— what the service does ———
+  // ——— Called by the service ———
 
   reply(message: Message): void {
     if (this.#finished) return;
@@ -113,13 +116,13 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
       return;
     }
     const fields = ['grpc-status', String(status.code), 'grpc-message', encodeStatusMessage(status.message)];
-    // "Trailers-Only": one header block is the whole answer.
+    // If no headers were sent yet, this is a "Trailers-Only" response.
     this.#finish(encodeHeaders(this.#headersSent ? fields : [...responseFields, ...fields]));
   }
 
-  // ——— what the client does ———
+  // ——— Events from the client ———
 
-  /** Hands the call to its method, with what opened it. */
+  /** Starts the call. `endStream` is true if the request headers also ended the stream. */
   begin(endStream: boolean): void {
     if (this.deadlineMillis !== undefined) this.#home.watchDeadline(this);
     const method = this.#method;
@@ -127,7 +130,7 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
     if (endStream) this.#halfClosed();
   }
 
-  /** Has the call run against its deadline, unless it has been answered. */
+  /** Starts the deadline timer, unless the call has finished. */
   armDeadline(): void {
     if (this.#finished || this.deadlineMillis === undefined) return;
     const { clock } = this.#home;
