@@ -104,7 +104,7 @@ export class HpackDecoder {
   }
 
   #resize(limit: number): void {
-    if (limit > tableBytesMax) throw malformed(`a table of ${limit} bytes was not offered`);
+    if (limit > tableBytesMax) throw malformed(`table size ${limit} exceeds the allowed maximum`);
     this.#tableBytesLimit = limit;
     this.#evict(limit);
   }
@@ -127,7 +127,7 @@ export class HpackDecoder {
       value += (octet & 0x7f) << shift;
       if (octet < 0x80) return value;
     }
-    throw malformed('an integer is too long');
+    throw malformed('integer is too long');
   }
 
   /** Reads a string literal (§5.2). */
@@ -135,16 +135,16 @@ export class HpackDecoder {
     const coded = this.#at < this.#end && this.#bytes[this.#at]! >= 0x80;
     const length = this.#integer(7);
     const start = this.#at;
-    if (length > this.#end - start) throw malformed('a string ends behind its block');
+    if (length > this.#end - start) throw malformed('string extends past the end of its block');
     this.#at = start + length;
     if (!coded) return byteStringOf(this.#bytes, start, this.#at);
     const text = decodeHuffman(this.#bytes, start, this.#at);
-    if (text === undefined) throw malformed('a string is no Huffman code');
+    if (text === undefined) throw malformed('invalid Huffman-encoded string');
     return text;
   }
 
   #byte(): number {
-    if (this.#at >= this.#end) throw malformed('a header block ends too early');
+    if (this.#at >= this.#end) throw malformed('header block is truncated');
     return this.#bytes[this.#at++]!;
   }
 }

@@ -280,7 +280,7 @@ export class Http2Connection implements StreamEvents {
     if (length > receiveFrameBytesMax) {
       throw new ConnectionError(
         errorCode.frameSizeError,
-        `a frame of ${length} bytes is above ${receiveFrameBytesMax}`,
+        `frame size ${length} exceeds ${receiveFrameBytesMax} bytes`,
       );
     }
     return length;
@@ -317,7 +317,7 @@ export class Http2Connection implements StreamEvents {
         this.#onSettings(bytes, start, length, flags, id);
         break;
       case frameType.pushPromise:
-        throw protocolError('PUSH_PROMISE was not allowed');
+        throw protocolError('PUSH_PROMISE is not enabled');
       case frameType.ping:
         this.#onPing(bytes, start, length, flags, id);
         break;
@@ -342,7 +342,7 @@ export class Http2Connection implements StreamEvents {
     const stream = this.streams.get(id);
     this.#receivedBytes += length;
     if (this.#receivedBytes > connectionWindowBytes) {
-      throw new ConnectionError(errorCode.flowControlError, 'more DATA than the connection window');
+      throw new ConnectionError(errorCode.flowControlError, 'DATA exceeds the connection window');
     }
     if (this.#receivedBytes > connectionWindowBytes / 2) {
       this.#windowUpdate(0, this.#receivedBytes);
@@ -367,7 +367,7 @@ export class Http2Connection implements StreamEvents {
     if (to === from && !endStream) this.#nuisanceFrame('empty DATA');
     stream.receivedBytes += length;
     if (stream.receivedBytes > streamWindowBytes) {
-      this.#streamError(id, errorCode.flowControlError, 'more DATA than the stream window');
+      this.#streamError(id, errorCode.flowControlError, 'DATA exceeds the stream window');
       return;
     }
     if (endStream) {
@@ -391,7 +391,7 @@ export class Http2Connection implements StreamEvents {
     }
     if ((flags & flag.priority) !== 0) {
       if (to - from < 5)
-        throw new ConnectionError(errorCode.frameSizeError, 'HEADERS have no room for priority');
+        throw new ConnectionError(errorCode.frameSizeError, 'HEADERS frame is too short for its priority');
       if ((readUint32(bytes, from) & 0x7fffffff) === id) throw protocolError('a stream depends on itself');
       from += 5;
     }
@@ -416,7 +416,7 @@ export class Http2Connection implements StreamEvents {
     if (this.#blockBytes > headerListBytesMax) {
       throw new ConnectionError(
         errorCode.enhanceYourCalm,
-        `a header block is above ${headerListBytesMax} bytes`,
+        `header block exceeds ${headerListBytesMax} bytes`,
       );
     }
     if ((flags & flag.endHeaders) === 0) return;
@@ -457,7 +457,7 @@ export class Http2Connection implements StreamEvents {
       if (this.#isIdle(id)) throw protocolError('HEADERS on an idle stream');
       return;
     }
-    if (id % 2 === 0) throw protocolError('a client opened an even stream');
+    if (id % 2 === 0) throw protocolError('a client opened a stream with an even id');
     if (id <= this.#lastPeerStream)
       throw new ConnectionError(errorCode.streamClosed, `stream ${id} was used before`);
     this.#lastPeerStream = id;
@@ -502,7 +502,7 @@ export class Http2Connection implements StreamEvents {
         throw new ConnectionError(errorCode.frameSizeError, 'SETTINGS with ACK are not empty');
       return;
     }
-    if (length % 6 !== 0) throw new ConnectionError(errorCode.frameSizeError, 'SETTINGS are cut off');
+    if (length % 6 !== 0) throw new ConnectionError(errorCode.frameSizeError, 'SETTINGS frame is truncated');
     this.#nuisanceFrame('SETTINGS');
     for (let at = start; at < start + length; at += 6) {
       this.#applySetting((bytes[at]! << 8) | bytes[at + 1]!, readUint32(bytes, at + 2));
@@ -876,7 +876,10 @@ export class Http2Connection implements StreamEvents {
     if (this.#output.length > controlBytesMax) this.#flushNow();
     this.#controlBytes = this.#blocked ? this.#controlBytes + frameHeaderBytes + 8 : 0;
     if (this.#controlBytes > controlBytesMax) {
-      throw new ConnectionError(errorCode.enhanceYourCalm, 'the peer does not read the answers it asks for');
+      throw new ConnectionError(
+        errorCode.enhanceYourCalm,
+        'the peer is not reading the responses to its control frames',
+      );
     }
   }
 

@@ -55,13 +55,13 @@ function problemOf(fields: readonly string[]): string | undefined {
     if (name.startsWith(':')) {
       if (regular) return 'a pseudo-header follows a regular one';
       if (!requestPseudoHeaders.has(name)) return `unknown pseudo-header ${name}`;
-      if (seen.has(name)) return `${name} is given twice`;
+      if (seen.has(name)) return `duplicate pseudo-header ${name}`;
       seen.add(name);
       continue;
     }
     regular = true;
     if (name === '' || /[A-Z\s]/.test(name)) return 'a header name is malformed';
-    if (connectionHeaders.has(name)) return `${name} has no place in HTTP/2`;
+    if (connectionHeaders.has(name)) return `${name} is not allowed in HTTP/2`;
     if (name === 'te' && fields[i + 1] !== 'trailers') return 'te is not trailers';
   }
   if (!seen.has(':method') || !seen.has(':scheme') || !seen.has(':path')) return 'a pseudo-header is missing';
