@@ -14,23 +14,23 @@ import { StreamCall, type CallHome } from './server-call.ts';
 import type { GrpcMethod, GrpcMethods } from './service.ts';
 import { encodeStatusMessage, grpcCode, type GrpcStatus } from './status.ts';
 
-/** etcd's: 1.5 MiB for the request and 512 KiB for what surrounds it. */
+/** etcd's limit: 1.5 MiB for the request plus 512 KiB of overhead. */
 const messageBytesMaxDefault = 2_097_152;
 
 export interface GrpcServerOptions {
   readonly methods: GrpcMethods;
-  /** Takes the requests that are not gRPC. Without it they are answered with 415, as grpc-go does. */
+  /** Handles requests that are not gRPC. If unset, they get status 415, as in grpc-go. */
   readonly http?: HttpHandler;
-  /** For `http`: see HttpServeOptions. */
+  /** Applies to `http`. See HttpServeOptions. */
   readonly reportsLargeBodies?: boolean | undefined;
-  /** Longest request message, in bytes; longer ones are refused with code 8. Default 2 097 152. */
+  /** Maximum size of a request message. Larger ones fail with RESOURCE_EXHAUSTED. Defaults to 2 MiB. */
   readonly messageBytesMax?: number;
   readonly keepalive?: KeepaliveOptions;
-  /** Most streams of one connection. Default 4096. */
+  /** Maximum number of concurrent streams per connection. Defaults to 4096. */
   readonly streamsMax?: number;
 }
 
-/** A gRPC server over byte streams. Give `accept` to `Http.serve` or `Streams.listen`. */
+/** A gRPC server over byte streams. Pass `accept` to `Http.serve` or `Streams.listen`. */
 export class GrpcServer {
   readonly #platform: Platform;
   readonly #options: GrpcServerOptions;
@@ -57,12 +57,12 @@ export class GrpcServer {
     };
   }
 
-  /** Connections that are open. */
+  /** The number of open connections. */
   get connectionCount(): number {
     return this.#connections.size;
   }
 
-  /** Serves a connection whose first byte is the first of the HTTP/2 preface. */
+  /** Serves a connection, which must start with the HTTP/2 preface. */
   readonly accept = (transport: ByteStream): StreamEvents => {
     const { clock } = this.#platform;
     const {
@@ -88,7 +88,10 @@ export class GrpcServer {
     return connection;
   };
 
-  /** Asks all clients to go elsewhere, and lets open calls end. Resolves when they have, or `graceMillis` are over. */
+  /**
+   * Sends GOAWAY to all clients and lets open calls finish. Resolves when they have finished, or after
+   * `graceMillis`.
+   */
   async drain(graceMillis: number): Promise<void> {
     this.#draining = true;
     for (const connection of this.#connections) drainConnection(connection);
@@ -101,7 +104,7 @@ export class GrpcServer {
     timer?.cancel();
   }
 
-  /** Breaks every connection; open calls hear that they are cancelled. */
+  /** Closes every connection and cancels the open calls. */
   close(): void {
     for (const connection of this.#connections) connection.destroy('the server is closed');
   }
@@ -133,7 +136,7 @@ export class GrpcServer {
     const deadlineMillis =
       typeof timeoutMillis === 'number' ? this.#platform.clock.monotonicMillis() + timeoutMillis : undefined;
     const call = new StreamCall(stream, head, method, this.#home, deadlineMillis);
-    // Before the method runs: it may end the stream at once.
+    // Set the owner before the method runs, because the method may end the stream immediately.
     stream.owner = call;
     call.begin(endStream);
     return call;
@@ -145,7 +148,7 @@ export class GrpcServer {
     return undefined;
   }
 
-  /** In the words of grpc-go. */
+  /** Returns grpc-go's status for an unknown method. */
   #unknown(path: string): GrpcStatus {
     const parts = splitPath(path);
     if (parts === undefined) {
@@ -169,13 +172,19 @@ export class GrpcServer {
   }
 }
 
-/** RFC 9113 §6.8: first no new streams; when the client is known to have heard, which ones are still served. */
+/**
+ * Starts a graceful shutdown (RFC 9113 §6.8). The first GOAWAY stops new streams. After a ping round trip,
+ * the second gives the last stream that will be served.
+ */
 function drainConnection(connection: Http2Connection): void {
   connection.sendGoaway(errorCode.noError, 'graceful_stop', false);
   connection.ping(() => connection.sendGoaway(errorCode.noError, '', true));
 }
 
-/** In the words of grpc-go, which asks for the compressor before any message. */
+/**
+ * Returns grpc-go's status for an invalid request head. Like grpc-go, it checks the encoding before reading
+ * any message.
+ */
 function refusalOf(head: RequestHead): GrpcStatus | undefined {
   if (head.timeoutMillis === 'malformed') {
     return { code: grpcCode.internal, message: 'malformed grpc-timeout' };

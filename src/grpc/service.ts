@@ -3,61 +3,64 @@ import type { Message } from './message.ts';
 import type { Metadata } from './metadata.ts';
 import type { GrpcStatus } from './status.ts';
 
-/** What a server offers, by path: `/etcdserverpb.KV/Range`. */
+/** A server's methods by path, such as `/etcdserverpb.KV/Range`. */
 export type GrpcMethods = ReadonlyMap<string, GrpcMethod>;
 
 export type GrpcMethod = UnaryMethod | StreamingMethod;
 
-/** One request, one reply. */
+/** A method with one request and one response. */
 export interface UnaryMethod {
   /**
-   * Answers with exactly one `call.reply` or `call.fail`, at once or later. `request` is a view into what the socket
-   * read (up to 64 KiB): it stays valid, but whoever keeps it long copies it.
+   * Handles a request, and must eventually call `call.reply` or `call.fail` exactly once. `request` is a view
+   * of a socket read of up to 64 KiB. It stays valid, but should be copied if it is retained for long.
    */
   handle(request: Uint8Array, call: ServerCall): void;
 }
 
-/** Any number of messages either way, in order. */
+/** A method with an ordered stream of messages in each direction. */
 export interface StreamingMethod {
-  /** A call began. It ends with exactly one `call.end`, from here, or with `cancelled`. */
+  /** Starts a call. It ends with either one `call.end` by the method or the `cancelled` event. */
   open(call: ServerCall): CallEvents;
 }
 
-/** What the receiving side of a streaming call hears. Never after `call.end` or `cancelled`. */
+/** The events of a streaming call on the server. None is delivered after `call.end` or `cancelled`. */
 export interface CallEvents {
-  /** The next message; the same rule of lifetime as for a unary request. */
+  /** Receives the next message, which is a view like the request of a unary call. */
   message(bytes: Uint8Array): void;
-  /** The client will send no more. */
+  /** Called when the client has finished sending. */
   halfClosed(): void;
-  /** The call is over: reset, connection lost, or its deadline passed. Last. */
+  /** Called last if the stream is reset, the connection is lost or the deadline passes. */
   cancelled(reason: string): void;
-  /** There is room again after `send` said false. */
+  /** Called when the queue has room again after `send` returned false. */
   drained(): void;
 }
 
-/** A call as the server sees it. After its end, and after cancellation, everything sent is dropped. */
+/** The server side of a call. Anything sent after the call has ended or was cancelled is dropped. */
 export interface ServerCall {
   readonly path: string;
   readonly metadata: Metadata;
   /** The verified client certificate's subject. */
   readonly identity: Identity | undefined;
   readonly remoteHost: string;
-  /** When the client's patience ends, on `clock.monotonicMillis`. The call is cancelled and answered code 4 by itself. */
+  /**
+   * The call's deadline on the `clock.monotonicMillis` scale. The call is then cancelled with
+   * DEADLINE_EXCEEDED.
+   */
   readonly deadlineMillis: number | undefined;
   readonly cancelled: boolean;
-  /** For unary calls: called once when the call is cancelled before its answer. */
+  /** For unary calls, called once if the call is cancelled before its response. */
   onCancelled: ((reason: string) => void) | undefined;
-  /** Sends the only message and status 0. */
+  /** Sends the response message and the OK status. */
   reply(message: Message): void;
-  /** Ends the call with an error. `code` is not 0. */
+  /** Ends the call with an error. `code` must not be OK. */
   fail(status: GrpcStatus): void;
   /**
-   * Sends one message of a stream. False when the client does not keep up and `sendQueueBytesMax` (1 MiB) is queued:
-   * wait for `drained`, which says that all of it went out. It is queued all the same; whoever goes on is unbounded.
+   * Sends or queues one message of a stream. Returns false once 1 MiB is queued for a slow client. The caller
+   * should then wait for `drained`, which fires when the queue is empty. The queue itself is unbounded.
    */
   send(message: Message): boolean;
-  /** Bytes queued and not yet taken by the connection. */
+  /** The bytes that are queued and not yet written to the connection. */
   readonly queuedBytes: number;
-  /** Ends a stream after what was sent. Default: code 0. */
+  /** Ends a stream after its queued messages. The status defaults to OK. */
   end(status?: GrpcStatus): void;
 }

@@ -21,7 +21,7 @@ export const grpcCode = {
   unauthenticated: 16,
 } as const;
 
-/** How a call ended. `code` is a gRPC status code; 0 is success, and then nobody reads `message`. */
+/** The outcome of a call. `code` is a gRPC status code. `message` is ignored if the code is OK. */
 export interface GrpcStatus {
   readonly code: number;
   readonly message: string;
@@ -36,11 +36,14 @@ export function unexpectedStatus(exception: unknown): GrpcStatus {
   return { code: grpcCode.internal, message: "internal error: see the server's log", exception };
 }
 
-/** A call that failed, as its client sees it. */
+/** A failed call, as reported to the client. */
 export class GrpcError extends Error {
   override readonly name = 'GrpcError';
   readonly code: number;
-  /** Whether any byte of the request may have reached a server that could act on it: no blind retry of a write. */
+  /**
+   * Whether the server may have received and acted on the request. If so, a write must not be retried
+   * blindly.
+   */
   readonly sent: boolean;
 
   constructor(code: number, message: string, sent: boolean) {
@@ -50,7 +53,10 @@ export class GrpcError extends Error {
   }
 }
 
-/** `grpc-message` as it travels: bytes outside space..~ and the percent sign escaped (gRPC over HTTP/2, "Status-Message"). */
+/**
+ * Percent-encodes a `grpc-message`, escaping `%` and bytes outside printable ASCII (gRPC over HTTP/2,
+ * "Status-Message").
+ */
 export function encodeStatusMessage(message: string): string {
   if (!/[^ -$&-~]/.test(message)) return message;
   let text = '';
@@ -61,7 +67,7 @@ export function encodeStatusMessage(message: string): string {
   return text;
 }
 
-/** The reverse; what is no valid escape stands for itself. */
+/** Decodes a `grpc-message`. Invalid escapes are left unchanged. */
 export function decodeStatusMessage(text: string): string {
   if (!text.includes('%')) return text;
   const bytes: number[] = [];
