@@ -196,7 +196,7 @@ export class GrpcChannel {
     const { clock } = this.#platform;
     const connection: Http2Connection = new Http2Connection('client', transport, clock, {
       opened: () => undefined,
-      settled: () => this.#dispatch(),
+      settingsReceived: () => this.#dispatch(),
       streamClosed: () => {
         if (this.#waiting.length > 0 && this.#connection === connection) this.#dispatch();
       },

@@ -146,7 +146,7 @@ export class ClientCall implements StreamOwner, MessageReceiver {
       const message = decodeStatusMessage(block.get('grpc-message') ?? '');
       this.#closeStream(endStream);
       if (!known) this.#end({ code: grpcCode.unknown, message: `malformed grpc-status: ${code}` });
-      else if (Number(code) === grpcCode.ok && this.#reader.isInside) {
+      else if (Number(code) === grpcCode.ok && this.#reader.isMidMessage) {
         this.#end({ code: grpcCode.internal, message: 'the reply was truncated' });
       } else this.#end({ code: Number(code), message });
     } else if (this.#httpStatus !== '200') {
@@ -167,7 +167,7 @@ export class ClientCall implements StreamOwner, MessageReceiver {
       this.#end({ code: grpcCode.internal, message: 'the server ended the call without a status' });
   }
 
-  broken(code: number, reason: string): void {
+  aborted(code: number, reason: string): void {
     if (code === errorCode.refusedStream) this.refused(reason);
     else {
       const status = code === errorCode.enhanceYourCalm ? grpcCode.resourceExhausted : grpcCode.unavailable;
@@ -189,7 +189,7 @@ export class ClientCall implements StreamOwner, MessageReceiver {
   }
 
   /** Always allows buffering, because the client trusts its server and replies may be large. */
-  hold(): boolean {
+  reserve(): boolean {
     return true;
   }
 

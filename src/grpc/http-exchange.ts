@@ -28,12 +28,12 @@ export class HttpExchange implements StreamOwner {
   readonly #block: HeaderBlock;
   readonly #chunks: Uint8Array[] = [];
   #bytes = 0;
-  #over = false;
+  #isDone = false;
   #isBodyTooLarge = false;
   #isHeadSent = false;
-  #hasLeft = false;
+  #hasDisconnected = false;
   /** Created lazily, because few handlers watch for disconnects. */
-  #leaving: AbortController | undefined;
+  #disconnectController: AbortController | undefined;
   #iterator: AsyncIterator<Uint8Array> | undefined;
   #wake: (() => void) | undefined;
 
@@ -41,36 +41,36 @@ export class HttpExchange implements StreamOwner {
     this.#stream = stream;
     this.#service = service;
     this.#block = block;
-    if (endStream) void this.#answer();
+    if (endStream) void this.#respond();
   }
 
   headers(_block: HeaderBlock, endStream: boolean): void {
-    if (endStream && !this.#over && !this.#isBodyTooLarge) void this.#answer();
+    if (endStream && !this.#isDone && !this.#isBodyTooLarge) void this.#respond();
   }
 
   data(bytes: Uint8Array, endStream: boolean): void {
-    if (this.#over || this.#isBodyTooLarge) return;
+    if (this.#isDone || this.#isBodyTooLarge) return;
     if (this.#bytes + bytes.length > requestBodyBytesMax) {
       this.#isBodyTooLarge = true;
-      this.#giveBack();
-      void this.#answer();
+      this.#releaseBody();
+      void this.#respond();
       return;
     }
-    if (!this.#stream.connection.hold(bytes.length)) {
+    if (!this.#stream.connection.reserve(bytes.length)) {
       // The connection holds too many unfinished requests. This one was not processed, so the client may retry it.
-      this.#leave();
+      this.#abandon();
       this.#stream.reset(errorCode.refusedStream);
       return;
     }
     this.#bytes += bytes.length;
     this.#chunks.push(bytes);
-    if (endStream) void this.#answer();
+    if (endStream) void this.#respond();
   }
 
-  broken(): void {
-    this.#leave();
-    this.#hasLeft = true;
-    this.#leaving?.abort();
+  aborted(): void {
+    this.#abandon();
+    this.#hasDisconnected = true;
+    this.#disconnectController?.abort();
     this.#wake?.();
     void this.#iterator?.return?.();
   }
@@ -80,30 +80,30 @@ export class HttpExchange implements StreamOwner {
   }
 
   /** Returns a signal that aborts if the client disconnects before the response is complete. */
-  #left(): AbortSignal {
-    if (this.#leaving === undefined) {
-      this.#leaving = new AbortController();
-      if (this.#hasLeft) this.#leaving.abort();
+  #disconnectSignal(): AbortSignal {
+    if (this.#disconnectController === undefined) {
+      this.#disconnectController = new AbortController();
+      if (this.#hasDisconnected) this.#disconnectController.abort();
     }
-    return this.#leaving.signal;
+    return this.#disconnectController.signal;
   }
 
-  #leave(): void {
-    this.#over = true;
-    this.#giveBack();
+  #abandon(): void {
+    this.#isDone = true;
+    this.#releaseBody();
   }
 
-  #giveBack(): void {
-    this.#stream.connection.hold(-this.#bytes);
+  #releaseBody(): void {
+    this.#stream.connection.reserve(-this.#bytes);
     this.#bytes = 0;
     this.#chunks.length = 0;
   }
 
-  async #answer(): Promise<void> {
+  async #respond(): Promise<void> {
     const { handle, containment, reportsLargeBodies } = this.#service;
     try {
-      const isRefused = this.#isBodyTooLarge && !reportsLargeBodies;
-      const response = isRefused ? bodyTooLargeResponse : await handle(this.#request());
+      const isRejected = this.#isBodyTooLarge && !reportsLargeBodies;
+      const response = isRejected ? bodyTooLargeResponse : await handle(this.#request());
       if (response.body instanceof Uint8Array) this.#sendWhole(response, response.body);
       else await this.#sendBody(response, response.body);
     } catch (error) {
@@ -121,7 +121,7 @@ export class HttpExchange implements StreamOwner {
   #request(): HttpServerRequest {
     const { headers, repeated } = headersOf(this.#block);
     const body = this.#chunks.length === 0 ? emptyBytes : concatBytes(this.#chunks);
-    this.#giveBack();
+    this.#releaseBody();
     const { identity, remoteHost } = this.#stream.connection.transport;
     return {
       method: this.#block.get(':method') ?? 'GET',
@@ -130,14 +130,14 @@ export class HttpExchange implements StreamOwner {
       repeated,
       body,
       remoteHost,
-      disconnectSignal: () => this.#left(),
+      disconnectSignal: () => this.#disconnectSignal(),
       identity,
       ...(this.#isBodyTooLarge && { isBodyTooLarge: true }),
     };
   }
 
   #sendWhole(response: HttpResponse, body: Uint8Array): void {
-    if (this.#over) return;
+    if (this.#isDone) return;
     this.#writeHead(response, body.length);
     this.#stream.sendData(emptyBytes, body, true);
     if (this.#isBodyTooLarge) this.#stream.stopReceiving();
@@ -145,7 +145,7 @@ export class HttpExchange implements StreamOwner {
 
   async #sendBody(response: HttpResponse, body: AsyncIterable<Uint8Array>): Promise<void> {
     const iterator = body[Symbol.asyncIterator]();
-    if (this.#over) {
+    if (this.#isDone) {
       await iterator.return?.();
       return;
     }
@@ -161,14 +161,14 @@ export class HttpExchange implements StreamOwner {
         this.#stream.reset(errorCode.internalError);
         return;
       }
-      if (this.#over) return;
+      if (this.#isDone) return;
       if (next.done === true) break;
       if (this.#stream.sendData(emptyBytes, next.value, false)) continue;
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
       this.#wake = undefined;
-      if (this.#over) return;
+      if (this.#isDone) return;
     }
     this.#iterator = undefined;
     this.#stream.sendData(emptyBytes, emptyBytes, true);

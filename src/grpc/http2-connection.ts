@@ -62,12 +62,12 @@ const unfinishedBytesMax = 67_108_864;
 /** Output is flushed early at this size, because one more 16 KiB frame would not fit into a slab. */
 const earlyFlushBytes = 239 * 1024;
 /** Output above this size is flushed when a stream ends, while it is still in the CPU cache. */
-const longAnswerBytes = 65_536;
+const largeResponseBytes = 65_536;
 /** Limits the responses to control frames that may queue up for a peer that does not read. */
 const controlBytesMax = 1_048_576;
 /** The burst and rate limit for resets, settings and empty frames (CVE-2023-44487 and similar attacks). */
-const nuisanceBurst = 1_000;
-const nuisancePerSecond = 100;
+const overheadFrameBurst = 1_000;
+const overheadFramesPerSecond = 100;
 /** How long a half-closed connection waits for the peer to close its side. */
 const lingerMillis = 1_000;
 /** Number of locally reset streams whose late frames are ignored. */
@@ -84,7 +84,7 @@ export interface Http2Events {
   /** Called on GOAWAY. The peer accepts no new streams, and has not processed those above `lastStreamId`. */
   goingAway?(lastStreamId: number, code: number, debug: string): void;
   /** Called when the peer's first SETTINGS frame arrives, which means that it is ready. */
-  settled?(): void;
+  settingsReceived?(): void;
   /** Called when a stream has closed. */
   streamClosed?(): void;
   /** Called last, after all streams have been notified. */
@@ -109,8 +109,8 @@ export class Http2Connection implements StreamEvents {
   readonly #events: Http2Events;
   readonly #decoder = new HpackDecoder(headerListBytesMax);
   readonly #output: Output;
-  readonly #nuisance: TokenBucket;
-  readonly #line: Http2Stream[] = [];
+  readonly #overheadLimiter: TokenBucket;
+  readonly #sendQueue: Http2Stream[] = [];
   readonly #resetStreams = new Set<number>();
   #prefaceLeft: number;
   #settingsSeen = false;
@@ -129,14 +129,14 @@ export class Http2Connection implements StreamEvents {
   #lastPeerStream = 0;
   #nextStream = 1;
   #blocked = false;
-  #inTurn = false;
-  #flushPlanned = false;
-  #lastTaken = streamIdMax;
+  #isReceiving = false;
+  #flushScheduled = false;
+  #lastAcceptedStream = streamIdMax;
   #goawaySent = false;
   /** The bytes of control responses written since the transport signalled backpressure. */
   #controlBytes = 0;
   #ended = false;
-  #pingAnswered: (() => void) | undefined;
+  #onPingAck: (() => void) | undefined;
   #lingerTimer: Timer | undefined;
 
   /** @param streamsMax the limit on a client's concurrent streams, capped at `concurrentStreamsMax` */
@@ -152,7 +152,11 @@ export class Http2Connection implements StreamEvents {
     this.transport = transport;
     this.#clock = clock;
     this.#events = events;
-    this.#nuisance = new TokenBucket(nuisanceBurst, nuisancePerSecond, clock.monotonicMillis());
+    this.#overheadLimiter = new TokenBucket(
+      overheadFrameBurst,
+      overheadFramesPerSecond,
+      clock.monotonicMillis(),
+    );
     this.#prefaceLeft = role === 'server' ? preface.length : 0;
     this.#output = new Output({
       write: (bytes) => {
@@ -180,14 +184,14 @@ export class Http2Connection implements StreamEvents {
       output.uint32(value);
     }
     this.#windowUpdate(0, connectionWindowBytes - defaultWindowBytes);
-    this.planFlush();
+    this.scheduleFlush();
   }
 
   // ——— Receiving ———
 
   data(bytes: Uint8Array): void {
     if (this.#ended) return;
-    this.#inTurn = true;
+    this.#isReceiving = true;
     this.receivedCount++;
     try {
       this.#receive(bytes);
@@ -195,7 +199,7 @@ export class Http2Connection implements StreamEvents {
       if (!(error instanceof ConnectionError)) throw error;
       this.fail(error.code, error.message);
     }
-    this.#inTurn = false;
+    this.#isReceiving = false;
     this.flush();
   }
 
@@ -204,19 +208,19 @@ export class Http2Connection implements StreamEvents {
     // Node emits `drain` after any large write, even if we were not blocked.
     if (!this.#blocked) return;
     this.#blocked = false;
-    this.#sendLine();
+    this.#drainSendQueue();
     this.flush();
   }
 
   ended(): void {
     // A peer that half-closes cannot acknowledge further data, so close the whole connection.
-    this.#shut('the peer closed the connection');
+    this.#shutDown('the peer closed the connection');
     this.transport.end();
   }
 
   closed(error?: string): void {
     this.#lingerTimer?.cancel();
-    this.#shut(error ?? 'the connection was closed');
+    this.#shutDown(error ?? 'the connection was closed');
   }
 
   #receive(chunk: Uint8Array): void {
@@ -307,7 +311,7 @@ export class Http2Connection implements StreamEvents {
         break;
       case frameType.priority:
         if (id === 0) throw protocolError('PRIORITY on stream 0');
-        this.#nuisanceFrame('PRIORITY');
+        this.#countOverheadFrame('PRIORITY');
         if (length !== 5) this.#streamError(id, errorCode.frameSizeError, 'PRIORITY is not 5 bytes long');
         break;
       case frameType.rstStream:
@@ -332,7 +336,7 @@ export class Http2Connection implements StreamEvents {
         break;
       default:
         // Unknown frame types must be ignored (§4.1).
-        this.#nuisanceFrame('unknown');
+        this.#countOverheadFrame('unknown');
     }
   }
 
@@ -364,7 +368,7 @@ export class Http2Connection implements StreamEvents {
       return;
     }
     const endStream = (flags & flag.endStream) !== 0;
-    if (to === from && !endStream) this.#nuisanceFrame('empty DATA');
+    if (to === from && !endStream) this.#countOverheadFrame('empty DATA');
     stream.receivedBytes += length;
     if (stream.receivedBytes > streamWindowBytes) {
       this.#streamError(id, errorCode.flowControlError, 'DATA exceeds the stream window');
@@ -410,7 +414,7 @@ export class Http2Connection implements StreamEvents {
   #onContinuation(bytes: Uint8Array, start: number, end: number, flags: number): void {
     const parts = this.#blockParts;
     if (parts === undefined) throw protocolError('CONTINUATION without HEADERS');
-    if (start === end) this.#nuisanceFrame('empty CONTINUATION');
+    if (start === end) this.#countOverheadFrame('empty CONTINUATION');
     parts.push(bytes.subarray(start, end));
     this.#blockBytes += end - start;
     if (this.#blockBytes > headerListBytesMax) {
@@ -462,15 +466,15 @@ export class Http2Connection implements StreamEvents {
       throw new ConnectionError(errorCode.streamClosed, `stream ${id} was used before`);
     this.#lastPeerStream = id;
     // Ignore streams above the id that we sent in GOAWAY (§6.8).
-    if (id > this.#lastTaken) return;
+    if (id > this.#lastAcceptedStream) return;
     if (this.streams.size >= this.#streamsMax) {
-      this.#nuisanceFrame('refused HEADERS');
+      this.#countOverheadFrame('refused HEADERS');
       this.#writeReset(id, errorCode.refusedStream);
       return;
     }
     if (block.oversize) {
       this.#writeReset(id, errorCode.enhanceYourCalm);
-      this.#nuisanceFrame('oversize HEADERS');
+      this.#countOverheadFrame('oversize HEADERS');
       return;
     }
     const opened = new Http2Stream(this, id, this.#peerInitialWindow);
@@ -484,7 +488,7 @@ export class Http2Connection implements StreamEvents {
   #onReset(bytes: Uint8Array, start: number, length: number, id: number): void {
     if (length !== 4) throw new ConnectionError(errorCode.frameSizeError, 'RST_STREAM is not 4 bytes long');
     if (id === 0 || this.#isIdle(id)) throw protocolError('RST_STREAM on an idle stream');
-    if (this.#role === 'server') this.#nuisanceFrame('RST_STREAM');
+    if (this.#role === 'server') this.#countOverheadFrame('RST_STREAM');
     const stream = this.streams.get(id);
     if (stream === undefined) return;
     const code = readUint32(bytes, start);
@@ -503,7 +507,7 @@ export class Http2Connection implements StreamEvents {
       return;
     }
     if (length % 6 !== 0) throw new ConnectionError(errorCode.frameSizeError, 'SETTINGS frame is truncated');
-    this.#nuisanceFrame('SETTINGS');
+    this.#countOverheadFrame('SETTINGS');
     for (let at = start; at < start + length; at += 6) {
       this.#applySetting((bytes[at]! << 8) | bytes[at + 1]!, readUint32(bytes, at + 2));
     }
@@ -511,9 +515,9 @@ export class Http2Connection implements StreamEvents {
     this.#controlSent();
     if (!this.#settingsSeen) {
       this.#settingsSeen = true;
-      this.#events.settled?.();
+      this.#events.settingsReceived?.();
     }
-    this.#sendLine();
+    this.#drainSendQueue();
   }
 
   #applySetting(id: number, value: number): void {
@@ -534,7 +538,7 @@ export class Http2Connection implements StreamEvents {
           if (stream.sendWindow > windowBytesMax) {
             throw new ConnectionError(errorCode.flowControlError, 'INITIAL_WINDOW_SIZE overflows a window');
           }
-          if (stream.hasQueued) this.lineUp(stream);
+          if (stream.hasQueued) this.scheduleStream(stream);
         }
         break;
       }
@@ -553,9 +557,9 @@ export class Http2Connection implements StreamEvents {
     if (id !== 0) throw protocolError('PING on a stream');
     if (length !== 8) throw new ConnectionError(errorCode.frameSizeError, 'PING is not 8 bytes long');
     if ((flags & flag.ack) !== 0) {
-      const answered = this.#pingAnswered;
-      this.#pingAnswered = undefined;
-      answered?.();
+      const onAck = this.#onPingAck;
+      this.#onPingAck = undefined;
+      onAck?.();
       return;
     }
     this.#output.frameHeader(8, frameType.ping, flag.ack, 0);
@@ -567,7 +571,7 @@ export class Http2Connection implements StreamEvents {
   #onGoaway(bytes: Uint8Array, start: number, end: number, id: number): void {
     if (id !== 0) throw protocolError('GOAWAY on a stream');
     if (end - start < 8) throw new ConnectionError(errorCode.frameSizeError, 'GOAWAY is too short');
-    this.#nuisanceFrame('GOAWAY');
+    this.#countOverheadFrame('GOAWAY');
     const last = readUint32(bytes, start) & 0x7fffffff;
     let debug = '';
     for (let i = start + 8; i < end; i++) debug += String.fromCharCode(bytes[i]!);
@@ -584,7 +588,7 @@ export class Http2Connection implements StreamEvents {
       if (this.#sendWindow > windowBytesMax) {
         throw new ConnectionError(errorCode.flowControlError, 'the connection window overflows');
       }
-      this.#sendLine();
+      this.#drainSendQueue();
       return;
     }
     const stream = this.streams.get(id);
@@ -598,8 +602,8 @@ export class Http2Connection implements StreamEvents {
     } else if (stream.sendWindow > windowBytesMax) {
       this.#streamError(id, errorCode.flowControlError, 'a stream window overflows');
     } else if (stream.hasQueued) {
-      this.lineUp(stream);
-      this.#sendLine();
+      this.scheduleStream(stream);
+      this.#drainSendQueue();
     }
   }
 
@@ -608,14 +612,14 @@ export class Http2Connection implements StreamEvents {
     return id % 2 === 0 || id >= this.#nextStream;
   }
 
-  #nuisanceFrame(what: string): void {
-    if (!this.#nuisance.take(this.#clock.monotonicMillis())) {
+  #countOverheadFrame(what: string): void {
+    if (!this.#overheadLimiter.take(this.#clock.monotonicMillis())) {
       throw new ConnectionError(errorCode.enhanceYourCalm, `too many ${what} frames`);
     }
   }
 
   #streamError(id: number, code: number, reason: string): void {
-    this.#nuisanceFrame('malformed');
+    this.#countOverheadFrame('malformed');
     const stream = this.streams.get(id);
     if (stream === undefined) {
       this.#writeReset(id, code);
@@ -632,7 +636,7 @@ export class Http2Connection implements StreamEvents {
     this.#forget(stream);
     const { owner } = stream;
     stream.owner = undefined;
-    owner?.broken(code, reason);
+    owner?.aborted(code, reason);
   }
 
   // ——— Sending ———
@@ -691,7 +695,7 @@ export class Http2Connection implements StreamEvents {
         output.range(block, at, to);
       }
     }
-    if (!this.#inTurn) this.planFlush();
+    if (!this.#isReceiving) this.scheduleFlush();
   }
 
   writeData(
@@ -713,7 +717,7 @@ export class Http2Connection implements StreamEvents {
     stream.sendWindow -= length;
     this.#sendWindow -= length;
     this.sentSincePing = true;
-    if (!this.#inTurn) this.planFlush();
+    if (!this.#isReceiving) this.scheduleFlush();
   }
 
   writeDataRange(bytes: Uint8Array, start: number, end: number): void {
@@ -721,15 +725,15 @@ export class Http2Connection implements StreamEvents {
   }
 
   /** Adds a stream to the send queue. */
-  lineUp(stream: Http2Stream): void {
-    if (stream.inLine) return;
-    stream.inLine = true;
-    this.#line.push(stream);
+  scheduleStream(stream: Http2Stream): void {
+    if (stream.isScheduled) return;
+    stream.isScheduled = true;
+    this.#sendQueue.push(stream);
   }
 
   /** Tries to send the stream's queued data. Returns whether all of it was sent. */
   sendQueued(stream: Http2Stream): boolean {
-    this.#sendLine();
+    this.#drainSendQueue();
     return !stream.hasQueued;
   }
 
@@ -740,7 +744,7 @@ export class Http2Connection implements StreamEvents {
 
   /** Called once our side of a stream has been completely sent. */
   streamSent(stream: Http2Stream): void {
-    if (this.#output.length > longAnswerBytes) this.#flushNow();
+    if (this.#output.length > largeResponseBytes) this.#flushNow();
     if (stream.remoteClosedAfterSend && !stream.remoteClosed) this.resetStream(stream, errorCode.noError);
     else this.#forgetIfClosed(stream);
   }
@@ -753,40 +757,40 @@ export class Http2Connection implements StreamEvents {
     stream.dropQueue();
     this.#writeReset(stream.id, code);
     this.#forget(stream);
-    this.planFlush();
+    this.scheduleFlush();
   }
 
   /**
    * Reserves buffer space for an incomplete message, or releases it if `bytes` is negative. Returns false if
    * the limit is reached.
    */
-  hold(bytes: number): boolean {
+  reserve(bytes: number): boolean {
     if (this.#unfinishedBytes + bytes > unfinishedBytesMax && bytes > 0) return false;
     this.#unfinishedBytes += bytes;
     return true;
   }
 
   /** Sends a PING and calls `onAck` when it is acknowledged. Only one may be outstanding. */
-  ping(answered: () => void): void {
-    this.#pingAnswered = answered;
+  ping(onAck: () => void): void {
+    this.#onPingAck = onAck;
     this.#output.frameHeader(8, frameType.ping, 0, 0);
     this.#output.uint32(0);
     this.#output.uint32(0);
-    this.planFlush();
+    this.scheduleFlush();
   }
 
   /** Sends GOAWAY. A `final` one fixes the last stream id, and is sent once the peer has seen the first. */
   sendGoaway(code: number, debug: string, final: boolean): void {
     if (this.#ended) return;
     this.#goawaySent = true;
-    if (final) this.#lastTaken = Math.min(this.#lastTaken, this.#lastPeerStream);
-    const last = this.#lastTaken;
+    if (final) this.#lastAcceptedStream = Math.min(this.#lastAcceptedStream, this.#lastPeerStream);
+    const last = this.#lastAcceptedStream;
     const output = this.#output;
     output.frameHeader(8 + debug.length, frameType.goaway, 0, 0);
     output.uint32(last);
     output.uint32(code);
     for (let i = 0; i < debug.length; i++) output.byte(debug.charCodeAt(i) & 0xff);
-    this.planFlush();
+    this.scheduleFlush();
     if (final) this.#endIfIdle();
   }
 
@@ -795,27 +799,27 @@ export class Http2Connection implements StreamEvents {
     if (this.#ended) return;
     this.sendGoaway(code, reason, true);
     this.#flushNow();
-    this.#shut(reason);
-    this.#hangUp();
+    this.#shutDown(reason);
+    this.#halfClose();
   }
 
   /** Closes the connection immediately, without GOAWAY. */
   destroy(reason: string): void {
-    this.#shut(reason);
+    this.#shutDown(reason);
     this.transport.destroy();
   }
 
   /** Writes the buffered output. During input processing, it is written when that finishes instead. */
   flush(): void {
-    if (this.#inTurn) return;
+    if (this.#isReceiving) return;
     this.#flushNow();
   }
 
-  planFlush(): void {
-    if (this.#flushPlanned || this.#inTurn) return;
-    this.#flushPlanned = true;
+  scheduleFlush(): void {
+    if (this.#flushScheduled || this.#isReceiving) return;
+    this.#flushScheduled = true;
     const flush = (): void => {
-      this.#flushPlanned = false;
+      this.#flushScheduled = false;
       this.#flushNow();
     };
     // A client's calls often originate from many incoming connections, each read in its own callback. A
@@ -829,28 +833,28 @@ export class Http2Connection implements StreamEvents {
   }
 
   /** Sends from the queued streams in round-robin order while the windows and the transport allow it. */
-  #sendLine(): void {
+  #drainSendQueue(): void {
     let stuck = 0;
-    while (this.#line.length > stuck && this.mayWrite) {
-      const stream = this.#line.shift()!;
+    while (this.#sendQueue.length > stuck && this.mayWrite) {
+      const stream = this.#sendQueue.shift()!;
       if (!stream.hasQueued) {
-        stream.inLine = false;
+        stream.isScheduled = false;
         continue;
       }
       const allDone = stream.flushQueue();
       if (allDone) {
-        stream.inLine = false;
+        stream.isScheduled = false;
         if (stream.localClosed) this.streamSent(stream);
         else stream.owner?.drained();
       } else if (stream.sendWindow <= 0) {
         // The stream's next WINDOW_UPDATE queues it again.
-        stream.inLine = false;
+        stream.isScheduled = false;
       } else {
-        this.#line.push(stream);
+        this.#sendQueue.push(stream);
         if (this.#sendWindow <= 0) stuck++;
       }
     }
-    if (!this.#inTurn && this.#output.length > 0) this.planFlush();
+    if (!this.#isReceiving && this.#output.length > 0) this.scheduleFlush();
   }
 
   #windowUpdate(id: number, increment: number): void {
@@ -894,24 +898,24 @@ export class Http2Connection implements StreamEvents {
   }
 
   #endIfIdle(): void {
-    if (this.streams.size > 0 || this.#ended || this.#lastTaken === streamIdMax) return;
+    if (this.streams.size > 0 || this.#ended || this.#lastAcceptedStream === streamIdMax) return;
     this.#flushNow();
-    this.#shut('the connection was drained');
-    this.#hangUp();
+    this.#shutDown('the connection was drained');
+    this.#halfClose();
   }
 
-  #shut(reason: string): void {
+  #shutDown(reason: string): void {
     if (this.#ended) return;
     this.#ended = true;
     this.isClosed = true;
     this.#blockParts = undefined;
     for (const stream of this.streams.values()) this.#breakStream(stream, errorCode.cancel, reason);
-    this.#line.length = 0;
+    this.#sendQueue.length = 0;
     this.#events.closed(reason);
   }
 
   /** Half-closes the transport, and destroys it if the peer does not close its side in time. */
-  #hangUp(): void {
+  #halfClose(): void {
     this.transport.end();
     this.#lingerTimer = this.#clock.setTimer(lingerMillis, () => this.transport.destroy());
   }

@@ -9,7 +9,7 @@ export interface StreamOwner {
   headers(block: HeaderBlock, endStream: boolean): void;
   data(bytes: Uint8Array, endStream: boolean): void;
   /** Called last if the stream ends early, because the peer reset it or the connection closed. */
-  broken(code: number, reason: string): void;
+  aborted(code: number, reason: string): void;
   /** Called when all queued data has been sent. */
   drained(): void;
 }
@@ -35,7 +35,7 @@ export class Http2Stream {
   remoteClosed = false;
   localClosed = false;
   /** Whether the stream is in the connection's send queue. */
-  inLine = false;
+  isScheduled = false;
   queuedBytes = 0;
   readonly #queue: Queued[] = [];
   /** The send position within the first queued item. */
@@ -156,6 +156,6 @@ export class Http2Stream {
 
   #enqueue(item: Queued): void {
     this.#queue.push(item);
-    this.connection.lineUp(this);
+    this.connection.scheduleStream(this);
   }
 }

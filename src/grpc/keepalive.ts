@@ -22,7 +22,7 @@ export class Keepalive {
   readonly #clock: Clock;
   readonly #intervalMillis: number;
   readonly #timeoutMillis: number;
-  readonly #idleToo: boolean;
+  readonly #permitWithoutStream: boolean;
   #timer: Timer | undefined;
   #seen = -1;
 
@@ -35,13 +35,13 @@ export class Keepalive {
     clock: Clock,
     intervalMillis: number,
     timeoutMillis: number,
-    idleToo = true,
+    permitWithoutStream = true,
   ) {
     this.#connection = connection;
     this.#clock = clock;
     this.#intervalMillis = intervalMillis;
     this.#timeoutMillis = timeoutMillis;
-    this.#idleToo = idleToo;
+    this.#permitWithoutStream = permitWithoutStream;
     this.#watch();
   }
 
@@ -54,7 +54,7 @@ export class Keepalive {
     this.#seen = this.#connection.receivedCount;
     this.#timer = this.#clock.setTimer(this.#intervalMillis, () => {
       const { receivedCount, streams } = this.#connection;
-      if (receivedCount === this.#seen && (this.#idleToo || streams.size > 0)) this.#ping();
+      if (receivedCount === this.#seen && (this.#permitWithoutStream || streams.size > 0)) this.#ping();
       else this.#watch();
     });
   }
@@ -93,8 +93,8 @@ export class PingEnforcement {
       this.#strikes = 0;
       return;
     }
-    const least = connection.streams.size === 0 ? idlePingMillis : this.#minTimeMillis;
-    if (sinceMillis < least) this.#strikes++;
+    const minIntervalMillis = connection.streams.size === 0 ? idlePingMillis : this.#minTimeMillis;
+    if (sinceMillis < minIntervalMillis) this.#strikes++;
     if (this.#strikes > pingStrikesMax) connection.fail(errorCode.enhanceYourCalm, 'too_many_pings');
   }
 }

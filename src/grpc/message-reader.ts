@@ -17,7 +17,7 @@ export interface MessageReceiver {
    * Reserves buffer space for an incomplete message, or releases it if `bytes` is negative. Reading stops if
    * it returns false.
    */
-  hold(bytes: number): boolean;
+  reserve(bytes: number): boolean;
 }
 
 /**
@@ -40,7 +40,7 @@ export class MessageReader {
   }
 
   /** Whether a message is partially read. */
-  get isInside(): boolean {
+  get isMidMessage(): boolean {
     return this.#prefixLength > 0;
   }
 
@@ -54,7 +54,7 @@ export class MessageReader {
     let at = 0;
     while (at < bytes.length && !this.#stopped) {
       if (this.#prefixLength === 0 && bytes.length - at >= prefixBytes) {
-        const length = this.#begin(bytes, at);
+        const length = this.#parsePrefix(bytes, at);
         if (this.#stopped) return;
         if (bytes.length - at - prefixBytes >= length) {
           at += prefixBytes + length;
@@ -71,7 +71,7 @@ export class MessageReader {
     while (this.#prefixLength < prefixBytes && at < bytes.length)
       this.#prefix[this.#prefixLength++] = bytes[at++]!;
     if (this.#prefixLength < prefixBytes) return at;
-    this.#expected = this.#begin(this.#prefix, 0);
+    this.#expected = this.#parsePrefix(this.#prefix, 0);
     if (this.#expected === 0 && !this.#stopped) {
       this.#prefixLength = 0;
       this.#receiver.message(emptyBytes);
@@ -85,7 +85,7 @@ export class MessageReader {
     let body = this.#body;
     if (body === undefined || needed > body.length) {
       const size = Math.min(this.#expected, Math.max(firstBodyBytes, needed, (body?.length ?? 0) * 2));
-      if (!this.#receiver.hold(size - (body?.length ?? 0))) {
+      if (!this.#receiver.reserve(size - (body?.length ?? 0))) {
         this.stop();
         return bytes.length;
       }
@@ -107,12 +107,12 @@ export class MessageReader {
 
   #dropBody(): void {
     if (this.#body === undefined) return;
-    this.#receiver.hold(-this.#body.length);
+    this.#receiver.reserve(-this.#body.length);
     this.#body = undefined;
   }
 
   /** Validates a message prefix and returns the message's length. */
-  #begin(bytes: Uint8Array, at: number): number {
+  #parsePrefix(bytes: Uint8Array, at: number): number {
     const length =
       bytes[at + 1]! * 0x1000000 + ((bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]!);
     if (bytes[at] !== 0) {

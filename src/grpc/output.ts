@@ -25,7 +25,7 @@ class SlabPool {
   }
 
   /** Returns a slab to the pool. Nothing may still be reading it. */
-  give(slab: Uint8Array): void {
+  release(slab: Uint8Array): void {
     if (this.#idle.length < idleSlabsMax) this.#idle.push(slab);
   }
 }
@@ -142,7 +142,7 @@ export class Output {
   /** Returns the slabs that the sink has finished with to the pool. Call it when the sink has drained. */
   reclaim(): void {
     if (this.#lent.length === 0 || !this.#sink.isWrittenOut) return;
-    for (const slab of this.#lent) giveBack(slab);
+    for (const slab of this.#lent) returnToPool(slab);
     this.#lent.length = 0;
   }
 
@@ -186,7 +186,7 @@ export class Output {
   }
 }
 
-function giveBack(slab: Uint8Array): void {
-  if (slab.length === slabBytes) slabs.give(slab);
-  else if (slab.length === largeSlabBytes) largeSlabs.give(slab);
+function returnToPool(slab: Uint8Array): void {
+  if (slab.length === slabBytes) slabs.release(slab);
+  else if (slab.length === largeSlabBytes) largeSlabs.release(slab);
 }

@@ -27,7 +27,7 @@ function parse(block: HeaderBlock): RequestHead {
   const path = block.get(':path') ?? '';
   const contentType = block.get('content-type') ?? '';
   return {
-    malformed: problemOf(block.fields),
+    malformed: validateFields(block.fields),
     method: block.get(':method') ?? '',
     path,
     isGrpc: /^application\/grpc(?:$|[+;])/.test(contentType),
@@ -47,7 +47,7 @@ const connectionHeaders: ReadonlySet<string> = new Set([
   'upgrade',
 ]);
 
-function problemOf(fields: readonly string[]): string | undefined {
+function validateFields(fields: readonly string[]): string | undefined {
   const seen = new Set<string>();
   let regular = false;
   for (let i = 0; i < fields.length; i += 2) {

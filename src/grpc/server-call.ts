@@ -29,7 +29,7 @@ const okTrailers = encodeHeaders(['grpc-status', '0']);
 const prefix = new Uint8Array(5);
 
 /** The server's settings and services that a call uses. */
-export interface CallHome {
+export interface CallContext {
   readonly messageBytesMax: number;
   readonly clock: Clock;
   readonly containment: Containment;
@@ -44,7 +44,7 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
   onCancelled: ((reason: string) => void) | undefined;
   readonly #stream: Http2Stream;
   readonly #head: RequestHead;
-  readonly #home: CallHome;
+  readonly #context: CallContext;
   readonly #method: GrpcMethod;
   #reader: MessageReader | undefined;
   #events: CallEvents | undefined;
@@ -58,13 +58,13 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
     stream: Http2Stream,
     head: RequestHead,
     method: GrpcMethod,
-    home: CallHome,
+    context: CallContext,
     deadlineMillis: number | undefined,
   ) {
     this.#stream = stream;
     this.#head = head;
     this.#method = method;
-    this.#home = home;
+    this.#context = context;
     this.deadlineMillis = deadlineMillis;
   }
 
@@ -108,7 +108,7 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
 
   end(status: GrpcStatus = okStatus): void {
     if ('exception' in status)
-      this.#home.containment.contain('request', status.exception, { method: this.path });
+      this.#context.containment.contain('request', status.exception, { method: this.path });
     if (this.#finished) return;
     if (status.code === grpcCode.ok) {
       this.#writeHeaders();
@@ -124,7 +124,7 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
 
   /** Starts the call. `endStream` is true if the request headers also ended the stream. */
   begin(endStream: boolean): void {
-    if (this.deadlineMillis !== undefined) this.#home.watchDeadline(this);
+    if (this.deadlineMillis !== undefined) this.#context.watchDeadline(this);
     const method = this.#method;
     if ('open' in method) this.#guard(() => (this.#events = method.open(this)));
     if (endStream) this.#halfClosed();
@@ -133,7 +133,7 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
   /** Starts the deadline timer, unless the call has finished. */
   armDeadline(): void {
     if (this.#finished || this.deadlineMillis === undefined) return;
-    const { clock } = this.#home;
+    const { clock } = this.#context;
     const leftMillis = Math.max(0, this.deadlineMillis - clock.monotonicMillis());
     this.#timer = clock.setTimer(Math.min(leftMillis, timerMillisMax), () => this.#expire());
   }
@@ -155,12 +155,12 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
 
   data(bytes: Uint8Array, endStream: boolean): void {
     if (this.#finished) return;
-    this.#reader ??= new MessageReader(this, this.#home.messageBytesMax);
+    this.#reader ??= new MessageReader(this, this.#context.messageBytesMax);
     this.#reader.read(bytes);
     if (endStream) this.#halfClosed();
   }
 
-  broken(_code: number, reason: string): void {
+  aborted(_code: number, reason: string): void {
     if (this.#finished) return;
     const events = this.#events;
     const onCancelled = this.onCancelled;
@@ -182,7 +182,7 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
     } else if (this.#request === undefined) {
       this.#request = bytes;
     } else {
-      this.#refuse(
+      this.#reject(
         grpcCode.internal,
         'cardinality violation: received multiple request messages for non-client-streaming RPC',
       );
@@ -190,29 +190,29 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
   }
 
   tooLarge(length: number): void {
-    const { messageBytesMax } = this.#home;
+    const { messageBytesMax } = this.#context;
     const message = `grpc: received message larger than max (${length} vs. ${messageBytesMax})`;
-    this.#refuse(grpcCode.resourceExhausted, message);
+    this.#reject(grpcCode.resourceExhausted, message);
   }
 
   compressed(): void {
-    this.#refuse(grpcCode.internal, 'grpc: compressed flag set with identity or empty encoding');
+    this.#reject(grpcCode.internal, 'grpc: compressed flag set with identity or empty encoding');
   }
 
-  hold(bytes: number): boolean {
-    if (this.#stream.connection.hold(bytes)) return true;
-    this.#refuse(grpcCode.resourceExhausted, 'too many unfinished messages on one connection');
+  reserve(bytes: number): boolean {
+    if (this.#stream.connection.reserve(bytes)) return true;
+    this.#reject(grpcCode.resourceExhausted, 'too many unfinished messages on one connection');
     return false;
   }
 
   #halfClosed(): void {
     if (this.#finished) return;
-    if (this.#reader?.isInside === true) {
-      this.#refuse(grpcCode.internal, 'unexpected EOF');
+    if (this.#reader?.isMidMessage === true) {
+      this.#reject(grpcCode.internal, 'unexpected EOF');
     } else if (this.#events !== undefined) {
       this.#guard(() => this.#events?.halfClosed());
     } else if (this.#request === undefined) {
-      this.#refuse(
+      this.#reject(
         grpcCode.internal,
         'cardinality violation: received no request message from non-client-streaming RPC',
       );
@@ -224,7 +224,7 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
     }
   }
 
-  #refuse(code: number, message: string): void {
+  #reject(code: number, message: string): void {
     const events = this.#events;
     this.cancelled = events !== undefined;
     this.end({ code, message });

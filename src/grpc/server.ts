@@ -10,7 +10,7 @@ import { HttpExchange, type HttpService } from './http-exchange.ts';
 import { Keepalive, PingEnforcement, type KeepaliveOptions } from './keepalive.ts';
 import type { HeaderBlock } from './header-block.ts';
 import { requestHead, type RequestHead } from './request-head.ts';
-import { StreamCall, type CallHome } from './server-call.ts';
+import { StreamCall, type CallContext } from './server-call.ts';
 import type { GrpcMethod, GrpcMethods } from './service.ts';
 import { encodeStatusMessage, grpcCode, type GrpcStatus } from './status.ts';
 
@@ -34,7 +34,7 @@ export interface GrpcServerOptions {
 export class GrpcServer {
   readonly #platform: Platform;
   readonly #options: GrpcServerOptions;
-  readonly #home: CallHome;
+  readonly #home: CallContext;
   readonly #http: HttpService | undefined;
   readonly #services: ReadonlySet<string>;
   readonly #connections = new Set<Http2Connection>();
