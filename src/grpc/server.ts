@@ -34,7 +34,7 @@ export interface GrpcServerOptions {
 export class GrpcServer {
   readonly #platform: Platform;
   readonly #options: GrpcServerOptions;
-  readonly #home: CallContext;
+  readonly #context: CallContext;
   readonly #http: HttpService | undefined;
   readonly #services: ReadonlySet<string>;
   readonly #connections = new Set<Http2Connection>();
@@ -49,7 +49,7 @@ export class GrpcServer {
     const { containment } = platform;
     const { http, reportsLargeBodies = false } = options;
     this.#http = http && { handle: http, containment, reportsLargeBodies };
-    this.#home = {
+    this.#context = {
       containment,
       clock: platform.clock,
       messageBytesMax: options.messageBytesMax ?? messageBytesMaxDefault,
@@ -119,13 +119,13 @@ export class GrpcServer {
     const isOnlyHttp = this.#http !== undefined && this.#services.size === 0;
     if (!head.isGrpc || isOnlyHttp) return this.#openHttp(stream, block, endStream);
     if (head.method !== 'POST') {
-      refuseHttp(stream, 405);
+      rejectHttp(stream, 405);
       return undefined;
     }
     const method = this.#options.methods.get(head.path);
-    const refusal = method === undefined ? this.#unknown(head.path) : refusalOf(head);
-    if (method === undefined || refusal !== undefined) {
-      refuse(stream, refusal!);
+    const failure = method === undefined ? this.#unknownMethodStatus(head.path) : validateHead(head);
+    if (method === undefined || failure !== undefined) {
+      rejectCall(stream, failure!);
       return undefined;
     }
     return this.#begin(stream, head, method, endStream);
@@ -135,7 +135,7 @@ export class GrpcServer {
     const { timeoutMillis } = head;
     const deadlineMillis =
       typeof timeoutMillis === 'number' ? this.#platform.clock.monotonicMillis() + timeoutMillis : undefined;
-    const call = new StreamCall(stream, head, method, this.#home, deadlineMillis);
+    const call = new StreamCall(stream, head, method, this.#context, deadlineMillis);
     // Set the owner before the method runs, because the method may end the stream immediately.
     stream.owner = call;
     call.begin(endStream);
@@ -144,12 +144,12 @@ export class GrpcServer {
 
   #openHttp(stream: Http2Stream, block: HeaderBlock, endStream: boolean): StreamOwner | undefined {
     if (this.#http !== undefined) return new HttpExchange(stream, this.#http, block, endStream);
-    refuseHttp(stream, 415);
+    rejectHttp(stream, 415);
     return undefined;
   }
 
   /** Returns grpc-go's status for an unknown method. */
-  #unknown(path: string): GrpcStatus {
+  #unknownMethodStatus(path: string): GrpcStatus {
     const parts = splitPath(path);
     if (parts === undefined) {
       return { code: grpcCode.unimplemented, message: `malformed method name: ${JSON.stringify(path)}` };
@@ -185,7 +185,7 @@ function drainConnection(connection: Http2Connection): void {
  * Returns grpc-go's status for an invalid request head. Like grpc-go, it checks the encoding before reading
  * any message.
  */
-function refusalOf(head: RequestHead): GrpcStatus | undefined {
+function validateHead(head: RequestHead): GrpcStatus | undefined {
   if (head.timeoutMillis === 'malformed') {
     return { code: grpcCode.internal, message: 'malformed grpc-timeout' };
   }
@@ -196,7 +196,7 @@ function refusalOf(head: RequestHead): GrpcStatus | undefined {
   return undefined;
 }
 
-function refuse(stream: Http2Stream, status: GrpcStatus): void {
+function rejectCall(stream: Http2Stream, status: GrpcStatus): void {
   const { code, message } = status;
   const fields = [':status', '200', 'content-type', 'application/grpc'];
   fields.push('grpc-status', String(code), 'grpc-message', encodeStatusMessage(message));
@@ -204,7 +204,7 @@ function refuse(stream: Http2Stream, status: GrpcStatus): void {
   stream.stopReceiving();
 }
 
-function refuseHttp(stream: Http2Stream, status: number): void {
+function rejectHttp(stream: Http2Stream, status: number): void {
   stream.sendHeaders(encodeHeaders([':status', String(status)]), true);
   stream.stopReceiving();
 }
