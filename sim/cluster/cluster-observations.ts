@@ -4,7 +4,7 @@ import { withOverrides, type EtcdClient } from '../../src/etcd/client/client.ts'
 import type { Host } from '../core/host.ts';
 import type { ObservationBus } from './observations.ts';
 
-/** Who uses a client: a component on a host; one of an election writes only while it holds its lease. */
+/** The component that uses an API client. An elected component writes only while it holds its Lease. */
 export interface ClientUser {
   readonly host: string;
   readonly component: string;
@@ -12,8 +12,9 @@ export interface ClientUser {
 }
 
 /**
- * Tells of what feeds caches and of what controllers write; passes everything on as it is. `lease` has the newest revision that its
- * user has given a Lease, through this client or one that was made of it.
+ * Wraps an API client to report cache updates and controller writes to the bus, without changing its
+ * behaviour. `lease` holds the revision of the user's latest Lease write, through this client or one derived
+ * from it.
  */
 export function observeApiClient(
   client: ApiClient,
@@ -36,7 +37,7 @@ export function observeApiClient(
       };
       const wrote = <R extends ApiObject>(what: string, write: Promise<R>): Promise<R> => {
         const { component: election, isElected } = user;
-        // Events are nobody's state.
+        // Events are not part of the cluster's state.
         if (!isElected || ref.resource === 'events') return write;
         const leaseRevision = lease.revision;
         return write.then((object) => {
@@ -81,7 +82,9 @@ export function observeApiClient(
   };
 }
 
-/** Tells of each list that an API server takes from the store; passes everything on as it is. */
+/**
+ * Wraps an API server's store client to report each list request to the bus, without changing its behaviour.
+ */
 export function observeStoreClient(etcd: EtcdClient, bus: ObservationBus, server: string): EtcdClient {
   return withOverrides(etcd, {
     range: (request) => {
@@ -116,7 +119,7 @@ function tapped<T extends ApiObject>(
   };
 }
 
-/** Tells of the processes of pods, as the hosts have them: whatever becomes of the kubelet that started them. */
+/** Reports the starts and exits of pod processes as seen by the hosts, independently of the kubelets. */
 export function observeProcesses(bus: ObservationBus, hosts: readonly Host[]): void {
   for (const { name: node, processes } of hosts) {
     processes.watcher = (change, pid, { environment }) => {

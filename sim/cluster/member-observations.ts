@@ -10,12 +10,13 @@ import type { Entry, Index, MemberId } from '../../src/raft/types.ts';
 import type { Fact, ObservationBus } from './observations.ts';
 
 const registryPrefix = '/registry/';
-/** Heartbeats and reports: most of all writes, and nobody's state. */
+/** Heartbeats and events are ignored, because they make up most writes and hold no state. */
 const toldPrefixes = ['/registry/leases/kube-node-lease/', '/registry/events/'];
 
 /**
- * Entries between two hashes of a member's state: which entries they are follows from their index alone, so that all
- * members hash after the same ones. HashKV reads the whole store, so it is taken seldom, and more so of many keys.
+ * Number of entries between hashes of a member's state. Hashing depends only on the entry index, so that all
+ * members hash at the same entries. HashKV reads the whole store, so it runs less often, and rarer still with
+ * many keys.
  */
 const stateHashEveryEntries = 16;
 const hashKvEveryEntries = 256;
@@ -23,8 +24,9 @@ const fewKeys = 500;
 const hashKvOfManyEveryEntries = 8192;
 
 /**
- * The eyes in the members: turns what they do into observations. Changes of the store are seen by a watcher of
- * the store itself, below everything that is judged: below the member's own watches and below Raft.
+ * Returns a MemberObserver that turns the members' activity into observations. Store changes come from a
+ * watcher on the MVCC store itself, so they do not depend on the code under test: Raft and the member's watch
+ * service.
  */
 export function observeMembers(bus: ObservationBus): MemberObserver {
   const truth = new Truth(bus);
@@ -51,7 +53,7 @@ export function observeMembers(bus: ObservationBus): MemberObserver {
     sent: (member, message) => bus.tell({ type: 'message-sent', member, message, atMillis: bus.nowMillis }),
     applied: (member, entry, store, confState) => {
       if (!watched.has(store)) {
-        // The entry may have made this revision: catch up with it now, before anything else happens.
+        // The entry may have created this revision, so deliver it before anything else happens.
         watchStore(member, store, store.revision);
         store.syncWatchers();
       }
@@ -75,12 +77,12 @@ export function observeMembers(bus: ObservationBus): MemberObserver {
   };
 }
 
-/** What the first member to get somewhere finds there is the truth for all. */
+/** Reports each revision and request once, as seen by the first member to apply it. */
 class Truth {
   readonly #bus: ObservationBus;
-  /** What the entry that is being applied has changed, if its member is the first there. */
+  /** The changes of the entry being applied, if its member is the first to apply it. */
   #changes: readonly Event[] = [];
-  /** The newest state of each key: what it was before its next change is not asked of the store. */
+  /** The latest value of each key, so that previous values need not be read from the store. */
   readonly #kvs = new Map<Key, KeyValue>();
   #newestRevision = 0;
   #newestIndex = 0 as Index;
@@ -120,7 +122,7 @@ class Truth {
     this.#newestIndex = index;
     if (type !== 'normal' || data.length === 0 || !this.#bus.wants('request-applied')) return;
     const { request, auth } = decodeProposal(data);
-    // Refused to whoever asked: the lease stands.
+    // The revocation was rejected, because the lease still exists.
     if (request.type === 'lease-revoke' && store.lease(request.id) !== undefined) return;
     const { revision } = store;
     this.#bus.emit({ type: 'request-applied', member, index, request, auth, events, revision });
@@ -133,14 +135,15 @@ function hashOf(store: Store): string {
 }
 
 /**
- * A backend shows nothing of a step that is not finished, so the hash of this revision is taken when the batch of entries
- * is applied: before the event is over, and long before anything could scrub what it needs.
+ * Emits the HashKV of the current revision. A backend does not expose uncommitted steps, so hashing is
+ * deferred to a microtask. That runs after the batch of entries is applied, and before compaction can remove
+ * the data.
  */
 function emitHashKv(bus: ObservationBus, member: MemberId, store: Store): void {
   const at = store.revision;
   queueMicrotask(() => {
     const started = store.hashKv(at);
-    // The same batch compacted it away.
+    // The same batch compacted the revision.
     if (!started.ok) return;
     const run = started.value;
     while (run.step(Infinity));
@@ -160,7 +163,10 @@ function byRevision(events: readonly Event[]): Map<number, Event[]> {
   return revisions;
 }
 
-/** What a change of the store means to the API, if anything: values under /registry/ are the objects' JSON. */
+/**
+ * Converts a store event to an API object change, if it is one. Values under /registry/ are the objects'
+ * JSON.
+ */
 export function objectChange({ type, kv, prevKv }: Event, revision: number): Fact | undefined {
   if (!kv.key.startsWith(registryPrefix) || toldPrefixes.some((prefix) => kv.key.startsWith(prefix)))
     return undefined;

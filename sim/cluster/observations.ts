@@ -16,14 +16,14 @@ import type {
 import type { KvOperation, KvOutcome } from '../history/kv-history.ts';
 
 /**
- * What the judges see of a run. The wiring of a cluster feeds them; whoever observes never changes anything.
- * `atMillis` is virtual time; observations come in the order in which things happened.
+ * A fact about a run, as delivered to checkers. Observing never changes the cluster's behaviour. `atMillis`
+ * is virtual time, and observations arrive in the order in which they happened.
  */
 export type Observation = { readonly atMillis: number } & Fact;
 
 export type Fact = MemberFact | ClientFact | ApiFact | WatchFact | LeaseFact | ExclusionFact | ClusterFact;
 
-/** What a member of the store does. */
+/** Facts about store members. */
 export type MemberFact =
   /** A member's role or term changed. */
   | {
@@ -33,17 +33,17 @@ export type MemberFact =
       readonly term: Term;
       readonly leader: MemberId;
     }
-  /** A member starts with this log, read from its disk: it replaces all that was known of its log. */
+  /** A member started with this log from its disk. It replaces everything known about the member's log. */
   | ({ readonly type: 'log-opened'; readonly member: MemberId } & ObservedStartup)
-  /** Entries of a member's log are durable; they replace what the log held from the first one's index on. */
+  /** Log entries became durable. They replace the log from the first entry's index onwards. */
   | { readonly type: 'entries-saved'; readonly member: MemberId; readonly entries: readonly Entry[] }
-  /** Term, vote and commit are durable. */
+  /** The term, vote and commit index became durable. */
   | { readonly type: 'hard-state-saved'; readonly member: MemberId; readonly hardState: HardState }
-  /** A snapshot from the leader is durable; it replaces the whole log. */
+  /** A snapshot from the leader became durable. It replaces the whole log. */
   | { readonly type: 'snapshot-saved'; readonly member: MemberId; readonly metadata: SnapshotMetadata }
-  /** A message of Raft leaves a member. */
+  /** A member sent a Raft message. */
   | { readonly type: 'message-sent'; readonly member: MemberId; readonly message: Message }
-  /** An entry was applied; `revision` is the store's after it, `confState` who has a say after it. */
+  /** An entry was applied. `revision` and `confState` are the store revision and configuration after it. */
   | {
       readonly type: 'entry-applied';
       readonly member: MemberId;
@@ -51,7 +51,7 @@ export type MemberFact =
       readonly revision: number;
       readonly confState?: ConfState;
     }
-  /** The hash of a member's store, taken now and then after an entry. */
+  /** A periodic hash of a member's store, taken after an entry. */
   | {
       readonly type: 'state-hashed';
       readonly member: MemberId;
@@ -59,7 +59,7 @@ export type MemberFact =
       readonly hash: string;
       readonly revision: number;
     }
-  /** etcd's HashKV of a member at its newest revision, taken now and then. */
+  /** A periodic HashKV of a member at its newest revision. */
   | {
       readonly type: 'kv-hashed';
       readonly member: MemberId;
@@ -74,14 +74,14 @@ export type MemberFact =
       readonly hash: string;
       readonly revision: number;
     }
-  /** One revision of the store, told by the first member to apply it: the true history. */
+  /** One revision of the store's actual history, reported by the first member to apply it. */
   | {
       readonly type: 'revision-applied';
       readonly member: MemberId;
       readonly revision: number;
       readonly events: readonly Event[];
     }
-  /** A request of the log, told once, by the first member to apply it. `events` is what it changed. */
+  /** A request in the log, reported once by the first member to apply it. `events` are its changes. */
   | {
       readonly type: 'request-applied';
       readonly member: MemberId;
@@ -92,22 +92,22 @@ export type MemberFact =
       readonly revision: number;
     };
 
-/** What clients of the store are told. */
+/** Facts about the store's clients. */
 export type ClientFact =
-  /** A client sent an operation; it has one outstanding at a time. */
+  /** A client sent an operation. Each client has at most one outstanding. */
   | {
       readonly type: 'client-call';
       readonly client: string;
       readonly operation: KvOperation;
-      /** The member that it was sent to. */
+      /** The member that the operation was sent to. */
       readonly node?: string;
-      /** Names one connection to one member. */
+      /** Identifies one connection to one member. */
       readonly connection?: string;
-      /** Whom the client has said it is. */
+      /** The username that the client authenticated with. */
       readonly user?: string;
     }
   | { readonly type: 'client-return'; readonly client: string; readonly outcome: KvOutcome }
-  /** What a snapshot holds that a client took, at its revision. */
+  /** A client took a snapshot with this revision and contents. */
   | {
       readonly type: 'snapshot-taken';
       readonly client: string;
@@ -115,13 +115,16 @@ export type ClientFact =
       readonly pairs: ReadonlyMap<string, { readonly value: string; readonly modRevision: number }>;
     };
 
-/** What clients of API servers do with the config maps of a namespace. */
+/** Facts about API clients that use the ConfigMaps of a namespace. */
 export type ApiFact =
-  /** Somebody was told that his write is this revision. */
+  /** A client's write was acknowledged at this revision. */
   | { readonly type: 'api-wrote'; readonly client: string; readonly revision: number }
-  /** Somebody is about to list; `atLeast`: content with what is not older, else he wants the newest. */
+  /**
+   * A client is about to list. It accepts any revision from `atLeast` on, or requires the newest if that is
+   * undefined.
+   */
   | { readonly type: 'api-asked'; readonly client: string; readonly atLeast: number | undefined }
-  /** What he knows then: resourceVersions by name. */
+  /** A client's view after a list or a watch event: resourceVersions by name. */
   | {
       readonly type: 'api-seen';
       readonly client: string;
@@ -133,8 +136,9 @@ export type ApiFact =
 
 export type WatchFact =
   /**
-   * A watch stands; it will deliver changes of `range` with revisions > `afterRevision`. `prevKv`: with what was there
-   * before. `stream` names what goes on over several watches, each where the one before ended.
+   * A watch was created. It will deliver the changes in `range` with revisions above `afterRevision`,
+   * including previous values if `prevKv` is set. `stream` identifies a series of watches in which each
+   * resumes from the last.
    */
   | {
       readonly type: 'watch-started';
@@ -152,22 +156,28 @@ export type WatchFact =
       readonly revision: number;
     }
   | { readonly type: 'watch-progress'; readonly watch: string; readonly revision: number }
-  /** `compactRevision`: what the watch wanted is gone up to there, and its owner goes on behind it. */
+  /**
+   * A watch ended. If `compactRevision` is set, its start revision was compacted and the client resumes from
+   * there.
+   */
   | { readonly type: 'watch-ended'; readonly watch: string; readonly compactRevision?: number };
 
-/** Leases as their owners see them: one call outstanding at a time per client. */
+/** Lease calls as seen by clients. Each client has at most one outstanding. */
 export type LeaseFact =
   | {
       readonly type: 'lease-call';
       readonly client: string;
       readonly call: 'grant' | 'keep-alive' | 'revoke';
-      /** Of a grant: what was asked for, 0n when the store chooses. */
+      /** For a grant, the requested ID, or 0n to let the store choose. */
       readonly lease: LeaseId;
     }
   | {
       readonly type: 'lease-return';
       readonly client: string;
-      /** `ttlSeconds`: of a grant and of a renewal that succeeded; 0: told that there is no such lease. */
+      /**
+       * `ttlSeconds` is the TTL of a successful grant or renewal. 0 means that the lease was reported as not
+       * found.
+       */
       readonly outcome:
         | { readonly type: 'granted'; readonly lease: LeaseId; readonly ttlSeconds: number }
         | { readonly type: 'renewed'; readonly ttlSeconds: number }
@@ -176,9 +186,9 @@ export type LeaseFact =
         | { readonly type: 'unknown' };
     };
 
-/** Mutual exclusion: locks, and elections, whose winner holds the election's name. */
+/** Facts about locks and elections. An election's winner holds the lock with the election's name. */
 export type ExclusionFact =
-  /** `holder` was told that it holds `lock`; `fence` is the revision that names its turn. */
+  /** `holder` acquired `lock`. `fence` is the revision that serves as its fencing token. */
   | {
       readonly type: 'lock-acquired';
       readonly lock: string;
@@ -186,38 +196,44 @@ export type ExclusionFact =
       readonly key: string;
       readonly fence: number;
     }
-  /** The holder gives it up, before it asks the store to end it. */
+  /** The holder is releasing the lock. This is reported before its request to the store. */
   | { readonly type: 'lock-released'; readonly lock: string; readonly holder: string };
 
-/** What happens above the store. */
+/** Facts about the Kubernetes layer. */
 export type ClusterFact =
-  /** An object of the API changed, in the store's order. */
+  /** An API object changed. Changes are reported in the store's order. */
   | {
       readonly type: 'object-changed';
       readonly change: Exclude<WatchEvent<ApiObject>['type'], 'BOOKMARK'>;
       readonly object: ApiObject;
       readonly revision: number;
     }
-  /** An API server listed from the store: what its own memory did not have. */
+  /** An API server listed from the store instead of from its watch cache. */
   | { readonly type: 'store-listed'; readonly server: string }
-  /** What somebody's cache is fed with got this version. `relisted`: it begins anew from a list. */
+  /** An informer's cache received this version, from a new list if `relisted` is set. */
   | {
       readonly type: 'cache-moved';
       readonly cache: string;
       readonly resourceVersion: number;
       readonly relisted: boolean;
     }
-  /** A controller under leader election was told that its write is this revision. `identity`: of the candidate's host. */
+  /**
+   * A write of a leader-elected controller was acknowledged at `revision`. `identity` is the candidate's
+   * host.
+   */
   | {
       readonly type: 'controller-wrote';
       readonly election: string;
       readonly identity: string;
-      /** Of the candidate's last write of its Lease before it sent this one: that says in which turn it did. */
+      /**
+       * The revision of the candidate's last Lease write before this request, which identifies its leadership
+       * term.
+       */
       readonly leaseRevision: number;
       readonly revision: number;
       readonly what: string;
     }
-  /** A container's process began or ended on a node; `pod` is the name of its pod. */
+  /** A container process of the named pod started or exited on a node. */
   | {
       readonly type: 'process-changed';
       readonly node: string;
@@ -226,37 +242,37 @@ export type ClusterFact =
       readonly change: 'started' | 'ended';
     };
 
-/** A fact that gets its time. */
+/** A fact whose timestamp can be assigned. */
 type Stamped = { atMillis: number } & Fact;
 
 export type FactType = Fact['type'];
 
-/** A broken promise, with what proves it. */
+/** A violated guarantee and its evidence. */
 export interface Violation {
   readonly checker: string;
-  /** Where it was seen, when at one place: a host, a client, or a member as Raft knows it. */
+  /** The host, client or Raft member ID where it was observed, if there is a single one. */
   readonly where?: string;
   readonly atMillis: number;
   readonly message: string;
 }
 
-/** A judge of one property. It keeps its own books, and says no more after its first violation. */
+/** Checks one property, using its own state. It receives no more observations after its first violation. */
 export interface Checker {
   readonly name: string;
-  /** What it wants to see, so that it costs nothing when other things happen. Absent: everything. */
+  /** The fact types that it observes, so that other facts cost nothing. If unset, it observes all. */
   readonly sees?: readonly FactType[];
-  /** Sees everything that happens; returns a violation as soon as it is one. */
+  /** Processes one observation, and returns a violation as soon as one is certain. */
   observe(observation: Observation): Violation | undefined;
-  /** Judges what can only be judged at the end. */
+  /** Performs the checks that need the complete run. */
   finish(atMillis: number): Violation | undefined;
 }
 
-/** Who is told what happens. */
+/** Receives the facts of a run. */
 export interface FactSink {
   emit(fact: Fact): void;
 }
 
-/** Hands every fact to every checker that wants to see it, and keeps what they find. */
+/** Delivers each fact to the checkers that observe its type, and collects their violations. */
 export class ObservationBus implements FactSink {
   readonly #now: () => number;
   readonly #checkers: readonly Checker[];
@@ -264,7 +280,7 @@ export class ObservationBus implements FactSink {
   readonly #violations: Violation[] = [];
   readonly #silenced = new Set<Checker>();
 
-  /** `now`: the world's virtual time. */
+  /** `now` returns the current virtual time. */
   constructor(now: () => number, checkers: readonly Checker[]) {
     this.#now = now;
     this.#checkers = checkers;
@@ -274,7 +290,7 @@ export class ObservationBus implements FactSink {
     return this.#violations;
   }
 
-  /** Whether anybody wants to see facts of this type: else there is no need to find them out. */
+  /** Reports whether any checker observes this fact type, so that callers can skip computing it. */
   wants(type: FactType): boolean {
     return this.#watchersOf(type).length > 0;
   }
@@ -283,15 +299,18 @@ export class ObservationBus implements FactSink {
     return this.#now();
   }
 
-  /** `fact` is the bus's from here on: it becomes the observation. */
+  /** Timestamps and delivers a fact. It takes ownership of the object. */
   emit(fact: Fact): void {
-    // Its own object, stamped: a copy of each fact would cost more than most judges.
+    // Modify the fact in place, because copying it would cost more than most checkers.
     const observation = fact as Stamped;
     observation.atMillis = this.#now();
     this.tell(observation);
   }
 
-  /** For facts that come by the thousand: one that is made with its time need not grow. */
+  /**
+   * Delivers a fact that already has its timestamp. Hot paths use this so that the object does not change
+   * shape.
+   */
   tell(observation: Observation): void {
     for (const checker of this.#watchersOf(observation.type)) {
       const violation = checker.observe(observation);
@@ -299,7 +318,7 @@ export class ObservationBus implements FactSink {
     }
   }
 
-  /** Asks for the final verdicts; returns all violations of the run. */
+  /** Runs the checkers' final checks and returns all violations of the run. */
   finish(): readonly Violation[] {
     for (const checker of this.#checkers) {
       if (!this.#silenced.has(checker)) this.#keep(checker, checker.finish(this.#now()));

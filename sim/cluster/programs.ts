@@ -2,31 +2,33 @@ import { encodeUtf8 } from '../../src/base/bytes.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { Signal } from '../../src/platform/processes.ts';
 
-/** A simulated program: what a command of this name does. Its promise is its exit code. */
+/** The implementation of a simulated command. It returns its exit code. */
 export type Program = (self: ProgramProcess) => number | Promise<number>;
 
-/** A running program's view of its world. */
+/** A running program's interface to its host. */
 export interface ProgramProcess {
-  /** The program's name, then its arguments. */
+  /** The program's name followed by its arguments. */
   readonly arguments: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
   readonly workingDirectory: string;
-  /** The host's, in a life of the program's own: its listeners and connections end with it. */
+  /**
+   * The host's platform, in the program's own incarnation. Its listeners and connections close when it exits.
+   */
   readonly platform: Platform;
   write(stream: 'stdout' | 'stderr', text: string): void;
-  /** What it needs from now on; nothing at first. */
+  /** Sets the program's resource usage, which is initially zero. */
   use(need: ProgramNeed): void;
-  /** Runs on this signal instead of ending the program. SIGKILL cannot be caught. */
+  /** Installs a handler that runs instead of terminating the program. SIGKILL cannot be caught. */
   onSignal(signal: Exclude<Signal, 'SIGKILL'>, handle: () => void): void;
 }
 
 export interface ProgramNeed {
-  /** CPU seconds in a second. */
+  /** CPU seconds per second. */
   readonly cores: number;
   readonly memoryBytes: number;
 }
 
-/** The programs of a new world, by name. Anything else is ENOENT. */
+/** Returns the programs that every simulation has, by name. Spawning an unknown one fails with ENOENT. */
 export function defaultPrograms(): Map<string, Program> {
   return new Map<string, Program>([
     ['true', () => 0],
@@ -48,7 +50,7 @@ async function sleep(self: ProgramProcess): Promise<number> {
   return 0;
 }
 
-/** As `rm -rf`: what is not there is no failure. */
+/** Behaves like `rm -rf`: a missing path is not an error. */
 async function remove({ arguments: given, platform }: ProgramProcess): Promise<number> {
   for (const path of given.slice(1).filter((word) => !word.startsWith('-')))
     await platform.disk.removeTree(path);
@@ -61,8 +63,8 @@ function echo(self: ProgramProcess): number {
 }
 
 /**
- * An HTTP server that answers every request with `text`, on the port of its environment variable PORT or 8080:
- * what most pods of a scenario run.
+ * Returns an HTTP server program that responds to every request with `text`. It listens on $PORT, by default
+ * 8080. Most scenario pods run it.
  */
 export function helloServer(
   text: (hostname: string) => string = (hostname) => `hello from ${hostname}\n`,

@@ -1,8 +1,9 @@
 import { etcdVersion } from '../../src/etcd/membership/cluster-version.ts';
 
 /**
- * What may be installed on a host. There is one code; which release it acts as decides what it tells of itself, and what it does
- * where that depends on everybody else: what a cluster of mixed releases may do is only what the older one understands.
+ * The releases that a simulated host can run. Both use the same code. The release determines the versions
+ * that a host reports, and so the features of a mixed cluster, which may use only what the older release
+ * supports.
  */
 export const releases = {
   older: { etcd: '3.5.21', kubernetes: 'v1.35.0+drydock' },

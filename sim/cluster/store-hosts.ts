@@ -32,7 +32,10 @@ const etcdPort = 2379;
 const grpcPort = 12_379;
 export const storeDirectory = '/var/lib/drydock/etcd';
 
-/** What a scenario may set of the members: everything that puts faults off is made small by it. */
+/**
+ * Member settings that a scenario can override, mostly to lower thresholds so that rare code paths run
+ * sooner.
+ */
 export type StoreSettings = Partial<
   Pick<
     MemberOptions,
@@ -49,28 +52,28 @@ export type StoreSettings = Partial<
 
 export interface StoreHostsOptions {
   readonly servers: number;
-  /** Hosts that have no member at first and may get one. Default none. */
+  /** Number of hosts that start without a member and may get one later. Defaults to 0. */
   readonly spares?: number;
   /** Whether the members run alone, as with `drydock etcd`, instead of in a `drydock server`. */
   readonly isStoreOnly: boolean;
   readonly settings: StoreSettings;
-  /** What is installed on all hosts at first. */
+  /** The release that all hosts start with. */
   readonly release: Release;
   readonly observer: MemberObserver | undefined;
-  /** Members serve etcd's gRPC besides. Default false. */
+  /** Whether members also serve etcd's gRPC API. Defaults to false. */
   readonly grpc?: boolean;
 }
 
 /**
- * The hosts `server-1`, `server-2`, … with a member of the store on each but the spare ones, and which member lives on which
- * now. Members may be made on spare hosts and ended for good while the world runs.
+ * The hosts `server-1`, `server-2`, … and the store member that each currently runs. Spare hosts start
+ * without one. Members can be added on spare hosts and removed permanently during a run.
  */
 export class StoreHosts implements MembershipControl {
-  /** All that may have a member, those without one too. */
+  /** All server hosts, including spares. */
   readonly all: readonly Host[];
-  /** Who has a member, and how its life begins: as a founder, or by joining. */
+  /** The hosts that have a member, and whether that member bootstrapped the cluster or joined it. */
   readonly #seats = new Map<Host, 'founder' | 'joiner'>();
-  /** Whose member an id is or was. */
+  /** The host name of every current and former member ID. */
   readonly #ids = new Map<MemberId, string>();
   /** Removed members whose hosts were wiped for a new member. A lagging peer may still list them. */
   readonly #replaced = new Set<MemberId>();
@@ -78,7 +81,7 @@ export class StoreHosts implements MembershipControl {
   readonly #atlas: FaultAtlas;
   readonly #records = new SharedBytes();
   readonly #values = new SharedBytes();
-  /** The member of each host's latest life that got so far. */
+  /** Each host's most recently started member. */
   readonly #members = new Map<string, { readonly epoch: number; readonly member: Member }>();
 
   constructor(world: World, options: StoreHostsOptions) {
@@ -107,12 +110,12 @@ export class StoreHosts implements MembershipControl {
     });
   }
 
-  /** Those that have a member now, in order. */
+  /** The hosts that currently have a member, in order. */
   get hosts(): readonly Host[] {
     return this.all.filter((host) => this.#seats.has(host));
   }
 
-  /** Whether members come and go in this world. */
+  /** Whether the membership can change in this run. */
   get changes(): boolean {
     return (this.#options.spares ?? 0) > 0;
   }
@@ -133,7 +136,7 @@ export class StoreHosts implements MembershipControl {
     host.crash();
     host.disk.wipe();
     for (const [id, owner] of this.#ids) if (owner === name) this.#replaced.add(id);
-    // The cluster may have gone on from the older one.
+    // The cluster version may already have been raised above the older release.
     host.release = 'newer';
     host.restart();
   }
@@ -144,13 +147,13 @@ export class StoreHosts implements MembershipControl {
     host.restart();
   }
 
-  /** The member of a host in its current life; undefined while it is down or starting. */
+  /** Returns the host's running member, or undefined while the host is down or starting. */
   member(host: Host): Member | undefined {
     const known = this.#members.get(host.name);
     return host.isUp && known?.epoch === host.epoch ? known.member : undefined;
   }
 
-  /** The host whose member leads, as the newest term says. */
+  /** Returns the host of the leader with the highest term. */
   leader(): Host | undefined {
     let newest: { readonly host: Host; readonly term: number } | undefined;
     for (const host of this.hosts) {
@@ -161,25 +164,25 @@ export class StoreHosts implements MembershipControl {
     return newest?.host;
   }
 
-  /** The hosts that do not lead, in order. */
+  /** Returns the hosts other than the leader, in order. */
   followers(): readonly Host[] {
     const leader = this.leader();
     return this.hosts.filter((host) => host !== leader);
   }
 
-  /** `text` with the names of hosts in the place of their members' ids. */
+  /** Replaces the member IDs in `text` with host names. */
   withNames(text: string): string {
     let named = text;
     for (const [id, name] of this.#ids) named = named.replaceAll(id, name);
     return named;
   }
 
-  /** Where a host serves the store to its clients, by links. */
+  /** Returns the address at which a host serves the store over links. */
   etcdAddress(host: Host): Address {
     return { host: host.name, port: etcdPort };
   }
 
-  /** Where hosts serve etcd's own protocol, in their order; none if they do not. */
+  /** The hosts' gRPC addresses, in order. Empty if they do not serve gRPC. */
   get grpcAddresses(): readonly Address[] {
     return this.#options.grpc === true ? this.hosts.map(grpcAddress) : [];
   }
@@ -233,7 +236,7 @@ export class StoreHosts implements MembershipControl {
         ? (await startService(platform, options, grpcAddress(host))).member
         : await Member.start(platform, options);
     } catch (error) {
-      // Refusing damaged or missing data loudly is all that can be asked where a fault harmed it, and a bug elsewhere.
+      // Failing on damaged or missing data is correct if a fault damaged the disk, and a bug otherwise.
       const refused = error instanceof WalError || error instanceof DataDirectoryError;
       const broken = error instanceof DiskError || (error instanceof WalError && error.code === 'broken');
       const removed = error instanceof MemberRemovedError;
@@ -256,7 +259,10 @@ export class StoreHosts implements MembershipControl {
     return member;
   }
 
-  /** A member that was removed gives its seat up: who had it removed may never have heard that it was. */
+  /**
+   * Kills the host's process. A removed member frees its host here, because the client that removed it may
+   * never have received the response.
+   */
   #ended(host: Host, error: Error): void {
     if (error instanceof MemberRemovedError) this.#seats.delete(host);
     host.kill();
@@ -274,7 +280,9 @@ function grpcAddress({ name }: Host): Address {
   return { host: name, port: grpcPort };
 }
 
-/** What a dead member's stack still says up to its next await, nobody hears. */
+/**
+ * Wraps an observer to ignore calls from an ended incarnation, whose code can still run until its next await.
+ */
 function whileAlive(host: Host, observer: MemberObserver): MemberObserver {
   const { epoch } = host;
   const alive = (): boolean => host.isUp && host.epoch === epoch;

@@ -4,10 +4,10 @@ import type { Bcrypt } from '../../src/platform/credentials.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 
-/** Of bcrypt's shape, without its cost, and without the clock that its implementation looks at. */
+/** Produces hashes in bcrypt's format without its cost. The real implementation also reads the clock. */
 const toyBcrypt: Bcrypt = async (password, salt) => salt.slice(0, 29) + password.padEnd(31, '.').slice(0, 31);
 
-/** Starts a member behind etcd's own services, gRPC and all, as `drydock etcd` does. @throws what Member.start throws */
+/** Starts a member with etcd's gRPC services, as `drydock etcd` does. @throws the errors of Member.start */
 export async function startService(
   platform: Platform,
   member: MemberOptions,

@@ -10,7 +10,7 @@ export const creatableKinds: readonly ResourceRef<ApiObject>[] = Object.values(
   resources,
 ) as readonly ResourceRef<ApiObject>[];
 
-/** Creates a scenario's objects as an operator does: again and again until the API has them. */
+/** Creates a scenario's objects in order, retrying each until the API server has it. */
 export async function createObjects(
   objects: readonly NewObject<ApiObject>[],
   stage: { readonly api: ApiClient } & Sleeper,
@@ -23,7 +23,7 @@ export async function createObjects(
           .resource(ref)
           .create(object, ref.namespaced ? (object.metadata.namespace ?? 'default') : undefined);
       } catch (error) {
-        // An attempt whose answer was lost may have been heard.
+        // An earlier attempt may have succeeded although its response was lost.
         if (!isApiError(error, 'AlreadyExists')) throw error;
       }
     });

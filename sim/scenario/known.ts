@@ -2,17 +2,20 @@ import { suggestion } from '../../src/base/nearest.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import type { PodsRunningOptions } from '../checkers/pods-running.ts';
 
-/** What is known of a scenario's world at a step before anything runs. */
+/** What is known about a scenario at one of its steps, before it runs. */
 export interface Known {
   readonly servers: number;
   readonly agents: number;
-  /** Given by earlier steps with `as`, and the line of each. */
+  /** The names bound by earlier steps with `as`, and the line of each. */
   readonly names: ReadonlyMap<string, number>;
-  /** Undefined when some could not be read: then nothing is said about what they lack. */
+  /** Undefined if some objects could not be read, in which case no error reports a missing object. */
   readonly objects: readonly NewObject<ApiObject>[] | undefined;
 }
 
-/** Why a role will never mean a host, and what would; undefined when it may. Whether it does is seen at that moment. */
+/**
+ * Returns an error, with the valid alternatives, if a role can never match a host. Whether it does match one
+ * is checked when the step runs.
+ */
 export function roleProblem(role: string, known: Known, others: readonly string[] = []): string | undefined {
   if (known.names.has(role)) return undefined;
   const { servers, agents } = known;
@@ -34,7 +37,7 @@ export function roleProblem(role: string, known: Known, others: readonly string[
   return `there is no ${role}; use ${[...others, ...listed(known)].join(', ')}, or a name that an earlier step gave with \`as\`${near}`;
 }
 
-/** Every word that means hosts. */
+/** Returns every valid role. */
 export function rolesIn({ servers, agents, names }: Known): readonly string[] {
   const numbered = (count: number, word: (n: number) => string): string[] =>
     Array.from({ length: count }, (_, n) => word(n));
@@ -67,7 +70,7 @@ function span(prefix: string, first: number, last: number): string {
   return first === last ? `${prefix}${first}` : `${prefix}${first} to ${prefix}${last}`;
 }
 
-/** Why no pod of the scenario's objects will ever be counted; undefined when one will, or none is wanted. */
+/** Returns an error if the labels match no pod of the scenario's objects, unless the expected count is 0. */
 export function labelsProblem(
   { labels = {}, count }: PodsRunningOptions,
   { objects }: Known,
@@ -86,7 +89,7 @@ export function labelsProblem(
   return `no pod of \`objects\` has the labels ${labelsText(labels)}: ${found}`;
 }
 
-/** The labels of the pods that an object is or makes. */
+/** Returns the labels of an object if it is a pod, or of the pods that it creates. */
 function podLabelsOf(object: NewObject<ApiObject>): readonly Readonly<Record<string, string>>[] {
   if (object.kind === 'Pod') return [object.metadata.labels ?? {}];
   if (object.kind !== 'ReplicationController') return [];

@@ -5,18 +5,18 @@ import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { creatableKinds } from './create-objects.ts';
 
-/** Reads a file that a scenario names, by its path relative to the scenario. @throws an Error that says why it cannot, and what to do */
+/** Reads a file by its path relative to the scenario. @throws an Error with the cause and a remedy */
 export type ReadFile = (path: string) => string;
 
-/** An item of `objects`: a file, or an object written out. */
+/** An item of `objects`: a file reference or an inline object. */
 export type RawObject = { readonly file: string } | NewObject<ApiObject>;
 
-/** These are there in a cluster from its start. */
+/** Namespaces that every cluster starts with. */
 const builtinNamespaces = ['default', 'kube-system', 'kube-public', 'kube-node-lease'];
 
 /**
- * Objects in the order in which they are created, each checked as the API server will. The errors are whole sentences
- * with file and line; `folder` is that of the scenario, `place` gives those of a value in the scenario.
+ * Reads and validates a scenario's objects, in creation order. Errors include the file and line. `directory`
+ * is the scenario's directory, and `locate` returns the file and line of a path in the scenario.
  */
 export function readObjects(
   items: readonly RawObject[],
@@ -46,7 +46,7 @@ export function readObjects(
 }
 
 export interface ObjectMistake {
-  /** The item of the scenario; the text may name a line of another file. */
+  /** The item's path in the scenario. `text` may refer to a line of another file. */
   readonly path: YamlPath;
   readonly text: string;
 }
@@ -85,7 +85,7 @@ function inline(
   return ok(found.value.map(({ object }) => object));
 }
 
-/** What is wrong with an object beside those before it. Remembers it. */
+/** Checks an object against the earlier ones for duplicates and missing namespaces, then records it. */
 function findMisfit(
   { kind, metadata }: NewObject<ApiObject>,
   seen: Set<string>,

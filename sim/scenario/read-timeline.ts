@@ -5,13 +5,13 @@ import type { PodsRunningOptions } from '../checkers/pods-running.ts';
 import { labelsProblem, roleProblem, rolesIn, type Known } from './known.ts';
 import type { Moment, Step } from './scenario.ts';
 
-/** How long what a scenario waits for may take when it does not say. */
+/** Default timeout of a step's `when` and of the final expectations. */
 export const withinMillisDefault = 60_000;
 
-/** Takes a mistake at a path, as the end of a sentence that begins with that place. */
+/** Reports an error at a path. The message is appended directly to the text of the path. */
 export type Report = (path: YamlPath, sentence: string) => void;
 
-/** A step as YAML has it, once the schema has accepted it. */
+/** A schema-valid step, as written in YAML. */
 export interface RawStep {
   readonly at?: string;
   readonly when?: { readonly leader?: 'present'; readonly 'pods-running'?: PodsRunningOptions };
@@ -21,7 +21,7 @@ export interface RawStep {
   readonly [action: string]: unknown;
 }
 
-/** The steps that are as they should be; `report` is told of the others. */
+/** Returns the valid steps, and reports the errors of the others. */
 export function readTimeline(
   steps: readonly RawStep[],
   start: Known,
@@ -31,7 +31,7 @@ export function readTimeline(
   const names = new Map<string, number>();
   const known: Known = { ...start, names };
   const timeline: Step[] = [];
-  /** When the steps so far will be over at the earliest. */
+  /** The earliest time at which the steps so far can have completed. */
   let reachedMillis = 0;
   for (const [i, raw] of steps.entries()) {
     const path = ['timeline', i];

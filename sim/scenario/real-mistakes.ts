@@ -5,7 +5,7 @@ import type { Step } from './scenario.ts';
 
 const remedy = 'or take `real` out of `modes`';
 
-/** What keeps a scenario that says `modes: [sim, real]` from being played on real processes. */
+/** Reports the features of a scenario with `modes: [sim, real]` that real processes do not support. */
 export function checkReal(
   { cluster, workload = {}, expect }: RawScenario,
   timeline: readonly Step[],

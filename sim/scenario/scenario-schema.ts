@@ -57,7 +57,7 @@ const step = {
   description: 'a step such as `{at: 10s, crash: leader}`',
 };
 
-/** The whole vocabulary of a scenario file, as JSON Schema (draft 7). */
+/** The JSON Schema (draft 7) of a scenario file. */
 export const scenarioSchema: Schema = strict(
   {
     name,

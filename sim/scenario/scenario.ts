@@ -8,51 +8,51 @@ import type { Release } from '../cluster/releases.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
 import type { Workloads } from '../workloads/registry.ts';
 
-/** Where a scenario can be played: in the simulator, or on real processes of this machine as well. */
+/** Where a scenario can run: in simulation, or on real processes on the local machine. */
 export const modes = ['sim', 'real'] as const;
 export type Mode = (typeof modes)[number];
 
-/** A story: a cluster, what runs on it, what goes wrong with it, and what must hold all the same. */
+/** A parsed scenario: a cluster, its workloads, the faults to inject and the properties that must hold. */
 export interface Scenario {
   readonly name: string;
   readonly about: string | undefined;
-  /** The file it came from. */
+  /** The path of the scenario's file. */
   readonly file: string;
   readonly modes: readonly Mode[];
   readonly cluster: ScenarioCluster;
-  /** Created by an operator as soon as the API answers, in order. */
+  /** Objects that the operator creates, in order, as soon as the API is available. */
   readonly objects: readonly NewObject<ApiObject>[];
   readonly workload: Workloads;
   readonly timeline: readonly Step[];
   readonly expect: Expectations;
-  /** The workload runs at least so long; the timeline is always played to its end. */
+  /** Minimum duration of the workload. The timeline always runs to its end. */
   readonly durationMillis: number;
 }
 
 export interface ScenarioCluster {
   readonly servers: number;
-  /** Hosts that members may move to. */
+  /** Number of spare hosts for new members. */
   readonly spares: number;
-  /** None: the store alone, without API servers. */
+  /** Undefined for a store-only cluster without API servers. */
   readonly agents: number | undefined;
   /** The timing profile of leader election, controllers and kubelets. `settings` has the Raft timing. */
   readonly timing: FailoverProfile;
-  /** What all hosts run at first. */
+  /** The release that all hosts start with. */
   readonly release: Release;
   readonly settings: StoreSettings;
   /** Whether the Raft timing is that of the `default` profile because the scenario sets no other. */
   readonly hasDefaultRaftTiming: boolean;
 }
 
-/** One moment of the timeline. Steps come in order: each waits for the one before. */
+/** One step of the timeline. Steps run in order, and each waits for the previous one. */
 export interface Step {
   readonly line: number;
   readonly moment: Moment;
   readonly action: Action;
   readonly value: unknown;
-  /** A name for the hosts it was done to. */
+  /** A name that later steps can use for the affected hosts. */
   readonly as: string | undefined;
-  /** Left out when it cannot be done at its moment: there is no leader, say. */
+  /** Whether the step is skipped if it cannot be performed, for example because there is no leader. */
   readonly optional: boolean;
 }
 
@@ -69,20 +69,21 @@ export interface Expectations {
   readonly always: readonly CheckerName[];
   readonly bounds: Bounds;
   /**
-   * After the timeline and the workload a random majority of the members heals, and must make progress within so long
-   * while the rest stays as it is. Then the rest heals too.
+   * After the timeline and the workload, all faults are cleared on a random majority of the members, which
+   * must make progress within this time while the others stay faulty. The remaining faults are then cleared
+   * too.
    */
   readonly livenessMillis: number | undefined;
   readonly finally: readonly FinalExpectation[];
-  /** After the timeline and the workload: how long the final expectations may take to come true. */
+  /** Time allowed, after the timeline and the workload, for the final expectations to hold. */
   readonly withinMillis: number;
 }
 
 export type FinalExpectation =
   | { readonly type: 'pods-running'; readonly options: PodsRunningOptions }
-  /** Of containers, on all agents together. */
+  /** The total number of container processes on all agents. */
   | { readonly type: 'processes-running'; readonly options: { readonly count: number } }
-  /** All members are up, have applied the same, and hash to the same. */
+  /** All members are up and have the same applied index and store hash. */
   | { readonly type: 'converged' }
-  /** All members know this release's version as the cluster's. */
+  /** All members report this release's version as the cluster version. */
   | { readonly type: 'release'; readonly release: Release };

@@ -4,21 +4,24 @@ import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
 import { nearest, suggestion } from '../../src/base/nearest.ts';
 import type { Schema } from '../actions/action.ts';
 
-/** A mistake that JSON Schema found, for people. */
+/** A JSON Schema validation error with a readable message. */
 export interface SchemaMistake {
-  /** Of the value, and of the key in it that is wrong. */
+  /** The path of the invalid value. `key` is set if one of its keys is unknown. */
   readonly path: YamlPath;
   readonly key?: string;
-  /** The key that is not there. */
+  /** The required key that is missing. */
   readonly missing?: string;
   readonly sentence: string;
 }
 
-/** One for each mistake of whoever wrote the file. Needs ajv's options `verbose` and `allErrors`. */
+/**
+ * Converts Ajv's errors to one message per underlying problem. Requires Ajv's `verbose` and `allErrors`
+ * options.
+ */
 export function schemaMistakes(errors: readonly ErrorObject[]): readonly SchemaMistake[] {
-  // A failed condition only says that there are errors below it.
+  // An `if` error only indicates that there are nested errors.
   const mistakes = errors.filter(({ keyword }) => keyword !== 'if').map(schemaMistake);
-  // Who misspelt a key does not lack it.
+  // Do not also report a misspelt key as missing.
   const misspelt = ({ path, missing }: SchemaMistake): boolean =>
     missing !== undefined &&
     mistakes.some((one) => {
@@ -66,7 +69,7 @@ function schemaMistake(error: ErrorObject): SchemaMistake {
   }
 }
 
-/** `timeline[0].crash`. */
+/** Formats a path, such as `timeline[0].crash`. */
 export function placeText(path: YamlPath): string {
   if (path.length === 0) return 'the scenario';
   return path
@@ -75,7 +78,7 @@ export function placeText(path: YamlPath): string {
     .slice(1);
 }
 
-/** What a schema asks for. */
+/** Describes the values that a schema accepts. */
 function wanted(schema: Schema): string {
   const { description, enum: values, const: value, type, minimum, maximum } = schema;
   if (description !== undefined) return String(description);
@@ -107,7 +110,7 @@ function rangeText(minimum: unknown, maximum: unknown): string {
 
 const shownCharactersMax = 60;
 
-/** A value as it may stand in a sentence. */
+/** Formats a value for an error message, truncating it if it is long. */
 function shown(value: unknown): string {
   if (value === null || value === undefined) return 'empty';
   const text = JSON.stringify(value);
