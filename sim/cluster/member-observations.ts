@@ -131,7 +131,7 @@ class Truth {
 
 function hashOf(store: Store): string {
   const hash = store.hash();
-  return must(hash.ok ? hash.value : undefined, 'the newest revision always has a hash');
+  return must(hash.ok ? hash.value : undefined, 'failed to hash the newest revision');
 }
 
 /**

@@ -242,7 +242,7 @@ export class StoreHosts implements MembershipControl {
       const removed = error instanceof MemberRemovedError;
       const replaced = error instanceof LostDataError && this.#replaced.has(error.memberId);
       if (!broken && !removed && !replaced && !(refused && this.#atlas.damaged.has(host))) throw error;
-      platform.logger.error('the member does not start', { error: error.message });
+      platform.logger.error('failed to start member', { error: error.message });
       this.#ended(host, error);
       return undefined;
     }
@@ -251,7 +251,7 @@ export class StoreHosts implements MembershipControl {
     void member.failed.then((error) => {
       // On an intact disk, this is a lost write or a false alarm.
       if (error instanceof LostDataError && !this.#atlas.damaged.has(host)) throw error;
-      platform.logger.error('the member has failed', { error: error.message });
+      platform.logger.error('member failed', { error: error.message });
       this.#ended(host, error);
     });
     const local = new SharingEtcdClient(member, this.#values);
@@ -271,7 +271,7 @@ export class StoreHosts implements MembershipControl {
   #hostNamed(name: string): Host {
     return must(
       this.all.find((host) => host.name === name),
-      () => `no host ${name} for members`,
+      () => `unknown server host ${name}`,
     );
   }
 }

@@ -86,7 +86,7 @@ export function labelsProblem(
     texts.length === 0
       ? '`objects` has no pods; add one'
       : `their labels are ${texts.map((text) => text || 'none').join('; ')}${suggestion(labelsText(labels), texts)}`;
-  return `no pod of \`objects\` has the labels ${labelsText(labels)}: ${found}`;
+  return `no pod in \`objects\` has the labels ${labelsText(labels)}: ${found}`;
 }
 
 /** Returns the labels of an object if it is a pod, or of the pods that it creates. */

@@ -171,27 +171,27 @@ function checkExpectations({ cluster, expect, workload }: RawScenario, known: Kn
   }
   if (expect.within !== undefined) {
     if (expect.finally === undefined) {
-      report(['expect', 'within'], ' bounds how long `finally` is waited for; add `finally` or remove it');
+      report(['expect', 'within'], ' only applies to `finally`; add `finally` or remove it');
     } else if (durationMillis(expect.within) === 0) {
-      report(['expect', 'within'], ` is ${expect.within}, which is no time at all; write 60s, for example`);
+      report(['expect', 'within'], ` is ${expect.within}; expected a positive duration such as 60s`);
     }
   }
   for (const { at, problem } of validateWorkloads(workload ?? {})) report(['workload', ...at], problem);
   if (workload?.api !== undefined && cluster.store !== undefined) {
-    report(['workload', 'api'], ' talks to API servers; write `servers: 3` and `agents: 0` in cluster');
+    report(['workload', 'api'], ' requires API servers; set `servers: 3` and `agents: 0` in cluster');
   }
   if (workload?.membership !== undefined && (cluster.spares ?? 0) === 0) {
-    report(['workload', 'membership'], ' needs hosts for new members; write `spares: 1` in cluster');
+    report(['workload', 'membership'], ' requires spare hosts for new members; set `spares: 1` in cluster');
   }
 }
 
 function clusterProblem({ store, servers, agents }: RawCluster): string | undefined {
   if (store === undefined && servers === undefined)
-    return 'is of nobody; write `store: 3` for members of the store alone, or `servers: 3` and `agents: 2`';
+    return 'has no hosts; set `store: 3` for a store-only cluster, or `servers: 3` and `agents: 2`';
   if (store !== undefined && (servers !== undefined || agents !== undefined))
-    return 'has `store`, which is members of the store alone, besides servers or agents; leave one out';
+    return 'sets `store` (a store-only cluster) together with servers or agents; remove one';
   return store === undefined && agents === undefined
-    ? 'lacks agents; write `agents: 2`, or `agents: 0`'
+    ? 'is missing agents; set `agents: 2`, or `agents: 0`'
     : undefined;
 }
 

@@ -67,7 +67,7 @@ function readManifest(
   }
   const parsed = parseManifests(text, `${folder}${path}`, check);
   if (!parsed.ok || parsed.value.length > 0) return parsed;
-  return err(`${folder}${path} holds no objects; put one Kubernetes object in each of its YAML documents`);
+  return err(`${folder}${path} contains no objects; put one Kubernetes object in each of its YAML documents`);
 }
 
 function inline(
@@ -95,13 +95,13 @@ function findMisfit(
   const namespaced = creatableKinds.some((one) => one.kind === kind && one.namespaced);
   const namespace = namespaced ? (metadata.namespace ?? 'default') : '';
   if (namespaced && !namespaces.has(namespace)) {
-    const why = `namespace ${namespace} is not there yet; put a Namespace ${namespace} before it in \`objects\``;
+    const why = `namespace ${namespace} does not exist yet; put a Namespace ${namespace} before it in \`objects\``;
     return { path: ['metadata', 'namespace'], message: `${kind} ${name}: ${why}` };
   }
   if (name === undefined) return undefined;
   const key = `${kind} ${namespace}/${name}`;
   if (seen.has(key)) {
-    return { path: ['metadata', 'name'], message: `${kind} ${name} is there twice; rename or remove one` };
+    return { path: ['metadata', 'name'], message: `${kind} ${name} is defined twice; rename or remove one` };
   }
   seen.add(key);
   if (kind === 'Namespace') namespaces.add(name);

@@ -38,7 +38,7 @@ export function readTimeline(
     const line = lineAt(path);
     const moment = readMoment(raw, path, known, report);
     if (moment?.type === 'at' && moment.millis < reachedMillis) {
-      const remedy = 'move it up, or write a moment after the step before, such as +2s';
+      const remedy = 'move it up, or use a time relative to the previous step, such as +2s';
       report(
         [...path, 'at'],
         ` is ${raw.at}, but the steps before it take until ${reachedMillis / 1000}s; ${remedy}`,
@@ -80,7 +80,7 @@ function readAction(raw: RawStep, path: YamlPath, known: Known, report: Report):
   if (raw.as !== undefined && roles.length === 0) {
     report(
       [...path, 'as'],
-      ` is ${raw.as}, but this ${action.name} is done to no host that it could name; remove it`,
+      ` is ${raw.as}, but this ${action.name} targets no host that it could name; remove it`,
     );
   }
   return action;
@@ -89,9 +89,9 @@ function readAction(raw: RawStep, path: YamlPath, known: Known, report: Report):
 function checkName(name: string, path: YamlPath, known: Known, report: Report): void {
   const line = known.names.get(name);
   if (line !== undefined) {
-    report(path, ` is ${name}, a name that line ${line} gives already; choose another`);
+    report(path, ` is ${name}, which is already defined on line ${line}; choose another name`);
   } else if (name === 'all' || rolesIn(known).includes(name)) {
-    report(path, ` is ${name}, which means something already; choose another name`);
+    report(path, ` is ${name}, which is reserved; choose another name`);
   }
 }
 
@@ -103,13 +103,13 @@ function readMoment(
 ): Moment | undefined {
   if ((at === undefined) === (when === undefined)) {
     const found = at === undefined ? 'neither `at` nor `when`' : 'both `at` and `when`';
-    const remedy = '`at: 10s`, `at: +2s` after the step before, or `when: {leader: present}`';
-    report(path, ` has ${found}; say when it happens with one: ${remedy}`);
+    const remedy = '`at: 10s`, `at: +2s` after the previous step, or `when: {leader: present}`';
+    report(path, ` has ${found}; use exactly one of ${remedy}`);
     return undefined;
   }
   if (at !== undefined) {
     if (within !== undefined) {
-      report([...path, 'within'], ' bounds how long `when` is waited for, and `at` does not wait; remove it');
+      report([...path, 'within'], ' only applies to `when`, not to `at`; remove it');
     }
     return at.startsWith('+')
       ? { type: 'after', millis: durationMillis(at.slice(1)) }
@@ -117,7 +117,7 @@ function readMoment(
   }
   const withinMillis = within === undefined ? withinMillisDefault : durationMillis(within);
   if (withinMillis === 0) {
-    report([...path, 'within'], ` is ${within}, which is no time at all; write 60s, for example`);
+    report([...path, 'within'], ` is ${within}; expected a positive duration such as 60s`);
   }
   const running = when?.['pods-running'];
   if (running === undefined) return { type: 'when', condition: { type: 'leader' }, withinMillis };

@@ -3,7 +3,7 @@ import type { RawScenario } from './parse-scenario.ts';
 import type { Report } from './read-timeline.ts';
 import type { Step } from './scenario.ts';
 
-const remedy = 'or take `real` out of `modes`';
+const remedy = 'or remove `real` from `modes`';
 
 /** Reports the features of a scenario with `modes: [sim, real]` that real processes do not support. */
 export function checkReal(
@@ -14,27 +14,21 @@ export function checkReal(
 ): void {
   const place: RealDeployment = cluster.store === undefined ? 'hosts' : 'relays';
   if ((cluster.spares ?? 0) > 0) {
-    report(
-      ['cluster', 'spares'],
-      ` are hosts for new members, which real processes do not get; remove it, ${remedy}`,
-    );
+    report(['cluster', 'spares'], ` is not supported on real processes; remove it, ${remedy}`);
   }
   if (workload.membership !== undefined) {
-    report(
-      ['workload', 'membership'],
-      ` changes who is in the cluster, which real processes do not; remove it, ${remedy}`,
-    );
+    report(['workload', 'membership'], ` is not supported on real processes; remove it, ${remedy}`);
   }
   for (const [i, final] of (expect.finally ?? []).entries()) {
     for (const name of ['processes-running', 'release'] as const) {
       if (final[name] === undefined) continue;
-      report(['expect', 'finally', i, name], ` is known of simulated hosts only; remove it, ${remedy}`);
+      report(['expect', 'finally', i, name], ` is only available in simulation; remove it, ${remedy}`);
     }
   }
   for (const { line, action, value } of timeline) {
     const problem =
       action.real === undefined
-        ? 'is done in a simulated world only; remove it'
+        ? 'is only available in simulation; remove it'
         : action.real.problem(value, place);
     if (problem !== undefined) mistakeAt(line, `${action.name} ${problem}, ${remedy}`);
   }

@@ -33,7 +33,7 @@ const finalExpectation = {
 const name: Schema = {
   type: 'string',
   pattern: '^[a-z][a-z0-9-]*$',
-  description: 'lower-case letters, digits and dashes, a letter first',
+  description: 'lower-case letters, digits and dashes, starting with a letter',
 };
 
 const step = {
@@ -41,7 +41,7 @@ const step = {
     at: {
       type: 'string',
       pattern: '^\\+?[0-9]+(\\.[0-9]+)?(ms|s|m)$',
-      description: 'a moment such as 10s, or +2s after the step before',
+      description: 'a time such as 10s, or +2s after the previous step',
     },
     when: {
       ...strict({ leader: { const: 'present' }, 'pods-running': podsRunning }),
@@ -51,7 +51,7 @@ const step = {
     },
     within: durationSchema,
     as: name,
-    else: { const: 'skip', description: '`else: skip`: leave the step out when it cannot be done' },
+    else: { const: 'skip', description: '`else: skip`, which skips the step if it cannot be performed' },
     ...Object.fromEntries(actions.map((action) => [action.name, action.schema])),
   }),
   description: 'a step such as `{at: 10s, crash: leader}`',
@@ -67,14 +67,17 @@ export const scenarioSchema: Schema = strict(
       items: { enum: modes },
       minItems: 1,
       uniqueItems: true,
-      description: '[sim], or [sim, real] when real processes can play it, too',
+      description: '[sim], or [sim, real] if it can also run on real processes',
     },
     cluster: strict({
       store: members,
       servers: members,
       spares: { type: 'integer', minimum: 0, maximum: 9 },
       agents: { type: 'integer', minimum: 0, maximum: 1000 },
-      timing: { enum: ['fast', 'default'], description: '`fast`, or `default` for the times of Kubernetes' },
+      timing: {
+        enum: ['fast', 'default'],
+        description: '`fast`, or `default` for the default timeouts of Kubernetes',
+      },
       release: releaseSchema,
       tick: durationSchema,
       'backend-commit': durationSchema,

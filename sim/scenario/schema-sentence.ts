@@ -47,7 +47,7 @@ function schemaMistake(error: ErrorObject): SchemaMistake {
     case 'additionalProperties': {
       const key = String(params['additionalProperty']);
       const allowed = Object.keys(properties);
-      const sentence = `unknown key ${key} in ${where}; allowed are ${allowed.join(', ')}${suggestion(key, allowed)}`;
+      const sentence = `unknown key ${key} in ${where}; expected one of ${allowed.join(', ')}${suggestion(key, allowed)}`;
       return { path, key, sentence };
     }
     case 'required': {
@@ -55,17 +55,17 @@ function schemaMistake(error: ErrorObject): SchemaMistake {
       return {
         path,
         missing: key,
-        sentence: `${where} lacks the key ${key}; add it: ${wanted(properties[key] ?? {})}`,
+        sentence: `${where} is missing the key ${key}; expected ${wanted(properties[key] ?? {})}`,
       };
     }
     case 'enum': {
       const allowed = params['allowedValues'] as readonly string[];
       const near = typeof error.data === 'string' ? suggestion(error.data, allowed) : '';
-      const sentence = `${where} is ${shown(error.data)}; allowed are ${allowed.join(', ')}${near}`;
+      const sentence = `${where} is ${shown(error.data)}; expected one of ${allowed.join(', ')}${near}`;
       return { path, sentence };
     }
     default:
-      return { path, sentence: `${where} is ${shown(error.data)}; write ${wanted(schema)}` };
+      return { path, sentence: `${where} is ${shown(error.data)}; expected ${wanted(schema)}` };
   }
 }
 
@@ -91,7 +91,7 @@ function wanted(schema: Schema): string {
     case 'boolean':
       return 'true or false';
     case 'array':
-      return `a list; each of its items is ${wanted(schema['items'] as Schema)}`;
+      return `a list in which each item is ${wanted(schema['items'] as Schema)}`;
     case 'object': {
       const keys = Object.keys((schema['properties'] ?? {}) as object);
       return keys.length === 0 ? 'a map' : `a map with the keys ${keys.join(', ')}`;
