@@ -1,7 +1,7 @@
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Host } from '../core/host.ts';
-import type { Known } from '../scenario/known.ts';
+import type { Known } from '../scenario/scenario-scope.ts';
 import type { World } from '../core/world.ts';
 import type { FaultTarget, TargetHost } from './fault-target.ts';
 

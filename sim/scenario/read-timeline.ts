@@ -2,7 +2,7 @@ import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
 import { durationMillis, type Action } from '../actions/action.ts';
 import { actions } from '../actions/registry.ts';
 import type { PodsRunningOptions } from '../checkers/pods-running.ts';
-import { labelsProblem, roleProblem, rolesIn, type Known } from './known.ts';
+import { labelsProblem, roleProblem, rolesIn, type Known } from './scenario-scope.ts';
 import type { Moment, Step } from './scenario.ts';
 
 /** Default timeout of a step's `when` and of the final expectations. */
