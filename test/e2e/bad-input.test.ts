@@ -166,14 +166,14 @@ describe.concurrent('usage errors', () => {
     ['up --loopback-block 224', /invalid --loopback-block "224": expected an integer from 1 to 223/],
     ['up --timeout soon', /invalid --timeout "soon": expected an integer from 1 to 3600/],
     ['up --manifest nope.yaml', /--manifest nope\.yaml does not exist: specify a YAML file/],
-    [`up --manifest ${tmpdir()}`, /cannot read .*: it is a folder/],
+    [`up --manifest ${tmpdir()}`, /cannot read .*: it is a directory/],
     ['init --servers four', /invalid --servers "four": expected an integer/],
     ['server --data-dir new --join https://127.0.0.1:1', /--join requires --token: /],
     ['agent --data-dir new', /is not an agent data directory .*`drydock token create` prints on a server/],
     ['status --json=yes', /'--json|unknown option/],
     ['sim', /expected either a scenario \(a file, or a name from `drydock sim list`\) or --swarm/],
     ['sim nope.yaml', /scenario "nope\.yaml" not found: .*drydock sim list/],
-    [`sim ${tmpdir()}`, /cannot read .*: it is a folder/],
+    [`sim ${tmpdir()}`, /cannot read .*: it is a directory/],
     [`sim ${scenarios}/leader-crash.yaml --seed x`, /invalid --seed "x": expected an integer/],
     [
       `sim ${scenarios}/leader-crash.yaml --seeds 5..1`,
@@ -414,7 +414,7 @@ describe('a data directory', () => {
       'with a truncated backend',
       (copy) => truncateSync(join(copy, 'server-1/etcd/db-0/data.mdb'), 5000),
       serverOf,
-      /server-1\/etcd\/db-0.* is cut short: .*replace this member/,
+      /server-1\/etcd\/db-0.* is truncated: .*replace this member/,
     ],
     [
       'with an empty WAL directory',
@@ -458,7 +458,7 @@ describe('a data directory', () => {
         writeFileSync(join(copy, 'server-1/etcd'), '');
       },
       serverOf,
-      /cannot make the folder .*server-1\/etcd: a file has that name; move it away/,
+      /cannot create directory .*server-1\/etcd: a file with that name exists; move or remove it/,
     ],
   ];
 

@@ -79,7 +79,9 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
         checker: 'crash',
         where: 'server-1',
         atMillis: expect.any(Number) as number,
-        message: expect.stringMatching(/^server-1 ended by itself: exit code \d+; it said last: /) as string,
+        message: expect.stringMatching(
+          /^server-1 exited unexpectedly: exit code \d+; last output: /,
+        ) as string,
       },
     ]);
     expect(performance.now() - startedAt).toBeLessThan(30_000);
@@ -104,7 +106,7 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
       const result = await run([file, '--real', '--json']);
       expect(result.code).toBe(0);
       expect(JSON.parse(result.stdout)).toMatchObject({ mode: 'real', verdict: 'passed', seed: 1 });
-      expect(result.stderr).toContain('the run begins');
+      expect(result.stderr).toContain('run started');
       const text = await run([file, '--real', '--log']);
       expect(text.stdout).toMatch(/passed {2}short on real processes, seed 1\n/);
       expect(text.stdout).toContain('unchecked  log-matching (');

@@ -109,7 +109,7 @@ describe('the server and the agent survive', requires('test-hosts'), () => {
 
   it('a directory in the manifests directory', async () => {
     mkdirSync(server.pathOf('/var/lib/drydock/server/manifests/a.yaml'));
-    await cluster.processOf(server).waitForOutput('a.yaml: it is a folder');
+    await cluster.processOf(server).waitForOutput('a.yaml: it is a directory');
   });
 
   it('odd strings in a pod', { timeout: 600_000 }, async () => {
