@@ -31,60 +31,68 @@ import { firstElectionGate } from './first-election.ts';
 export interface SimulationOptions {
   readonly seed: number;
   readonly engine: Engine;
-  /** Told each line of the cluster's log, with its virtual time. */
+  /** Called with each line of the cluster's log, prefixed with its virtual time. */
   readonly onLog?: (line: string) => void;
-  /** From this virtual time on, chance goes on as another seed's would. */
+  /** Reseeds all random streams at the given virtual time. */
   readonly reseed?: { readonly atMillis: number; readonly seed: number };
-  /** Nothing is played beyond this virtual time, and what is judged at the end is not. */
+  /** Stops the run at this virtual time, without checking the final expectations. */
   readonly untilMillis?: number;
-  /** Stands between the workload's clients and the store: tests plant bugs here, to see that they are found. */
+  /**
+   * Wraps the workload clients' store connections. Tests use it to inject bugs and verify that they are
+   * detected.
+   */
   readonly storeClient?: (etcd: StoreConnection) => StoreConnection;
-  /** Look on and give no verdict: what writes the history down (sim/history). */
+  /** Observers whose violations are ignored, such as the history recorder (sim/history). */
   readonly recorders?: readonly Checker[];
-  /** Keep every event, to be compared with another run's. */
+  /** Retains every event, for comparison with another run. */
   readonly keepEvents?: boolean;
-  /** Told each step of Raft that its TLA+ specification knows, as a line (sim/history/raft-trace.ts). */
+  /**
+   * Called with one line for each Raft step that the TLA+ specification models (sim/history/raft-trace.ts).
+   */
   readonly raftTrace?: (line: string) => void;
-  /** Told what schedulers decide, and why. */
+  /** Called with each scheduling decision and its reasons. */
   readonly onDecision?: (record: DecisionRecord) => void;
 }
 
-/** How often each thing happened, by name. */
+/** Occurrence counts by name. */
 export type Counts = Readonly<Record<string, number>>;
 
-/** What a run found. Everything in it follows from the scenario and the seed. */
+/** The result of a run. The scenario and the seed determine all of it. */
 export interface SimulationReport {
   readonly scenario: string;
   readonly seed: number;
   readonly verdict: 'passed' | 'failed';
-  /** What was broken, in order of virtual time. */
+  /** The violations, in order of virtual time. */
   readonly violations: readonly Violation[];
   readonly simulatedMillis: number;
   readonly events: number;
   readonly traceHash: string;
-  /** The timeline's steps that were done, by action. */
+  /** Completed timeline steps, by action. */
   readonly steps: Counts;
-  /** What faults really did, by kind (sim/core/fault-hits.ts). */
+  /** Faults that took effect, by kind (sim/core/fault-hits.ts). */
   readonly faults: Counts;
-  /** Crash points that code came by, and rare branches that it took (src/platform/fault-points.ts). */
+  /** Crash points reached, and rare branches taken (src/platform/fault-points.ts). */
   readonly points: Counts;
   readonly branches: Counts;
-  /** What a sweep must come to see sometimes (sim/probes). */
+  /** Hit counts of the coverage probes (sim/probes). */
   readonly probes: Counts;
 }
 
-/** How often the members' own invariants are checked. They read the whole store: a large one is read less often. */
+/**
+ * Interval between checks of the members' internal invariants. They read the whole store, so it grows with
+ * the key count.
+ */
 const invariantsEveryMillis = { least: 5000, perKey: 2 };
 
-/** Plays a scenario with one seed and judges it. */
+/** Runs and checks a scenario with one seed. */
 export async function simulate(scenario: Scenario, options: SimulationOptions): Promise<SimulationReport> {
   const simulation = new Simulation(scenario, options);
   return simulation.play();
 }
 
 /**
- * Plays it twice: a seed that gives two histories breaks `determinism`, and the first event that is not the same in both is told.
- * Everything else is the first run's.
+ * Runs a seed twice and returns the first run's report. If the runs differ, it adds a `determinism` violation
+ * that names the first differing event.
  */
 export async function simulateTwice(
   scenario: Scenario,
@@ -106,7 +114,7 @@ function differenceOfReports(a: SimulationReport, b: SimulationReport): Violatio
   return { checker: 'determinism', atMillis: a.simulatedMillis, message };
 }
 
-/** Plays it and writes it down to be looked at. `text` is the scenario as a file. */
+/** Runs a scenario and records it for the viewer. `text` is the contents of the scenario file. */
 export async function recordSimulation(
   scenario: Scenario,
   text: string,
@@ -130,12 +138,12 @@ class Simulation {
   readonly #untilMillis: number;
   readonly #probes = new Probes();
   readonly #steps = new Map<string, number>();
-  /** What is looked at while the run goes on: conditions of steps, and the final expectations. */
+  /** The checkers that track the steps' conditions during the run. */
   readonly #conditions = new Map<Condition, PodsRunning>();
   readonly #finals: readonly Final[];
-  /** What the core failed to do (liveness). */
+  /** The liveness violation, if the healthy majority made no progress. */
   #stuck: Violation | undefined;
-  /** Set when the timeline, the workload and the proof of liveness are over. */
+  /** Set when the timeline, the workload and the liveness check have finished. */
   #playedAtMillis: number | undefined;
 
   constructor(
@@ -225,7 +233,7 @@ class Simulation {
     };
   }
 
-  /** The first event that is not the same in another run of the seed. */
+  /** Returns a violation for the first event that differs from another run of the same seed. */
   differenceFrom(other: Simulation): Violation | undefined {
     const divergence = compareRuns(this.#world.record(), other.#world.record());
     if (divergence === undefined) return undefined;
@@ -246,7 +254,7 @@ class Simulation {
     return `"${kind}" of ${this.#world.hosts[host]?.name ?? 'the world'} at ${atMillis.toFixed(6)} ms`;
   }
 
-  /** The timeline, then the proof that a healthy majority gets on, then health for everyone. */
+  /** Runs the timeline, checks that a healthy majority makes progress, and then clears all faults. */
   async #operate(platform: Platform): Promise<void> {
     const scenario = this.#scenario;
     const world = this.#world;
@@ -284,7 +292,7 @@ class Simulation {
     this.#playedAtMillis = world.now;
   }
 
-  /** All that was broken, in order of time. What a run that was cut short did not reach is no violation. */
+  /** Returns all violations in time order. Final expectations are not checked if the run stopped early. */
   #violations(result: RunResult): readonly Violation[] {
     const cutShort = result.failure !== undefined || this.#bus.violations.length > 0 || this.#isCutShort;
     const found = [...this.#bus.finish()];
@@ -320,7 +328,7 @@ class Simulation {
     return this.#world.now >= this.#untilMillis;
   }
 
-  /** Over when all is played and every final expectation holds, or has had its time. */
+  /** Reports whether the scenario has finished and the final expectations either hold or have timed out. */
   #isOver(): boolean {
     const playedAt = this.#playedAtMillis;
     if (playedAt === undefined) return false;
@@ -362,7 +370,10 @@ class Simulation {
   }
 }
 
-/** Conditions of steps and probes give no verdict, and final expectations only on a run that came to its end. */
+/**
+ * Wraps a checker to discard its violations. Step conditions and probes never fail a run, and final
+ * expectations are checked separately, only if the run completes.
+ */
 function onlyLooking(checker: Checker): Checker {
   return {
     name: checker.name,

@@ -9,7 +9,7 @@ import { moment, type SwarmFault } from './fault.ts';
 import { swarmFaults } from './registry.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
 
-/** How long a drawn run's faults last. */
+/** Duration of the fault phase of a generated scenario. */
 export const swarmMillis = 10_000;
 
 /** The Raft timing that `drydock server` ships with, and the share of scenarios that use it. */
@@ -20,9 +20,10 @@ const shippedTiming = {
 const shippedTimingShare = 0.25;
 
 /**
- * A seed's scenario: which faults there are at all, how often, the shape and the sizes of the cluster and what its clients do
- * (swarm testing: Groce et al., ISSTA 2012). A run that knows few kinds of faults sees what others would hide.
- * Plain data, so that it can be written as a file, read, and made smaller.
+ * Generates a seed's scenario: the enabled fault kinds and their frequency, the cluster's size and settings,
+ * and its workloads. This is swarm testing (Groce et al., ISSTA 2012): enabling only a few kinds of faults
+ * exposes bugs that other kinds would mask. The result is plain data, so it can be saved as a file and
+ * shrunk.
  */
 export function drawScenario(seed: number): RawScenario {
   const streams = new RandomStreams(seed);
@@ -41,11 +42,12 @@ export function drawScenario(seed: number): RawScenario {
       'election-ticks': shape.pick([5, 10]),
       ...(streams.stream('swarm/timing').chance(shippedTimingShare) && shippedTiming),
       'request-timeout': '3s',
-      // Everything that puts snapshots, releases of the log and transfers off is small, mostly.
+      // Usually choose small thresholds, so that snapshots, log compaction and snapshot transfers happen
+      // often.
       'snapshot-entries': shape.pick([2 + shape.integer(20), 50, 1000]),
       'catch-up-entries': shape.pick([0, shape.integer(6), 20, 500]),
       'segment-bytes': shape.pick([500 + shape.integer(4000), 20_000, 1_000_000]),
-      // As `drydock etcd` has it, or `drydock server`.
+      // The commit intervals of `drydock etcd` and `drydock server`.
       'backend-commit': shape.pick(['100ms', '5s']),
     },
     workload,
@@ -55,12 +57,13 @@ export function drawScenario(seed: number): RawScenario {
   };
 }
 
-/** The scenario as a file: one line for each step of the timeline, and for whatever else fits. */
+/** Formats a scenario as YAML, with one line per timeline step and per short collection. */
 export function scenarioText(scenario: RawScenario): string {
   const document = new Document(scenario, { aliasDuplicateObjects: false });
   visit(document.contents, {
     Collection(_key, node, path) {
-      // The scenario itself, and its lists, are written line by line; what is in them is not.
+      // Use block style for the top level and for long collections directly below it, and flow style
+      // elsewhere.
       const depth = path.filter((one) => 'items' in one).length;
       if (depth >= 2 || (depth === 1 && 'items' in node && !isLong(node.items.length))) node.flow = true;
     },
@@ -72,7 +75,7 @@ function isLong(items: number): boolean {
   return items > 8;
 }
 
-/** Who uses the store: always somebody who reads and writes, and some of the others. */
+/** Generates the workloads: always `kv`, plus a random subset of the others. */
 function drawWorkloads(random: RandomStream): Workloads {
   const mix = (): number => random.integer(6);
   const client = (): { readonly client?: 'grpc' } => (random.chance(0.25) ? { client: 'grpc' } : {});
@@ -112,7 +115,10 @@ function drawWorkloads(random: RandomStream): Workloads {
   };
 }
 
-/** Each kind of fault draws from a stream of its own, so that taking one out leaves the others where they are. */
+/**
+ * Generates the timeline. Each fault kind has its own random stream, so that removing one does not change the
+ * others.
+ */
 function drawTimeline(
   streams: RandomStreams,
   servers: readonly string[],
@@ -122,7 +128,8 @@ function drawTimeline(
   const meanPauseMillis = chooser.pick([200, 500, 1500]);
   const share = chooser.pick([0.1, 0.3, 0.6]);
   const drawn = swarmFaults.filter(() => chooser.chance(share));
-  // A member whose disk was destroyed may refuse for good: with others leaving, a majority could be gone by right.
+  // A member with a destroyed disk may never recover, so together with member removals the cluster could
+  // legitimately lose quorum.
   const chosen = drawn.filter(({ destroys }) => !(membersChange && destroys === true));
   const steps = chosen.flatMap((fault) =>
     drawFault(fault, streams, servers, meanPauseMillis * chosen.length),

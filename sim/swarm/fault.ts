@@ -1,24 +1,27 @@
 import type { RawStep } from '../scenario/read-timeline.ts';
 import type { RandomStream } from '../core/random-streams.ts';
 
-/** What a drawn fault may be done to. */
+/** The inputs for generating one fault. */
 export interface SwarmStage {
   readonly random: RandomStream;
-  /** `server-1`, `server-2`, … */
+  /** The server names: `server-1`, `server-2` and so on. */
   readonly servers: readonly string[];
-  /** Of the fault, in virtual milliseconds since the world began. */
+  /** The fault's start, in virtual milliseconds since the start of the run. */
   readonly atMillis: number;
 }
 
-/** A fault as the swarm draws it: steps of a timeline, the cure among them when it cures itself. */
+/**
+ * A kind of fault that the swarm can generate, as timeline steps that may include its recovery. `name` seeds
+ * its random stream, so renaming it changes the scenarios of all seeds that use it.
+ */
 export interface SwarmFault {
   readonly name: string;
-  /** It may destroy what a disk was promised to keep. */
+  /** Whether the fault can destroy durable data. */
   readonly destroys?: true;
   draw(stage: SwarmStage): readonly RawStep[];
 }
 
-/** One server, or whoever leads: leaders have more to lose. */
+/** Picks a random server or the leader. The leader is favoured because its faults have more effect. */
 export function drawHost({ random, servers }: SwarmStage): string {
   return random.chance(0.3) ? 'leader' : random.pick(servers);
 }
@@ -29,12 +32,12 @@ export function drawPair({ random, servers }: SwarmStage): readonly [string, str
   return [first, others.length === 0 ? first : random.pick(others)];
 }
 
-/** A moment as the timeline writes it. */
+/** Formats a time or duration in the timeline's syntax. */
 export function moment(millis: number): string {
   return `${Math.round(millis)}ms`;
 }
 
-/** One step at `atMillis`, left out when it cannot be done then. */
+/** Returns a step at `atMillis` that is skipped if it cannot be performed. */
 export function step(atMillis: number, action: Readonly<Record<string, unknown>>): RawStep {
   return { at: moment(atMillis), ...action, else: 'skip' };
 }

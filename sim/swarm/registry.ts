@@ -6,7 +6,10 @@ import { networkFaults } from './faults/network.ts';
 import { releaseFaults } from './faults/release.ts';
 import { hostFaults } from './faults/host.ts';
 
-/** Everything that the swarm may draw. Each has a stream of its own, so that a new one leaves the others as they were. */
+/**
+ * All faults that the swarm can generate. Each has its own random stream, so adding one does not change the
+ * others.
+ */
 export const swarmFaults: readonly SwarmFault[] = [
   ...hostFaults,
   ...networkFaults,

@@ -1,6 +1,6 @@
 import { drawHost, moment, step, type SwarmFault } from '../fault.ts';
 
-/** What is wrong with clocks. */
+/** Faults of host clocks. */
 export const clockFaults: readonly SwarmFault[] = [
   {
     name: 'clock jump',

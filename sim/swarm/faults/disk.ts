@@ -1,6 +1,6 @@
 import { moment, step, type SwarmFault, type SwarmStage } from '../fault.ts';
 
-/** Sets one fault of a disk, and heals it in its time. */
+/** Returns steps that inject a disk fault and clear it after a random time. */
 function passing(stage: SwarmStage, harm: object, healed: object): readonly ReturnType<typeof step>[] {
   const host = stage.random.pick(stage.servers);
   return [
@@ -9,7 +9,7 @@ function passing(stage: SwarmStage, harm: object, healed: object): readonly Retu
   ];
 }
 
-/** What is wrong with disks. Where they may destroy what was kept, sim/core/fault-atlas.ts decides. */
+/** Faults of disks. sim/core/fault-atlas.ts limits where they may destroy durable data. */
 export const diskFaults: readonly SwarmFault[] = [
   {
     name: 'slow sync',

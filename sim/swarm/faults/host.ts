@@ -1,18 +1,19 @@
 import { crashPoints } from '../../../src/platform/fault-points.ts';
 import { drawHost, moment, step, type SwarmFault, type SwarmStage } from '../fault.ts';
 
-/** A host that goes down comes back in its time, or only when all is healed. */
+/** Returns the step that restarts a host, or none if the host stays down until all faults are cleared. */
 export function comesBack(
   { random, atMillis }: SwarmStage,
   host: string,
 ): readonly ReturnType<typeof step>[] {
   if (random.chance(0.2)) return [];
-  // Mostly at once: what a quick restart finds in the page cache is not what a slow one finds on the platter.
+  // Often restart almost immediately, because a quick restart finds different data in the page cache than a
+  // slow one on disk.
   const after = random.chance(0.5) ? random.between(1, 50) : random.between(50, 4000);
   return [step(atMillis + after, { restart: host })];
 }
 
-/** What ends or stops the work of a host. */
+/** Faults that crash, kill or pause a host, or enable rare branches. */
 export const hostFaults: readonly SwarmFault[] = [
   {
     name: 'power',

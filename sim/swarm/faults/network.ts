@@ -1,6 +1,6 @@
 import { drawHost, drawPair, moment, step, type SwarmFault } from '../fault.ts';
 
-/** What is wrong with the ways between hosts. */
+/** Faults of the network paths between hosts. */
 export const networkFaults: readonly SwarmFault[] = [
   {
     name: 'partition',

@@ -1,6 +1,6 @@
 import { step, type SwarmFault } from '../fault.ts';
 
-/** Members of mixed releases. A cluster to which this happens begins with the older one. */
+/** Faults that mix releases. A cluster with one of these starts on the older release. */
 export const releaseFaults: readonly SwarmFault[] = [
   {
     name: 'rolling upgrade',
