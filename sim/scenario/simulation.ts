@@ -110,7 +110,7 @@ export async function simulateTwice(
 
 function differenceOfReports(a: SimulationReport, b: SimulationReport): Violation | undefined {
   if (JSON.stringify(a) === JSON.stringify(b)) return undefined;
-  const message = 'two runs of the seed have the same events and say different things of them';
+  const message = 'two runs of the seed have the same events but different reports';
   return { checker: 'determinism', atMillis: a.simulatedMillis, message };
 }
 
@@ -241,10 +241,10 @@ class Simulation {
     const [one, another] = events.map((event) => this.#eventText(event));
     const what =
       one === another
-        ? `${one} does something else in each`
+        ? `${one} behaves differently in each`
         : `it is ${one} in one, and ${another} in the other`;
     const atMillis = Math.min(...events.map((event) => event?.atMillis ?? Infinity));
-    const message = `two runs of the seed part at event ${index}: ${what}`;
+    const message = `two runs of the seed diverge at event ${index}: ${what}`;
     return { checker: 'determinism', atMillis, message };
   }
 
@@ -283,7 +283,9 @@ class Simulation {
       const core = healCore(world, store);
       let healthy = core;
       restartDownHosts(world, () => healthy);
-      platform.logger.info('a core heals', { hosts: core.map(({ name }) => name).join(' ') });
+      platform.logger.info('cleared faults on a majority for the liveness check', {
+        hosts: core.map(({ name }) => name).join(' '),
+      });
       const message = await awaitProgress(platform, store, core, livenessMillis);
       if (message !== undefined) this.#stuck = { checker: 'liveness', atMillis: world.now, message };
       healAllMembers(world, store);
