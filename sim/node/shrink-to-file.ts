@@ -4,7 +4,7 @@ import { basename, dirname, resolve } from 'node:path';
 import { UserError } from '../../src/base/user-error.ts';
 import type { RawScenario } from '../scenario/parse-scenario.ts';
 import { shrink } from '../shrink/shrink.ts';
-import { scenarioText } from '../swarm/draw-scenario.ts';
+import { scenarioText } from '../swarm/generate-scenario.ts';
 import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
 import {
   baseDirectoryOf,

@@ -5,7 +5,7 @@ import { parse as parseYaml } from 'yaml';
 
 import { mistakesText, parseScenario, type RawScenario } from '../scenario/parse-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { drawScenario, scenarioText } from '../swarm/draw-scenario.ts';
+import { drawScenario, scenarioText } from '../swarm/generate-scenario.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
 import { shippedScenarioPath } from './shipped-scenarios.ts';

@@ -9,7 +9,7 @@ import { readInput } from '../../src/host/files/input-file.ts';
 import { packageDirectory } from '../../src/host/program.ts';
 import type { PageData, Recording } from '../recording/recording.ts';
 import { recordSimulation } from '../scenario/simulation.ts';
-import { scenarioText } from '../swarm/draw-scenario.ts';
+import { scenarioText } from '../swarm/generate-scenario.ts';
 import { style } from '../view/style.ts';
 import { nodeEngine } from './node-engine.ts';
 import { baseDirectoryOf, loadRawScenario, readScenario, type ScenarioSource } from './source.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { RawScenario } from '../../sim/scenario/parse-scenario.ts';
 import { shrink } from '../../sim/shrink/shrink.ts';
-import { drawScenario } from '../../sim/swarm/draw-scenario.ts';
+import { drawScenario } from '../../sim/swarm/generate-scenario.ts';
 
 /** A failure that needs these steps, in any number of runs. */
 function needs(...names: readonly string[]): (scenario: RawScenario) => Promise<boolean> {

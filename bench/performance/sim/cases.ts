@@ -5,7 +5,7 @@ import type { Checker } from '../../../sim/cluster/observations.ts';
 import { parseScenario, type RawScenario } from '../../../sim/scenario/parse-scenario.ts';
 import type { Scenario } from '../../../sim/scenario/scenario.ts';
 import { simulate, type SimulationReport } from '../../../sim/scenario/simulation.ts';
-import { drawScenario, scenarioText } from '../../../sim/swarm/draw-scenario.ts';
+import { drawScenario, scenarioText } from '../../../sim/swarm/generate-scenario.ts';
 import { Trace } from '../../../sim/core/trace.ts';
 import { CpuTime } from './cpu-time.ts';
 import { fullStack, largeCluster, storeOnly } from './scenarios.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { scenarioText } from '../../swarm/draw-scenario.ts';
+import { scenarioText } from '../../swarm/generate-scenario.ts';
 import { runLive } from '../run-live.ts';
 import { renderReal } from '../../node/report-text.ts';
 import { readScenario } from '../../node/source.ts';

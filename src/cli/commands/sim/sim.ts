@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import type { Command } from 'commander';
 
 import type { Scenario } from '../../../../sim/scenario/scenario.ts';
-import { scenarioText } from '../../../../sim/swarm/draw-scenario.ts';
+import { scenarioText } from '../../../../sim/swarm/generate-scenario.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { writeDecisions } from '../../../host/files/decision-log.ts';
 import { integerOption } from '../../../host/options.ts';
