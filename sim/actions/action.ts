@@ -1,7 +1,7 @@
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Host } from '../core/host.ts';
-import type { Known } from '../scenario/scenario-scope.ts';
+import type { ScenarioScope } from '../scenario/scenario-scope.ts';
 import type { World } from '../core/world.ts';
 import type { FaultTarget, TargetHost } from './fault-target.ts';
 
@@ -51,7 +51,7 @@ interface ActionBase {
    * Validates the value beyond its schema, before the run starts. Returns an error message that continues a
    * sentence whose subject is the location in the scenario file.
    */
-  check?(value: unknown, known: Known): string | undefined;
+  check?(value: unknown, known: ScenarioScope): string | undefined;
 }
 
 /** An action that is only available in simulation. */

@@ -10,7 +10,7 @@ type Versions = { readonly revision: number; readonly version: number | undefine
  */
 export class ApiConsistent implements Checker {
   readonly name = 'api-consistent';
-  readonly sees: readonly FactType[] = ['object-changed', 'api-wrote', 'api-asked', 'api-seen'];
+  readonly factTypes: readonly FactType[] = ['object-changed', 'api-wrote', 'api-asked', 'api-seen'];
   /** Keyed by `namespace/name`. */
   readonly #maps = new Map<string, Versions>();
   #newestWrite = 0;

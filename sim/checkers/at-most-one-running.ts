@@ -11,7 +11,7 @@ interface Placement {
  */
 export class AtMostOneRunning implements Checker {
   readonly name = 'at-most-one-running';
-  readonly sees: readonly FactType[] = ['process-changed'];
+  readonly factTypes: readonly FactType[] = ['process-changed'];
   /** Keyed by pod, then by node and PID. */
   readonly #running = new Map<string, Map<string, Placement>>();
 

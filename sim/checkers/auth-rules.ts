@@ -20,7 +20,7 @@ const root = 'root';
  */
 export class AuthRules implements Checker {
   readonly name = 'auth-rules';
-  readonly sees: readonly FactType[] = ['request-applied'];
+  readonly factTypes: readonly FactType[] = ['request-applied'];
   readonly #users = new Map<string, Set<string>>();
   readonly #roles = new Map<string, Grant[]>();
   #enabled = false;

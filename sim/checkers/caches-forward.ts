@@ -7,7 +7,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
  */
 export class CachesForward implements Checker {
   readonly name = 'caches-forward';
-  readonly sees: readonly FactType[] = ['cache-moved'];
+  readonly factTypes: readonly FactType[] = ['cache-moved'];
   readonly #newest = new Map<string, { readonly version: number; readonly atMillis: number }>();
 
   observe(observation: Observation): Violation | undefined {

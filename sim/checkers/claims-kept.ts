@@ -8,7 +8,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
  */
 export class ClaimsKept implements Checker {
   readonly name = 'claims-kept';
-  readonly sees: readonly FactType[] = ['object-changed'];
+  readonly factTypes: readonly FactType[] = ['object-changed'];
   /** Existing claims by UID, each with its volume if it is bound. */
   readonly #claims = new Map<string, { readonly name: string; readonly volume: string }>();
 

@@ -12,8 +12,8 @@ import { MemberLogs } from './member-log.ts';
  */
 export class DurableBeforeAck implements Checker {
   readonly name = 'durable-before-ack';
-  readonly sees: readonly FactType[] = [
-    ...MemberLogs.sees,
+  readonly factTypes: readonly FactType[] = [
+    ...MemberLogs.factTypes,
     'hard-state-saved',
     'message-sent',
     'entry-applied',

@@ -4,7 +4,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 /** Checks that at most one leader is elected in a given term (Raft, figure 3). */
 export class ElectionSafety implements Checker {
   readonly name = 'election-safety';
-  readonly sees: readonly FactType[] = ['role-changed'];
+  readonly factTypes: readonly FactType[] = ['role-changed'];
   readonly #leaders = new Map<Term, MemberId>();
 
   observe(observation: Observation): Violation | undefined {

@@ -7,7 +7,7 @@ import type { Checker, FactType, Violation } from '../cluster/observations.ts';
 export abstract class FinalState implements Checker {
   abstract readonly name: string;
   /** Empty, because subclasses inspect the cluster directly. */
-  readonly sees: readonly FactType[] = [];
+  readonly factTypes: readonly FactType[] = [];
 
   get holds(): boolean {
     return this.difference() === undefined;

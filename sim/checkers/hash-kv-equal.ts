@@ -7,7 +7,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
  */
 export class HashKvEqual implements Checker {
   readonly name = 'hash-kv-equal';
-  readonly sees: readonly FactType[] = ['kv-hashed'];
+  readonly factTypes: readonly FactType[] = ['kv-hashed'];
   readonly #first = new Map<string, { readonly member: MemberId; readonly hash: number }>();
 
   observe(observation: Observation): Violation | undefined {

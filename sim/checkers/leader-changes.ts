@@ -6,7 +6,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
  */
 export class LeaderChanges implements Checker {
   readonly name = 'leader-changes';
-  readonly sees: readonly FactType[] = ['role-changed'];
+  readonly factTypes: readonly FactType[] = ['role-changed'];
   readonly #max: number;
   #elected = -1;
 

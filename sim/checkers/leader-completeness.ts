@@ -15,7 +15,7 @@ interface Committed {
  */
 export class LeaderCompleteness implements Checker {
   readonly name = 'leader-completeness';
-  readonly sees: readonly FactType[] = [...MemberLogs.sees, 'entry-applied', 'role-changed'];
+  readonly factTypes: readonly FactType[] = [...MemberLogs.factTypes, 'entry-applied', 'role-changed'];
   readonly #logs = new MemberLogs();
   /** All applied, and therefore committed, entries in order. */
   readonly #committed: Committed[] = [];

@@ -35,7 +35,12 @@ interface Call {
  */
 export class LeaseRules implements Checker {
   readonly name = 'lease-rules';
-  readonly sees: readonly FactType[] = ['lease-call', 'lease-return', 'revision-applied', 'request-applied'];
+  readonly factTypes: readonly FactType[] = [
+    'lease-call',
+    'lease-return',
+    'revision-applied',
+    'request-applied',
+  ];
   readonly #leases = new Map<LeaseId, Lease>();
   readonly #calls = new Map<string, Call>();
   readonly #leaseOfKey = new Map<string, LeaseId>();

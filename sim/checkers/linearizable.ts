@@ -14,7 +14,7 @@ const ignoredPrefix = '/registry/';
  */
 export class Linearizable implements Checker {
   readonly name = 'linearizable';
-  readonly sees: readonly FactType[] = ['client-call', 'client-return', 'revision-applied'];
+  readonly factTypes: readonly FactType[] = ['client-call', 'client-return', 'revision-applied'];
   readonly #history = new KvHistory();
   readonly #storeHistory = new Map<number, readonly KvWrite[]>();
   readonly #stepsMax: number;

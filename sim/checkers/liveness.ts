@@ -23,7 +23,7 @@ export function healCore(world: World, store: StoreHosts): readonly Host[] {
   // A member with a damaged disk may never recover. The fault atlas ensures that the others are a majority.
   const rest = hosts.filter((host) => !world.atlas.damaged.has(host));
   // With membership changes the set of voters is not known here, so heal all undamaged members.
-  const size = store.changes ? rest.length : Math.floor(hosts.length / 2) + 1;
+  const size = store.hasMembershipChanges ? rest.length : Math.floor(hosts.length / 2) + 1;
   const core = pickCore(random, rest, size);
   const healthy = [...core, ...world.hosts.filter((host) => !hosts.includes(host))];
   for (const host of core) {

@@ -17,7 +17,7 @@ interface KnownEntry {
  */
 export class LogMatching implements Checker {
   readonly name = 'log-matching';
-  readonly sees: readonly FactType[] = MemberLogs.sees;
+  readonly factTypes: readonly FactType[] = MemberLogs.factTypes;
   /** For each index, one item per term that had an entry there. */
   readonly #known: KnownEntry[][] = [];
   readonly #logs = new MemberLogs();

@@ -45,7 +45,7 @@ const emptyLog = new MemberLog({ index: 0 as Index, term: 0 as Term });
 
 /** The durable logs of all members. */
 export class MemberLogs {
-  static readonly sees: readonly FactType[] = ['log-opened', 'snapshot-saved', 'entries-saved'];
+  static readonly factTypes: readonly FactType[] = ['log-opened', 'snapshot-saved', 'entries-saved'];
   readonly #logs = new Map<MemberId, MemberLog>();
 
   observe(observation: Observation): void {

@@ -14,7 +14,7 @@ interface Progress {
  */
 export class Monotonic implements Checker {
   readonly name = 'monotonic';
-  readonly sees: readonly FactType[] = [
+  readonly factTypes: readonly FactType[] = [
     'log-opened',
     'hard-state-saved',
     'entry-applied',

@@ -15,7 +15,7 @@ interface Acquisition {
  */
 export class MutualExclusion implements Checker {
   readonly name = 'mutual-exclusion';
-  readonly sees: readonly FactType[] = ['lock-acquired', 'revision-applied'];
+  readonly factTypes: readonly FactType[] = ['lock-acquired', 'revision-applied'];
   /** The existing keys under each lock, with their create revisions. */
   readonly #lockKeys = new Map<string, Map<string, number>>();
   readonly #guarded = new Map<

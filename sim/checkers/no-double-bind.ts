@@ -4,7 +4,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 /** Checks that a pod's spec.nodeName never changes once it is set. */
 export class NoDoubleBind implements Checker {
   readonly name = 'no-double-bind';
-  readonly sees: readonly FactType[] = ['object-changed'];
+  readonly factTypes: readonly FactType[] = ['object-changed'];
   readonly #nodes = new Map<string, string>();
 
   observe(observation: Observation): Violation | undefined {

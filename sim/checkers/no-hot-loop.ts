@@ -20,7 +20,7 @@ interface Group {
  */
 export class NoHotLoop implements Checker {
   readonly name = 'no-hot-loop';
-  readonly sees: readonly FactType[] = ['object-changed'];
+  readonly factTypes: readonly FactType[] = ['object-changed'];
   readonly #groups = new Map<string, Group>();
   /** For each owner UID, the times in the window at which its dependents changed. */
   readonly #dependentChanges = new Map<string, number[]>();

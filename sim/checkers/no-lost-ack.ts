@@ -8,7 +8,7 @@ import { StoreHistory } from './store-history.ts';
  */
 export class NoLostAck implements Checker {
   readonly name = 'no-lost-ack';
-  readonly sees: readonly FactType[] = ['revision-applied', 'client-call', 'client-return'];
+  readonly factTypes: readonly FactType[] = ['revision-applied', 'client-call', 'client-return'];
   readonly #calls = new KvHistory();
   readonly #storeHistory = new StoreHistory();
 

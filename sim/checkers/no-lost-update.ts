@@ -6,7 +6,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
  */
 export class NoLostUpdate implements Checker {
   readonly name = 'no-lost-update';
-  readonly sees: readonly FactType[] = ['object-changed'];
+  readonly factTypes: readonly FactType[] = ['object-changed'];
   readonly #counts = new Map<string, number>();
 
   observe(observation: Observation): Violation | undefined {

@@ -17,7 +17,7 @@ interface BoundPod {
  */
 export class NoOvercommit implements Checker {
   readonly name = 'no-overcommit';
-  readonly sees: readonly FactType[] = ['object-changed'];
+  readonly factTypes: readonly FactType[] = ['object-changed'];
   readonly #allocatable = new Map<string, Amounts>();
   /** Bound pods, keyed by node and then by UID. */
   readonly #bound = new Map<string, Map<string, BoundPod>>();

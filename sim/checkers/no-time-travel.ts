@@ -8,7 +8,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
  */
 export class NoTimeTravel implements Checker {
   readonly name = 'no-time-travel';
-  readonly sees: readonly FactType[] = ['client-call', 'client-return'];
+  readonly factTypes: readonly FactType[] = ['client-call', 'client-return'];
   readonly #history = new KvHistory();
   readonly #connections = new Map<string, string>();
   /** The highest revision returned on each connection. */

@@ -21,7 +21,7 @@ interface LeaderTerm {
  */
 export class NoZombieWrites implements Checker {
   readonly name = 'no-zombie-writes';
-  readonly sees: readonly FactType[] = ['object-changed', 'controller-wrote'];
+  readonly factTypes: readonly FactType[] = ['object-changed', 'controller-wrote'];
   readonly #terms = new Map<string, LeaderTerm[]>();
   readonly #last = new Map<string, Write>();
 

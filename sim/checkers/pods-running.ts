@@ -13,7 +13,7 @@ export interface PodsRunningOptions {
 /** Checks that, at the end, all pods that are not being deleted are running and ready. */
 export class PodsRunning implements Checker {
   readonly name = 'pods-running';
-  readonly sees: readonly FactType[] = ['object-changed'];
+  readonly factTypes: readonly FactType[] = ['object-changed'];
   readonly #options: PodsRunningOptions;
   readonly #running = new Set<string>();
   /** A status description of each pod that is not running and ready. */

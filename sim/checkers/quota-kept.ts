@@ -28,7 +28,7 @@ interface Namespace {
  */
 export class QuotaKept implements Checker {
   readonly name = 'quota-kept';
-  readonly sees: readonly FactType[] = ['object-changed'];
+  readonly factTypes: readonly FactType[] = ['object-changed'];
   readonly #namespaces = new Map<string, Namespace>();
   readonly #usage = new Map<string, ReadonlyMap<string, Quantity>>();
 

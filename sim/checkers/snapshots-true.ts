@@ -11,7 +11,7 @@ type Versions = { readonly revision: number; readonly kv: KeyValue | undefined }
  */
 export class SnapshotsTrue implements Checker {
   readonly name = 'snapshots-true';
-  readonly sees: readonly FactType[] = ['revision-applied', 'snapshot-taken'];
+  readonly factTypes: readonly FactType[] = ['revision-applied', 'snapshot-taken'];
   readonly #keys = new Map<string, Versions>();
 
   observe(observation: Observation): Violation | undefined {

@@ -24,7 +24,12 @@ interface State {
  */
 export class StateMachineSafety implements Checker {
   readonly name = 'state-machine-safety';
-  readonly sees: readonly FactType[] = ['entry-applied', 'state-hashed', 'snapshot-installed', 'log-opened'];
+  readonly factTypes: readonly FactType[] = [
+    'entry-applied',
+    'state-hashed',
+    'snapshot-installed',
+    'log-opened',
+  ];
   readonly #chain = new Map<Index, Link>();
   readonly #states = new Map<Index, State>();
   /** The last index that each member applied in its current incarnation, if any. */

@@ -6,7 +6,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
  */
 export class StoreLists implements Checker {
   readonly name = 'store-lists';
-  readonly sees: readonly FactType[] = ['store-listed'];
+  readonly factTypes: readonly FactType[] = ['store-listed'];
   readonly #max: number;
   #recent: number[] = [];
 

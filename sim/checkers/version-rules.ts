@@ -11,7 +11,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
  */
 export class VersionRules implements Checker {
   readonly name = 'version-rules';
-  readonly sees: readonly FactType[] = ['log-opened', 'entry-applied', 'request-applied'];
+  readonly factTypes: readonly FactType[] = ['log-opened', 'entry-applied', 'request-applied'];
   readonly #releases = new Map<MemberId, string>();
   /**
    * The members as of the change at `#changedAt`. Before the first change, every member that has started

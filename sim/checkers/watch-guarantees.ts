@@ -39,7 +39,7 @@ type Guarantee = keyof typeof guarantees;
  */
 export class WatchGuarantees implements Checker {
   readonly name: string;
-  readonly sees: readonly FactType[] = [
+  readonly factTypes: readonly FactType[] = [
     'revision-applied',
     'request-applied',
     'watch-started',

@@ -6,7 +6,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
  */
 export class WriteGap implements Checker {
   readonly name = 'write-gap';
-  readonly sees: readonly FactType[] = ['client-call', 'client-return'];
+  readonly factTypes: readonly FactType[] = ['client-call', 'client-return'];
   readonly #millisMax: number;
   #lastMillis: number | undefined;
 

@@ -35,7 +35,7 @@ export function observeApiClient(
         const parts = [namespace, labelSelector, fieldSelector, form].filter((part) => part !== undefined);
         return `${user.host} ${user.component} ${ref.resource}${parts.length === 0 ? '' : ` (${parts.join(' ')})`}`;
       };
-      const wrote = <R extends ApiObject>(what: string, write: Promise<R>): Promise<R> => {
+      const observeWrite = <R extends ApiObject>(what: string, write: Promise<R>): Promise<R> => {
         const { component: election, isElected } = user;
         // Events are not part of the cluster's state.
         if (!isElected || ref.resource === 'events') return write;
@@ -70,10 +70,10 @@ export function observeApiClient(
             const resourceVersion = Number(object.metadata.resourceVersion);
             bus.emit({ type: 'cache-moved', cache: cacheOf(options), resourceVersion, relisted: false });
           }),
-        create: (...args) => wrote('create', resource.create(...args)),
-        update: (...args) => wrote('update', resource.update(...args)),
-        updateStatus: (...args) => wrote('status update', resource.updateStatus(...args)),
-        patch: (...args) => wrote('patch', resource.patch(...args)),
+        create: (...args) => observeWrite('create', resource.create(...args)),
+        update: (...args) => observeWrite('update', resource.update(...args)),
+        updateStatus: (...args) => observeWrite('status update', resource.updateStatus(...args)),
+        patch: (...args) => observeWrite('patch', resource.patch(...args)),
         delete: (...args) => resource.delete(...args),
         subresource: <R>(...args: Parameters<ResourceClient<T>['subresource']>) =>
           resource.subresource<R>(...args),

@@ -11,7 +11,7 @@ import type { Fact, ObservationBus } from './observations.ts';
 
 const registryPrefix = '/registry/';
 /** Heartbeats and events are ignored, because they make up most writes and hold no state. */
-const toldPrefixes = ['/registry/leases/kube-node-lease/', '/registry/events/'];
+const ignoredPrefixes = ['/registry/leases/kube-node-lease/', '/registry/events/'];
 
 /**
  * Number of entries between hashes of a member's state. Hashing depends only on the entry index, so that all
@@ -29,13 +29,13 @@ const hashKvOfManyEveryEntries = 8192;
  * service.
  */
 export function observeMembers(bus: ObservationBus): MemberObserver {
-  const truth = new Truth(bus);
+  const history = new HistoryReporter(bus);
   const watched = new WeakSet<Store>();
 
   const watchStore = (member: MemberId, store: Store, startRevision: number): void => {
     watched.add(store);
     const request = { key: '\0', rangeEnd: '\0', startRevision };
-    store.watch(request, { events: (events) => truth.changed(member, events), compacted: () => {} });
+    store.watch(request, { events: (events) => history.changed(member, events), compacted: () => {} });
   };
 
   return {
@@ -47,10 +47,11 @@ export function observeMembers(bus: ObservationBus): MemberObserver {
         bus.emit({ type: 'snapshot-saved', member, metadata: snapshot.metadata });
       }
       const atMillis = bus.nowMillis;
-      if (entries.length > 0) bus.tell({ type: 'entries-saved', member, entries, atMillis });
-      if (hardState !== undefined) bus.tell({ type: 'hard-state-saved', member, hardState, atMillis });
+      if (entries.length > 0) bus.deliver({ type: 'entries-saved', member, entries, atMillis });
+      if (hardState !== undefined) bus.deliver({ type: 'hard-state-saved', member, hardState, atMillis });
     },
-    sent: (member, message) => bus.tell({ type: 'message-sent', member, message, atMillis: bus.nowMillis }),
+    sent: (member, message) =>
+      bus.deliver({ type: 'message-sent', member, message, atMillis: bus.nowMillis }),
     applied: (member, entry, store, confState) => {
       if (!watched.has(store)) {
         // The entry may have created this revision, so deliver it before anything else happens.
@@ -58,8 +59,8 @@ export function observeMembers(bus: ObservationBus): MemberObserver {
         store.syncWatchers();
       }
       const { revision } = store;
-      truth.applied(member, entry, store);
-      bus.tell({ type: 'entry-applied', member, entry, revision, confState, atMillis: bus.nowMillis });
+      history.applied(member, entry, store);
+      bus.deliver({ type: 'entry-applied', member, entry, revision, confState, atMillis: bus.nowMillis });
       if (entry.index % stateHashEveryEntries === 0) {
         bus.emit({ type: 'state-hashed', member, index: entry.index, hash: hashOf(store), revision });
       }
@@ -78,7 +79,7 @@ export function observeMembers(bus: ObservationBus): MemberObserver {
 }
 
 /** Reports each revision and request once, as seen by the first member to apply it. */
-class Truth {
+class HistoryReporter {
   readonly #bus: ObservationBus;
   /** The changes of the entry being applied, if its member is the first to apply it. */
   #changes: readonly Event[] = [];
@@ -93,9 +94,9 @@ class Truth {
 
   changed(member: MemberId, events: readonly StoreEvent[]): void {
     if (events.at(-1)!.modRevision <= this.#newestRevision) return;
-    for (const [revision, made] of byRevision(events)) {
+    for (const [revision, storeEvents] of byRevision(events)) {
       if (revision <= this.#newestRevision) continue;
-      const changes = made.map((event) => this.#withPrevKv(event));
+      const changes = storeEvents.map((event) => this.#withPrevKv(event));
       this.#newestRevision = revision;
       this.#changes = changes;
       this.#bus.emit({ type: 'revision-applied', member, revision, events: changes });
@@ -168,7 +169,7 @@ function byRevision(events: readonly Event[]): Map<number, Event[]> {
  * JSON.
  */
 export function objectChange({ type, kv, prevKv }: Event, revision: number): Fact | undefined {
-  if (!kv.key.startsWith(registryPrefix) || toldPrefixes.some((prefix) => kv.key.startsWith(prefix)))
+  if (!kv.key.startsWith(registryPrefix) || ignoredPrefixes.some((prefix) => kv.key.startsWith(prefix)))
     return undefined;
   const stored = type === 'delete' ? prevKv : kv;
   if (stored === undefined) return undefined;

@@ -260,7 +260,7 @@ export interface Violation {
 export interface Checker {
   readonly name: string;
   /** The fact types that it observes, so that other facts cost nothing. If unset, it observes all. */
-  readonly sees?: readonly FactType[];
+  readonly factTypes?: readonly FactType[];
   /** Processes one observation, and returns a violation as soon as one is certain. */
   observe(observation: Observation): Violation | undefined;
   /** Performs the checks that need the complete run. */
@@ -276,7 +276,7 @@ export interface FactSink {
 export class ObservationBus implements FactSink {
   readonly #now: () => number;
   readonly #checkers: readonly Checker[];
-  readonly #watching = new Map<FactType, readonly Checker[]>();
+  readonly #subscribers = new Map<FactType, readonly Checker[]>();
   readonly #violations: Violation[] = [];
   readonly #silenced = new Set<Checker>();
 
@@ -292,7 +292,7 @@ export class ObservationBus implements FactSink {
 
   /** Reports whether any checker observes this fact type, so that callers can skip computing it. */
   wants(type: FactType): boolean {
-    return this.#watchersOf(type).length > 0;
+    return this.#subscribersOf(type).length > 0;
   }
 
   get nowMillis(): number {
@@ -304,48 +304,48 @@ export class ObservationBus implements FactSink {
     // Modify the fact in place, because copying it would cost more than most checkers.
     const observation = fact as Stamped;
     observation.atMillis = this.#now();
-    this.tell(observation);
+    this.deliver(observation);
   }
 
   /**
    * Delivers a fact that already has its timestamp. Hot paths use this so that the object does not change
    * shape.
    */
-  tell(observation: Observation): void {
-    for (const checker of this.#watchersOf(observation.type)) {
+  deliver(observation: Observation): void {
+    for (const checker of this.#subscribersOf(observation.type)) {
       const violation = checker.observe(observation);
-      if (violation !== undefined) this.#keep(checker, violation, placeOf(observation));
+      if (violation !== undefined) this.#record(checker, violation, locationOf(observation));
     }
   }
 
   /** Runs the checkers' final checks and returns all violations of the run. */
   finish(): readonly Violation[] {
     for (const checker of this.#checkers) {
-      if (!this.#silenced.has(checker)) this.#keep(checker, checker.finish(this.#now()));
+      if (!this.#silenced.has(checker)) this.#record(checker, checker.finish(this.#now()));
     }
     return this.#violations;
   }
 
-  #watchersOf(type: FactType): readonly Checker[] {
-    let watching = this.#watching.get(type);
-    if (watching === undefined) {
-      watching = this.#checkers.filter(
-        (one) => !this.#silenced.has(one) && (one.sees?.includes(type) ?? true),
+  #subscribersOf(type: FactType): readonly Checker[] {
+    let subscribers = this.#subscribers.get(type);
+    if (subscribers === undefined) {
+      subscribers = this.#checkers.filter(
+        (one) => !this.#silenced.has(one) && (one.factTypes?.includes(type) ?? true),
       );
-      this.#watching.set(type, watching);
+      this.#subscribers.set(type, subscribers);
     }
-    return watching;
+    return subscribers;
   }
 
-  #keep(checker: Checker, violation: Violation | undefined, where?: string): void {
+  #record(checker: Checker, violation: Violation | undefined, where?: string): void {
     if (violation === undefined) return;
     this.#violations.push(where === undefined ? violation : { where, ...violation });
     this.#silenced.add(checker);
-    this.#watching.clear();
+    this.#subscribers.clear();
   }
 }
 
-function placeOf(observation: Observation): string | undefined {
+function locationOf(observation: Observation): string | undefined {
   if ('member' in observation) return observation.member;
   if ('client' in observation) return observation.client;
   return 'watch' in observation ? observation.watch : undefined;

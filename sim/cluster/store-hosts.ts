@@ -72,7 +72,7 @@ export class StoreHosts implements MembershipControl {
   /** All server hosts, including spares. */
   readonly all: readonly Host[];
   /** The hosts that have a member, and whether that member bootstrapped the cluster or joined it. */
-  readonly #seats = new Map<Host, 'founder' | 'joiner'>();
+  readonly #origins = new Map<Host, 'founder' | 'joiner'>();
   /** The host name of every current and former member ID. */
   readonly #ids = new Map<MemberId, string>();
   /** Removed members whose hosts were wiped for a new member. A lagging peer may still list them. */
@@ -94,7 +94,7 @@ export class StoreHosts implements MembershipControl {
       return world.addHost(name, { identity, release: options.release });
     });
     for (const host of this.all.slice(0, options.servers)) {
-      this.#seats.set(host, 'founder');
+      this.#origins.set(host, 'founder');
       this.#ids.set(memberIdOf(clusterToken, host.name, this.peerUrls(host.name)), host.name);
     }
     world.atlas.protect(this.hosts, (host) => this.#isKnownAsStarted(host));
@@ -102,7 +102,7 @@ export class StoreHosts implements MembershipControl {
 
   /** Whether every other intact member, running or not, has applied the publication of the member on `host`. */
   #isKnownAsStarted(host: Host): boolean {
-    if (this.changes) return false;
+    if (this.hasMembershipChanges) return false;
     return this.hosts.every((other) => {
       if (other === host || this.#atlas.damaged.has(other)) return true;
       const members = this.#members.get(other.name)?.member.members() ?? [];
@@ -112,16 +112,16 @@ export class StoreHosts implements MembershipControl {
 
   /** The hosts that currently have a member, in order. */
   get hosts(): readonly Host[] {
-    return this.all.filter((host) => this.#seats.has(host));
+    return this.all.filter((host) => this.#origins.has(host));
   }
 
   /** Whether the membership can change in this run. */
-  get changes(): boolean {
+  get hasMembershipChanges(): boolean {
     return (this.#options.spares ?? 0) > 0;
   }
 
   hostsForMembers(): readonly string[] {
-    return this.all.filter((host) => !this.#seats.has(host)).map(({ name }) => name);
+    return this.all.filter((host) => !this.#origins.has(host)).map(({ name }) => name);
   }
 
   peerUrls(name: string): readonly string[] {
@@ -132,7 +132,7 @@ export class StoreHosts implements MembershipControl {
 
   join(name: string): void {
     const host = this.#hostNamed(name);
-    this.#seats.set(host, 'joiner');
+    this.#origins.set(host, 'joiner');
     host.crash();
     host.disk.wipe();
     for (const [id, owner] of this.#ids) if (owner === name) this.#replaced.add(id);
@@ -143,7 +143,7 @@ export class StoreHosts implements MembershipControl {
 
   retire(name: string): void {
     const host = this.#hostNamed(name);
-    this.#seats.delete(host);
+    this.#origins.delete(host);
     host.restart();
   }
 
@@ -193,10 +193,10 @@ export class StoreHosts implements MembershipControl {
 
   /** Returns the membership that the host's member is configured with. Undefined if the host has no member. */
   membershipAtBoot(host: Host): Pick<ServerSettings, 'clusterToken' | 'members' | 'hasJoined'> | undefined {
-    const seat = this.#seats.get(host);
-    if (seat === undefined) return undefined;
-    const members = seat === 'founder' ? this.all.slice(0, this.#options.servers) : this.hosts;
-    return { clusterToken, members: members.map(configured), hasJoined: seat === 'joiner' };
+    const origin = this.#origins.get(host);
+    if (origin === undefined) return undefined;
+    const members = origin === 'founder' ? this.all.slice(0, this.#options.servers) : this.hosts;
+    return { clusterToken, members: members.map(configured), hasJoined: origin === 'joiner' };
   }
 
   /** Starts the host's member, if it has one, without a control plane. */
@@ -264,7 +264,7 @@ export class StoreHosts implements MembershipControl {
    * never have received the response.
    */
   #ended(host: Host, error: Error): void {
-    if (error instanceof MemberRemovedError) this.#seats.delete(host);
+    if (error instanceof MemberRemovedError) this.#origins.delete(host);
     host.kill();
   }
 

@@ -5,7 +5,8 @@ import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 
 /** Produces hashes in bcrypt's format without its cost. The real implementation also reads the clock. */
-const toyBcrypt: Bcrypt = async (password, salt) => salt.slice(0, 29) + password.padEnd(31, '.').slice(0, 31);
+const fakeBcrypt: Bcrypt = async (password, salt) =>
+  salt.slice(0, 29) + password.padEnd(31, '.').slice(0, 31);
 
 /** Starts a member with etcd's gRPC services, as `drydock etcd` does. @throws the errors of Member.start */
 export async function startService(
@@ -18,7 +19,7 @@ export async function startService(
     listenClient: [listenClient],
     authToken: 'simple',
     authTokenTtlSeconds: 300,
-    bcrypt: toyBcrypt,
+    bcrypt: fakeBcrypt,
     bcryptCost: 4,
     readFile: () => '',
     txnOpsMax: 128,

@@ -80,7 +80,7 @@ export class Timeline<H extends TargetHost> {
     }
   }
 
-  async #awaitTrigger({ moment, line }: Step): Promise<void> {
+  async #awaitTrigger({ trigger: moment, line }: Step): Promise<void> {
     const { world, conditions } = this.#options;
     switch (moment.type) {
       case 'after':

@@ -14,7 +14,7 @@ interface Outstanding {
 /** Records the calls and responses of key-value clients. It reports no violations. */
 export class HistoryRecorder implements Checker {
   readonly name = 'history';
-  readonly sees: readonly FactType[] = ['client-call', 'client-return'];
+  readonly factTypes: readonly FactType[] = ['client-call', 'client-return'];
   readonly events: HistoryEvent[] = [];
   readonly #processes = new Map<string, number>();
   readonly #outstanding = new Map<string, Outstanding>();

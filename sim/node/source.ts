@@ -3,7 +3,7 @@ import { dirname, isAbsolute, relative, resolve } from 'node:path';
 
 import { parse as parseYaml } from 'yaml';
 
-import { mistakesText, parseScenario, type RawScenario } from '../scenario/parse-scenario.ts';
+import { formatErrors, parseScenario, type RawScenario } from '../scenario/parse-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { drawScenario, scenarioText } from '../swarm/generate-scenario.ts';
 import { UserError } from '../../src/base/user-error.ts';
@@ -82,7 +82,7 @@ export function readScenario(text: string, file: string, directory: string): Sce
     return found;
   };
   const parsed = parseScenario(text, file, readFile);
-  if (!parsed.ok) throw new UserError(mistakesText(parsed.error), { exitCode: 2 });
+  if (!parsed.ok) throw new UserError(formatErrors(parsed.error), { exitCode: 2 });
   return parsed.value;
 }
 

@@ -9,7 +9,7 @@ export interface Probe {
   /** Describes the situation, for the report of a sweep that never reached it. */
   readonly about: string;
   /** The fact types that the probe observes. */
-  readonly sees: readonly FactType[];
+  readonly factTypes: readonly FactType[];
   /** Creates the detector for one run. It returns true for each observation that matches. */
   begin(): (observation: Observation) => boolean;
 }

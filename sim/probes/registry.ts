@@ -13,7 +13,7 @@ function fact<T extends FactType>(
   return {
     name,
     about,
-    sees: [type],
+    factTypes: [type],
     begin: () => (observation) =>
       observation.type === type && matches(observation as Observation & { readonly type: T }),
   };
@@ -22,7 +22,7 @@ function fact<T extends FactType>(
 const leaderChangedDuringInstall: Probe = {
   name: 'leader-changed-around-snapshot',
   about: 'a member installed a snapshot within a second of another member becoming leader',
-  sees: ['role-changed', 'snapshot-installed'],
+  factTypes: ['role-changed', 'snapshot-installed'],
   begin: () => {
     let electedAt = -Infinity;
     return (observation) => {
@@ -36,7 +36,7 @@ const leaderChangedDuringInstall: Probe = {
 const tailReplaced: Probe = {
   name: 'log-tail-replaced',
   about: 'a follower overwrote entries in its durable log',
-  sees: ['log-opened', 'snapshot-saved', 'entries-saved'],
+  factTypes: ['log-opened', 'snapshot-saved', 'entries-saved'],
   begin: () => {
     const last = new Map<MemberId, number>();
     return (observation) => {
@@ -54,7 +54,7 @@ const tailReplaced: Probe = {
 const watchResumed: Probe = {
   name: 'watch-resumed',
   about: 'a watch resumed from the revision at which an earlier one ended',
-  sees: ['watch-ended', 'watch-started'],
+  factTypes: ['watch-ended', 'watch-started'],
   begin: () => {
     let ended = false;
     return (observation) => {
@@ -67,7 +67,7 @@ const watchResumed: Probe = {
 const steppedDown: Probe = {
   name: 'leader-stepped-down',
   about: 'a leader stepped down without restarting',
-  sees: ['log-opened', 'role-changed'],
+  factTypes: ['log-opened', 'role-changed'],
   begin: () => {
     const leading = new Set<MemberId>();
     return (observation) => {
@@ -82,7 +82,7 @@ const steppedDown: Probe = {
 const resumedBehindCompaction: Probe = {
   name: 'watch-resumed-behind-compaction',
   about: 'a watch requested a compacted revision and resumed after it',
-  sees: ['watch-ended', 'watch-started'],
+  factTypes: ['watch-ended', 'watch-started'],
   begin: () => {
     let compacted = Infinity;
     return (observation) => {
@@ -97,7 +97,7 @@ const resumedBehindCompaction: Probe = {
 const versionRaised: Probe = {
   name: 'version-raised',
   about: 'the cluster version was raised after the last member was upgraded',
-  sees: ['request-applied'],
+  factTypes: ['request-applied'],
   begin: () => {
     let version: string | undefined;
     return (observation) => {

@@ -13,13 +13,13 @@ export const creatableKinds: readonly ResourceRef<ApiObject>[] = Object.values(
 /** Creates a scenario's objects in order, retrying each until the API server has it. */
 export async function createObjects(
   objects: readonly NewObject<ApiObject>[],
-  stage: { readonly api: ApiClient } & Sleeper,
+  context: { readonly api: ApiClient } & Sleeper,
 ): Promise<void> {
   for (const object of objects) {
     const ref = must(creatableKinds.find(({ kind }) => kind === object.kind));
-    await retry(`creating ${object.kind} ${object.metadata.name}`, stage, async () => {
+    await retry(`creating ${object.kind} ${object.metadata.name}`, context, async () => {
       try {
-        await stage.api
+        await context.api
           .resource(ref)
           .create(object, ref.namespaced ? (object.metadata.namespace ?? 'default') : undefined);
       } catch (error) {

@@ -10,12 +10,12 @@ import type { PodsRunningOptions } from '../checkers/pods-running.ts';
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { Release } from '../cluster/releases.ts';
 import { validateWorkloads, type Workloads } from '../workloads/registry.ts';
-import { labelsProblem, type Known } from './scenario-scope.ts';
+import { validateLabels, type ScenarioScope } from './scenario-scope.ts';
 import { readObjects, type RawObject, type ReadFile } from './read-objects.ts';
 import { scenarioSchema } from './scenario-schema.ts';
-import { checkReal } from './validate-real-mode.ts';
+import { validateRealMode } from './validate-real-mode.ts';
 import type { FinalExpectation, Mode, Scenario, ScenarioCluster } from './scenario.ts';
-import { placeText, schemaMistakes } from './schema-errors.ts';
+import { formatPath, schemaErrors } from './schema-errors.ts';
 import { readTimeline, withinMillisDefault, type RawStep, type Report } from './read-timeline.ts';
 import { timingOf, type Timing } from '../../src/cluster/timing.ts';
 import { differences } from '../cluster/differences.ts';
@@ -68,7 +68,7 @@ interface RawFinal {
 }
 
 /** A validation error. `line` is its sort key, and `text` includes the file and line. */
-interface Mistake {
+interface ValidationError {
   readonly line: number;
   readonly text: string;
 }
@@ -77,7 +77,7 @@ interface Mistake {
 let validate: ValidateFunction | undefined;
 
 /** Only the first few errors are shown, because later ones are often caused by them. */
-const mistakesShownMax = 5;
+const errorsShownMax = 5;
 
 /**
  * Parses and validates a scenario. On failure it returns all errors that can be found without running it, in
@@ -90,53 +90,58 @@ export function parseScenario(
 ): Result<Scenario, readonly string[]> {
   const lines = new LineCounter();
   const document = parseDocument(text, { lineCounter: lines, logLevel: 'error' });
-  const mistakes: Mistake[] = [];
-  const mistakeAt = (line: number, sentence: string): void => {
-    mistakes.push({ line, text: `${file}:${line}: ${sentence}` });
+  const errors: ValidationError[] = [];
+  const errorAt = (line: number, message: string): void => {
+    errors.push({ line, text: `${file}:${line}: ${message}` });
   };
-  const refuse = (): Result<never, readonly string[]> =>
-    err([...new Set(mistakes.toSorted((a, b) => a.line - b.line).map((one) => one.text))]);
+  const failure = (): Result<never, readonly string[]> =>
+    err([...new Set(errors.toSorted((a, b) => a.line - b.line).map((one) => one.text))]);
   // Report only the first syntax error, because it usually causes the later ones.
   const [syntax] = document.errors;
   if (syntax !== undefined) {
-    mistakeAt(lines.linePos(syntax.pos[0]).line, yamlErrorMessage(syntax));
-    return refuse();
+    errorAt(lines.linePos(syntax.pos[0]).line, yamlErrorMessage(syntax));
+    return failure();
   }
   const plain = toPlain(document);
   if (!plain.ok) {
-    mistakeAt(lines.linePos(plain.error.offset).line, plain.error.message);
-    return refuse();
+    errorAt(lines.linePos(plain.error.offset).line, plain.error.message);
+    return failure();
   }
   validate ??= new Ajv({ allErrors: true, verbose: true, allowUnionTypes: true }).compile(scenarioSchema);
   if (!validate(plain.value)) {
-    for (const { path, key, sentence } of schemaMistakes(validate.errors ?? [])) {
-      mistakeAt(lineOf(document, lines, path, key), sentence);
+    for (const { path, key, message } of schemaErrors(validate.errors ?? [])) {
+      errorAt(lineOf(document, lines, path, key), message);
     }
-    return refuse();
+    return failure();
   }
   const raw = plain.value as RawScenario;
   const lineAt = (path: YamlPath, key?: string): number => lineOf(document, lines, path, key);
-  const report = (path: YamlPath, sentence: string): void => {
+  const report = (path: YamlPath, message: string): void => {
     const last = path.at(-1);
     const line = typeof last === 'string' ? lineAt(path.slice(0, -1), last) : lineAt(path);
-    mistakeAt(line, `${placeText(path)}${sentence}`);
+    errorAt(line, `${formatPath(path)}${message}`);
   };
-  const folder = file.slice(0, file.lastIndexOf('/') + 1);
-  const found = readObjects(raw.objects ?? [], folder, readFile, (path) => `${file}:${lineAt(path)}`);
-  for (const { path, text: told } of found.mistakes) mistakes.push({ line: lineAt(path), text: told });
+  const directory = file.slice(0, file.lastIndexOf('/') + 1);
+  const found = readObjects(raw.objects ?? [], directory, readFile, (path) => `${file}:${lineAt(path)}`);
+  for (const { path, text: errorText } of found.errors) errors.push({ line: lineAt(path), text: errorText });
   // If some objects could not be read, references to objects cannot be checked.
-  const objects = found.mistakes.length > 0 ? undefined : found.objects;
-  const problem = clusterProblem(raw.cluster);
+  const objects = found.errors.length > 0 ? undefined : found.objects;
+  const problem = validateCluster(raw.cluster);
   if (problem !== undefined) {
     report(['cluster'], ` ${problem}`);
-    return refuse();
+    return failure();
   }
   const cluster = buildCluster(raw.cluster);
-  const known: Known = { servers: cluster.servers, agents: cluster.agents ?? 0, names: new Map(), objects };
-  const timeline = readTimeline(raw.timeline ?? [], known, lineAt, report);
-  checkExpectations(raw, known, report);
-  if (raw.modes?.includes('real') === true) checkReal(raw, timeline, report, mistakeAt);
-  if (mistakes.length > 0) return refuse();
+  const scope: ScenarioScope = {
+    servers: cluster.servers,
+    agents: cluster.agents ?? 0,
+    names: new Map(),
+    objects,
+  };
+  const timeline = readTimeline(raw.timeline ?? [], scope, lineAt, report);
+  checkExpectations(raw, scope, report);
+  if (raw.modes?.includes('real') === true) validateRealMode(raw, timeline, report, errorAt);
+  if (errors.length > 0) return failure();
   return ok({
     name: raw.name,
     about: raw.about,
@@ -158,15 +163,19 @@ export function parseScenario(
 }
 
 /** Formats a scenario's errors, one per line, truncating a long list. */
-export function mistakesText(mistakes: readonly string[]): string {
-  const more = mistakes.length - mistakesShownMax;
-  return [...mistakes.slice(0, mistakesShownMax), ...(more > 0 ? [`and ${more} more`] : [])].join('\n');
+export function formatErrors(errors: readonly string[]): string {
+  const more = errors.length - errorsShownMax;
+  return [...errors.slice(0, errorsShownMax), ...(more > 0 ? [`and ${more} more`] : [])].join('\n');
 }
 
-function checkExpectations({ cluster, expect, workload }: RawScenario, known: Known, report: Report): void {
+function checkExpectations(
+  { cluster, expect, workload }: RawScenario,
+  scope: ScenarioScope,
+  report: Report,
+): void {
   for (const [i, final] of (expect.finally ?? []).entries()) {
     const running = final['pods-running'];
-    const problem = running === undefined ? undefined : labelsProblem(running, known);
+    const problem = running === undefined ? undefined : validateLabels(running, scope);
     if (problem !== undefined) report(['expect', 'finally', i, 'pods-running'], `: ${problem}`);
   }
   if (expect.within !== undefined) {
@@ -185,7 +194,7 @@ function checkExpectations({ cluster, expect, workload }: RawScenario, known: Kn
   }
 }
 
-function clusterProblem({ store, servers, agents }: RawCluster): string | undefined {
+function validateCluster({ store, servers, agents }: RawCluster): string | undefined {
   if (store === undefined && servers === undefined)
     return 'has no hosts; set `store: 3` for a store-only cluster, or `servers: 3` and `agents: 2`';
   if (store !== undefined && (servers !== undefined || agents !== undefined))

@@ -20,32 +20,32 @@ const builtinNamespaces = ['default', 'kube-system', 'kube-public', 'kube-node-l
  */
 export function readObjects(
   items: readonly RawObject[],
-  folder: string,
+  directory: string,
   readFile: ReadFile,
-  place: (path: YamlPath) => string,
-): { readonly objects: readonly NewObject<ApiObject>[]; readonly mistakes: readonly ObjectMistake[] } {
+  locate: (path: YamlPath) => string,
+): { readonly objects: readonly NewObject<ApiObject>[]; readonly errors: readonly ObjectError[] } {
   const seen = new Set<string>();
   const namespaces = new Set(builtinNamespaces);
   const check = (object: NewObject<ApiObject>): ManifestError | undefined =>
-    validateManifest(object, creatableKinds, 'a scenario') ?? findMisfit(object, seen, namespaces);
+    validateManifest(object, creatableKinds, 'a scenario') ?? findConflict(object, seen, namespaces);
   const objects: NewObject<ApiObject>[] = [];
-  const mistakes: ObjectMistake[] = [];
+  const errors: ObjectError[] = [];
   for (const [i, item] of items.entries()) {
     const found =
-      'file' in item ? readManifest(item.file, folder, readFile, check) : inline(item, i, check, place);
+      'file' in item ? readManifest(item.file, directory, readFile, check) : inline(item, i, check, locate);
     if (found.ok) objects.push(...found.value);
     else {
-      const isPlaced = !('file' in item) || found.error.startsWith(`${folder}${item.file}:`);
-      mistakes.push({
+      const hasLocation = !('file' in item) || found.error.startsWith(`${directory}${item.file}:`);
+      errors.push({
         path: ['objects', i],
-        text: isPlaced ? found.error : `${place(['objects', i])}: ${found.error}`,
+        text: hasLocation ? found.error : `${locate(['objects', i])}: ${found.error}`,
       });
     }
   }
-  return { objects, mistakes };
+  return { objects, errors };
 }
 
-export interface ObjectMistake {
+export interface ObjectError {
   /** The item's path in the scenario. `text` may refer to a line of another file. */
   readonly path: YamlPath;
   readonly text: string;
@@ -55,7 +55,7 @@ type Check = (object: NewObject<ApiObject>) => ManifestError | undefined;
 
 function readManifest(
   path: string,
-  folder: string,
+  directory: string,
   readFile: ReadFile,
   check: Check,
 ): Result<NewObject<ApiObject>[], string> {
@@ -65,28 +65,30 @@ function readManifest(
   } catch (error) {
     return err((error as Error).message);
   }
-  const parsed = parseManifests(text, `${folder}${path}`, check);
+  const parsed = parseManifests(text, `${directory}${path}`, check);
   if (!parsed.ok || parsed.value.length > 0) return parsed;
-  return err(`${folder}${path} contains no objects; put one Kubernetes object in each of its YAML documents`);
+  return err(
+    `${directory}${path} contains no objects; put one Kubernetes object in each of its YAML documents`,
+  );
 }
 
 function inline(
   item: NewObject<ApiObject>,
   index: number,
   check: Check,
-  place: (path: YamlPath) => string,
+  locate: (path: YamlPath) => string,
 ): Result<NewObject<ApiObject>[], string> {
-  const found = manifestsIn(item, place(['objects', index]), ['objects', index]);
+  const found = manifestsIn(item, locate(['objects', index]), ['objects', index]);
   if (!found.ok) return found;
   for (const { object, path } of found.value) {
-    const mistake = check(object);
-    if (mistake !== undefined) return err(`${place([...path, ...mistake.path])}: ${mistake.message}`);
+    const error = check(object);
+    if (error !== undefined) return err(`${locate([...path, ...error.path])}: ${error.message}`);
   }
   return ok(found.value.map(({ object }) => object));
 }
 
 /** Checks an object against the earlier ones for duplicates and missing namespaces, then records it. */
-function findMisfit(
+function findConflict(
   { kind, metadata }: NewObject<ApiObject>,
   seen: Set<string>,
   namespaces: Set<string>,

@@ -2,14 +2,14 @@ import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
 import { durationMillis, type Action } from '../actions/action.ts';
 import { actions } from '../actions/registry.ts';
 import type { PodsRunningOptions } from '../checkers/pods-running.ts';
-import { labelsProblem, roleProblem, rolesIn, type Known } from './scenario-scope.ts';
-import type { Moment, Step } from './scenario.ts';
+import { validateLabels, validateRole, rolesIn, type ScenarioScope } from './scenario-scope.ts';
+import type { Trigger, Step } from './scenario.ts';
 
 /** Default timeout of a step's `when` and of the final expectations. */
 export const withinMillisDefault = 60_000;
 
 /** Reports an error at a path. The message is appended directly to the text of the path. */
-export type Report = (path: YamlPath, sentence: string) => void;
+export type Report = (path: YamlPath, message: string) => void;
 
 /** A schema-valid step, as written in YAML. */
 export interface RawStep {
@@ -24,42 +24,42 @@ export interface RawStep {
 /** Returns the valid steps, and reports the errors of the others. */
 export function readTimeline(
   steps: readonly RawStep[],
-  start: Known,
+  start: ScenarioScope,
   lineAt: (path: YamlPath) => number,
   report: Report,
 ): readonly Step[] {
   const names = new Map<string, number>();
-  const known: Known = { ...start, names };
+  const scope: ScenarioScope = { ...start, names };
   const timeline: Step[] = [];
   /** The earliest time at which the steps so far can have completed. */
   let reachedMillis = 0;
   for (const [i, raw] of steps.entries()) {
     const path = ['timeline', i];
     const line = lineAt(path);
-    const moment = readMoment(raw, path, known, report);
-    if (moment?.type === 'at' && moment.millis < reachedMillis) {
+    const trigger = readTrigger(raw, path, scope, report);
+    if (trigger?.type === 'at' && trigger.millis < reachedMillis) {
       const remedy = 'move it up, or use a time relative to the previous step, such as +2s';
       report(
         [...path, 'at'],
         ` is ${raw.at}, but the steps before it take until ${reachedMillis / 1000}s; ${remedy}`,
       );
     }
-    if (moment?.type === 'at') reachedMillis = Math.max(reachedMillis, moment.millis);
-    if (moment?.type === 'after') reachedMillis += moment.millis;
-    const action = readAction(raw, path, known, report);
+    if (trigger?.type === 'at') reachedMillis = Math.max(reachedMillis, trigger.millis);
+    if (trigger?.type === 'after') reachedMillis += trigger.millis;
+    const action = readAction(raw, path, scope, report);
     if (raw.as !== undefined) {
-      checkName(raw.as, [...path, 'as'], known, report);
+      checkName(raw.as, [...path, 'as'], scope, report);
       if (!names.has(raw.as)) names.set(raw.as, line);
     }
-    if (moment !== undefined && action !== undefined) {
+    if (trigger !== undefined && action !== undefined) {
       const optional = raw.else === 'skip';
-      timeline.push({ line, moment, action, value: raw[action.name], as: raw.as, optional });
+      timeline.push({ line, trigger, action, value: raw[action.name], as: raw.as, optional });
     }
   }
   return timeline;
 }
 
-function readAction(raw: RawStep, path: YamlPath, known: Known, report: Report): Action | undefined {
+function readAction(raw: RawStep, path: YamlPath, scope: ScenarioScope, report: Report): Action | undefined {
   const named = actions.filter(({ name }) => name in raw);
   const [action] = named;
   if (action === undefined || named.length > 1) {
@@ -69,14 +69,14 @@ function readAction(raw: RawStep, path: YamlPath, known: Known, report: Report):
     return undefined;
   }
   const value = raw[action.name];
-  const place = [...path, action.name];
+  const actionPath = [...path, action.name];
   const roles = action.roles(value);
   for (const role of roles) {
-    const problem = roleProblem(role, known, action.keywords);
-    if (problem !== undefined) report(place, `: ${problem}`);
+    const problem = validateRole(role, scope, action.keywords);
+    if (problem !== undefined) report(actionPath, `: ${problem}`);
   }
-  const problem = action.check?.(value, known);
-  if (problem !== undefined) report(place, ` ${problem}`);
+  const problem = action.check?.(value, scope);
+  if (problem !== undefined) report(actionPath, ` ${problem}`);
   if (raw.as !== undefined && roles.length === 0) {
     report(
       [...path, 'as'],
@@ -86,21 +86,21 @@ function readAction(raw: RawStep, path: YamlPath, known: Known, report: Report):
   return action;
 }
 
-function checkName(name: string, path: YamlPath, known: Known, report: Report): void {
-  const line = known.names.get(name);
+function checkName(name: string, path: YamlPath, scope: ScenarioScope, report: Report): void {
+  const line = scope.names.get(name);
   if (line !== undefined) {
     report(path, ` is ${name}, which is already defined on line ${line}; choose another name`);
-  } else if (name === 'all' || rolesIn(known).includes(name)) {
+  } else if (name === 'all' || rolesIn(scope).includes(name)) {
     report(path, ` is ${name}, which is reserved; choose another name`);
   }
 }
 
-function readMoment(
+function readTrigger(
   { at, when, within }: RawStep,
   path: YamlPath,
-  known: Known,
+  scope: ScenarioScope,
   report: Report,
-): Moment | undefined {
+): Trigger | undefined {
   if ((at === undefined) === (when === undefined)) {
     const found = at === undefined ? 'neither `at` nor `when`' : 'both `at` and `when`';
     const remedy = '`at: 10s`, `at: +2s` after the previous step, or `when: {leader: present}`';
@@ -121,7 +121,7 @@ function readMoment(
   }
   const running = when?.['pods-running'];
   if (running === undefined) return { type: 'when', condition: { type: 'leader' }, withinMillis };
-  const problem = labelsProblem(running, known);
+  const problem = validateLabels(running, scope);
   if (problem !== undefined) report([...path, 'when', 'pods-running'], `: ${problem}`);
   return { type: 'when', condition: { type: 'pods-running', options: running }, withinMillis };
 }

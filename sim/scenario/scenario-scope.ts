@@ -3,7 +3,7 @@ import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import type { PodsRunningOptions } from '../checkers/pods-running.ts';
 
 /** What is known about a scenario at one of its steps, before it runs. */
-export interface Known {
+export interface ScenarioScope {
   readonly servers: number;
   readonly agents: number;
   /** The names bound by earlier steps with `as`, and the line of each. */
@@ -16,11 +16,15 @@ export interface Known {
  * Returns an error, with the valid alternatives, if a role can never match a host. Whether it does match one
  * is checked when the step runs.
  */
-export function roleProblem(role: string, known: Known, others: readonly string[] = []): string | undefined {
-  if (known.names.has(role)) return undefined;
-  const { servers, agents } = known;
-  const words = rolesIn(known);
-  if (words.includes(role)) return undefined;
+export function validateRole(
+  role: string,
+  scope: ScenarioScope,
+  others: readonly string[] = [],
+): string | undefined {
+  if (scope.names.has(role)) return undefined;
+  const { servers, agents } = scope;
+  const roles = rolesIn(scope);
+  if (roles.includes(role)) return undefined;
   const inServers = `in a cluster of ${servers} ${servers === 1 ? 'server' : 'servers'}`;
   if (/^agents?(-\d+)?$/.test(role)) {
     if (agents === 0) return 'the cluster has no agents; set cluster.agents to 1 or more';
@@ -33,12 +37,12 @@ export function roleProblem(role: string, known: Known, others: readonly string[
     const remedy = servers === 1 ? 'use leader, or more servers' : `use ${followers(servers)}`;
     return `there is no ${role} ${inServers}; ${remedy}`;
   }
-  const near = suggestion(role, [...others, ...words]);
-  return `there is no ${role}; use ${[...others, ...listed(known)].join(', ')}, or a name that an earlier step gave with \`as\`${near}`;
+  const near = suggestion(role, [...others, ...roles]);
+  return `there is no ${role}; use ${[...others, ...listed(scope)].join(', ')}, or a name that an earlier step gave with \`as\`${near}`;
 }
 
 /** Returns every valid role. */
-export function rolesIn({ servers, agents, names }: Known): readonly string[] {
+export function rolesIn({ servers, agents, names }: ScenarioScope): readonly string[] {
   const numbered = (count: number, word: (n: number) => string): string[] =>
     Array.from({ length: count }, (_, n) => word(n));
   return [
@@ -51,7 +55,7 @@ export function rolesIn({ servers, agents, names }: Known): readonly string[] {
   ];
 }
 
-function listed({ servers, agents, names }: Known): readonly string[] {
+function listed({ servers, agents, names }: ScenarioScope): readonly string[] {
   return [
     'leader',
     ...(servers === 1 ? [] : ['followers', followers(servers)]),
@@ -71,9 +75,9 @@ function span(prefix: string, first: number, last: number): string {
 }
 
 /** Returns an error if the labels match no pod of the scenario's objects, unless the expected count is 0. */
-export function labelsProblem(
+export function validateLabels(
   { labels = {}, count }: PodsRunningOptions,
-  { objects }: Known,
+  { objects }: ScenarioScope,
 ): string | undefined {
   if (objects === undefined || count === 0) return undefined;
   const wanted = Object.entries(labels);

@@ -47,7 +47,7 @@ export interface ScenarioCluster {
 /** One step of the timeline. Steps run in order, and each waits for the previous one. */
 export interface Step {
   readonly line: number;
-  readonly moment: Moment;
+  readonly trigger: Trigger;
   readonly action: Action;
   readonly value: unknown;
   /** A name that later steps can use for the affected hosts. */
@@ -56,7 +56,7 @@ export interface Step {
   readonly optional: boolean;
 }
 
-export type Moment =
+export type Trigger =
   | { readonly type: 'at'; readonly millis: number }
   | { readonly type: 'after'; readonly millis: number }
   | { readonly type: 'when'; readonly condition: Condition; readonly withinMillis: number };

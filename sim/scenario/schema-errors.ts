@@ -5,41 +5,41 @@ import { nearest, suggestion } from '../../src/base/nearest.ts';
 import type { Schema } from '../actions/action.ts';
 
 /** A JSON Schema validation error with a readable message. */
-export interface SchemaMistake {
+export interface SchemaError {
   /** The path of the invalid value. `key` is set if one of its keys is unknown. */
   readonly path: YamlPath;
   readonly key?: string;
   /** The required key that is missing. */
   readonly missing?: string;
-  readonly sentence: string;
+  readonly message: string;
 }
 
 /**
  * Converts Ajv's errors to one message per underlying problem. Requires Ajv's `verbose` and `allErrors`
  * options.
  */
-export function schemaMistakes(errors: readonly ErrorObject[]): readonly SchemaMistake[] {
+export function schemaErrors(errors: readonly ErrorObject[]): readonly SchemaError[] {
   // An `if` error only indicates that there are nested errors.
-  const mistakes = errors.filter(({ keyword }) => keyword !== 'if').map(schemaMistake);
+  const found = errors.filter(({ keyword }) => keyword !== 'if').map(schemaError);
   // Do not also report a misspelt key as missing.
-  const misspelt = ({ path, missing }: SchemaMistake): boolean =>
+  const misspelt = ({ path, missing }: SchemaError): boolean =>
     missing !== undefined &&
-    mistakes.some((one) => {
+    found.some((one) => {
       return (
         one.key !== undefined &&
         nearest(one.key, [missing]) === missing &&
-        placeText(one.path) === placeText(path)
+        formatPath(one.path) === formatPath(path)
       );
     });
-  return mistakes.filter((mistake) => !misspelt(mistake));
+  return found.filter((error) => !misspelt(error));
 }
 
-function schemaMistake(error: ErrorObject): SchemaMistake {
+function schemaError(error: ErrorObject): SchemaError {
   const path = error.instancePath
     .split('/')
     .slice(1)
     .map((part) => (/^\d+$/.test(part) ? Number(part) : part.replaceAll('~1', '/').replaceAll('~0', '~')));
-  const where = placeText(path);
+  const where = formatPath(path);
   const schema = (error.parentSchema ?? {}) as Schema;
   const properties = (schema['properties'] ?? {}) as Readonly<Record<string, Schema>>;
   const params = error.params as Readonly<Record<string, unknown>>;
@@ -47,30 +47,30 @@ function schemaMistake(error: ErrorObject): SchemaMistake {
     case 'additionalProperties': {
       const key = String(params['additionalProperty']);
       const allowed = Object.keys(properties);
-      const sentence = `unknown key ${key} in ${where}; expected one of ${allowed.join(', ')}${suggestion(key, allowed)}`;
-      return { path, key, sentence };
+      const message = `unknown key ${key} in ${where}; expected one of ${allowed.join(', ')}${suggestion(key, allowed)}`;
+      return { path, key, message };
     }
     case 'required': {
       const key = String(params['missingProperty']);
       return {
         path,
         missing: key,
-        sentence: `${where} is missing the key ${key}; expected ${wanted(properties[key] ?? {})}`,
+        message: `${where} is missing the key ${key}; expected ${describeSchema(properties[key] ?? {})}`,
       };
     }
     case 'enum': {
       const allowed = params['allowedValues'] as readonly string[];
       const near = typeof error.data === 'string' ? suggestion(error.data, allowed) : '';
-      const sentence = `${where} is ${shown(error.data)}; expected one of ${allowed.join(', ')}${near}`;
-      return { path, sentence };
+      const message = `${where} is ${formatValue(error.data)}; expected one of ${allowed.join(', ')}${near}`;
+      return { path, message };
     }
     default:
-      return { path, sentence: `${where} is ${shown(error.data)}; expected ${wanted(schema)}` };
+      return { path, message: `${where} is ${formatValue(error.data)}; expected ${describeSchema(schema)}` };
   }
 }
 
 /** Formats a path, such as `timeline[0].crash`. */
-export function placeText(path: YamlPath): string {
+export function formatPath(path: YamlPath): string {
   if (path.length === 0) return 'the scenario';
   return path
     .map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
@@ -79,7 +79,7 @@ export function placeText(path: YamlPath): string {
 }
 
 /** Describes the values that a schema accepts. */
-function wanted(schema: Schema): string {
+function describeSchema(schema: Schema): string {
   const { description, enum: values, const: value, type, minimum, maximum } = schema;
   if (description !== undefined) return String(description);
   if (values !== undefined) return `one of ${(values as readonly string[]).join(', ')}`;
@@ -91,7 +91,7 @@ function wanted(schema: Schema): string {
     case 'boolean':
       return 'true or false';
     case 'array':
-      return `a list in which each item is ${wanted(schema['items'] as Schema)}`;
+      return `a list in which each item is ${describeSchema(schema['items'] as Schema)}`;
     case 'object': {
       const keys = Object.keys((schema['properties'] ?? {}) as object);
       return keys.length === 0 ? 'a map' : `a map with the keys ${keys.join(', ')}`;
@@ -111,7 +111,7 @@ function rangeText(minimum: unknown, maximum: unknown): string {
 const shownCharactersMax = 60;
 
 /** Formats a value for an error message, truncating it if it is long. */
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   if (value === null || value === undefined) return 'empty';
   const text = JSON.stringify(value);
   return text.length > shownCharactersMax ? `${text.slice(0, shownCharactersMax)}…` : text;

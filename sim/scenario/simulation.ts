@@ -179,7 +179,7 @@ class Simulation {
       ...scenario.expect.always.map((name) => checkers[name]()),
       ...boundCheckers(scenario.expect.bounds),
     ];
-    for (const { moment } of scenario.timeline) {
+    for (const { trigger: moment } of scenario.timeline) {
       if (moment.type !== 'when' || moment.condition.type !== 'pods-running') continue;
       this.#conditions.set(moment.condition, new PodsRunning(moment.condition.options));
     }
@@ -350,7 +350,7 @@ class Simulation {
       endpoints: {
         linkAddresses: () => store.hosts.map((host) => store.etcdAddress(host)),
         grpcAddresses: () => store.grpcAddresses,
-        membership: store.changes ? store : undefined,
+        membership: store.hasMembershipChanges ? store : undefined,
         apiClient:
           this.#scenario.cluster.agents === undefined
             ? undefined
@@ -379,7 +379,7 @@ class Simulation {
 function onlyLooking(checker: Checker): Checker {
   return {
     name: checker.name,
-    ...(checker.sees === undefined ? {} : { sees: checker.sees }),
+    ...(checker.factTypes === undefined ? {} : { factTypes: checker.factTypes }),
     observe: (observation) => {
       checker.observe(observation);
       return undefined;

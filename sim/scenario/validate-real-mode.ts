@@ -6,13 +6,13 @@ import type { Step } from './scenario.ts';
 const remedy = 'or remove `real` from `modes`';
 
 /** Reports the features of a scenario with `modes: [sim, real]` that real processes do not support. */
-export function checkReal(
+export function validateRealMode(
   { cluster, workload = {}, expect }: RawScenario,
   timeline: readonly Step[],
   report: Report,
-  mistakeAt: (line: number, sentence: string) => void,
+  errorAt: (line: number, message: string) => void,
 ): void {
-  const place: RealDeployment = cluster.store === undefined ? 'hosts' : 'relays';
+  const deployment: RealDeployment = cluster.store === undefined ? 'hosts' : 'relays';
   if ((cluster.spares ?? 0) > 0) {
     report(['cluster', 'spares'], ` is not supported on real processes; remove it, ${remedy}`);
   }
@@ -29,7 +29,7 @@ export function checkReal(
     const problem =
       action.real === undefined
         ? 'is only available in simulation; remove it'
-        : action.real.problem(value, place);
-    if (problem !== undefined) mistakeAt(line, `${action.name} ${problem}, ${remedy}`);
+        : action.real.problem(value, deployment);
+    if (problem !== undefined) errorAt(line, `${action.name} ${problem}, ${remedy}`);
   }
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { actions } from '../../sim/actions/registry.ts';
 import { checkers } from '../../sim/checkers/registry.ts';
-import { mistakesText, parseScenario } from '../../sim/scenario/parse-scenario.ts';
+import { formatErrors, parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { scenarioSchema } from '../../sim/scenario/scenario-schema.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
 import * as resources from '../../src/client/resources.ts';
@@ -622,8 +622,8 @@ describe('several mistakes', () => {
   });
 
   it('are told five at a time', () => {
-    expect(mistakesText(['a', 'b', 'c', 'd', 'e'])).toBe('a\nb\nc\nd\ne');
-    expect(mistakesText(['a', 'b', 'c', 'd', 'e', 'f', 'g'])).toBe('a\nb\nc\nd\ne\nand 2 more');
+    expect(formatErrors(['a', 'b', 'c', 'd', 'e'])).toBe('a\nb\nc\nd\ne');
+    expect(formatErrors(['a', 'b', 'c', 'd', 'e', 'f', 'g'])).toBe('a\nb\nc\nd\ne\nand 2 more');
   });
 });
 

@@ -239,7 +239,7 @@ function residentMegabytes(): number {
 /** Counts client requests. */
 class CallCounter implements Checker {
   readonly name = 'call-counter';
-  readonly sees = ['client-call', 'lease-call'] as const;
+  readonly factTypes = ['client-call', 'lease-call'] as const;
   count = 0;
 
   observe(): undefined {
@@ -252,7 +252,7 @@ class CallCounter implements Checker {
 /** Records the time at which the given number of pods is first running. */
 class StartWatcher implements Checker {
   readonly name = 'start-watcher';
-  readonly sees = ['process-changed'] as const;
+  readonly factTypes = ['process-changed'] as const;
   readonly #pods: number;
   readonly #cpu = new CpuTime();
   #running = 0;

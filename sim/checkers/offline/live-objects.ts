@@ -15,7 +15,7 @@ export class LiveObjects {
 
   constructor({ timeline, expect }: Scenario) {
     this.conditions = new Map(
-      timeline.flatMap(({ moment }) =>
+      timeline.flatMap(({ trigger: moment }) =>
         moment.type === 'when' && moment.condition.type === 'pods-running'
           ? [[moment.condition, new PodsRunning(moment.condition.options)] as const]
           : [],
