@@ -87,7 +87,7 @@ const invariantsEveryMillis = { least: 5000, perKey: 2 };
 /** Runs and checks a scenario with one seed. */
 export async function simulate(scenario: Scenario, options: SimulationOptions): Promise<SimulationReport> {
   const simulation = new Simulation(scenario, options);
-  return simulation.play();
+  return simulation.run();
 }
 
 /**
@@ -99,11 +99,11 @@ export async function simulateTwice(
   options: SimulationOptions,
 ): Promise<SimulationReport> {
   const first = new Simulation(scenario, { ...options, keepEvents: true });
-  const report = await first.play();
-  const { onLog: _, ...quietly } = options;
-  const second = new Simulation(scenario, { ...quietly, keepEvents: true });
-  const again = await second.play();
-  const violation = first.differenceFrom(second) ?? differenceOfReports(report, again);
+  const report = await first.run();
+  const { onLog: _, ...withoutLog } = options;
+  const second = new Simulation(scenario, { ...withoutLog, keepEvents: true });
+  const secondReport = await second.run();
+  const violation = first.differenceFrom(second) ?? differenceOfReports(report, secondReport);
   if (violation === undefined) return report;
   return { ...report, verdict: 'failed', violations: [...report.violations, violation] };
 }
@@ -121,7 +121,7 @@ export async function recordSimulation(
   options: SimulationOptions,
 ): Promise<Recording> {
   const simulation = new Simulation(scenario, options, text);
-  const report = await simulation.play();
+  const report = await simulation.run();
   return must(simulation.recorder).recording(report);
 }
 
@@ -142,9 +142,9 @@ class Simulation {
   readonly #conditions = new Map<Condition, PodsRunning>();
   readonly #finals: readonly Final[];
   /** The liveness violation, if the healthy majority made no progress. */
-  #stuck: Violation | undefined;
+  #livenessViolation: Violation | undefined;
   /** Set when the timeline, the workload and the liveness check have finished. */
-  #playedAtMillis: number | undefined;
+  #finishedAtMillis: number | undefined;
 
   constructor(
     scenario: Scenario,
@@ -184,14 +184,14 @@ class Simulation {
       this.#conditions.set(moment.condition, new PodsRunning(moment.condition.options));
     }
     this.#finals = scenario.expect.finally.map((expected) => this.#finalOf(expected));
-    const looking = [...this.#conditions.values(), ...this.#finals, this.#probes, ...recorders].map(
-      onlyLooking,
+    const observers = [...this.#conditions.values(), ...this.#finals, this.#probes, ...recorders].map(
+      observeOnly,
     );
     if (recordedText !== undefined) {
       this.recorder = new Recorder(this.#world, () => this.#cluster.store, recordedText);
-      looking.push(this.recorder);
+      observers.push(this.recorder);
     }
-    this.#bus = new ObservationBus(() => this.#world.now, [...always, ...looking]);
+    this.#bus = new ObservationBus(() => this.#world.now, [...always, ...observers]);
     const observer = observeMembers(this.#bus);
     this.#cluster = new Cluster(this.#world, {
       ...scenario.cluster,
@@ -204,7 +204,7 @@ class Simulation {
     observeProcesses(this.#bus, this.#cluster.agents);
   }
 
-  async play(): Promise<SimulationReport> {
+  async run(): Promise<SimulationReport> {
     const world = this.#world;
     this.#cluster.boot();
     this.#bootWorkload();
@@ -265,7 +265,7 @@ class Simulation {
       scenario,
       world,
       cluster: this.#cluster,
-      perform: ({ action, value }, stage) => action.perform(value, { ...stage, world, api, objects }),
+      perform: ({ action, value }, context) => action.perform(value, { ...context, world, api, objects }),
       conditions: this.#conditions,
       ...(scenario.cluster.hasDefaultRaftTiming && {
         refreshRoles: firstElectionGate(platform.clock, world, store),
@@ -287,11 +287,12 @@ class Simulation {
         hosts: core.map(({ name }) => name).join(' '),
       });
       const message = await awaitProgress(platform, store, core, livenessMillis);
-      if (message !== undefined) this.#stuck = { checker: 'liveness', atMillis: world.now, message };
+      if (message !== undefined)
+        this.#livenessViolation = { checker: 'liveness', atMillis: world.now, message };
       healAllMembers(world, store);
       healthy = store.hosts;
     }
-    this.#playedAtMillis = world.now;
+    this.#finishedAtMillis = world.now;
   }
 
   /** Returns all violations in time order. Final expectations are not checked if the run stopped early. */
@@ -299,7 +300,7 @@ class Simulation {
     const cutShort = result.failure !== undefined || this.#bus.violations.length > 0 || this.#isCutShort;
     const found = [...this.#bus.finish()];
     if (result.failure !== undefined) found.push(violationOf(result.failure));
-    if (this.#stuck !== undefined) found.push(this.#stuck);
+    if (this.#livenessViolation !== undefined) found.push(this.#livenessViolation);
     else if (!cutShort) found.push(...this.#finals.flatMap((final) => final.finish(result.nowMillis) ?? []));
     const { store } = this.#cluster;
     return found
@@ -332,12 +333,12 @@ class Simulation {
 
   /** Reports whether the scenario has finished and the final expectations either hold or have timed out. */
   #isOver(): boolean {
-    const playedAt = this.#playedAtMillis;
-    if (playedAt === undefined) return false;
+    const finishedAt = this.#finishedAtMillis;
+    if (finishedAt === undefined) return false;
     const over =
-      this.#stuck !== undefined ||
+      this.#livenessViolation !== undefined ||
       this.#finals.every((checker) => checker.holds) ||
-      this.#world.now >= playedAt + this.#scenario.expect.withinMillis;
+      this.#world.now >= finishedAt + this.#scenario.expect.withinMillis;
     if (over) this.#cluster.store.checkInvariants();
     return over;
   }
@@ -376,7 +377,7 @@ class Simulation {
  * Wraps a checker to discard its violations. Step conditions and probes never fail a run, and final
  * expectations are checked separately, only if the run completes.
  */
-function onlyLooking(checker: Checker): Checker {
+function observeOnly(checker: Checker): Checker {
   return {
     name: checker.name,
     ...(checker.factTypes === undefined ? {} : { factTypes: checker.factTypes }),

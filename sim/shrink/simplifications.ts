@@ -1,6 +1,6 @@
 import { durationMillis } from '../actions/action.ts';
 import type { RawScenario } from '../scenario/parse-scenario.ts';
-import { moment } from '../swarm/fault.ts';
+import { formatMillis } from '../swarm/fault.ts';
 
 /** Returns a slightly simpler scenario, or undefined if this simplification no longer applies. */
 export type Simplification = (scenario: RawScenario) => RawScenario | undefined;
@@ -51,7 +51,7 @@ function halveStepTimes(scenario: RawScenario): RawScenario | undefined {
   if (timeline.some(({ at }) => at === undefined || at.startsWith('+'))) return undefined;
   return {
     ...scenario,
-    timeline: timeline.map((one) => ({ ...one, at: moment(durationMillis(one.at!) / 2) })),
+    timeline: timeline.map((one) => ({ ...one, at: formatMillis(durationMillis(one.at!) / 2) })),
   };
 }
 
@@ -59,7 +59,7 @@ function halveStepTimes(scenario: RawScenario): RawScenario | undefined {
 function halveDuration(scenario: RawScenario): RawScenario | undefined {
   const millis = durationMillis(scenario.duration);
   const next = millis / 2;
-  return next < shortestMillis ? undefined : { ...scenario, duration: moment(next) };
+  return next < shortestMillis ? undefined : { ...scenario, duration: formatMillis(next) };
 }
 
 /** Removes two members, unless a step refers to one of them. */

@@ -2,7 +2,7 @@ import type { RawStep } from '../scenario/read-timeline.ts';
 import type { RandomStream } from '../core/random-streams.ts';
 
 /** The inputs for generating one fault. */
-export interface SwarmStage {
+export interface SwarmContext {
   readonly random: RandomStream;
   /** The server names: `server-1`, `server-2` and so on. */
   readonly servers: readonly string[];
@@ -17,27 +17,27 @@ export interface SwarmStage {
 export interface SwarmFault {
   readonly name: string;
   /** Whether the fault can destroy durable data. */
-  readonly destroys?: true;
-  draw(stage: SwarmStage): readonly RawStep[];
+  readonly destroysData?: true;
+  generate(context: SwarmContext): readonly RawStep[];
 }
 
 /** Picks a random server or the leader. The leader is favoured because its faults have more effect. */
-export function drawHost({ random, servers }: SwarmStage): string {
+export function pickHost({ random, servers }: SwarmContext): string {
   return random.chance(0.3) ? 'leader' : random.pick(servers);
 }
 
-export function drawPair({ random, servers }: SwarmStage): readonly [string, string] {
+export function pickPair({ random, servers }: SwarmContext): readonly [string, string] {
   const first = random.pick(servers);
   const others = servers.filter((name) => name !== first);
   return [first, others.length === 0 ? first : random.pick(others)];
 }
 
 /** Formats a time or duration in the timeline's syntax. */
-export function moment(millis: number): string {
+export function formatMillis(millis: number): string {
   return `${Math.round(millis)}ms`;
 }
 
 /** Returns a step at `atMillis` that is skipped if it cannot be performed. */
 export function step(atMillis: number, action: Readonly<Record<string, unknown>>): RawStep {
-  return { at: moment(atMillis), ...action, else: 'skip' };
+  return { at: formatMillis(atMillis), ...action, else: 'skip' };
 }

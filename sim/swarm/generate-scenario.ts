@@ -5,7 +5,7 @@ import type { Workloads } from '../workloads/registry.ts';
 import { RandomStreams, type RandomStream } from '../core/random-streams.ts';
 import type { RawScenario } from '../scenario/parse-scenario.ts';
 import type { RawStep } from '../scenario/read-timeline.ts';
-import { moment, type SwarmFault } from './fault.ts';
+import { formatMillis, type SwarmFault } from './fault.ts';
 import { swarmFaults } from './registry.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
 
@@ -14,7 +14,7 @@ export const swarmMillis = 10_000;
 
 /** The Raft timing that `drydock server` ships with, and the share of scenarios that use it. */
 const shippedTiming = {
-  tick: moment(timingOf.default.store.tickMillis),
+  tick: formatMillis(timingOf.default.store.tickMillis),
   'election-ticks': timingOf.default.store.electionTicks,
 };
 const shippedTimingShare = 0.25;
@@ -29,16 +29,16 @@ export function drawScenario(seed: number): RawScenario {
   const streams = new RandomStreams(seed);
   const shape = streams.stream('swarm/shape');
   const members = shape.pick([1, 3, 3, 3, 5, 5]);
-  const workload = drawWorkloads(streams.stream('swarm/workloads'));
+  const workload = generateWorkloads(streams.stream('swarm/workloads'));
   const servers = Array.from({ length: members }, (_, i) => `server-${i + 1}`);
-  const timeline = drawTimeline(streams, servers, workload.membership !== undefined);
+  const timeline = generateTimeline(streams, servers, workload.membership !== undefined);
   return {
     name: `swarm-${seed}`,
     cluster: {
       store: members,
       ...(workload.membership === undefined ? {} : { spares: 1 + shape.integer(2) }),
       ...(timeline.some((each) => 'upgrade' in each) ? { release: 'older' } : {}),
-      tick: moment(shape.pick([20, 50, 100])),
+      tick: formatMillis(shape.pick([20, 50, 100])),
       'election-ticks': shape.pick([5, 10]),
       ...(streams.stream('swarm/timing').chance(shippedTimingShare) && shippedTiming),
       'request-timeout': '3s',
@@ -53,7 +53,7 @@ export function drawScenario(seed: number): RawScenario {
     workload,
     timeline,
     expect: { always: storeCheckers, liveness: '20s', finally: [{ converged: true }], within: '20s' },
-    duration: moment(swarmMillis),
+    duration: formatMillis(swarmMillis),
   };
 }
 
@@ -76,13 +76,13 @@ function isLong(items: number): boolean {
 }
 
 /** Generates the workloads: always `kv`, plus a random subset of the others. */
-function drawWorkloads(random: RandomStream): Workloads {
+function generateWorkloads(random: RandomStream): Workloads {
   const mix = (): number => random.integer(6);
   const client = (): { readonly client?: 'grpc' } => (random.chance(0.25) ? { client: 'grpc' } : {});
   const kv = {
     clients: 1 + random.integer(6),
     keys: 1 + random.integer(5),
-    pause: moment(random.pick([5, 20, 50, 200])),
+    pause: formatMillis(random.pick([5, 20, 50, 200])),
     mix: {
       get: mix(),
       put: 1 + mix(),
@@ -94,20 +94,20 @@ function drawWorkloads(random: RandomStream): Workloads {
     },
     ...client(),
   };
-  const some = <T>(chance: number, draw: () => T): T | undefined =>
-    random.chance(chance) ? draw() : undefined;
+  const some = <T>(chance: number, generate: () => T): T | undefined =>
+    random.chance(chance) ? generate() : undefined;
   const others = {
     watch: some(0.5, () => ({ watchers: 1 + random.integer(4), ...client() })),
     lease: some(0.4, () => ({ holders: 1 + random.integer(3), ...client() })),
     lock: some(0.3, () => ({ holders: 2 + random.integer(3), ...client() })),
     compact: some(0.4, () => ({
-      every: moment(random.between(100, 2000)),
+      every: formatMillis(random.between(100, 2000)),
       keep: random.integer(50),
       defragment: random.chance(0.5),
     })),
     auth: some(0.15, () => ({ users: 1 + random.integer(3) })),
-    snapshot: some(0.2, () => ({ every: moment(random.between(500, 3000)) })),
-    membership: some(0.2, () => ({ every: moment(random.between(500, 3000)) })),
+    snapshot: some(0.2, () => ({ every: formatMillis(random.between(500, 3000)) })),
+    membership: some(0.2, () => ({ every: formatMillis(random.between(500, 3000)) })),
   };
   return {
     kv,
@@ -119,7 +119,7 @@ function drawWorkloads(random: RandomStream): Workloads {
  * Generates the timeline. Each fault kind has its own random stream, so that removing one does not change the
  * others.
  */
-function drawTimeline(
+function generateTimeline(
   streams: RandomStreams,
   servers: readonly string[],
   membersChange: boolean,
@@ -127,17 +127,17 @@ function drawTimeline(
   const chooser = streams.stream('swarm/kinds');
   const meanPauseMillis = chooser.pick([200, 500, 1500]);
   const share = chooser.pick([0.1, 0.3, 0.6]);
-  const drawn = swarmFaults.filter(() => chooser.chance(share));
+  const enabled = swarmFaults.filter(() => chooser.chance(share));
   // A member with a destroyed disk may never recover, so together with member removals the cluster could
   // legitimately lose quorum.
-  const chosen = drawn.filter(({ destroys }) => !(membersChange && destroys === true));
+  const chosen = enabled.filter(({ destroysData: destroys }) => !(membersChange && destroys === true));
   const steps = chosen.flatMap((fault) =>
-    drawFault(fault, streams, servers, meanPauseMillis * chosen.length),
+    generateSteps(fault, streams, servers, meanPauseMillis * chosen.length),
   );
   return steps.toSorted((a, b) => millisOf(a) - millisOf(b));
 }
 
-function drawFault(
+function generateSteps(
   fault: SwarmFault,
   streams: RandomStreams,
   servers: readonly string[],
@@ -151,7 +151,7 @@ function drawFault(
     at += 1 + random.exponential(meanPauseMillis)
   ) {
     steps.push(
-      ...fault.draw({ random, servers, atMillis: at }).filter((step) => millisOf(step) < swarmMillis),
+      ...fault.generate({ random, servers, atMillis: at }).filter((step) => millisOf(step) < swarmMillis),
     );
   }
   return steps;

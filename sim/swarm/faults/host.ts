@@ -1,9 +1,9 @@
 import { crashPoints } from '../../../src/platform/fault-points.ts';
-import { drawHost, moment, step, type SwarmFault, type SwarmStage } from '../fault.ts';
+import { pickHost, formatMillis, step, type SwarmFault, type SwarmContext } from '../fault.ts';
 
 /** Returns the step that restarts a host, or none if the host stays down until all faults are cleared. */
-export function comesBack(
-  { random, atMillis }: SwarmStage,
+export function restartSteps(
+  { random, atMillis }: SwarmContext,
   host: string,
 ): readonly ReturnType<typeof step>[] {
   if (random.chance(0.2)) return [];
@@ -17,70 +17,70 @@ export function comesBack(
 export const hostFaults: readonly SwarmFault[] = [
   {
     name: 'power',
-    draw(stage) {
-      const host = stage.random.pick(stage.servers);
-      return [step(stage.atMillis, { crash: host }), ...comesBack(stage, host)];
+    generate(context) {
+      const host = context.random.pick(context.servers);
+      return [step(context.atMillis, { crash: host }), ...restartSteps(context, host)];
     },
   },
-  { name: 'power of the leader', draw: (stage) => [step(stage.atMillis, { crash: 'leader' })] },
+  { name: 'power of the leader', generate: (context) => [step(context.atMillis, { crash: 'leader' })] },
   {
     name: 'power of all',
-    draw: (stage) => [
-      step(stage.atMillis, { crash: 'servers' }),
-      step(stage.atMillis + stage.random.between(1, 500), { restart: 'servers' }),
+    generate: (context) => [
+      step(context.atMillis, { crash: 'servers' }),
+      step(context.atMillis + context.random.between(1, 500), { restart: 'servers' }),
     ],
   },
   {
     name: 'power without a word',
-    draw(stage) {
-      const host = stage.random.pick(stage.servers);
-      return [step(stage.atMillis, { crash: { host, silently: true } }), ...comesBack(stage, host)];
+    generate(context) {
+      const host = context.random.pick(context.servers);
+      return [step(context.atMillis, { crash: { host, silently: true } }), ...restartSteps(context, host)];
     },
   },
   {
     name: 'crash between two events',
-    draw(stage) {
-      const host = stage.random.pick(stage.servers);
-      const events = 1 + stage.random.integer(200);
+    generate(context) {
+      const host = context.random.pick(context.servers);
+      const events = 1 + context.random.integer(200);
       return [
-        step(stage.atMillis, { crash: { host, 'after-events': events } }),
-        step(stage.atMillis + stage.random.between(500, 3000), { restart: host }),
+        step(context.atMillis, { crash: { host, 'after-events': events } }),
+        step(context.atMillis + context.random.between(500, 3000), { restart: host }),
       ];
     },
   },
   {
     name: 'crash at a point',
-    draw: (stage) => [
-      step(stage.atMillis, {
+    generate: (context) => [
+      step(context.atMillis, {
         'crash-point': {
-          host: stage.random.pick(stage.servers),
-          point: stage.random.pick(crashPoints),
-          nth: 1 + stage.random.integer(3),
-          'restart-after': moment(stage.random.between(1, 2000)),
+          host: context.random.pick(context.servers),
+          point: context.random.pick(crashPoints),
+          nth: 1 + context.random.integer(3),
+          'restart-after': formatMillis(context.random.between(1, 2000)),
         },
       }),
     ],
   },
   {
     name: 'kill',
-    draw(stage) {
-      const host = stage.random.pick(stage.servers);
-      return [step(stage.atMillis, { kill: host }), ...comesBack(stage, host)];
+    generate(context) {
+      const host = context.random.pick(context.servers);
+      return [step(context.atMillis, { kill: host }), ...restartSteps(context, host)];
     },
   },
   {
     name: 'pause',
-    draw: (stage) => [
-      step(stage.atMillis, {
-        pause: { host: drawHost(stage), for: moment(stage.random.between(100, 3500)) },
+    generate: (context) => [
+      step(context.atMillis, {
+        pause: { host: pickHost(context), for: formatMillis(context.random.between(100, 3500)) },
       }),
     ],
   },
   {
     name: 'rare branches',
-    draw: (stage) => [
-      step(stage.atMillis, { rare: { host: 'servers' } }),
-      step(stage.atMillis + stage.random.between(500, 5000), { mend: 'servers' }),
+    generate: (context) => [
+      step(context.atMillis, { rare: { host: 'servers' } }),
+      step(context.atMillis + context.random.between(500, 5000), { mend: 'servers' }),
     ],
   },
 ];

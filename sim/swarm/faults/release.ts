@@ -4,7 +4,7 @@ import { step, type SwarmFault } from '../fault.ts';
 export const releaseFaults: readonly SwarmFault[] = [
   {
     name: 'rolling upgrade',
-    draw({ random, servers, atMillis }) {
+    generate({ random, servers, atMillis }) {
       let at = atMillis;
       return servers.map((host) => {
         at += random.between(1, 2000);
