@@ -4,7 +4,7 @@ import type { Node } from '../../src/api/types/node.ts';
 import type { Pod, PodStatus } from '../../src/api/types/pod.ts';
 import type { Service } from '../../src/api/types/service.ts';
 
-/** Objects as the server would hold them, with only what a test wants to say. */
+/** Builders for stored objects. A test specifies only the fields that it cares about. */
 
 export function meta(name: string, more: Partial<ObjectMeta> = {}): ObjectMeta {
   return {

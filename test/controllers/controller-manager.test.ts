@@ -14,7 +14,7 @@ import { node, ownedByWeb, pod, replicationController, service } from './builder
 
 const leaseTiming = { leaseDurationMillis: 4_000, renewDeadlineMillis: 3_000, retryPeriodMillis: 500 };
 
-/** A cluster without kubelets and scheduler: the test plays them. */
+/** A cluster without kubelets or a scheduler. The test simulates them. */
 function setup(managers = 1, timing: ControllerTiming = fastControllerTiming) {
   const clock = new FakeClock();
   const http = new FakeHttp();
@@ -49,7 +49,10 @@ function setup(managers = 1, timing: ControllerTiming = fastControllerTiming) {
     server.put('/api/v1/nodes', node(name));
     alive.add(name);
   };
-  /** Lets time pass in seconds; kubelets renew, end terminating pods, and a scheduler uses `alive` in turn. */
+  /**
+   * Advances time in seconds. Kubelets renew leases and finish terminating pods, and pods are bound to
+   * `alive` in turn.
+   */
   const pass = async (seconds: number): Promise<void> => {
     for (let second = 0; second < seconds; second++) {
       heartbeats();
@@ -101,7 +104,7 @@ describe('the controllers together', () => {
     await pass(4);
     const living = pods().filter(({ metadata }) => metadata.deletionTimestamp === undefined);
     expect(living.map(({ spec }) => spec.nodeName)).toEqual(['n2', 'n2']);
-    // By default nobody claims that the pods behind a partition have ended.
+    // By default, pods behind a partition are not force-deleted.
     expect(pods()).toHaveLength(4);
     alive.add('n1');
     server.put('/api/v1/nodes', { ...nodeOf('n1'), status: node('n1').status });
@@ -227,7 +230,7 @@ describe('the controllers together', () => {
       spec: { finalizers: ['kubernetes'] },
     });
     await pass(3);
-    // The pod is ending on its node: all else waits for it.
+    // The pod is still terminating, so the other resources wait for it.
     expect(server.objects('/api/v1/configmaps')).toHaveLength(1);
     expect(server.objects('/api/v1/namespaces')).toHaveLength(1);
     server.remove('/api/v1/namespaces/default/pods/p');

@@ -10,15 +10,17 @@ import { fastControllerTiming } from '../../src/controllers/timing.ts';
 import { FakeApiServer } from '../client/fake-api-server.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
 
-/** Controllers on a naive API server. Time passes when the test says so; the lab plays scheduler and kubelet. */
+/**
+ * Runs controllers against a fake API server with a manual clock, and simulates the scheduler and kubelets.
+ */
 export class Lab {
   readonly platform = createFakePlatform();
   readonly server = new FakeApiServer();
-  /** Whether a pod gets ready within the next `step`. */
+  /** Whether a pod becomes ready in the next `step`. */
   isHealthy: (pod: Pod) => boolean = () => true;
-  /** What becomes of a pod once it has started. */
+  /** Decides the outcome of a pod that has started. */
   endOf: (pod: Pod) => 'Running' | 'Succeeded' | 'Failed' = () => 'Running';
-  /** Called after every step: what must always hold. */
+  /** An invariant that is checked after every step. */
   always: () => void = () => {};
   readonly #stop = new AbortController();
   readonly #running: Promise<unknown>;
@@ -53,7 +55,9 @@ export class Lab {
     return this.server.objects<Pod>('/api/v1/pods');
   }
 
-  /** One second: kubelets end terminating pods and start new ones, then controllers act. */
+  /**
+   * Advances one second: kubelets finish terminating pods and start new ones, and then the controllers run.
+   */
   async step(): Promise<void> {
     for (const pod of this.pods()) {
       const { name, namespace = '', deletionTimestamp } = pod.metadata;
@@ -95,7 +99,7 @@ export class Lab {
   }
 }
 
-/** A controller that is given more than the lab has. */
+/** Wraps a controller so that it receives additional context. */
 export function given(controller: Controller, more: Partial<ControllerContext>): Controller {
   return { ...controller, start: (context) => controller.start({ ...context, ...more }) };
 }

@@ -8,7 +8,7 @@ import { meta, pod } from '../builders.ts';
 import { Lab } from '../lab.ts';
 
 let lab: Lab;
-/** Thousandths of a CPU that each pod uses; undefined: nobody serves metrics. */
+/** CPU usage of each pod in millicores. Undefined means that the metrics API is not served. */
 let usage: number | undefined;
 
 const path = '/apis/apps/v1/namespaces/default/deployments/web';

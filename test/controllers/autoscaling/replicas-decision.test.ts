@@ -13,7 +13,7 @@ import { pod } from '../builders.ts';
 const nowMillis = Date.parse('2026-12-01T12:00:00Z');
 const ago = (seconds: number): string => new Date(nowMillis - seconds * 1000).toISOString();
 
-/** A pod that used so much; a word instead: it says nothing, or is not to be believed. */
+/** A pod's usage, or a keyword for a pod whose sample is missing or must be ignored. */
 type Use = number | 'silent' | 'pending' | 'starting' | 'going' | 'failed';
 
 function play(uses: readonly Use[], isCpu: boolean) {

@@ -24,7 +24,7 @@ function autoscaler(behavior?: Behavior): HorizontalPodAutoscaler {
   };
 }
 
-/** What becomes of `current` when the metrics want this much, one look every 15 seconds. */
+/** Returns the replica counts that follow from the given recommendations, evaluated every 15 seconds. */
 function follow(
   current: number,
   wanted: readonly number[],
@@ -52,7 +52,7 @@ describe('an autoscaler', () => {
     const wanted = [2, 2, 8, ...Array.from({ length: 20 }, () => 2)];
     const replicas = follow(10, wanted);
     expect(replicas.slice(0, 20)).toEqual(Array.from({ length: 20 }, () => 10));
-    // First to what was wanted since, then on.
+    // It first drops to the highest recommendation in the window, and then further.
     expect(replicas.slice(20)).toEqual([8, 8, 2]);
   });
 

@@ -6,7 +6,7 @@ import { Pkcs10CertificateRequestGenerator, SubjectAlternativeNameExtension } fr
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
-/** A request for a certificate as PEM in base64, as `spec.request` has it. */
+/** Returns a base64-encoded PEM certificate request, as in `spec.request`. */
 export async function certificateRequest(
   name: string,
   alternatives: ConstructorParameters<typeof SubjectAlternativeNameExtension>[0] = [],

@@ -59,7 +59,7 @@ it('endpoints tell in one object who is ready and who is not, and go with their 
   server.remove('/api/v1/namespaces/default/endpoints/web');
   await lab.pass(2);
   expect(shown()?.subsets).toHaveLength(1);
-  // They are ours: proxies have slices of the pods already.
+  // Managed Endpoints are not mirrored, because the pods already have slices.
   expect(server.objects('/apis/discovery.k8s.io/v1/endpointslices')).toEqual([]);
   server.remove('/api/v1/namespaces/default/services/web');
   await lab.pass(2);

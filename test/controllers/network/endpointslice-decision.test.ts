@@ -12,9 +12,9 @@ const serving = (name: string, ip = '10.244.0.5'): Pod => pod(name, { node: 'n1'
 
 let names = 0;
 
-/** What the server holds after the changes are written. */
+/** Returns the slices that the server stores after the changes. */
 function apply(slices: readonly EndpointSlice[], changes: SliceChanges): EndpointSlice[] {
-  // The server gives back its own order of keys, not the one that was sent.
+  // The server returns keys in its own order.
   const named = ({ ports, ...slice }: NewObject<EndpointSlice>): EndpointSlice => ({
     ...slice,
     metadata: { ...meta(`web-${names++}`), ...slice.metadata },

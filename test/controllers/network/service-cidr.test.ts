@@ -33,7 +33,7 @@ it('a block that is deleted stays until no Service has an address that is in it 
   lab.server.remove(`${addresses}/10.0.0.7`);
   await lab.pass(2);
   expect(found('old')?.metadata.finalizers).toHaveLength(1);
-  // The last one is in another block as well now.
+  // The last address is now covered by another range too.
   lab.server.put(ranges, { metadata: { name: 'new' }, spec: { cidrs: ['fd00::/108'] } });
   await lab.pass(2);
   expect(found('old')?.metadata.finalizers ?? []).toEqual([]);

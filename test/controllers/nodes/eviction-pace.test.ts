@@ -4,7 +4,7 @@ import type { Node } from '../../../src/api/types/node.ts';
 import { EvictionLimiter } from '../../../src/controllers/nodes/eviction-limiter.ts';
 import { node } from '../builders.ts';
 
-/** Nodes of a zone, the first `down` of which are not ready. */
+/** Returns the nodes of a zone. The first `down` of them are not ready. */
 function zone(name: string, count: number, down: number): readonly Node[] {
   return Array.from({ length: count }, (_, index) => {
     const made = node(`${name}${index}`, index < down ? 'Unknown' : 'True');
@@ -13,7 +13,7 @@ function zone(name: string, count: number, down: number): readonly Node[] {
   });
 }
 
-/** How many nodes lose their pods within so many seconds, when it is looked every five. */
+/** Returns how many nodes are evicted within the given time, checking every five seconds. */
 function evicted(nodes: readonly Node[], seconds: number): number {
   const pace = new EvictionLimiter({ usual: 0.1, secondary: 0.01 });
   let current = nodes;
