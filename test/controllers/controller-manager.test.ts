@@ -86,7 +86,7 @@ const taintsOf = ({ spec }: Node): string[] =>
   (spec.taints ?? []).map(({ key, effect }) => `${key}:${effect}`);
 
 describe('the controllers together', () => {
-  it('move pods from a node that fell silent to one that lives', async () => {
+  it('move pods from an unresponsive node to a healthy one', async () => {
     const { server, alive, addNode, pass, pods, nodeOf, end } = setup();
     addNode('n1');
     addNode('n2');
@@ -114,7 +114,7 @@ describe('the controllers together', () => {
     await end();
   });
 
-  it('give up stranded pods if the profile says so', async () => {
+  it('force-delete stranded pods if the timing profile enables it', async () => {
     const { server, alive, addNode, pass, pods, end } = setup(1, {
       ...fastControllerTiming,
       forceDeleteUnreachableAfterMillis: 3_000,
@@ -129,7 +129,7 @@ describe('the controllers together', () => {
     await end();
   });
 
-  it('evict nobody when every node is silent, and give all a full grace period afterwards', async () => {
+  it('evict nothing while all nodes are unresponsive, and grant a full grace period afterwards', async () => {
     const { server, alive, addNode, pass, pods, nodeOf, end } = setup();
     addNode('n1');
     addNode('n2');
@@ -165,7 +165,7 @@ describe('the controllers together', () => {
   it.each([
     ['is removed', 'DeletionByPodGC'],
     ['is said to be out of service', 'DeletionByTaintManager'],
-  ])('tell whoever holds a pod that it failed, and why, when its node %s', async (fate, reason) => {
+  ])('mark a pod as Failed with a reason when its node %s', async (fate, reason) => {
     const { server, alive, addNode, pass, pods, nodeOf, end } = setup();
     addNode('n1');
     addNode('n2');
@@ -183,7 +183,7 @@ describe('the controllers together', () => {
     await end();
   });
 
-  it('keep the endpoints of a service, and drop them with it', async () => {
+  it("maintain a Service's endpoints and delete them with it", async () => {
     const { server, addNode, pass, end } = setup();
     const slices = () => server.objects<EndpointSlice>('/apis/discovery.k8s.io/v1/endpointslices');
     addNode('n1');
@@ -199,7 +199,7 @@ describe('the controllers together', () => {
     await end();
   });
 
-  it('delete the pods of a controller that is gone, and spare those it orphaned', async () => {
+  it('delete the pods of a deleted controller, unless it orphaned them', async () => {
     const { server, addNode, pass, pods, end } = setup();
     addNode('n1');
     const web = replicationController(2);
@@ -219,7 +219,7 @@ describe('the controllers together', () => {
     await end();
   });
 
-  it('empty a namespace that is being deleted, then let it go', async () => {
+  it('empty a terminating namespace and then finalize it', async () => {
     const { server, pass, end } = setup();
     const going = { name: 'default', deletionTimestamp: '2026-11-23T00:00:00Z' };
     server.put('/api/v1/configmaps', { kind: 'ConfigMap', metadata: { namespace: 'default', name: 'a' } });
@@ -240,7 +240,7 @@ describe('the controllers together', () => {
     await end();
   });
 
-  it('M5: run in one manager; another takes over when it stops or is cut off', async () => {
+  it('run in one manager, and fail over when it stops or is partitioned', async () => {
     const { http, server, stops, addNode, pass, pods, end } = setup(3);
     const holder = () =>
       server.get<Lease>('/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kube-controller-manager')

@@ -77,7 +77,7 @@ beforeEach(() => {
 });
 afterEach(() => lab.end());
 
-it('scales a deployment by what its pods use of their requests, and says so', async () => {
+it("scales a Deployment by its pods' CPU utilization and reports it", async () => {
   await lab.pass(2);
   expect(replicas()).toBe(2);
   expect(shown()).toMatchObject({
@@ -94,7 +94,7 @@ it('scales a deployment by what its pods use of their requests, and says so', as
   expect(condition('AbleToScale')).toMatchObject({ status: 'True', reason: 'SucceededRescale' });
 });
 
-it('leaves everything as it is while nobody can tell', async () => {
+it('does not scale while metrics are unavailable', async () => {
   usage = undefined;
   await lab.pass(2);
   expect(replicas()).toBe(2);
@@ -119,14 +119,14 @@ const podsMetric = (metric: object) => ({
 it.each([
   ['AbleToScale', { scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: '\ud800' } }],
   ['ScalingActive', podsMetric({ name: 'a', selector: { matchLabels: { a: '\ud800' } } })],
-])('says that it is not %s for half of a character, which no URL can hold', async (type, spec) => {
+])('reports that it is not %s for a lone surrogate, which cannot be encoded in a URL', async (type, spec) => {
   change(spec);
   await lab.pass(2);
   expect(condition(type)).toMatchObject({ status: 'False' });
 });
 
 it.each([{}, { value: 'NaN' }, { value: '9'.repeat(400) }, { value: 'a', windowSeconds: 0.5 }])(
-  'has no metric where an adapter tells no amount (%#)',
+  'treats an invalid quantity from an adapter as a missing metric (%#)',
   async (item) => {
     const { intercept } = lab.server;
     const items = [{ describedObject: { name: 'a' }, ...item }];

@@ -40,7 +40,7 @@ const tolerances = { up: 0.1, down: 0.1 };
 const requests = new Map(Array.from({ length: 10 }, (_, index) => [`p${index}`, 1000]));
 const half: PodsTarget = { averageUtilization: 50, requests };
 
-describe('pods ask for replicas by what they use', () => {
+describe('replica proposals from pod usage', () => {
   it.each<readonly [string, readonly Use[], number]>([
     ['more, rounded up', [600, 700, 800], 5],
     ['fewer', [100, 200, 300], 2],
@@ -60,7 +60,7 @@ describe('pods ask for replicas by what they use', () => {
     expect(replicasForPods({ ...metric, target: half }, situation)).toMatchObject({ replicas });
   });
 
-  it('of other things than CPU believe pods that start', () => {
+  it('use the samples of starting pods for metrics other than CPU', () => {
     const { pods, metric } = play([1000, 'starting'], false);
     const situation = { currentReplicas: 2, pods, tolerances, nowMillis };
     expect(replicasForPods({ ...metric, target: { averageValue: 500 } }, situation)).toEqual({
@@ -72,14 +72,14 @@ describe('pods ask for replicas by what they use', () => {
   it.each<readonly [readonly Use[], RegExp]>([
     [[], /^no pods/],
     [['silent', 'pending'], /^did not receive metrics/],
-  ])('cannot say of %j', (uses, why) => {
+  ])('return an error for %j', (uses, why) => {
     const { pods, metric } = play(uses, true);
     const situation = { currentReplicas: 2, pods, tolerances, nowMillis };
     expect(replicasForPods({ ...metric, target: half }, situation)).toMatch(why);
   });
 });
 
-it('a value for all asks by the ready pods, a share for each by itself', () => {
+it('a total value scales by ready pods, and an average value by the per-pod target', () => {
   const { pods } = play([0, 0, 'starting'], false);
   const situation = { currentReplicas: 3, pods, tolerances, nowMillis };
   expect(replicasForValue(30_000, 10_000, situation)).toBe(6);

@@ -43,12 +43,12 @@ function follow(
 }
 
 describe('an autoscaler', () => {
-  it('doubles at most, or adds four, each 15 seconds, up to its maximum', () => {
+  it('at most doubles or adds four pods every 15 seconds, up to its maximum', () => {
     expect(follow(1, [50, 50, 50, 50, 50])).toEqual([5, 10, 20, 40, 50]);
     expect(follow(10, [50, 50], undefined, 15)).toEqual([15, 15]);
   });
 
-  it('goes down when nothing has asked for more during five minutes', () => {
+  it('scales down only after five minutes without a higher recommendation', () => {
     const wanted = [2, 2, 8, ...Array.from({ length: 20 }, () => 2)];
     const replicas = follow(10, wanted);
     expect(replicas.slice(0, 20)).toEqual(Array.from({ length: 20 }, () => 10));
@@ -56,7 +56,7 @@ describe('an autoscaler', () => {
     expect(replicas.slice(20)).toEqual([8, 8, 2]);
   });
 
-  it('obeys its policies: at most so many in a period, or the careful one, or none', () => {
+  it('applies its policies per period, with selectPolicy Max, Min or Disabled', () => {
     const window = { stabilizationWindowSeconds: 0 };
     const slow = { type: 'Pods', value: 2, periodSeconds: 60 } as const;
     const tenth = { type: 'Percent', value: 10, periodSeconds: 60 } as const;
@@ -71,12 +71,12 @@ describe('an autoscaler', () => {
     expect(follow(10, [30], { scaleUp: { selectPolicy: 'Disabled' } })).toEqual([10]);
   });
 
-  it('waits to go up, where it is told to, for the least that was wanted meanwhile', () => {
+  it('scales up to the lowest recommendation in the stabilization window', () => {
     const scaleUp = { stabilizationWindowSeconds: 30 };
     expect(follow(4, [8, 6, 8, 8], { scaleUp })).toEqual([4, 4, 6, 8]);
   });
 
-  it('says what held it back', () => {
+  it('reports which limit applied', () => {
     const limits = limitsOf(autoscaler());
     const history: ScalingHistory = { recommendations: [{ replicas: 9, atMillis: 0 }], changes: [] };
     const at = { current: 9, min: 1, max: 12, nowMillis: 1000 };

@@ -59,11 +59,11 @@ describe('signers', () => {
     [kubeletServing, serving, clientUsages, /^usages did not match/],
     [client, ofNode, ['client auth', 'server auth'], /^invalid usage .* server auth$/],
     [client, ofNode, ['digital signature'], /^missing required usage/],
-  ])('%s refuses %j for %j', (signer, requested, usages, why) => {
+  ])('%s rejects %j with %j', (signer, requested, usages, why) => {
     expect(signerRules.get(signer)!(requested, new Set(usages))).toMatch(why);
   });
 
-  it('have a rule of their own for what nodes get as kube-proxy: its name and nothing else', () => {
+  it('accept a kube-proxy certificate with only its fixed name', () => {
     const ofProxy = { ...ofNode, commonName: 'system:kube-proxy', organizations: [] };
     const problem = (more: object, usages = clientUsages): string | undefined =>
       proxyClientRule({ ...ofProxy, ...more }, new Set(usages));
@@ -74,7 +74,7 @@ describe('signers', () => {
     expect(problem({}, servingUsages)).toMatch(/^usages did not match/);
   });
 
-  it('give as long as was asked for, between ten minutes and a year', () => {
+  it('grant the requested lifetime, clamped to between ten minutes and a year', () => {
     const minutes = (seconds: number | undefined): readonly number[] => {
       const { notBeforeMillis, notAfterMillis } = validityOf(seconds, 0);
       return [notBeforeMillis / 60_000, notAfterMillis / 60_000];
@@ -86,7 +86,7 @@ describe('signers', () => {
   });
 });
 
-describe('requests for certificates', () => {
+describe('certificate signing requests', () => {
   let lab: Lab;
   afterEach(() => lab.end());
 
@@ -113,7 +113,7 @@ describe('requests for certificates', () => {
     ['system:node:agent-1', 'selfnodeclient', /self kubelet/, {}],
     ['system:bootstrap:abcdef', 'nodeclient', /approving kubelet/, {}],
     ['system:node:agent-1', 'nodeproxyclient', /approving kube-proxy/, ofProxy],
-  ])('of %s are approved once he has the right to %s', async (username, right, message, more) => {
+  ])('from %s are approved once the requester may create %s', async (username, right, message, more) => {
     lab = new Lab(certificateApproving);
     let isAllowed = false;
     lab.server.intercept = ({ method, path, body }) => {
@@ -162,7 +162,7 @@ describe('requests for certificates', () => {
   it.each([
     ['of kube-proxy, by somebody who is no node', { ...ofProxy, groups: ['system:authenticated'] }],
     ['of somebody else, by a node', { ...ofProxy, request: nodeRequest }],
-  ])('%s, wait for a person', async (_what, more) => {
+  ])('%s, wait for manual approval', async (_what, more) => {
     lab = new Lab(certificateApproving);
     lab.server.intercept = ({ method, path }) =>
       method === 'POST' && path.includes('subjectaccessreviews')
@@ -173,7 +173,7 @@ describe('requests for certificates', () => {
     expect(shown()?.status).toEqual({});
   });
 
-  it('are signed when they are approved, once, and refused for good where a rule says so', async () => {
+  it('are signed once after approval, or permanently failed if they violate a rule', async () => {
     const signed: SigningOptions[] = [];
     const signCertificate = async (_request: Uint8Array, terms: SigningOptions): Promise<string> => {
       signed.push(terms);
@@ -196,7 +196,7 @@ describe('requests for certificates', () => {
     expect(signed).toHaveLength(1);
   });
 
-  it('go an hour after the answer, and after a day without one', async () => {
+  it('are deleted an hour after completion, or after a day if still pending', async () => {
     lab = new Lab(certificateCleaner);
     const createdMillis = Date.parse('2026-11-23T00:00:00Z');
     const hours = (status: object): number => {

@@ -29,7 +29,7 @@ it.each([
     [],
     /a name of the API server/,
   ],
-])('lets a node serve as itself alone', (request, username, nodes, problem) => {
+])("approves only a node's own name and addresses", (request, username, nodes, problem) => {
   const found = servingProblem(request, username, nodes);
   if (problem === undefined) expect(found).toBeUndefined();
   else expect(found).toMatch(problem);

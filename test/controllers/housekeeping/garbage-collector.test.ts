@@ -25,7 +25,7 @@ const left = (): string[] =>
     .flatMap((collection) => lab.server.objects(collection))
     .map(({ metadata }) => metadata.name);
 
-it('deletes whatever was owned by what is gone, of any kind', async () => {
+it('deletes the dependents of a deleted owner, of any kind', async () => {
   lab = new Lab(garbageCollector);
   const owner = put('apps/v1', 'Deployment', 'web');
   put('v1', 'ConfigMap', 'settings', ownedBy(owner));
@@ -43,7 +43,7 @@ it('deletes whatever was owned by what is gone, of any kind', async () => {
   expect(left()).toEqual(['free']);
 });
 
-it('lets an owner go after all that is below it', async () => {
+it('deletes an owner after all its dependents in foreground deletion', async () => {
   lab = new Lab(garbageCollector);
   const deployment = put('apps/v1', 'Deployment', 'web');
   const set = put('apps/v1', 'ReplicaSet', 'web-1', ownedBy(deployment));
@@ -61,7 +61,7 @@ it('lets an owner go after all that is below it', async () => {
   expect(left()).toEqual([]);
 });
 
-it('sets free what an owner leaves behind', async () => {
+it('orphans the dependents of an owner on request', async () => {
   lab = new Lab(garbageCollector);
   const owner = put('apps/v1', 'ReplicaSet', 'web');
   put('v1', 'Pod', 'a', ownedBy(owner));
@@ -76,7 +76,7 @@ it('sets free what an owner leaves behind', async () => {
   expect(lab.pods()[0]?.metadata.ownerReferences).toEqual([]);
 });
 
-it('takes no owner for gone because a copy in another namespace names it', async () => {
+it('does not treat an owner as absent because of a reference from another namespace', async () => {
   lab = new Lab(garbageCollector);
   const owner = put('apps/v1', 'Deployment', 'web');
   put('v1', 'ConfigMap', 'copy', { ...ownedBy(owner), namespace: 'other' });
@@ -86,7 +86,7 @@ it('takes no owner for gone because a copy in another namespace names it', async
   expect(left()).toEqual(['web', 'own']);
 });
 
-it('lets an owner go whose dependant stays with another', async () => {
+it('deletes an owner whose dependent has another owner', async () => {
   lab = new Lab(garbageCollector);
   const owners = ['a', 'b'].map((name) => put('apps/v1', 'Deployment', name));
   put('v1', 'ConfigMap', 'shared', {

@@ -35,11 +35,11 @@ describe('decideDependant', () => {
       expect(decision.ownerReferences).toEqual([object.metadata.ownerReferences![1]]);
   });
 
-  it('leaves what is going already', () => {
+  it('keeps an object that is already terminating', () => {
     expect(decideDependent(owned(['absent'], { deletionTimestamp }), ['absent'], []).action).toBe('keep');
   });
 
-  it('deletes as far down as the owner waits, and breaks circles', () => {
+  it('propagates foreground deletion and breaks ownership cycles', () => {
     const below = pod('below');
     expect(decideDependent(owned(['waiting']), ['waiting'], [below])).toEqual({
       action: 'delete',
@@ -53,7 +53,7 @@ describe('decideDependant', () => {
     expect(decideDependent(unblocked, ['waiting'], [above])).toMatchObject({ unblocks: false });
   });
 
-  it('deletes as the object itself was told', () => {
+  it("uses the propagation policy in the object's finalizers", () => {
     const orphaning = owned(['absent'], { finalizers: ['orphan'] });
     expect(decideDependent(orphaning, ['absent'], [])).toMatchObject({ policy: 'Orphan' });
     expect(decideDependent(owned(['absent']), ['absent'], [])).toMatchObject({ policy: 'Background' });
@@ -71,16 +71,16 @@ describe('decideOwner', () => {
     pod('c', { metadata: { ownerReferences: [{ ...reference, blockOwnerDeletion: false }] } }),
   ];
 
-  it('does nothing for an owner that stays or has no such finalizer', () => {
+  it('does nothing for an owner that is not terminating or has no such finalizer', () => {
     expect(decideOwner(owner(['orphan'], false), dependants).action).toBe('keep');
     expect(decideOwner(owner(['example.com/mine']), dependants).action).toBe('keep');
   });
 
-  it('orphans all', () => {
+  it('orphans all dependents', () => {
     expect(decideOwner(owner(['orphan']), dependants)).toEqual({ action: 'orphan', dependants });
   });
 
-  it('waits for dependants that block, and for no others', () => {
+  it('waits only for blocking dependents', () => {
     expect(decideOwner(owner(['foregroundDeletion']), dependants)).toEqual({
       action: 'wait',
       dependants: [dependants[0], dependants[1]],

@@ -12,7 +12,7 @@ it.each([
   ['DiscoveryFailed', '/apis', 200, silent, 'a.io/v1: stale GroupVersion discovery'],
   ['ContentDeletionFailed', '/apis/apps/v1/namespaces/old/replicasets', 403, refusal, '1 remaining: not now'],
 ])(
-  'a namespace is emptied as far as can be, and stays while %s',
+  'a namespace is emptied as far as possible, and remains while %s',
   async (reason, path, status, answer, message) => {
     const lab = new Lab(namespace);
     const { server, platform } = lab;

@@ -18,18 +18,18 @@ const nothing = {
 };
 
 describe('podsToCollect', () => {
-  it('takes the pods of a node that is gone', () => {
+  it('collects the pods of a deleted node', () => {
     const pods = [pod('a', { node: 'n1' }), pod('b', { node: 'n2' }), pod('c')];
     const collected = podsToCollect({ ...nothing, pods, missingNodes: new Set(['n2']) });
     expect(collected).toEqual([{ pod: pods[1], reason: 'NodeGone' }]);
   });
 
-  it('takes a terminating pod that was never scheduled', () => {
+  it('collects a terminating pod that was never scheduled', () => {
     const pods = [pod('a', { metadata: terminating }), pod('b', { node: 'n1', metadata: terminating })];
     expect(podsToCollect({ ...nothing, pods })).toEqual([{ pod: pods[0], reason: 'NeverScheduled' }]);
   });
 
-  it('takes stranded pods only when they are given up', () => {
+  it('collects stranded pods only after the force-delete timeout', () => {
     const pods = [pod('a', { node: 'n1', metadata: terminating })];
     const nodes = new Map([['n1', silent]]);
     expect(isStranded(pods[0]!, nodes)).toBe(true);
@@ -42,7 +42,7 @@ describe('podsToCollect', () => {
     ]);
   });
 
-  it('keeps the newest of the terminated', () => {
+  it('retains the newest terminated pods', () => {
     const pods = Array.from({ length: terminatedPodsMax + 2 }, (_, i) =>
       pod(`p${i}`, {
         node: 'n1',

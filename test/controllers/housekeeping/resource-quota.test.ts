@@ -15,7 +15,7 @@ function pod(name: string, cpu: string): void {
   lab.server.put('/api/v1/pods', { apiVersion: 'v1', kind: 'Pod', metadata: meta(name), spec });
 }
 
-it('counts what there is, and again when something goes or ends', async () => {
+it('calculates usage, and recalculates it when an object is deleted or terminates', async () => {
   lab = new Lab(resourceQuota);
   const hard = {
     'requests.cpu': '4',

@@ -23,7 +23,7 @@ function token(id: string, more: Readonly<Record<string, string>>): void {
   });
 }
 
-it('what strangers may know is signed with each token that is for it, until the token is over and gone', async () => {
+it('cluster-info is signed with each signing token, until the token expires and is deleted', async () => {
   lab = new Lab(bootstrapSigner, tokenCleaner);
   const kubeconfig = 'clusters: []';
   lab.server.put('/api/v1/configmaps', {

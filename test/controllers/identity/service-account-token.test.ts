@@ -31,7 +31,7 @@ beforeEach(() => {
 
 afterEach(() => lab.end());
 
-it('a Secret gets the token of its account, and goes with that account', async () => {
+it("a Secret gets its account's token, and is deleted with the account", async () => {
   await askForToken();
   const { token = '', ...others } = stored()?.data ?? {};
   expect(others).toEqual({ 'ca.crt': btoa('authority'), namespace: btoa('default') });
@@ -44,7 +44,7 @@ it('a Secret gets the token of its account, and goes with that account', async (
   expect(stored()).toBeUndefined();
 });
 
-it('a Secret of an earlier account of that name is deleted', async () => {
+it('a Secret of a previous account with the same name is deleted', async () => {
   await askForToken({ 'kubernetes.io/service-account.uid': 'earlier' });
   expect(stored()).toBeUndefined();
 });

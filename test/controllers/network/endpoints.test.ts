@@ -13,7 +13,7 @@ afterEach(async () => {
   lab = undefined;
 });
 
-it('a service of two families has slices of both, with names, zones, and hints for who is near', () => {
+it('a dual-stack Service gets slices of both families, with host names, zones and topology hints', () => {
   const ips = { podIPs: [{ ip: '10.0.0.1' }, { ip: 'fd00::1' }] };
   const plain = pod('web-0', { node: 'n1', ready: true });
   const spec = { ...plain.spec, hostname: 'web-0', subdomain: 'web' };
@@ -35,7 +35,7 @@ it('a service of two families has slices of both, with names, zones, and hints f
   expect(reconcileSlices(both, [], []).create.map((slice) => slice.addressType)).toEqual(['IPv6', 'IPv4']);
 });
 
-it('endpoints tell in one object who is ready and who is not, and go with their service', async () => {
+it('Endpoints list ready and unready addresses in one object, and are deleted with their Service', async () => {
   lab = new Lab(endpoints, endpointSliceMirroring);
   lab.isHealthy = () => false;
   const { server } = lab;
@@ -66,7 +66,7 @@ it('endpoints tell in one object who is ready and who is not, and go with their 
   expect(shown()).toBeUndefined();
 });
 
-it('what somebody wrote for a service without a selector stands in slices, too', async () => {
+it('user-managed Endpoints of a Service without a selector are mirrored to slices', async () => {
   lab = new Lab(endpoints, endpointSliceMirroring);
   const { server } = lab;
   const { selector: _, ...spec } = service().spec;

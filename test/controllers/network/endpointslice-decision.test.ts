@@ -35,7 +35,7 @@ const writesOf = ({ create, update, delete: remove }: SliceChanges): number[] =>
 ];
 
 describe('reconcileSlices', () => {
-  it('makes a slice with what proxies need', () => {
+  it('creates a slice with the fields that proxies need', () => {
     expect(reconcileSlices(service(), [serving('a')], []).create).toEqual([
       {
         apiVersion: 'discovery.k8s.io/v1',
@@ -124,14 +124,14 @@ describe('reconcileSlices', () => {
     expect(writesOf(reconcileSlices(service(), [], slices))).toEqual([0, 1, 0]);
   });
 
-  it('knows an empty slice as the server writes it', () => {
+  it('recognizes an empty slice as the server serializes it', () => {
     const [slice] = apply([], reconcileSlices(service(), [], []));
     expect(writesOf(reconcileSlices(service(), [], [{ ...slice!, endpoints: null, ports: null }]))).toEqual([
       0, 0, 0,
     ]);
   });
 
-  it('splits at the bound, and fills what has room before making more', () => {
+  it('splits at the size limit, and fills existing slices before creating more', () => {
     const pods = Array.from({ length: endpointsPerSliceMax + 20 }, (_, i) => serving(`p${i}`, `10.0.0.${i}`));
     const slices = apply([], reconcileSlices(service(), pods, []));
     expect(slices.map(({ endpoints }) => endpoints?.length)).toEqual([endpointsPerSliceMax, 20]);
@@ -140,14 +140,14 @@ describe('reconcileSlices', () => {
     expect(changes.update[0]?.metadata.uid).toBe(slices[1]?.metadata.uid);
   });
 
-  it('heals the duplicates that a stale cache made', () => {
+  it('removes duplicates caused by a stale cache', () => {
     const first = apply([], reconcileSlices(service(), [serving('a')], []));
     const twice = apply(first, reconcileSlices(service(), [serving('a')], []));
     expect(twice).toHaveLength(2);
     expect(writesOf(reconcileSlices(service(), [serving('a')], twice))).toEqual([0, 0, 1]);
   });
 
-  it('M1: says what the pods are after one write, and nothing after that', () => {
+  it('matches the pods after one reconcile, and is idempotent', () => {
     const pods = fc
       .uniqueArray(fc.integer({ min: 0, max: 250 }), { maxLength: 250 })
       .chain((ids) =>

@@ -18,7 +18,7 @@ function ready(name: string): string | undefined {
   return found(name)?.status?.conditions?.find(({ type }) => type === 'Ready')?.status;
 }
 
-it('a block that is deleted stays until no Service has an address that is in it alone', async () => {
+it('a terminating ServiceCIDR remains until no Service address depends on it', async () => {
   lab = new Lab(serviceCidr);
   lab.server.put(ranges, { metadata: { name: 'old' }, spec: { cidrs: ['10.0.0.0/24', 'fd00::/112'] } });
   for (const name of ['10.0.0.7', 'fd00::7', '10.9.9.9']) lab.server.put(addresses, { metadata: { name } });

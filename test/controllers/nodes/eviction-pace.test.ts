@@ -33,11 +33,11 @@ it.each<readonly [string, readonly Node[], seconds: number, evicted: number]>([
   ['one every hundred seconds where it is a large one', zone('a', 60, 40), 210, 3],
   ['as usual where a zone is lost, and others are there', [...zone('a', 5, 5), ...zone('b', 5, 0)], 25, 3],
   ['none when all are down: it is we who are cut off', [...zone('a', 5, 5), ...zone('b', 5, 5)], 600, 0],
-])('pods leave nodes that are down: %s', (_what, nodes, seconds, count) => {
+])('evicts from unhealthy nodes: %s', (_what, nodes, seconds, count) => {
   expect(evicted(nodes, seconds)).toBe(count);
 });
 
-it('what has begun is called off when all are down', () => {
+it('cancels evictions when all nodes are down', () => {
   const pace = new EvictionLimiter({ usual: 1, secondary: 1 });
   const [first, second] = zone('a', 2, 1) as [Node, Node];
   expect(pace.choose([first, second], new Set(), 0)).toEqual(new Set(['a0']));

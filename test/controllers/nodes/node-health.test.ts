@@ -20,14 +20,14 @@ const lease = (renewTime: string): Lease => ({
 });
 
 describe('observeHeartbeat', () => {
-  it('takes the time of our clock when the lease changes, whatever time the lease says', () => {
+  it('uses the local time of a lease change, regardless of the time in the lease', () => {
     const first = observeHeartbeat(undefined, node('n1'), lease('2999'), 1_000);
     expect(first.seenMillis).toBe(1_000);
     expect(observeHeartbeat(first, node('n1'), lease('2999'), 9_000)).toBe(first);
     expect(observeHeartbeat(first, node('n1'), lease('1970'), 9_000).seenMillis).toBe(9_000);
   });
 
-  it('takes a status report for a heartbeat too, but not our own verdict', () => {
+  it("counts a status report as a heartbeat, but not the controller's own update", () => {
     const first = observeHeartbeat(undefined, node('n1'), undefined, 1_000);
     const judged = node('n1', 'Unknown', { status: { conditions: silentConditions(node('n1'), now)! } });
     expect(observeHeartbeat(first, judged, undefined, 9_000)).toBe(first);
@@ -37,7 +37,7 @@ describe('observeHeartbeat', () => {
     expect(observeHeartbeat(first, reported, undefined, 9_000).seenMillis).toBe(9_000);
   });
 
-  it('starts anew for another node of the same name', () => {
+  it('starts over for a new node with the same name', () => {
     const first = observeHeartbeat(undefined, node('n1'), undefined, 1_000);
     const another = { ...node('n1'), metadata: { ...node('n1').metadata, uid: 'another' } };
     expect(observeHeartbeat(first, another, undefined, 9_000).seenMillis).toBe(9_000);
@@ -57,7 +57,7 @@ describe('isSilent', () => {
 });
 
 describe('silentConditions', () => {
-  it('makes what the kubelet reports Unknown, once', () => {
+  it("sets the kubelet's conditions to Unknown, once", () => {
     const conditions = silentConditions(node('n1'), now)!;
     expect(conditions.map(({ type, status, reason }) => [type, status, reason])).toEqual([
       ['Ready', 'Unknown', 'NodeStatusUnknown'],
@@ -68,7 +68,7 @@ describe('silentConditions', () => {
     expect(silentConditions(node('n1', 'True', { status: { conditions } }), 'later')).toBeUndefined();
   });
 
-  it('leaves the conditions of others alone', () => {
+  it('preserves other conditions', () => {
     const foreign = { type: 'NetworkUnavailable', status: 'False' } as const;
     expect(silentConditions(node('n1', 'True', { status: { conditions: [foreign] } }), now)).toContain(
       foreign,
@@ -88,21 +88,21 @@ describe('nextTaints', () => {
     expect(nextTaints(tainted('True', [foreign]), true, now)).toBeUndefined();
   });
 
-  it('repels and evicts from an unreachable node', () => {
+  it('adds NoSchedule and NoExecute taints to an unreachable node', () => {
     expect(nextTaints(node('n1', 'Unknown'), true, now)).toEqual([
       unreachable('NoSchedule'),
       { ...unreachable('NoExecute'), timeAdded: now },
     ]);
   });
 
-  it('repels and evicts from a node that says it is not ready', () => {
+  it('adds NoSchedule and NoExecute taints to a node that is not ready', () => {
     expect(nextTaints(node('n1', 'False'), true, now)).toEqual([
       notReady('NoSchedule'),
       { ...notReady('NoExecute'), timeAdded: now },
     ]);
   });
 
-  it('does not write what is there, nor move its time', () => {
+  it('does not rewrite an existing taint or its timestamp', () => {
     const taints = [unreachable('NoSchedule'), { ...unreachable('NoExecute'), timeAdded: 'earlier' }];
     expect(nextTaints(tainted('Unknown', taints), true, now)).toBeUndefined();
   });
@@ -116,12 +116,12 @@ describe('nextTaints', () => {
     ]);
   });
 
-  it('takes its taints away when the node is healthy again, and only its own', () => {
+  it('removes only its own taints when the node recovers', () => {
     const taints = [unreachable('NoSchedule'), unreachable('NoExecute'), foreign];
     expect(nextTaints(tainted('True', taints), true, now)).toEqual([foreign]);
   });
 
-  it('evicts nobody when no node is healthy', () => {
+  it('adds no NoExecute taint when no node is healthy', () => {
     expect(nextTaints(node('n1', 'Unknown'), false, now)).toEqual([unreachable('NoSchedule')]);
     const taints = [unreachable('NoSchedule'), unreachable('NoExecute')];
     expect(nextTaints(tainted('Unknown', taints), false, now)).toEqual([unreachable('NoSchedule')]);
@@ -137,7 +137,7 @@ describe('nextTaints', () => {
     expect(nextTaints({ ...node('n1'), status: {} }, false, now)).toEqual([notReady('NoSchedule')]);
   });
 
-  it.each(['True', 'False', 'Unknown'] as const)('asks for nothing after it was done: %s', (ready) => {
+  it.each(['True', 'False', 'Unknown'] as const)('is idempotent: %s', (ready) => {
     for (const evict of [true, false]) {
       const before = node('n1', ready);
       const taints = nextTaints(before, evict, now) ?? [];

@@ -7,8 +7,8 @@ import { failure } from '../../client/fake-api-server.ts';
 import { node } from '../builders.ts';
 import { given, Lab } from '../lab.ts';
 
-describe('a range of pod addresses', () => {
-  it('has a block for each node, until none is left', () => {
+describe('a pod CIDR pool', () => {
+  it('allocates one block per node until it is exhausted', () => {
     const pool = new CidrPool('10.244.0.0/22');
     pool.take('10.244.1.64/26');
     const chosen = Array.from({ length: 4 }, () => {
@@ -43,7 +43,7 @@ describe('nodes', () => {
   afterEach(() => lab.end());
   const cidrs = () => lab.server.objects<Node>('/api/v1/nodes').map(({ spec }) => spec.podCIDRs);
 
-  it('get a block of each family, though the first answer is lost', async () => {
+  it('get a block of each family, even if the first response is lost', async () => {
     lab = new Lab(given(nodeIpam, { clusterCidrs: ['10.244.0.0/16', 'fd00::/56'] }));
     let lost = 0;
     lab.server.intercept = ({ method }) => {

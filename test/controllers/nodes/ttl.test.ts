@@ -4,13 +4,13 @@ import { nextSize, ttl } from '../../../src/controllers/nodes/ttl.ts';
 import { node } from '../builders.ts';
 import { Lab } from '../lab.ts';
 
-it('the size of a cluster changes with many nodes, and not with each', () => {
+it('the cluster size class has hysteresis', () => {
   let size = 0;
   const after = [50, 101, 95, 89, 3000, 1900, 1799].map((count) => (size = nextSize(size, count)));
   expect(after).toEqual([0, 1, 1, 0, 4, 4, 3]);
 });
 
-it('nodes are told for how long they may keep what they have read', async () => {
+it('nodes are annotated with the cache TTL', async () => {
   const lab = new Lab(ttl);
   lab.server.put('/api/v1/nodes', node('n0'));
   const told = () => lab.server.get('/api/v1/nodes/n0')?.metadata.annotations;

@@ -43,7 +43,7 @@ beforeEach(() => {
   lab.server.put('/api/v1/nodes', node('n1'));
 });
 
-it('makes a folder on the node of the first pod, and removes it when the claim is gone', async () => {
+it("provisions a directory on the first pod's node, and removes it when the claim is deleted", async () => {
   ask(undefined);
   await lab.pass(2);
   expect(volumes()).toEqual([]);
@@ -71,14 +71,14 @@ it('makes a folder on the node of the first pod, and removes it when the claim i
   expect(volumes()).toEqual([]);
 });
 
-it('has the pod scheduled anew when its node is gone', async () => {
+it('lets the pod be rescheduled when its node is deleted', async () => {
   ask('n0');
   await lab.pass(2);
   expect(claim()?.metadata.annotations?.[selected]).toBeUndefined();
   expect(volumes()).toEqual([]);
 });
 
-it('refuses by name what a folder cannot be', async () => {
+it('rejects claims that a local directory cannot satisfy', async () => {
   ask('n1', 'ReadWriteMany');
   await lab.pass(3);
   expect(volumes()).toEqual([]);
