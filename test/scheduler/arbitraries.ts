@@ -6,7 +6,7 @@ import type { GpuRequest } from '../../src/scheduler/state/gpus.ts';
 import { node, pod } from './objects.ts';
 import { unnamedNode, unnamedPod } from './worlds.ts';
 
-/** Small clusters in which everything happens: full nodes, taints, cordons, selectors, preferences. */
+/** Generators for small clusters that cover full nodes, taints, cordons, selectors and preferences. */
 
 const zone = fc.constantFrom('a', 'b', 'c');
 const taint: fc.Arbitrary<Taint> = fc.record({
@@ -99,7 +99,7 @@ const anyPod: fc.Arbitrary<Pod> = fc
     }),
   );
 
-/** Pods with names of their own. */
+/** Pods with unique names. */
 export const anyPods: fc.Arbitrary<Pod[]> = fc
   .array(
     fc.oneof(

@@ -21,7 +21,7 @@ function cacheWith(...names: string[]): SchedulerCache {
   return cache;
 }
 
-/** As plugins count pods: told of each that comes or goes. */
+/** A PodIndex that counts pods by node, as plugins do. */
 class PodsByNode implements PodIndex {
   readonly counts = new Map<string, number>();
 

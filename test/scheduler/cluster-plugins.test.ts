@@ -10,7 +10,7 @@ import { PodViews } from '../../src/scheduler/state/pod-view.ts';
 import { normalizedScores } from './naive.ts';
 import { node, pod, type PodWords } from './objects.ts';
 
-/** Plugins that look at the whole cluster, in cases that can be worked out by hand: three zones, one node in each. */
+/** Tests the cluster-wide plugins on cases that can be computed by hand: three zones with one node each. */
 
 const zone = 'topology.kubernetes.io/zone';
 const zones = ['a', 'b', 'c'].map((name) =>
@@ -24,7 +24,7 @@ function app(name: string, value: string, words: PodWords = {}): Pod {
 
 const views = new PodViews();
 
-/** `placed`: who is on which node. */
+/** `placed` assigns pods to nodes. */
 function cluster(nodes: readonly Node[], placed: readonly (readonly [Pod, string])[]): SchedulerCache {
   const cache = new SchedulerCache();
   for (const each of nodes) cache.setNode(each);
@@ -67,7 +67,7 @@ describe('PodTopologySpread', () => {
     expect(reasons(plugin, asking({}), twoAndOne)).toEqual([uneven, uneven, undefined]);
     expect(reasons(plugin, asking({ maxSkew: 2 }), twoAndOne)).toEqual([uneven, undefined, undefined]);
     expect(reasons(plugin, asking({ maxSkew: 3 }), twoAndOne)).toEqual([undefined, undefined, undefined]);
-    // Who is not counted himself takes no room.
+    // A pod that does not match the selector adds nothing to the count.
     expect(reasons(plugin, asking({}, 'db'), twoAndOne)).toEqual([uneven, undefined, undefined]);
     const unlabelled = `${uneven} (missing required label)`;
     expect(reasons(plugin, asking({ topologyKey: 'rack' }), twoAndOne)).toEqual([
@@ -87,7 +87,8 @@ describe('PodTopologySpread', () => {
   });
 
   it('prefers domains with fewer pods', () => {
-    // Three domains weigh ln 5 = 1.61: 2, 1 and 0 pods make 3, 2 and 0, of which 100 · (3 - score) / 3 is left.
+    // Three domains weigh ln 5 = 1.61, so 2, 1 and 0 pods score 3, 2 and 0, normalized as 100 · (3 - score) /
+    // 3.
     const soft = asking({ whenUnsatisfiable: 'ScheduleAnyway' });
     expect(scores(plugin, soft, twoAndOne)).toEqual([0, 33, 100]);
   });
@@ -100,7 +101,8 @@ describe('PodTopologySpread', () => {
     ]);
     expect(scores(plugin, app('s', 'web'), cache.snapshot())).toEqual([0, 0, 0]);
     cache.setObject('services', 'default/web', { app: 'web' });
-    // Both weigh ln 5, and add 2 and 4: 12.4, 9.2 and 6 make 12, 9 and 6, of 12 + 6.
+    // Both weigh ln 5 and add 2 and 4. So 12.4, 9.2 and 6 round to 12, 9 and 6, which are subtracted from 12
+    // + 6.
     expect(scores(plugin, app('s', 'web'), cache.snapshot())).toEqual([50, 75, 100]);
     cache.setObject('services', 'default/web', undefined);
     expect(scores(plugin, app('s', 'web'), cache.snapshot())).toEqual([0, 0, 0]);

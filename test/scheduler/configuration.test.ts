@@ -14,7 +14,7 @@ const configured = (yaml: string): SchedulerConfiguration =>
     parse(`apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n${yaml}`),
   );
 
-/** `name:weight` of those that take part at a point, in their order. */
+/** Returns `name:weight` of the plugins at an extension point, in order. */
 function at(
   point: keyof Plugin,
   { profiles }: SchedulerConfiguration,

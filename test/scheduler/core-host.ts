@@ -4,10 +4,10 @@ import type { Plugin } from '../../src/scheduler/framework.ts';
 import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';
 import { node, pod, type NodeWords, type PodWords } from './objects.ts';
 
-/** The core with a host that writes down what it should do, and confirms bindings. */
+/** A test driver for the core, which records its actions and confirms bindings. */
 export class CoreHost {
   readonly #core: SchedulerCore;
-  /** `p → a`, `p: why`, `p evicts q`. */
+  /** The actions so far, formatted as `p → a`, `p: reason` or `p evicts q`. */
   readonly did: string[] = [];
   now = 0;
 
@@ -42,7 +42,7 @@ export class CoreHost {
     this.hear({ type: 'pod-gone', pod: pod(name, words) });
   }
 
-  /** Lets it decide until there is nothing to do, and tells what was new. */
+  /** Runs cycles until the core is idle, and returns the new actions. */
   decide(): readonly string[] {
     for (;;) {
       const actions = this.#core.step({ type: 'decide', atMillis: this.now });

@@ -23,7 +23,7 @@ describe('gangs', () => {
     expect(world.decide()).toEqual(['p: group default/ring waits for 1 more of at least 2 pods']);
     world.pod('q', oneCpu, member(2));
     expect(world.decide()).toEqual(['q → a', 'p → b']);
-    // Enough of them run: whoever comes later is on its own.
+    // The minimum is already running, so a later pod is scheduled alone.
     world.pod('r', oneCpu, member(2));
     expect(world.decide()).toEqual(['r → c']);
   });
@@ -43,7 +43,7 @@ describe('gangs', () => {
 });
 
 describe('permission', () => {
-  /** Pods go two by two. */
+  /** A Permit plugin that admits pods in pairs. */
   const inPairs: Plugin = {
     name: 'InPairs',
     permit: (_, __, waiting) => (waiting.length > 0 ? undefined : { waitMillis: 5000 }),

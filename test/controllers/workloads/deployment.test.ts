@@ -14,7 +14,7 @@ let lab: Lab;
 
 afterEach(() => lab.end());
 
-/** Makes the deployment `web`, or changes it as `kubectl apply` would. */
+/** Creates or updates the Deployment `web`, like `kubectl apply`. */
 function apply(image: string, more: Partial<Deployment['spec']> = {}): void {
   const before = shown();
   const { metadata = meta('web', { generation: 0 }), status } = before ?? {};
@@ -136,7 +136,7 @@ describe('a deployment', () => {
     expect(progress()).toMatchObject({ status: 'True', reason: 'ReplicaSetUpdated' });
     await lab.pass(12);
     expect(progress()).toMatchObject({ status: 'False', reason: 'ProgressDeadlineExceeded' });
-    // kubectl rollout undo: the old template again.
+    // Restore the old template, as kubectl rollout undo does.
     apply('good', { replicas: 4, progressDeadlineSeconds: 10 });
     await lab.pass(6);
     expect(bySize()).toEqual({ good: 4, bad: 0 });

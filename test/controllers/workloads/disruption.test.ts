@@ -35,7 +35,7 @@ describe('a disruption budget', () => {
     [{ minAvailable: 3 }, 3, 1],
     [{ minAvailable: '50%' }, 2, 2],
     [{ maxUnavailable: 1 }, 3, 1],
-    // Rounded up, like every share here: disruption.go.
+    // Percentages are rounded up, as in disruption.go.
     [{ maxUnavailable: '30%' }, 2, 2],
     [{ minAvailable: 5 }, 5, 0],
   ])(

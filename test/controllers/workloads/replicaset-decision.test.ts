@@ -85,7 +85,7 @@ describe('scale', () => {
     ...ready,
     metadata: { annotations: { 'controller.kubernetes.io/pod-deletion-cost': value } },
   });
-  /** The first is the smaller loss. */
+  /** The first pod of each pair is deleted first. */
   const ranks: [string, PodWords, PodWords][] = [
     ['unassigned before assigned', { ready: true }, { node: 'n1', phase: 'Pending' }],
     ['pending before unknown', { node: 'n1', phase: 'Pending' }, { node: 'n1', phase: 'Unknown' }],

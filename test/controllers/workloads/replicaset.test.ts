@@ -22,7 +22,7 @@ const webPath = '/api/v1/namespaces/default/replicationcontrollers/web';
 async function setup() {
   const platform = createFakePlatform();
   const server = new FakeApiServer();
-  /** While closed, watches of that resource deliver nothing: its cache is stale. */
+  /** While the gate is closed, watches of that resource deliver nothing, so its cache is stale. */
   let gated = '';
   let gate = Promise.resolve();
   let open: (() => void) | undefined;
@@ -248,7 +248,7 @@ describe('the replication controller', () => {
           expect(pods().length).toBeLessThanOrEqual(mostWanted);
         }
         open();
-        // A creation that is never seen is waited for until its expectation expires.
+        // A creation that is never observed blocks until its expectation expires.
         await platform.clock.advance(11 * 60_000);
         expect(pods()).toHaveLength(wanted);
         await end();

@@ -34,7 +34,7 @@ it('a pod gets one claim of its template, whose devices are free when it has end
   const { name } = claim!.metadata;
   expect(running.status?.resourceClaimStatuses).toEqual([{ name: 'gpu', resourceClaimName: name }]);
 
-  // As a scheduler that gives it a device does.
+  // Allocate a device, as a scheduler would.
   server.put(claims, {
     ...claim!,
     metadata: { ...claim!.metadata, finalizers: ['resource.kubernetes.io/delete-protection'] },

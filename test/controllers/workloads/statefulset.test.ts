@@ -96,7 +96,7 @@ describe('a stateful set', () => {
     apply('b', { updateStrategy: { rollingUpdate: { partition: 1 } } });
     await lab.pass(12);
     expect(images()).toEqual(['a', 'b', 'b']);
-    // One that is made anew below the partition is as it was.
+    // A recreated pod below the partition keeps the old template.
     lab.always = () => {};
     lab.server.remove('/api/v1/namespaces/default/pods/db-0');
     await lab.pass(3);
