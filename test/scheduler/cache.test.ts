@@ -32,12 +32,12 @@ class PodsByNode implements PodIndex {
 const podsByNode = (): PodsByNode => new PodsByNode();
 
 describe('the scheduler cache', () => {
-  it('lists nodes in name order, whichever came first', () => {
+  it('lists nodes in name order, regardless of arrival', () => {
     const cache = cacheWith('c', 'a', 'b');
     expect(cache.snapshot().nodes.map(({ name }) => name)).toEqual(['a', 'b', 'c']);
   });
 
-  it('counts an assumed pod at once, and once only when it is confirmed', () => {
+  it('counts an assumed pod immediately, and not again when it is confirmed', () => {
     const cache = cacheWith('a');
     cache.assume(view('p', { requests }), 'a');
     expect(cpuOf(cache, 'a')).toBe(1000);
@@ -46,7 +46,7 @@ describe('the scheduler cache', () => {
     expect(cpuOf(cache, 'a')).toBe(1000);
   });
 
-  it('forgets what was assumed, but not what was confirmed', () => {
+  it('forgets assumed pods, but not confirmed ones', () => {
     const cache = cacheWith('a');
     cache.assume(view('p', { requests }), 'a');
     cache.forget('uid-of-p');
@@ -58,7 +58,7 @@ describe('the scheduler cache', () => {
     expect(cpuOf(cache, 'a')).toBe(1000);
   });
 
-  it('believes the API when it shows an assumed pod on another node', () => {
+  it('follows the API when it shows an assumed pod on another node', () => {
     const cache = cacheWith('a', 'b');
     cache.assume(view('p', { requests }), 'a');
     expect(cache.nodeOf('uid-of-p')).toBe('a');
@@ -66,7 +66,7 @@ describe('the scheduler cache', () => {
     expect([cpuOf(cache, 'a'), cpuOf(cache, 'b'), cache.nodeOf('uid-of-p')]).toEqual([0, 1000, 'b']);
   });
 
-  it('takes back as much as it added when a pod changed meanwhile', () => {
+  it('subtracts what it added, even if the pod has changed since', () => {
     const cache = cacheWith('a');
     cache.confirm(bound('p', 'a', { requests: { cpu: '3', 'example.com/gpu': '2' } }));
     cache.confirm(bound('p', 'a'));
@@ -77,20 +77,20 @@ describe('the scheduler cache', () => {
     });
   });
 
-  it('keeps assuming until it hears: there is no expiry', () => {
+  it('never expires an assumed pod', () => {
     const cache = cacheWith('a');
     cache.assume(view('p', { requests }), 'a');
     for (let i = 0; i < 100; i++) cache.setNode(node('a'));
     expect(cpuOf(cache, 'a')).toBe(1000);
   });
 
-  it('refuses to place a pod twice', () => {
+  it('rejects assuming a pod twice', () => {
     const cache = cacheWith('a');
     cache.assume(view('p'), 'a');
     expect(() => cache.assume(view('p'), 'a')).toThrow('has a node already');
   });
 
-  it('counts pods whose node it hears of later', () => {
+  it('counts pods that are observed before their node', () => {
     const cache = new SchedulerCache();
     cache.confirm(bound('p', 'a'));
     expect(cache.snapshot().nodes).toEqual([]);
@@ -98,7 +98,7 @@ describe('the scheduler cache', () => {
     expect(cpuOf(cache, 'a')).toBe(1000);
   });
 
-  it('remembers the pods of a node that goes and comes back', () => {
+  it('retains the pods of a node that is removed and added again', () => {
     const cache = cacheWith('a', 'b');
     cache.confirm(bound('p', 'a'));
     cache.removeNode('a');
@@ -111,7 +111,7 @@ describe('the scheduler cache', () => {
     expect(cpuOf(cache, 'a')).toBe(0);
   });
 
-  it('keeps an index that was not asked for while more happened than is noted', () => {
+  it('rebuilds an index that has fallen behind the move buffer', () => {
     const cache = cacheWith('a');
     expect(cache.snapshot().index(podsByNode).counts).toEqual(new Map());
     const pods = Array.from({ length: 5000 }, (_, i) => view(`p${i}`));
@@ -121,7 +121,7 @@ describe('the scheduler cache', () => {
     expect(cache.snapshot().index(podsByNode).counts).toEqual(new Map([['a', 4000]]));
   });
 
-  it('equals a cache made anew from what is left, after any history', () => {
+  it('equals a cache built from the final state, after any history', () => {
     const name = fc.constantFrom('a', 'b', 'c');
     const uid = fc.constantFrom('p', 'q', 'r', 's');
     const step = fc.tuple(

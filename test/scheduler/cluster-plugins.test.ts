@@ -63,7 +63,7 @@ describe('PodTopologySpread', () => {
       ],
     });
 
-  it('keeps pods off domains that would have more than the emptiest and maxSkew', () => {
+  it('rejects domains that would exceed the least populated one by more than maxSkew', () => {
     expect(reasons(plugin, asking({}), twoAndOne)).toEqual([uneven, uneven, undefined]);
     expect(reasons(plugin, asking({ maxSkew: 2 }), twoAndOne)).toEqual([uneven, undefined, undefined]);
     expect(reasons(plugin, asking({ maxSkew: 3 }), twoAndOne)).toEqual([undefined, undefined, undefined]);
@@ -77,7 +77,7 @@ describe('PodTopologySpread', () => {
     ]);
   });
 
-  it('counts domains that are still to come as empty', () => {
+  it('counts missing domains as empty under minDomains', () => {
     const even = cluster(
       zones,
       zones.map(({ metadata: { name } }) => [app(name, 'web'), name]),
@@ -93,7 +93,7 @@ describe('PodTopologySpread', () => {
     expect(scores(plugin, soft, twoAndOne)).toEqual([0, 33, 100]);
   });
 
-  it('spreads the pods of a service over machines and zones though nobody asked', () => {
+  it('spreads the pods of a Service over hosts and zones by default', () => {
     const cache = cluster(zones, [
       [app('p', 'web'), 'a'],
       [app('q', 'web'), 'a'],
@@ -119,25 +119,25 @@ describe('InterPodAffinity', () => {
   const far = "node(s) didn't match pod affinity rules";
   const near = "node(s) didn't match pod anti-affinity rules";
 
-  it('wants pods near, or apart', () => {
+  it('enforces required affinity and anti-affinity', () => {
     expect(reasons(plugin, required('podAffinity', 'db'), twoAndOne)).toEqual([undefined, undefined, far]);
     expect(reasons(plugin, required('podAntiAffinity', 'db'), twoAndOne)).toEqual([near, near, undefined]);
   });
 
-  it('lets the first of a group start anywhere, and nobody else', () => {
+  it('lets only the first pod of a self-affine group start anywhere', () => {
     const empty = cluster(zones, []).snapshot();
     expect(reasons(plugin, required('podAffinity', 'web'), empty)).toEqual([undefined, undefined, undefined]);
     expect(reasons(plugin, required('podAffinity', 'db'), empty)).toEqual([far, far, far]);
   });
 
-  it('minds what pods that are there cannot stand', () => {
+  it('respects the anti-affinity of existing pods', () => {
     const snapshot = cluster(zones, [[required('podAntiAffinity', 'db'), 'b']]).snapshot();
     const unwanted = "node(s) didn't satisfy existing pods anti-affinity rules";
     expect(reasons(plugin, app('p', 'web'), snapshot)).toEqual([undefined, unwanted, undefined]);
     expect(reasons(plugin, app('p', 'db'), snapshot)).toEqual([undefined, undefined, undefined]);
   });
 
-  it('tries what would be if a pod were elsewhere, and changes nothing by it', () => {
+  it('simulates pod moves without changing the snapshot', () => {
     const cache = cluster(zones, [[app('p', 'web'), 'a']]);
     const snapshot = cache.snapshot();
     const asking = views.of(required('podAntiAffinity', 'db'));
@@ -148,7 +148,7 @@ describe('InterPodAffinity', () => {
     expect(plugin.preFilter!(asking, snapshot)!.filter!(a!)?.reasons).toEqual([near]);
   });
 
-  it('adds up what the pod prefers, and what pods that are there do', () => {
+  it('sums the preferences of the pod and of existing pods', () => {
     const preferring = (kind: keyof Affinity, weight: number, value: string): Pod =>
       app(`${kind} ${weight}`, value, {
         affinity: {
@@ -171,7 +171,7 @@ describe('InterPodAffinity', () => {
 });
 
 describe('ImageLocality', () => {
-  it('prefers nodes with the images, for as much as other nodes have them', () => {
+  it('prefers nodes with the images, weighted by how widely they are spread', () => {
     const mib = 1024 * 1024;
     const withImages = (name: string, ...images: [string, number][]): Node => {
       const made = node(name);
@@ -195,7 +195,7 @@ describe('ImageLocality', () => {
   });
 });
 
-describe('arguments of plugins', () => {
+describe('plugin arguments', () => {
   it.each([
     [
       'InterPodAffinity',
@@ -223,11 +223,11 @@ describe('arguments of plugins', () => {
       'defaultConstraints[0].topologyKey',
       'of a wrong type',
     ],
-  ] as const)('%s refuses %j', (name, args, field, message) => {
+  ] as const)('%s rejects %j', (name, args, field, message) => {
     expect(() => plugins[name].configure(args)).toThrow(expect.objectContaining({ field, message }));
   });
 
-  it('are taken as a configuration has them', () => {
+  it('are accepted in their configuration form', () => {
     const affinity = {
       requiredDuringSchedulingIgnoredDuringExecution: {
         nodeSelectorTerms: [{ matchExpressions: [{ key: zone, operator: 'In', values: ['b'] }] }],

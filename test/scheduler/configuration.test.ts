@@ -27,7 +27,7 @@ function at(
 }
 
 describe('a KubeSchedulerConfiguration', () => {
-  it('that says nothing is kube-scheduler as it is by default', () => {
+  it('without settings equals the kube-scheduler defaults', () => {
     const all = configured('');
     for (const point of ['filter', 'preFilter', 'score', 'preScore', 'postFilter', 'bind'] as const) {
       const expected = defaultPlugins.filter(({ plugin }) => plugin[point] !== undefined);
@@ -81,13 +81,13 @@ profiles:
     expect(all.warnings).toEqual(['DynamicResources has no effect: there is no such plugin here']);
   });
 
-  it('takes what changes nothing, and says so', () => {
+  it('accepts settings that have no effect, with a warning', () => {
     expect(configured('parallelism: 4').warnings).toEqual([
       expect.stringContaining('parallelism has no effect'),
     ]);
   });
 
-  it('lets a resource that an extender counts be wanted in vain', () => {
+  it('ignores a resource that an extender manages', () => {
     const { profiles } = configured(`
 extenders: [{urlPrefix: "http://a", managedResources: [{name: example.com/fpga, ignoredByScheduler: true}]}]`);
     const { plugins } = profiles.get('default-scheduler')!;
@@ -123,7 +123,7 @@ extenders: [{urlPrefix: "http://a", managedResources: [{name: example.com/fpga, 
     ['extenders: [{urlPrefix: here}]', 'extenders[0].urlPrefix', 'must be a URL'],
     ['extenders: [{urlPrefix: "http://a", prioritizeVerb: best}]', 'extenders[0].weight', 'must be positive'],
     ['profiles: [{policy: best}]', 'profiles[0].policy', 'no policy is called best'],
-  ])('is refused for %s', (yaml, field, problem) => {
+  ])('is rejected for %s', (yaml, field, problem) => {
     const error = captured(() => configured(yaml));
     expect(error).toBeInstanceOf(ConfigurationError);
     expect(error).toMatchObject({ field, message: expect.stringContaining(problem) as string });

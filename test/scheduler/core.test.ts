@@ -16,7 +16,7 @@ describe('gangs', () => {
     },
   });
 
-  it('wait until they are complete, and get nodes together', () => {
+  it('wait until they are complete, and are then placed together', () => {
     const world = new CoreHost();
     for (const name of ['a', 'b', 'c']) world.node(name, small);
     world.pod('p', oneCpu, member(2));
@@ -28,7 +28,7 @@ describe('gangs', () => {
     expect(world.decide()).toEqual(['r → c']);
   });
 
-  it('take no room when not all of them fit, and go when they do', () => {
+  it('reserve nothing unless all pods fit, and are placed once they do', () => {
     const world = new CoreHost();
     world.node('a', small);
     for (const name of ['p', 'q']) world.pod(name, oneCpu, member(2));
@@ -49,7 +49,7 @@ describe('permission', () => {
     permit: (_, __, waiting) => (waiting.length > 0 ? undefined : { waitMillis: 5000 }),
   };
 
-  it('is waited for with the room in hand, and asked for again when others come', () => {
+  it('holds the reservation while waiting, and is called again when other pods arrive', () => {
     const world = new CoreHost({}, inPairs);
     world.node('a', small);
     world.node('b', small);
@@ -59,7 +59,7 @@ describe('permission', () => {
     expect(world.decide()).toEqual(['q → b', 'p → a']);
   });
 
-  it('runs out, and gives the room back', () => {
+  it('times out and releases the reservation', () => {
     const world = new CoreHost({}, inPairs);
     world.node('a', small);
     world.pod('p', oneCpu);
@@ -70,7 +70,7 @@ describe('permission', () => {
     expect(world.decide()).toEqual(['q holds']);
   });
 
-  it('is taken back with what was reserved, in reverse order', () => {
+  it('unreserves in reverse order on a rejection', () => {
     const calls: string[] = [];
     const books = (name: string, isFull: boolean): Plugin => ({
       name,

@@ -46,7 +46,7 @@ const shown = (...names: string[]): string[] =>
   );
 
 describe('the volume binder', () => {
-  it('gives each claim the smallest volume that suits, and none to two', async () => {
+  it('binds each claim to the smallest matching volume, and no volume twice', async () => {
     lab = new Lab(volumeBinder);
     volume('large', '100Gi');
     volume('small', '1Gi');
@@ -64,7 +64,7 @@ describe('the volume binder', () => {
     expect(shown('c')).toEqual(['c: Bound → late']);
   });
 
-  it('keeps to what volume and claim say of each other', async () => {
+  it('respects pre-bound volumes and claims', async () => {
     lab = new Lab(volumeBinder);
     volume('kept', '10Gi', { claimRef: { namespace: 'default', name: 'b' } });
     volume('free', '10Gi');
@@ -76,7 +76,7 @@ describe('the volume binder', () => {
     expect(shown('a', 'b', 'c')).toEqual(['a: Bound → asked', 'b: Bound → kept', 'c: Pending → kept']);
   });
 
-  it('leaves it to the scheduler where the class says so', async () => {
+  it('defers to the scheduler for WaitForFirstConsumer classes', async () => {
     lab = new Lab(volumeBinder);
     const { namespace: _, ...metadata } = meta('local');
     const storageClass = {
@@ -109,7 +109,7 @@ describe('the volume binder', () => {
     });
   });
 
-  it('says when claim or volume has lost the other', async () => {
+  it('reports a claim that lost its volume, and a volume that lost its claim', async () => {
     lab = new Lab(volumeBinder);
     volume('v', '10Gi');
     volume('w', '20Gi');
@@ -124,8 +124,8 @@ describe('the volume binder', () => {
   });
 });
 
-describe('claims and volumes that were deleted', () => {
-  it('stay as long as a pod or a claim has them', async () => {
+describe('deleted claims and volumes', () => {
+  it('remain while a pod or a claim uses them', async () => {
     lab = new Lab(claimProtection, volumeProtection);
     const using: Pod = pod('p', {
       node: 'n1',
@@ -141,7 +141,7 @@ describe('claims and volumes that were deleted', () => {
   });
 });
 
-describe('a volume that is a pod’s own', () => {
+describe('an ephemeral volume', () => {
   it('has a claim, which the pod owns', async () => {
     lab = new Lab(ephemeralVolume);
     const volumeClaimTemplate = {

@@ -45,7 +45,7 @@ const places = (): string[] =>
     .toSorted();
 
 describe('a daemon set', () => {
-  it('has a pod on each node that it fits, and follows them', async () => {
+  it('runs a pod on each eligible node, and follows node changes', async () => {
     lab = new Lab(daemonSet);
     node('a');
     node('b', {}, [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }]);
@@ -64,7 +64,7 @@ describe('a daemon set', () => {
     expect(places()).toEqual(['d 1']);
   });
 
-  it('notices by itself that a pod has been ready for long enough', async () => {
+  it('detects without an event that a pod has become available', async () => {
     lab = new Lab(daemonSet);
     node('a');
     apply('1', { minReadySeconds: 5 });
@@ -94,7 +94,7 @@ describe('a daemon set', () => {
     expect(places()).toEqual(['a 1']);
   });
 
-  it('does not count a pod of another namespace that calls it its owner', async () => {
+  it('ignores a pod in another namespace that names it as its owner', async () => {
     lab = new Lab(daemonSet);
     node('a');
     apply('1');
@@ -116,7 +116,7 @@ describe('a daemon set', () => {
     expect(lab.server.writes.filter((write) => write.startsWith('DELETE'))).toEqual([]);
   });
 
-  it('is updated node by node, or with the new beside the old', async () => {
+  it('is updated node by node, with or without surge', async () => {
     lab = new Lab(daemonSet);
     for (const name of ['a', 'b', 'c', 'd']) node(name);
     apply('1');

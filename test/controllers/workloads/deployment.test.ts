@@ -44,7 +44,7 @@ const bySize = (): Record<string, number> =>
   Object.fromEntries(sets().map(({ spec }) => [spec.template!.spec.containers[0]!.image, spec.replicas!]));
 
 describe('a deployment', () => {
-  it('makes a replica set for its template and tells how it goes', async () => {
+  it('creates a ReplicaSet for its template and reports progress', async () => {
     lab = new Lab(deployment, replicaSet);
     apply('a');
     await lab.pass(4);
@@ -81,7 +81,7 @@ describe('a deployment', () => {
     expect(events).toContain(`Scaled up replica set ${set?.metadata.name} from 0 to 3`);
   });
 
-  it('writes nothing once all is well', async () => {
+  it('writes nothing in a steady state', async () => {
     lab = new Lab(deployment, replicaSet);
     apply('a');
     await lab.pass(5);
@@ -125,7 +125,7 @@ describe('a deployment', () => {
     );
   });
 
-  it('stops a rollout whose pods do not get ready, and says so after its deadline', async () => {
+  it('stalls a rollout whose pods never become ready, and reports it after the deadline', async () => {
     lab = new Lab(deployment, replicaSet);
     apply('good', { replicas: 4, progressDeadlineSeconds: 10 });
     await lab.pass(4);
@@ -144,7 +144,7 @@ describe('a deployment', () => {
     expect(progress()).toMatchObject({ status: 'True', reason: 'NewReplicaSetAvailable' });
   });
 
-  it('scales a rollout that stands half way in proportion', async () => {
+  it('scales a partial rollout proportionally', async () => {
     lab = new Lab(deployment, replicaSet);
     apply('good', { replicas: 10 });
     await lab.pass(4);
@@ -158,7 +158,7 @@ describe('a deployment', () => {
     expect([good! + bad!, good! > bad!]).toEqual([25, true]);
   });
 
-  it('has no pod of two templates at once when it recreates', async () => {
+  it('never runs two templates at once with the Recreate strategy', async () => {
     lab = new Lab(deployment, replicaSet);
     const strategy = { type: 'Recreate' } as const;
     apply('a', { strategy });
@@ -182,7 +182,7 @@ describe('a deployment', () => {
     expect(images()).toEqual(['b', 'b', 'b']);
   });
 
-  it('keeps as many old replica sets as it is told', async () => {
+  it('retains old ReplicaSets up to revisionHistoryLimit', async () => {
     lab = new Lab(deployment, replicaSet);
     for (const image of ['a', 'b', 'c', 'd']) {
       apply(image, { revisionHistoryLimit: 1 });

@@ -39,7 +39,7 @@ describe('a disruption budget', () => {
     [{ maxUnavailable: '30%' }, 2, 2],
     [{ minAvailable: 5 }, 5, 0],
   ])(
-    '%j of 4 pods needs %i healthy ones and lets %i go',
+    '%j of 4 pods requires %i healthy pods and allows %i disruptions',
     async (spec, desiredHealthy, disruptionsAllowed) => {
       await withWeb(4);
       budget(spec);
@@ -55,7 +55,7 @@ describe('a disruption budget', () => {
     },
   );
 
-  it('does not count a pod that is evicted, until it is clear that it stays', async () => {
+  it('does not count an evicted pod until the eviction expires', async () => {
     const [first] = await withWeb(4);
     const { platform } = lab;
     const evictedAt = new Date(platform.clock.wallMillis()).toISOString();
@@ -70,7 +70,7 @@ describe('a disruption budget', () => {
     expect(shown().status).not.toHaveProperty('disruptedPods');
   });
 
-  it('allows nothing while nobody knows how many pods there should be', async () => {
+  it('allows no disruptions while the expected pod count is unknown', async () => {
     const [first] = await withWeb(2);
     const owner = { apiVersion: 'x.io/v1', kind: 'Robot', name: 'r', uid: 'r', controller: true };
     const metadata = { ...first!.metadata, name: 'odd', uid: 'odd', ownerReferences: [owner] };

@@ -46,7 +46,7 @@ describe('a job', () => {
     expect(lab.pods()).toHaveLength(5);
   });
 
-  it('does each index once', async () => {
+  it('completes each index once', async () => {
     lab = new Lab(job);
     const failedOnce = new Set<number>();
     lab.endOf = (pod) => {
@@ -59,7 +59,7 @@ describe('a job', () => {
     expect(shown().status).toMatchObject({ succeeded: 4, failed: 1, completedIndexes: '0-3' });
   });
 
-  it('gives up after too many failures, ever more slowly', async () => {
+  it('backs off exponentially and fails after too many failures', async () => {
     lab = new Lab(job);
     lab.endOf = () => 'Failed';
     apply({ completions: 1, backoffLimit: 2 });
@@ -71,7 +71,7 @@ describe('a job', () => {
     expect(shown().status?.conditions?.[1]?.reason).toBe('BackoffLimitExceeded');
   });
 
-  it('gives each index its own number of attempts', async () => {
+  it('applies the backoff limit per index', async () => {
     lab = new Lab(job);
     lab.endOf = (pod) => (indexOf(pod) === 1 ? 'Failed' : 'Succeeded');
     apply({ completions: 3, parallelism: 3, completionMode: 'Indexed', backoffLimitPerIndex: 2 });
@@ -85,7 +85,7 @@ describe('a job', () => {
   it.each([
     ['Ignore', 0, []],
     ['FailJob', 1, ['FailureTarget', 'Failed']],
-  ] as const)('does what its rule for an exit code says: %s', async (action, failed, told) => {
+  ] as const)('applies the failure policy for an exit code: %s', async (action, failed, told) => {
     lab = new Lab(job);
     lab.endOf = () => 'Failed';
     apply({
@@ -96,7 +96,7 @@ describe('a job', () => {
     expect([shown().status?.failed, conditions()]).toEqual([failed, told]);
   });
 
-  it('counts the restarts of containers, where pods do not fail', async () => {
+  it('counts container restarts with restartPolicy OnFailure', async () => {
     lab = new Lab(job);
     apply({
       backoffLimit: 2,
@@ -109,7 +109,7 @@ describe('a job', () => {
     expect(conditions()).toEqual(['FailureTarget', 'Failed']);
   });
 
-  it('lets its running pods go when it is gone', async () => {
+  it('removes the finalizer from its running pods when it is deleted', async () => {
     lab = new Lab(job);
     apply({ parallelism: 2 });
     await lab.pass(3);
@@ -118,7 +118,7 @@ describe('a job', () => {
     expect(lab.pods().map(({ metadata }) => metadata.finalizers ?? [])).toEqual([[], []]);
   });
 
-  it('rests while it is suspended, ends at its deadline, and goes when it is told to', async () => {
+  it('pauses while suspended, fails at its deadline, and is deleted after its TTL', async () => {
     lab = new Lab(job, ttlAfterFinished);
     apply({ completions: 1, parallelism: 1, suspend: true });
     await lab.pass(3);
@@ -144,7 +144,7 @@ describe('a job', () => {
 describe('a cron job', () => {
   afterEach(() => lab.end());
 
-  it('does not replace a run by itself when its status was lost', async () => {
+  it('does not replace a run with itself after losing its status', async () => {
     lab = new Lab(cronJob);
     const cron = {
       apiVersion: 'batch/v1',
@@ -160,7 +160,7 @@ describe('a cron job', () => {
     expect(jobs()).toEqual(before);
   });
 
-  it('makes a job when it is due, and keeps the last few', async () => {
+  it('creates a Job on schedule, and retains the latest ones', async () => {
     lab = new Lab(cronJob, job);
     lab.endOf = () => 'Succeeded';
     const cron: CronJob = {

@@ -67,12 +67,12 @@ describe('scale', () => {
     expect([scaling.createCount, scaling.deletions.length]).toEqual([creations, deletions]);
   });
 
-  it('wants one replica when none is said', () => {
+  it('defaults to one replica', () => {
     const { replicas: _, ...spec } = replicationController(1).spec;
     expect(scale({ ...replicationController(1), spec }, [], nowMillis).createCount).toBe(1);
   });
 
-  it('does nothing while it is deleted', () => {
+  it('does nothing while the owner is terminating', () => {
     const metadata = { ...replicationController(5).metadata, deletionTimestamp: now };
     expect(scale(replicationController(5, { metadata }), many(9), nowMillis)).toEqual({
       createCount: 0,
@@ -112,14 +112,14 @@ describe('scale', () => {
     expect(names(scale(replicationController(1), pods.toReversed(), nowMillis).deletions)).toEqual(['first']);
   });
 
-  it('deletes where more of them are on one node', () => {
+  it('prefers to delete from nodes with more replicas', () => {
     const pods = [pod('a', ready), pod('c', { ...ready, node: 'n2' }), pod('d', { ...ready, node: 'n2' })];
     expect(names(scale(replicationController(2), pods, nowMillis).deletions)).toEqual(['c']);
   });
 });
 
 describe('podFromTemplate', () => {
-  it('carries labels, owner and spec, and lets the server name it', () => {
+  it('copies labels, owner and spec, and lets the server generate the name', () => {
     const controller = replicationController(1);
     expect(podFromTemplate(controller, controller.spec.template!)).toEqual({
       apiVersion: 'v1',
@@ -163,7 +163,7 @@ describe('nextStatus', () => {
     expect(nextStatus({ ...controller, metadata, status }, { pods }, nowMillis)).toBeDefined();
   });
 
-  it('has ReplicaFailure while scaling fails, and keeps the time of its beginning', () => {
+  it('has ReplicaFailure while scaling fails, and preserves its transition time', () => {
     const controller = replicationController(3);
     const failure = { reason: 'FailedCreate', message: 'quota' } as const;
     const failed = nextStatus(controller, { pods, failure }, nowMillis)!;

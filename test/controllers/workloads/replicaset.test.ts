@@ -99,7 +99,7 @@ function delayed(response: HttpResponse, gate: () => Promise<void>): HttpRespons
 }
 
 describe('the replication controller', () => {
-  it('makes pods, replaces those that go, and writes what it sees', async () => {
+  it('creates pods, replaces deleted ones and reports their status', async () => {
     const { platform, server, pods, scaleTo, end } = await setup();
     scaleTo(3);
     await platform.clock.advance(100);
@@ -117,7 +117,7 @@ describe('the replication controller', () => {
     await end();
   });
 
-  it('M1: writes nothing once all is well', async () => {
+  it('writes nothing in a steady state', async () => {
     const { platform, server, scaleTo, end } = await setup();
     scaleTo(3);
     await platform.clock.advance(1_000);
@@ -140,7 +140,7 @@ describe('the replication controller', () => {
     await end();
   });
 
-  it('adopts an orphan instead of making a pod, and releases one that no longer matches', async () => {
+  it('adopts an orphan instead of creating a pod, and releases one that no longer matches', async () => {
     const { platform, server, pods, scaleTo, end } = await setup();
     server.put('/api/v1/pods', pod('orphan'));
     scaleTo(1);
@@ -155,7 +155,7 @@ describe('the replication controller', () => {
     await end();
   });
 
-  it('M3: does not adopt for a controller that the cache alone still knows', async () => {
+  it('does not adopt for an owner that exists only in the cache', async () => {
     const { platform, server, pods, scaleTo, close, end } = await setup();
     scaleTo(1);
     await platform.clock.advance(100);
@@ -175,7 +175,7 @@ describe('the replication controller', () => {
     await end();
   });
 
-  it('tries a template that the server refuses with one pod, and says so in the status', async () => {
+  it('sends one request for a template that the server rejects, and reports the failure', async () => {
     const { platform, server, pods, scaleTo, end } = await setup();
     let refused = 0;
     const refusedAtStatus: number[] = [];
@@ -220,7 +220,7 @@ describe('the replication controller', () => {
     await end();
   });
 
-  it('M2: never makes more than were asked for, however stale its caches are', async () => {
+  it('never exceeds the desired count, however stale its caches are', async () => {
     const step = fc.oneof(
       fc.record({ do: fc.constant('scale' as const), value: fc.integer({ min: 0, max: 12 }) }),
       fc.record({ do: fc.constant('kill' as const), value: fc.nat(20) }),

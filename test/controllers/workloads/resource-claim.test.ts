@@ -12,7 +12,7 @@ afterEach(() => lab.end());
 const claims = '/apis/resource.k8s.io/v1/resourceclaims';
 const found = (): ResourceClaim[] => lab.server.objects<ResourceClaim>(claims);
 
-it('a pod gets one claim of its template, whose devices are free when it has ended', async () => {
+it('a pod gets one claim from its template, which is deallocated when the pod finishes', async () => {
   lab = new Lab(resourceClaim);
   const { server } = lab;
   const resources = [{ name: 'gpu', resourceClaimTemplateName: 'one-gpu' }];
@@ -50,7 +50,7 @@ it('a pod gets one claim of its template, whose devices are free when it has end
   expect(did).toEqual([`PUT /${name}/status`, `PUT /${name}`, `DELETE /${name}`]);
 });
 
-it('a claim that pods share loses only those that are gone', async () => {
+it('a shared claim drops only the reservations of deleted pods', async () => {
   lab = new Lab(resourceClaim);
   const { uid } = lab.server.put<Pod>('/api/v1/pods', pod('stays', { node: 'n1' })).metadata;
   const reservedFor = [

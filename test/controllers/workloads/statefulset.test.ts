@@ -38,7 +38,7 @@ const names = (): string[] => lab.pods().map(({ metadata }) => metadata.name);
 const images = (): string[] => lab.pods().map(({ spec }) => spec.containers[0]!.image);
 
 describe('a stateful set', () => {
-  it('makes pods one after the other, with names and claims of their own', async () => {
+  it('creates pods in order, with stable names and their own claims', async () => {
     lab = new Lab(statefulSet);
     apply('a');
     const counts: number[] = [];
@@ -65,7 +65,7 @@ describe('a stateful set', () => {
     expect(shown()?.status).toMatchObject({ replicas: 3, readyReplicas: 3, updatedReplicas: 3 });
   });
 
-  it('makes a pod anew where no more claims may be made', async () => {
+  it('recreates a pod when the quota allows no more claims', async () => {
     lab = new Lab(statefulSet);
     apply('a');
     await lab.pass(8);
@@ -77,7 +77,7 @@ describe('a stateful set', () => {
     expect(names()).toEqual(['db-0', 'db-1', 'db-2']);
   });
 
-  it('waits for whom the next may count on', async () => {
+  it('waits for each pod before creating the next', async () => {
     lab = new Lab(statefulSet);
     lab.isHealthy = ({ metadata }) => metadata.name !== 'db-1';
     apply('a');
@@ -88,7 +88,7 @@ describe('a stateful set', () => {
     expect(names()).toEqual(['db-0', 'db-1', 'db-2']);
   });
 
-  it('is updated from the last pod on, as far as its partition lets it', async () => {
+  it('is updated from the highest ordinal down to its partition', async () => {
     lab = new Lab(statefulSet);
     apply('a');
     await lab.pass(8);
@@ -108,7 +108,7 @@ describe('a stateful set', () => {
     expect(currentRevision).toBe(updateRevision);
   });
 
-  it('shrinks from the end, and leaves the claims', async () => {
+  it('scales down from the highest ordinal, and retains the claims', async () => {
     lab = new Lab(statefulSet);
     apply('a');
     await lab.pass(8);
