@@ -16,7 +16,7 @@ const never = (): number => {
   throw new Error('no randomness is needed');
 };
 
-/** By a cycle that has seen nothing yet. */
+/** Decides with a new cycle that has no cached state. */
 function decide(
   pod: PodView,
   snapshot: NodeSnapshot,
@@ -58,7 +58,7 @@ describe('schedulePod', () => {
         ['TaintToleration', 1],
         ['NodeUnschedulable', 1],
       ]),
-      // Where the pods that are there are in the way: preemption may look there.
+      // Nodes that are blocked only by their pods, which are the candidates for preemption.
       resolvable: [],
     });
   });

@@ -14,12 +14,13 @@ import { normalizedScores } from './naive.ts';
 import { anyStory, type Story } from './worlds.ts';
 
 /**
- * The plugins against kube.ts, which was written from the formulas and not from them: the reasons for each node, each
- * plugin's scores, and the set of best nodes. A case is one pod in one cluster; more than ten thousand by default.
+ * Compares the plugins with kube.ts, an independent implementation of the documented formulas. It checks each
+ * node's reasons, each plugin's scores and the set of best nodes. A case is one pod in one cluster, and more
+ * than ten thousand run by default.
  */
 const cases = Number(process.env['DRYDOCK_SCHEDULER_CASES'] ?? 10_500);
 
-/** Of a story. */
+/** Mean number of pods in a generated history. */
 const podsMean = 7;
 
 const storage = { name: 'ephemeral-storage', weight: 3 };
@@ -35,7 +36,7 @@ const softSpread = { maxSkew: 2, topologyKey: 'rack', whenUnsatisfiable: 'Schedu
 
 const defaults = Object.values(plugins).map(({ make, weight }) => ({ plugin: make(), weight }));
 
-/** The default plugins, some of them with other arguments. */
+/** Returns the default plugins, with some replaced by differently configured ones. */
 function withOthers(...others: readonly Plugin[]): Profile['plugins'] {
   return defaults.map(({ plugin, weight }) => ({
     plugin: others.find(({ name }) => name === plugin.name) ?? plugin,
@@ -98,7 +99,7 @@ interface Asked {
   readonly cycle: SchedulingCycle;
 }
 
-/** Asks about each pod, and moves pods as the story says. */
+/** Evaluates each pod, and then moves pods as the generated history specifies. */
 function play({ world, pods }: Story, chosen: Profile['plugins'], ask: (asked: Asked) => void): void {
   const cache = new SchedulerCache();
   const views = new PodViews();
@@ -161,7 +162,7 @@ function compare(
   const decision = cycle.decide(view, snapshot, { explains: true });
   const best = Math.max(...totals.values());
   const ties = feasible.filter((node) => totals.get(node) === best).map(({ metadata }) => metadata.name);
-  // Where kube-scheduler names candidates by name, they come in the order of the names.
+  // When kube-scheduler restricts the candidates by name, they come in the order of those names.
   expect(decision.type === 'scheduled' ? decision.explanation?.ties.toSorted() : []).toEqual(ties);
 }
 

@@ -3,18 +3,18 @@ import type { Node, NodeSelectorTerm, ResourceList, Taint } from '../../src/api/
 import type { Pod, PodAffinity, PodAffinityTerm, TopologySpreadConstraint } from '../../src/api/types/pod.ts';
 
 /**
- * What kube-scheduler's default plugins say, a second time: from the documented formulas, on the objects as the API
- * has them, each pod and node looked at again for each question. Whole numbers are BigInt; numbers are floating only
- * where kube-scheduler's are, for there the last bit decides where a score is cut off.
+ * An independent implementation of kube-scheduler's default plugins, from the documented formulas. It works
+ * directly on API objects and caches nothing. Integers are BigInt. It uses floating point only where
+ * kube-scheduler does, because there the last bit affects how scores are truncated.
  */
 
 type Labels = Readonly<Record<string, string>>;
 
 export interface World {
   readonly nodes: readonly Node[];
-  /** With spec.nodeName. */
+  /** Pods with spec.nodeName set. */
   readonly placed: readonly Pod[];
-  /** Labels of each. */
+  /** Labels by namespace. */
   readonly namespaces: Readonly<Record<string, Labels>>;
   readonly services: readonly { readonly namespace: string; readonly selector: Labels }[];
   readonly replicaSets: readonly {
@@ -25,9 +25,9 @@ export interface World {
 }
 
 export interface Oracle {
-  /** Why the node does not suit; none: it does. In any order. */
+  /** Returns the reasons for rejecting the node, in any order. Empty if it is feasible. */
   readonly reasons?: (pod: Pod, node: Node, world: World) => string[];
-  /** Normalized, for each of `nodes`. */
+  /** Returns the normalized score of each of `nodes`. */
   readonly scores?: (pod: Pod, nodes: readonly Node[], world: World) => number[];
 }
 
@@ -42,20 +42,20 @@ const suffixes: Readonly<Record<string, bigint>> = {
   Gi: 1_024_000n * 1024n * 1024n,
 };
 
-/** In thousandths. */
+/** Parses a quantity to thousandths. */
 function milli(quantity: string): bigint {
   const [, digits = '', suffix = ''] = /^(\d+)(\w*)$/.exec(quantity)!;
   return BigInt(digits) * suffixes[suffix]!;
 }
 
-/** CPU in thousandths, all else whole; rounded up. */
+/** Returns CPU in millicores and other resources in whole units, rounded up. */
 function amount(list: ResourceList | undefined, name: string): bigint | undefined {
   const quantity = list?.[name];
   if (quantity === undefined) return undefined;
   return name === 'cpu' ? milli(quantity) : (milli(quantity) + 999n) / 1000n;
 }
 
-/** The most that runs at once: while each init container runs, and afterwards. */
+/** Returns the pod's peak request, during each init container and afterwards. */
 function request(pod: Pod, name: string, unsaid = 0n): bigint {
   const of = (container: { resources?: { requests?: ResourceList } }): bigint =>
     amount(container.resources?.requests, name) ?? unsaid;
@@ -78,7 +78,7 @@ function podsOn(node: Node, { placed }: World): Pod[] {
 }
 
 function requestedOn(node: Node, name: string, world: World, unsaid = 0n): bigint {
-  // On a node, a pod with requests as a whole is taken at its word for whatever it names anywhere.
+  // On a node, a pod with pod-level requests gets no defaults for a resource that it names anywhere.
   const isTakenAtItsWord = ({ spec }: Pod): boolean => {
     const lists = [spec, ...spec.containers, ...(spec.initContainers ?? [])].map(
       ({ resources }) => resources?.requests,
@@ -118,7 +118,7 @@ const cpuAndMemory: readonly Weighted[] = [
   { name: 'memory', weight: 1n },
 ];
 
-/** [weight, what would be requested, capacity] of each resource that counts. */
+/** Returns [weight, requested with the pod, capacity] for each resource that is scored. */
 function usage(
   pod: Pod,
   node: Node,
@@ -141,7 +141,7 @@ function usage(
 
 export type Strategy = 'LeastAllocated' | 'MostAllocated' | 'RequestedToCapacityRatio';
 
-/** The ratio's line goes from 0 at 0 % over 10 at 50 % to 2 at 100 %. */
+/** The ratio function goes from 0 at 0% through 10 at 50% to 2 at 100%. */
 export const ratioShape = [
   { utilization: 0, score: 0 },
   { utilization: 50, score: 10 },
@@ -247,11 +247,11 @@ function scaled(scores: readonly number[]): number[] {
   return scores.map((score) => (max === 0 ? 0 : Number((BigInt(score) * 100n) / BigInt(max))));
 }
 
-// Pods near pods.
+// Inter-pod affinity.
 
 const namespaceOf = ({ metadata }: Pod): string => metadata.namespace ?? '';
 
-/** Whether a term of `owner` is about `other`. */
+/** Reports whether a term of `owner` matches `other`. */
 function isAbout(term: PodAffinityTerm, owner: Pod, other: Pod, world: World): boolean {
   const { namespaces = [], namespaceSelector, labelSelector } = term;
   const own = owner.metadata.labels ?? {};
@@ -272,7 +272,7 @@ function isAbout(term: PodAffinityTerm, owner: Pod, other: Pod, world: World): b
 const required = (affinity: PodAffinity | undefined): readonly PodAffinityTerm[] =>
   affinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
 
-/** Placed pods whose node has the same value for the label as `node` has. */
+/** Returns the placed pods in the same topology domain as `node`. */
 function podsNear(node: Node, key: string, { nodes, placed }: World): Pod[] {
   const value = node.metadata.labels?.[key];
   if (value === undefined) return [];
@@ -338,7 +338,7 @@ function affinityScores(pod: Pod, nodes: readonly Node[], world: World, hardWeig
   return raw.map((score) => (range === 0 ? 0 : Math.floor(100 * ((score - min) / range))));
 }
 
-// Pods spread.
+// Topology spread.
 
 const hostname = 'kubernetes.io/hostname';
 
@@ -368,7 +368,7 @@ function isIncluded(pod: Pod, node: Node, constraint: TopologySpreadConstraint):
 const hasAll = (node: Node, constraints: readonly TopologySpreadConstraint[]): boolean =>
   constraints.every(({ topologyKey }) => node.metadata.labels?.[topologyKey] !== undefined);
 
-/** Pods that a constraint is about, by the value of its label, over the nodes that count. */
+/** Counts the pods that match a constraint, by topology value, over the eligible nodes. */
 function spread(
   pod: Pod,
   constraint: TopologySpreadConstraint,
@@ -385,7 +385,7 @@ function spread(
   return counts;
 }
 
-/** What selects the pods of the services and the ReplicaSet of a pod. */
+/** Returns the selector derived from a pod's Services and ReplicaSet. */
 function defaultSelector({ metadata }: Pod, world: World): LabelSelector | undefined {
   const services = world.services
     .filter(
@@ -507,7 +507,7 @@ function imageScore(pod: Pod, node: Node, { nodes }: World): number {
   return Number((100n * (clamped - min)) / (max - min));
 }
 
-/** All plugins by name; the options are arguments of the same meaning as in a KubeSchedulerConfiguration. */
+/** Returns all plugins by name. The options mean the same as in a KubeSchedulerConfiguration. */
 export function oracles({
   strategy = 'LeastAllocated',
   resources = cpuAndMemory,

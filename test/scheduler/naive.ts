@@ -2,7 +2,7 @@ import type { Plugin, Profile } from '../../src/scheduler/framework.ts';
 import type { NodeSnapshot, NodeView } from '../../src/scheduler/state/node-view.ts';
 import type { PodView } from '../../src/scheduler/state/pod-view.ts';
 
-/** The framework in the most straightforward way: every plugin asked for every node, nothing remembered. */
+/** A reference implementation of the framework that calls every plugin for every node, without caching. */
 
 export function passes(plugin: Plugin, pod: PodView, node: NodeView, snapshot: NodeSnapshot): boolean {
   if (plugin.filter?.(pod.shape, node) !== undefined) return false;
@@ -32,7 +32,7 @@ export interface NaiveDecision {
   readonly ties: readonly string[];
 }
 
-/** undefined when no node suits. */
+/** Returns undefined if no node is feasible. */
 export function decideNaively(
   pod: PodView,
   snapshot: NodeSnapshot,

@@ -5,7 +5,7 @@ import { gpuAnnotations, nodeWithGpus, type GpuRequest } from '../../src/schedul
 import { NodeInfo, type NodeSnapshot } from '../../src/scheduler/state/node-view.ts';
 import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
 
-/** Objects and views with only what a test wants to say. */
+/** Builders for objects and views. A test specifies only the fields that it cares about. */
 
 export interface NodeWords {
   readonly labels?: Readonly<Record<string, string>>;
@@ -56,7 +56,7 @@ export function view(name: string, words: PodWords = {}): PodView {
   return views.of(pod(name, words));
 }
 
-/** A node as plugins see it, with pods on it. */
+/** Returns a NodeInfo with the given pods on it. */
 export function nodeInfo(name: string, words: NodeWords = {}, pods: readonly PodView[] = []): NodeInfo {
   const info = new NodeInfo(name, 0);
   info.setNode(node(name, words));

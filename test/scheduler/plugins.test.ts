@@ -17,7 +17,7 @@ const nodeAffinity = nodeAffinityWith();
 
 const mib = 1024 * 1024;
 
-/** Raw scores, normalized if the plugin does that. */
+/** Returns the plugin's scores, normalized if it has `normalize`. */
 function scores(plugin: Plugin, pod: PodView, ...nodes: NodeView[]): number[] {
   const raw = Float64Array.from(nodes, (node) => plugin.score!(pod.shape, node));
   plugin.normalize?.(raw);
@@ -38,7 +38,7 @@ describe('NodeResourcesFit', () => {
     { cpu: '4', memory: '10000', capacity: { cpu: '4', memory: '10000' }, least: 0, most: 100 },
     // Each resource is rounded down before the mean: 66 and 66; 33 and 33.
     { cpu: '1', memory: '1', capacity: { cpu: '3', memory: '3' }, least: 66, most: 33 },
-    // More than there is: none is left, all is used.
+    // The request exceeds the capacity, so nothing is left and everything is used.
     { cpu: '8', memory: '5000', capacity: { cpu: '4', memory: '10000' }, least: 25, most: 75 },
     // A resource that the node does not have is left out of both sums.
     { cpu: '1', memory: '5000', capacity: { cpu: '4', memory: '0' }, least: 75, most: 25 },

@@ -11,14 +11,14 @@ import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
 import { anyNodes, anyPods } from './arbitraries.ts';
 import { normalizedScores, passes } from './naive.ts';
 
-/** What every registered policy and plugin promises (framework.ts). A new one is tested as soon as it is registered. */
+/** The contract of every registered policy and plugin (framework.ts). New ones are tested automatically. */
 
 interface Situation {
   readonly pod: PodView;
   readonly snapshot: NodeSnapshot;
 }
 
-/** A pod, and nodes with pods on them, frozen to the bottom: whoever changes them throws. */
+/** A pod and populated nodes, deeply frozen so that any mutation throws. */
 const situation: fc.Arbitrary<Situation> = fc.tuple(anyNodes, anyPods).map(([nodes, pods]) => {
   const views = new PodViews();
   const [pod, ...others] = pods.map((each) => views.of(each));

@@ -20,7 +20,7 @@ describe('preemption', () => {
     world.pod('victim', on('a', 1), { deletionTimestamp: '2026-11-23T00:00:00Z' });
     expect(world.decide()).toEqual([]);
     world.gone('victim', on('a', 1));
-    // What comes in between does not get what was freed for another.
+    // A pod that arrives in between does not get the freed resources.
     world.pod('late', { ...oneCpu, priority: 50 });
     expect(world.decide()).toEqual([`late: ${noCpu(1)}`, 'p → a']);
   });
@@ -50,7 +50,7 @@ describe('preemption', () => {
   const started = (second: number) => ({ startTime: `2026-11-23T00:00:0${second}Z` });
   const budget = { selector: { matchLabels: { app: 'db' } }, disruptionsAllowed: 0, disruptedPods: [] };
 
-  /** What is on two nodes of two CPUs each; who goes is always on b. */
+  /** Each case places pods on two nodes with two CPUs each. The victims are always on b. */
   it.each<{ why: string; a: readonly Victim[]; b: readonly Victim[] }>([
     { why: 'breaks no budget', a: [{ is: 1, app: 'db' }], b: [{ is: 50 }] },
     { why: 'has the lowest highest priority', a: [{ is: 1 }, { is: 3 }], b: [{ is: 2 }, { is: 2 }] },

@@ -10,7 +10,7 @@ import { view } from './objects.ts';
 
 const start = 1_000_000;
 
-/** A node that goes helps those whom the plugin of that name rejected. */
+/** Removing a node helps the pods that were rejected by the plugin with the same name. */
 const gone = (name: string): ClusterEvent => ({ type: 'node-gone', name });
 const rules: QueueRules = {
   less: (a, b) => prioritySort.less!(a, b),
@@ -65,7 +65,7 @@ describe('the scheduling queue', () => {
     queue.returnUnschedulable(must(queue.pop(start)), start, taints);
     queue.returnUnschedulable(must(queue.pop(start)), start);
     queue.onEvent(gone('Ports'), start + 60_000);
-    // Nobody rejected q: there were no nodes.
+    // No plugin rejected q, because there were no nodes.
     expect(popNames(queue, start + 60_000)).toEqual(['q']);
     queue.onEvent(gone('Taints'), start + 60_000);
     expect(popNames(queue, start + 60_000)).toEqual(['p']);
@@ -89,7 +89,7 @@ describe('the scheduling queue', () => {
     queue.returnUnschedulable(p, start, taints);
     queue.returnUnschedulable(q, start, new Set(['Ports']));
     expect(popNames(queue, start)).toEqual(['p']);
-    // What is returned at once has missed nothing.
+    // A pod that is returned immediately has missed no events.
     queue.add(view('r'), start);
     queue.returnUnschedulable(must(queue.pop(start)), start, taints);
     expect(popNames(queue, start)).toEqual([]);

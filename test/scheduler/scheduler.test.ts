@@ -17,18 +17,21 @@ import { node, pod, type NodeWords, type PodWords } from './objects.ts';
 
 const path = (name: string): string => `/api/v1/namespaces/default/pods/${name}`;
 
-/** A scheduler on a naive API server that has the binding subresource. */
+/** Runs a scheduler against a fake API server that has the binding subresource. */
 function setup(options: Partial<SchedulerOptions> = {}) {
   const platform = createFakePlatform();
   const server = new FakeApiServer();
   /** `pod → node` of every binding that took effect, in order. */
   const bound: string[] = [];
-  /** Binding requests that reached the server. */
+  /** Number of binding requests that reached the server. */
   let asked = 0;
-  /** What the next bindings answer instead of taking effect; 'lost' takes effect and answers an error. */
+  /**
+   * Scripted responses for the next bindings, which then have no effect. 'lost' applies the binding but
+   * returns an error.
+   */
   const answers: (HttpResponse | 'lost')[] = [];
   let gate = Promise.resolve();
-  /** How long answers to bindings are on their way. */
+  /** Latency of binding responses. */
   let answerMillis = 0;
 
   const bind = (request: HttpServerRequest): HttpResponse => {
@@ -85,7 +88,7 @@ function setup(options: Partial<SchedulerOptions> = {}) {
       server
         .objects<CoreEvent>('/api/v1/events')
         .map(({ count, reason, message }) => `${count} × ${reason}: ${message}`),
-    /** Bindings wait from now on; the function that is returned lets them go on. */
+    /** Blocks all further bindings. The returned function releases them. */
     holdBindings: (): (() => void) => {
       const opened = deferred<void>();
       gate = opened.promise;
@@ -104,7 +107,7 @@ function setup(options: Partial<SchedulerOptions> = {}) {
   };
 }
 
-/** Whatever happened to it: who hears the same decides the same. */
+/** Asserts that replaying the recording reproduces its decisions. */
 function expectTheSameAgain(
   recording: readonly RecordedLine[],
   { extenders = [] }: Partial<SchedulerOptions>,
@@ -209,7 +212,7 @@ describe('the scheduler', () => {
     world.putNode('a', { allocatable: { cpu: '1' } });
     world.answers.push(failure(500, 'InternalError', 'not now'));
     world.putPod('p', oneCpu);
-    // Until its back-off ends the room is free for who comes.
+    // During the backoff, the resources are available to other pods.
     await world.pass(300);
     expect([world.asked(), world.bound]).toEqual([1, []]);
     world.putPod('q', oneCpu);
@@ -269,7 +272,7 @@ describe('the scheduler', () => {
     goOn();
     await world.pass(60_000);
     expect(world.bound).toEqual(['p → a']);
-    // The lost one, and the next one: nobody goes on asking for a pod that is gone.
+    // Only the lost request and the next one: the deleted pod is not retried.
     expect(world.asked()).toBe(2);
     await world.end();
   });
@@ -314,7 +317,7 @@ describe('the scheduler', () => {
     world.putPod('p', oneCpu);
     await world.pass(1000);
     expect(asked).toEqual(['/say/filter a,b', '/say/bind b']);
-    // Nobody here: the pod waits, and is told why.
+    // With the extender down, the pod stays pending with a reason.
     world.platform.network.http.kill(2);
     world.putPod('q', oneCpu);
     await world.pass(1000);
