@@ -27,14 +27,14 @@ function decide(
 }
 
 describe('schedulePod', () => {
-  it('says of an empty cluster that there are no nodes', () => {
+  it('reports that an empty cluster has no nodes', () => {
     expect(decide(view('p'), snapshotOf(), defaultPolicy)).toMatchObject({
       type: 'unschedulable',
       message: 'no nodes available to schedule pods',
     });
   });
 
-  it("tells why no node suits in kube-scheduler's sentence", () => {
+  it("explains an unschedulable pod with kube-scheduler's message", () => {
     const nodes = snapshotOf(
       node('a', { allocatable: { cpu: '1', memory: '1Gi' } }),
       node('b', { allocatable: { cpu: '1' } }),
@@ -63,7 +63,7 @@ describe('schedulePod', () => {
     });
   });
 
-  it('adds up weighted scores and takes the best', () => {
+  it('sums the weighted scores and selects the best node', () => {
     const nodes = snapshotOf(
       node('a', { allocatable: { cpu: '2', memory: '8Gi' } }),
       node('b', { taints: [{ key: 'x', effect: 'PreferNoSchedule' }] }),
@@ -84,7 +84,7 @@ describe('schedulePod', () => {
     });
   });
 
-  it('breaks ties by name, or by the random numbers it is given', () => {
+  it('breaks ties by name, or with the given random numbers', () => {
     const nodes = snapshotOf(node('c'), node('a', { allocatable: { cpu: '2' } }), node('d'), node('b'));
     const pod = view('p', { requests: { cpu: '1' } });
     expect(decide(pod, nodes, defaultPolicy)).toMatchObject({
@@ -103,7 +103,7 @@ describe('schedulePod', () => {
     expect(bounds).toEqual([3, 3, 3]);
   });
 
-  it('keeps scores of the moment of the decision', () => {
+  it('preserves the scores from the time of the decision', () => {
     const cache = new SchedulerCache();
     cache.setNode(node('a'));
     const pod = view('p', { requests: { cpu: '2', memory: '4Gi' } });
@@ -112,7 +112,7 @@ describe('schedulePod', () => {
     expect(decision).toMatchObject({ explanation: { scores: [{ node: 'a', score: 425 }] } });
   });
 
-  it('stops at a plugin that scores out of range', () => {
+  it('throws if a plugin scores out of range', () => {
     for (const score of [101, -1, 0.5, Number.NaN]) {
       const profile: Profile = {
         name: 'broken',
@@ -126,7 +126,7 @@ describe('schedulePod', () => {
   });
 
   it.each(policies)(
-    '$name decides as a naive model does, pod after pod, and never over-commits',
+    'Starts extenders on ports 1, 2 and so on. Each responds by verb, and one without responses is down.',
     (profile) => {
       fc.assert(
         fc.property(anyNodes, anyPods, fc.infiniteStream(fc.nat(9)), (nodes, pods, dice) => {

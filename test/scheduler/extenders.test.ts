@@ -32,7 +32,7 @@ const nodes = ['a', 'b', 'c'].map((name) => node(name));
 const ask = (extenders: Extenders) => extenders.evaluate(pod('p'), view('p').shape, nodes);
 
 describe('extenders', () => {
-  it('are asked one after the other, each about what is left, and score the rest', async () => {
+  it('are called in order with the remaining nodes, and then score those', async () => {
     const { questions, extenders } = setup(
       {
         filterVerb: 'filter',
@@ -71,11 +71,11 @@ describe('extenders', () => {
     [{}, 'extender http://extender:1/: nobody listens on 1'],
     [{ answers: {} }, 'extender http://extender:1/: status 404'],
     [{ answers: { filter: { Error: 'no disk' } } }, 'extender http://extender:1/: no disk'],
-  ])('that fail end the attempt, unless they may: %j', async (more, error) => {
+  ])('fail the attempt on an error, unless ignorable: %j', async (more, error) => {
     expect((await ask(setup({ filterVerb: 'filter', ...more }).extenders)).error).toBe(error);
   });
 
-  it('are asked only about pods that want what they manage', () => {
+  it('are called only for pods that request their managed resources', () => {
     const managedResources = [{ name: 'example.com/fpga' }];
     const extenders = [{ urlPrefix: 'http://extender:1', filterVerb: 'filter', managedResources }];
     const wants = view('wants', { requests: { 'example.com/fpga': '1' } });
@@ -85,7 +85,7 @@ describe('extenders', () => {
     ]);
   });
 
-  it('bind, or leave it to us when they fail and may', async () => {
+  it('bind the pod, or fall back to the scheduler if ignorable', async () => {
     const binder = { bindVerb: 'bind' };
     expect(await setup({ ...binder, answers: { bind: {} } }).extenders.bind(view('p'), 'a')).toBe(true);
     expect(await setup({ ...binder, ignorable: true }).extenders.bind(view('p'), 'a')).toBe(false);
@@ -93,7 +93,7 @@ describe('extenders', () => {
     await expect(setup(binder).extenders.bind(view('p'), 'a')).rejects.toThrow('nobody listens');
   });
 
-  it('say who may be evicted', async () => {
+  it('select the preemption victims', async () => {
     const eviction = { node: 'a', victims: [pod('v'), pod('w')] };
     const agreed = async (answer: Answer | undefined): Promise<readonly string[] | undefined> => {
       const answers = answer === undefined ? {} : { answers: { preempt: answer } };

@@ -35,7 +35,7 @@ describe('the GPUs of a node', () => {
   const gpus = { count: 3, model: 'T4' };
   const left = (cache: SchedulerCache) => must(cache.snapshot().node('a')).gpus.milliLeft;
 
-  it('lose what pods take of them, and get it back', () => {
+  it('are reduced by pods, and restored when the pods leave', () => {
     const cache = new SchedulerCache();
     cache.setNode(node('a', { gpus }));
     cache.assume(view('p', { gpu: asks(1, 300) }), 'a', [1]);
@@ -45,7 +45,7 @@ describe('the GPUs of a node', () => {
     expect(left(cache)).toEqual([1000, 700, 1000]);
   });
 
-  it('are taken by whom the API says, also when the node appears after the pod, or changes', () => {
+  it('follow the assignments in the API, even if the node appears later or changes', () => {
     const cache = new SchedulerCache();
     const bound = annotated({ 'alibabacloud.com/gpu-milli': '300', 'alibabacloud.com/gpu-index': '2' });
     cache.confirm({ ...bound, nodeName: 'a' });
@@ -55,7 +55,7 @@ describe('the GPUs of a node', () => {
     expect(left(cache)).toEqual([1000, 1000, 700]);
   });
 
-  it('suffice or not, and say why', () => {
+  it('are filtered with a reason', () => {
     const half = view('half', { gpu: asks(1, 500) });
     const info = nodeInfo('a', { gpus: { count: 2, model: 'T4' } });
     info.addPod(half, [0]);
@@ -66,7 +66,7 @@ describe('the GPUs of a node', () => {
     expect(verdict(asks(1, 100, 'V100'))).toMatchObject({ unresolvable: true });
   });
 
-  it('are given where they fit most tightly', () => {
+  it('are assigned by tightest fit', () => {
     const milliLeft = [1000, 400, 300, 400];
     expect(tightestDevices(asks(1, 350), { model: '', milliLeft })).toEqual([1]);
     expect(tightestDevices(asks(3, 400), { model: '', milliLeft })).toEqual([1, 3, 0]);

@@ -49,13 +49,13 @@ describe('NodeResourcesFit', () => {
     expect(scores(mostAllocated, asks(cpu, memory), info)).toEqual([most]);
   });
 
-  it('counts pods that are there, and 100m and 200 MiB for what a container leaves out', () => {
+  it('counts existing pods, with 100m and 200 MiB for omitted requests', () => {
     const info = nodeInfo('n', { allocatable: { cpu: '1', memory: `${1000 * mib}` } }, [view('a')]);
     expect(scores(leastAllocated, view('b'), info)).toEqual([(80 + 60) / 2]);
     expect(scores(leastAllocated, asks('0', '0'), info)).toEqual([(90 + 80) / 2]);
   });
 
-  it('lets a pod pass that fits exactly', () => {
+  it('accepts a pod that fits exactly', () => {
     const info = nodeInfo('n', { allocatable: { cpu: '2', memory: '2Gi', 'example.com/gpu': '1' } }, [
       asks('1', '1Gi'),
     ]);
@@ -63,7 +63,7 @@ describe('NodeResourcesFit', () => {
     expect(leastAllocated.filter!(view('p', { requests: all }).shape, info)).toBeUndefined();
   });
 
-  it('names every resource that does not suffice', () => {
+  it('names every insufficient resource', () => {
     const info = nodeInfo('n', { allocatable: { cpu: '2', memory: '2Gi', pods: '1' } }, [asks('2', '2Gi')]);
     const rejection = leastAllocated.filter!(
       view('p', { requests: { cpu: '1m', memory: '1', 'example.com/gpu': '0' } }).shape,
@@ -75,7 +75,7 @@ describe('NodeResourcesFit', () => {
     });
   });
 
-  it('says when no pod could leave that would help', () => {
+  it('reports when preemption cannot help', () => {
     const info = nodeInfo('n');
     const gpu = view('p', { requests: { 'example.com/gpu': '1' } });
     expect(leastAllocated.filter!(gpu.shape, info)).toEqual({
@@ -85,7 +85,7 @@ describe('NodeResourcesFit', () => {
     expect(leastAllocated.filter!(asks('5', '0').shape, info)?.unresolvable).toBe(true);
   });
 
-  it('lets a pod that asks for nothing onto a node that has too much on it', () => {
+  it('accepts a pod without requests on an overcommitted node', () => {
     const info = nodeInfo('n', { allocatable: { cpu: '1' } }, [asks('2', '0')]);
     expect(leastAllocated.filter!(asks('0', '0').shape, info)).toBeUndefined();
   });
@@ -95,7 +95,7 @@ describe('TaintToleration', () => {
   const soft = (key: string): Taint => ({ key, effect: 'PreferNoSchedule' });
   const hard: Taint = { key: 'dedicated', value: 'db', effect: 'NoSchedule' };
 
-  it('prefers nodes with fewer soft taints: none is 100, the most is 0', () => {
+  it('prefers nodes with fewer PreferNoSchedule taints, from 100 for none to 0 for the most', () => {
     const nodes = [[], [soft('a')], [soft('a'), soft('b'), soft('c')], [hard]].map((taints, i) =>
       nodeInfo(`n${i}`, { taints }),
     );
@@ -166,7 +166,7 @@ describe('NodeAffinity', () => {
     );
   });
 
-  it('wants all requirements of one of the terms, and nothing matches an empty one', () => {
+  it('requires all expressions of one term, and an empty term matches nothing', () => {
     const inA = { key: 'zone', operator: 'In', values: ['a'] } as const;
     const inB = { key: 'zone', operator: 'In', values: ['b'] } as const;
     const here = { key: 'metadata.name', operator: 'In', values: ['n1'] } as const;
@@ -181,7 +181,7 @@ describe('NodeAffinity', () => {
     expect(reasons(nodeAffinity, required(), info)).toEqual(unmatched);
   });
 
-  it('wants every pair of the nodeSelector', () => {
+  it('requires every pair of the nodeSelector', () => {
     expect(reasons(nodeAffinity, view('p', { nodeSelector: { zone: 'a', cores: '16' } }), info)).toEqual([]);
     expect(reasons(nodeAffinity, view('p', { nodeSelector: { zone: 'a', cores: '8' } }), info)).toEqual(
       unmatched,
@@ -212,7 +212,7 @@ describe('NodeAffinity', () => {
 });
 
 describe('NodeName and NodeUnschedulable', () => {
-  it('keep a pod to the node it names', () => {
+  it('restrict a pod to the node that it names', () => {
     const filter = nodeName.preFilter!(view('p', { nodeName: 'a' }), snapshotOf());
     expect(filter?.filter?.(nodeInfo('a'))).toBeUndefined();
     expect(filter?.filter?.(nodeInfo('b'))?.reasons).toEqual([
@@ -221,7 +221,7 @@ describe('NodeName and NodeUnschedulable', () => {
     expect(nodeName.preFilter!(view('p'), snapshotOf())).toBeUndefined();
   });
 
-  it('keep pods off a cordoned node, but for those that tolerate it', () => {
+  it('reject a cordoned node, unless the pod tolerates it', () => {
     const info = nodeInfo('n', { unschedulable: true });
     const tolerations = [{ key: 'node.kubernetes.io/unschedulable', operator: 'Exists' } as const];
     expect(reasons(nodeUnschedulable, view('p'), info)).toEqual(['node(s) were unschedulable']);

@@ -11,7 +11,7 @@ describe('preemption', () => {
   const on = (nodeName: string, priority: number): PodWords => ({ ...oneCpu, nodeName, priority });
   const important: PodWords = { ...oneCpu, priority: 100 };
 
-  it('evicts whom it must, waits until they are gone, and keeps their room', () => {
+  it('evicts the necessary victims, waits for them, and reserves the freed resources', () => {
     const world = new CoreHost();
     world.node('a', small);
     world.pod('victim', on('a', 1));
@@ -25,7 +25,7 @@ describe('preemption', () => {
     expect(world.decide()).toEqual([`late: ${noCpu(1)}`, 'p → a']);
   });
 
-  it('is not for pods that never preempt, nor at the cost of equals', () => {
+  it('does not apply to pods with preemptionPolicy Never, or to victims of equal priority', () => {
     const world = new CoreHost();
     world.node('a', small);
     world.pod('there', on('a', 100));
@@ -34,7 +34,7 @@ describe('preemption', () => {
     expect(world.decide()).toEqual([`q: ${noCpu(1)}`, `p: ${noCpu(1)}`]);
   });
 
-  it('spares whom there is room for besides, the most important first', () => {
+  it('spares victims that still fit, most important first', () => {
     const world = new CoreHost();
     world.node('a', { allocatable: { cpu: '3' } });
     for (const [name, priority] of [
@@ -67,7 +67,7 @@ describe('preemption', () => {
         { is: 3, second: 3 },
       ],
     },
-  ])('takes the node whose loss $why', ({ a, b }) => {
+  ])('selects the node whose loss $why', ({ a, b }) => {
     const world = new CoreHost();
     world.hear({ type: 'object', kind: 'disruptionBudgets', name: 'default/db', value: budget });
     for (const [name, victims] of Object.entries({ a, b })) {

@@ -34,7 +34,7 @@ function queueWith(...names: string[]): SchedulingQueue {
 }
 
 describe('the scheduling queue', () => {
-  it('gives the highest priority first, and within one the oldest', () => {
+  it('pops the highest priority first, and then the oldest', () => {
     const queue = new SchedulingQueue(rules);
     queue.add(view('low', { priority: -5 }), start);
     queue.add(view('late'), start + 2);
@@ -59,7 +59,7 @@ describe('the scheduling queue', () => {
     expect(queue.pop(now)).toMatchObject({ queuedAtMillis: start, attempts: 7 });
   });
 
-  it('leaves a pod that suits no node until something helps against who rejected it', () => {
+  it('holds an unschedulable pod until an event helps with the plugin that rejected it', () => {
     const queue = queueWith('p');
     queue.add(view('q', { nodeSelector: { zone: 'a' } }), start);
     queue.returnUnschedulable(must(queue.pop(start)), start, taints);
@@ -71,7 +71,7 @@ describe('the scheduling queue', () => {
     expect(popNames(queue, start + 60_000)).toEqual(['p']);
   });
 
-  it('cuts a back-off short when nothing else is there to try, but not after an error', () => {
+  it('pops from backoff early when no pod is active, but not after an error', () => {
     const queue = queueWith('p', 'q', 'r');
     queue.returnFailed(must(queue.pop(start)), start);
     queue.returnUnschedulable(must(queue.pop(start)), start, taints);
@@ -81,7 +81,7 @@ describe('the scheduling queue', () => {
     expect(popNames(queue, start + 1000)).toEqual(['p']);
   });
 
-  it('counts what happens while a decision takes its time', () => {
+  it('considers events that occur while a pod is in flight', () => {
     const queue = queueWith('p', 'q');
     const [p, q] = [must(queue.pop(start)), must(queue.pop(start))];
     for (const entry of [p, q]) queue.hold(entry);
@@ -95,7 +95,7 @@ describe('the scheduling queue', () => {
     expect(popNames(queue, start)).toEqual([]);
   });
 
-  it('keeps a pod with a gate out until it changes', () => {
+  it('holds a gated pod until it changes', () => {
     const queue = new SchedulingQueue(rules);
     queue.add(view('p', { schedulingGates: [{ name: 'quota' }] }), start);
     expect([queue.size, queue.take('uid-of-p'), popNames(queue, start + 600_000)]).toEqual([
@@ -107,7 +107,7 @@ describe('the scheduling queue', () => {
     expect(queue.pop(start + 600_000)).toMatchObject({ queuedAtMillis: start, attempts: 1 });
   });
 
-  it('tries a pod again after five minutes in which nothing changed', () => {
+  it('retries a pod after five minutes without events', () => {
     const queue = queueWith('p', 'q');
     queue.returnUnschedulable(must(queue.pop(start)), start);
     queue.returnUnschedulable(must(queue.pop(start)), start + 10);
@@ -117,7 +117,7 @@ describe('the scheduling queue', () => {
     expect(queue.nextWakeMillis()).toBe(start + 300_010);
   });
 
-  it('lets a pod that changed be tried at once, in its old place', () => {
+  it('activates an updated pod immediately, at its old position', () => {
     const queue = queueWith('p', 'q');
     queue.returnUnschedulable(must(queue.pop(start)), start);
     expect(queue.holds(view('p'))).toBe(true);
@@ -140,7 +140,7 @@ describe('the scheduling queue', () => {
     expect(popNames(queue, start + 600_000)).toEqual([]);
   });
 
-  it('never loses nor doubles a pod, whatever happens to it', () => {
+  it('never loses or duplicates a pod, for any sequence of operations', () => {
     const uid = fc.constantFrom('p', 'q', 'r', 's');
     const step = fc.tuple(
       fc.constantFrom('add', 'remove', 'pop', 'fail', 'reject', 'move'),

@@ -123,7 +123,7 @@ function expectTheSameAgain(
 const oneCpu: PodWords = { requests: { cpu: '1', memory: '1Gi' } };
 
 describe('the scheduler', () => {
-  it('binds every pod exactly once, spreading them, and tells so', async () => {
+  it('binds every pod exactly once, spreads them and records events', async () => {
     const world = setup();
     for (const name of ['a', 'b']) world.putNode(name);
     for (const name of ['p', 'q', 'r', 's']) world.putPod(name, oneCpu);
@@ -136,7 +136,7 @@ describe('the scheduler', () => {
     await world.end();
   });
 
-  it("tells a pod which of its node's GPUs it has, and gives none twice", async () => {
+  it('annotates a pod with its assigned GPUs, and assigns none twice', async () => {
     const { server, putNode, putPod, pass, end } = setup();
     putNode('a', { gpus: { count: 2, model: 'T4' } });
     const gpu = { count: 1, milli: 600, models: [] };
@@ -149,7 +149,7 @@ describe('the scheduler', () => {
     await end();
   });
 
-  it('leaves alone what has a node, another scheduler, or is going or gone', async () => {
+  it('ignores pods that are bound, terminating, finished or meant for another scheduler', async () => {
     const world = setup();
     world.putNode('a');
     world.putPod('bound', { ...oneCpu, nodeName: 'a' });
@@ -165,7 +165,7 @@ describe('the scheduler', () => {
     await world.end();
   });
 
-  it('says why a pod waits, once, and binds it when a node comes that suits', async () => {
+  it('reports once why a pod is pending, and binds it when a feasible node appears', async () => {
     const world = setup();
     world.putNode('small', { allocatable: { cpu: '500m' } });
     world.putPod('p', oneCpu);
@@ -207,7 +207,7 @@ describe('the scheduler', () => {
     await world.end();
   });
 
-  it('tries again after a refused binding, and gives the room back meanwhile', async () => {
+  it('retries a rejected binding, and releases the resources in the meantime', async () => {
     const world = setup();
     world.putNode('a', { allocatable: { cpu: '1' } });
     world.answers.push(failure(500, 'InternalError', 'not now'));
@@ -224,7 +224,7 @@ describe('the scheduler', () => {
     await world.end();
   });
 
-  it('wakes who waited for the room that a failed binding held', async () => {
+  it('wakes the pods that waited for the resources of a failed binding', async () => {
     const world = setup();
     world.putNode('a', { allocatable: { cpu: '1' } });
     await world.pass(5000);
@@ -240,24 +240,21 @@ describe('the scheduler', () => {
     await world.end();
   });
 
-  it.each([0, 1000])(
-    'does not bind twice when the answer to a binding is lost after %i ms',
-    async (millis) => {
-      const world = setup();
-      world.delayAnswers(millis);
-      for (const name of ['a', 'b']) world.putNode(name);
-      world.answers.push('lost');
-      world.putPod('p', oneCpu);
-      await world.pass(60_000);
-      expect([world.asked(), world.bound]).toEqual([1, ['p → a']]);
-      world.putPod('q', oneCpu);
-      await world.pass(10_000);
-      expect(world.bound).toEqual(['p → a', 'q → b']);
-      await world.end();
-    },
-  );
+  it.each([0, 1000])('does not bind twice when a binding response is lost after %i ms', async (millis) => {
+    const world = setup();
+    world.delayAnswers(millis);
+    for (const name of ['a', 'b']) world.putNode(name);
+    world.answers.push('lost');
+    world.putPod('p', oneCpu);
+    await world.pass(60_000);
+    expect([world.asked(), world.bound]).toEqual([1, ['p → a']]);
+    world.putPod('q', oneCpu);
+    await world.pass(10_000);
+    expect(world.bound).toEqual(['p → a', 'q → b']);
+    await world.end();
+  });
 
-  it('forgets a pod that was deleted and made anew while its binding failed', async () => {
+  it('forgets a pod that was deleted and recreated while its binding failed', async () => {
     const world = setup();
     world.putNode('a');
     await world.pass(5000);
@@ -277,7 +274,7 @@ describe('the scheduler', () => {
     await world.end();
   });
 
-  it('has at most 64 requests on their way, and does not spin while it waits', async () => {
+  it('has at most 64 requests in flight, and does not spin while it waits', async () => {
     const world = setup();
     world.putNode('a', { allocatable: { cpu: '1000', memory: '1000Gi', pods: '1000' } });
     await world.pass(5000);
@@ -297,7 +294,7 @@ describe('the scheduler', () => {
     await world.end();
   });
 
-  it('asks an extender about the nodes that suit, and lets it bind', async () => {
+  it('sends the feasible nodes to an extender, and lets it bind', async () => {
     const extender = { urlPrefix: 'http://x:2/say', filterVerb: 'filter', bindVerb: 'bind' };
     const world = setup({ extenders: [extender], lease: 'none' });
     const asked: string[] = [];
