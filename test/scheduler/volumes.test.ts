@@ -4,7 +4,7 @@ import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../.
 import type { ObjectInput } from '../../src/scheduler/core.ts';
 import { CoreHost } from './core-host.ts';
 
-/** Where pods with volumes go: three nodes, each in a zone of its own. */
+/** Tests the placement of pods with volumes, on three nodes in separate zones. */
 
 const metadata = (name: string) => ({
   name,
@@ -60,7 +60,7 @@ function claim(
   know(host, { kind: 'claims', name: `default/${name}`, value });
 }
 
-/** That can be reached from `node` alone. */
+/** Adds a volume that is accessible only from `node`. */
 function volume(
   host: CoreHost,
   name: string,

@@ -5,13 +5,15 @@ import type { Node, Taint } from '../../src/api/types/node.ts';
 import type { Affinity, Pod, PodAffinityTerm, TopologySpreadConstraint } from '../../src/api/types/pod.ts';
 import type { World } from './kube.ts';
 
-/** Small clusters and pods that use everything that the default plugins look at, often at once. */
+/**
+ * Generators for small clusters and pods that exercise every input of the default plugins, often together.
+ */
 
-/** There `odds` times for each time that it is not. */
+/** Generates the value `odds` times as often as undefined. */
 const some = <T>(arbitrary: fc.Arbitrary<T>, odds = 2): fc.Arbitrary<T | undefined> =>
   fc.oneof(fc.constant(undefined), { arbitrary, weight: odds });
 
-/** Without what is undefined, as the API has it. */
+/** Removes undefined fields, as the API does. */
 function defined<T extends object>(record: T): { [K in keyof T]: Exclude<T[K], undefined> } {
   return Object.fromEntries(Object.entries(record).filter(([, value]) => value !== undefined)) as never;
 }
@@ -30,7 +32,7 @@ const taint: fc.Arbitrary<Taint> = fc.record({
 
 const images = ['nginx:latest', 'registry/db:5', 'tiny:1'];
 
-/** A node, once it has a name. */
+/** Generates a function from a name to a node. */
 export const unnamedNode = fc
   .record({
     zone: some(fc.constantFrom('a', 'b', 'c'), 5),
@@ -183,7 +185,7 @@ const initContainer = fc
   .tuple(container, fc.boolean())
   .map(([words, isSidecar]) => (isSidecar ? { ...words, restartPolicy: 'Always' } : words));
 
-/** A pod, once it has a name. */
+/** Generates a function from a name to a pod. */
 export const unnamedPod = fc
   .record({
     namespace,
@@ -230,11 +232,11 @@ export const unnamedPod = fc
     }),
   }));
 
-/** What becomes of a pod after it was asked about: where it goes, and who leaves then. */
+/** What happens after a pod is evaluated: where it is placed, and which pod then leaves. */
 export interface Fate {
-  /** Of the nodes, by index; it need not suit. */
+  /** Index of the node, which need not be feasible. */
   readonly node: number;
-  /** Of the pods placed so far, by index; others stay. */
+  /** Index of the pod that leaves, among those placed so far. */
   readonly leaves: number;
   readonly terminates: number;
 }
