@@ -94,7 +94,7 @@ const holding = (kind: string, disk: object) => ({ volumes: [{ name: 'disk', [ki
 const nowhere = (why: string): string => `p: 0/3 nodes are available: ${why}.`;
 
 describe('a pod with volumes', () => {
-  it('goes where they are', () => {
+  it('is placed where they are', () => {
     const host = world();
     volume(host, 'v', 'b');
     claim(host, 'data', 'v');
@@ -121,7 +121,7 @@ describe('a pod with volumes', () => {
     expect(host.decide()).toEqual([nowhere(why)]);
   });
 
-  it('gets one where it can have one, and nobody gets it twice', () => {
+  it('is bound to an available volume, and no volume is bound twice', () => {
     const host = world();
     storageClass(host, 'local', { provisioner: 'kubernetes.io/no-provisioner' });
     volume(host, 'v', 'b', { storageClassName: 'local' });
@@ -144,7 +144,7 @@ describe('a pod with volumes', () => {
     );
   });
 
-  it('goes where one can be made', () => {
+  it('is placed where one can be provisioned', () => {
     const host = world();
     const matchLabelExpressions = [{ key: zone, values: ['zone-c'] }];
     storageClass(host, 'disk', { allowedTopologies: [{ matchLabelExpressions }] });
@@ -161,7 +161,7 @@ describe('a pod with volumes', () => {
     expect(host.decide()).toEqual(['p → c']);
   });
 
-  it('does not share what is for one pod', () => {
+  it('does not share a ReadWriteOncePod claim', () => {
     const host = world();
     volume(host, 'v', 'a', { nodeAffinity: {} });
     claim(host, 'data', 'v', { accessModes: ['ReadWriteOncePod'] });
@@ -194,7 +194,7 @@ describe('a pod with volumes', () => {
     ]);
   });
 
-  it('goes on when the disk is free, or when there is a node without it', () => {
+  it('is scheduled when the disk is freed, or on a node without it', () => {
     const host = new CoreHost();
     host.node('a');
     const disk = holding('gcePersistentDisk', { pdName: 'd' });
@@ -213,7 +213,7 @@ describe('a pod with volumes', () => {
     expect(host.decide()).toEqual(['q → b']);
   });
 
-  it('is kept off nodes that have as many volumes as their driver can have', () => {
+  it("is rejected by nodes that have reached their driver's volume limit", () => {
     const host = world();
     for (const name of ['a', 'b', 'c'])
       know(host, { kind: 'volumeLimits', name, value: { 'x.io/disk': name === 'b' ? 1 : 0 } });
