@@ -2,7 +2,7 @@ import type { Pod } from '../../src/api/types/pod.ts';
 import { SchedulerCore, type Action, type CoreOptions, type UntimedInput } from '../../src/scheduler/core.ts';
 import type { Plugin } from '../../src/scheduler/framework.ts';
 import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';
-import { node, pod, type NodeWords, type PodWords } from './objects.ts';
+import { node, pod, type NodeOptions, type PodWords } from './objects.ts';
 
 /** A test driver for the core, which records its actions and confirms bindings. */
 export class CoreHost {
@@ -24,7 +24,7 @@ export class CoreHost {
     for (const action of this.#core.step({ ...input, atMillis: this.now })) this.#note(action);
   }
 
-  node(name: string, words: NodeWords = {}): void {
+  node(name: string, words: NodeOptions = {}): void {
     this.hear({ type: 'node', node: node(name, words) });
   }
 

@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 
 import type { Plugin } from '../../src/scheduler/framework.ts';
 import { CoreHost } from './core-host.ts';
-import type { NodeWords, PodWords } from './objects.ts';
+import type { NodeOptions, PodWords } from './objects.ts';
 
 const oneCpu: PodWords = { requests: { cpu: '1', memory: '1Gi' } };
-const small: NodeWords = { allocatable: { cpu: '1' } };
+const small: NodeOptions = { allocatable: { cpu: '1' } };
 const noCpu = (of: number): string => `0/${of} nodes are available: ${of} Insufficient cpu.`;
 
 describe('gangs', () => {

@@ -84,7 +84,7 @@ describe.each(settings)('kube-scheduler, computed a second time, %s', (_, chosen
     const rounds = Math.ceil(cases / settings.length / podsMean);
     fc.assert(
       fc.property(anyStory, (story) => {
-        play(story, chosen, (asked) => compare(asked, chosen, expected));
+        runHistory(story, chosen, (asked) => compare(asked, chosen, expected));
       }),
       { numRuns: rounds },
     );
@@ -100,7 +100,7 @@ interface Asked {
 }
 
 /** Evaluates each pod, and then moves pods as the generated history specifies. */
-function play({ world, pods }: Story, chosen: Profile['plugins'], ask: (asked: Asked) => void): void {
+function runHistory({ world, pods }: Story, chosen: Profile['plugins'], ask: (asked: Asked) => void): void {
   const cache = new SchedulerCache();
   const views = new PodViews();
   const profile: Profile = { name: 'p', plugins: chosen, tieBreak: 'first', seed: 0, sampling: 'all' };

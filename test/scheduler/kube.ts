@@ -79,7 +79,7 @@ function podsOn(node: Node, { placed }: World): Pod[] {
 
 function requestedOn(node: Node, name: string, world: World, unsaid = 0n): bigint {
   // On a node, a pod with pod-level requests gets no defaults for a resource that it names anywhere.
-  const isTakenAtItsWord = ({ spec }: Pod): boolean => {
+  const usesPodLevelRequests = ({ spec }: Pod): boolean => {
     const lists = [spec, ...spec.containers, ...(spec.initContainers ?? [])].map(
       ({ resources }) => resources?.requests,
     );
@@ -88,7 +88,7 @@ function requestedOn(node: Node, name: string, world: World, unsaid = 0n): bigin
     );
   };
   return podsOn(node, world).reduce(
-    (sum, pod) => sum + request(pod, name, isTakenAtItsWord(pod) ? 0n : unsaid),
+    (sum, pod) => sum + request(pod, name, usesPodLevelRequests(pod) ? 0n : unsaid),
     0n,
   );
 }
@@ -252,7 +252,7 @@ function scaled(scores: readonly number[]): number[] {
 const namespaceOf = ({ metadata }: Pod): string => metadata.namespace ?? '';
 
 /** Reports whether a term of `owner` matches `other`. */
-function isAbout(term: PodAffinityTerm, owner: Pod, other: Pod, world: World): boolean {
+function matchesTerm(term: PodAffinityTerm, owner: Pod, other: Pod, world: World): boolean {
   const { namespaces = [], namespaceSelector, labelSelector } = term;
   const own = owner.metadata.labels ?? {};
   const inNamespace =
@@ -283,7 +283,7 @@ function podsNear(node: Node, key: string, { nodes, placed }: World): Pod[] {
 
 function affinityReasons(pod: Pod, node: Node, world: World): string[] {
   const wanted = required(pod.spec.affinity?.podAffinity);
-  const suits = (other: Pod): boolean => wanted.every((term) => isAbout(term, pod, other, world));
+  const suits = (other: Pod): boolean => wanted.every((term) => matchesTerm(term, pod, other, world));
   const hasLabels = wanted.every(({ topologyKey }) => node.metadata.labels?.[topologyKey] !== undefined);
   const isNear = wanted.every(({ topologyKey }) => podsNear(node, topologyKey, world).some(suits));
   const isFirst =
@@ -295,12 +295,13 @@ function affinityReasons(pod: Pod, node: Node, world: World): string[] {
     return ["node(s) didn't match pod affinity rules"];
   }
   const isUnwanted = required(pod.spec.affinity?.podAntiAffinity).some((term) =>
-    podsNear(node, term.topologyKey, world).some((other) => isAbout(term, pod, other, world)),
+    podsNear(node, term.topologyKey, world).some((other) => matchesTerm(term, pod, other, world)),
   );
   if (isUnwanted) return ["node(s) didn't match pod anti-affinity rules"];
   const isRejected = world.placed.some((other) =>
     required(other.spec.affinity?.podAntiAffinity).some(
-      (term) => isAbout(term, other, pod, world) && podsNear(node, term.topologyKey, world).includes(other),
+      (term) =>
+        matchesTerm(term, other, pod, world) && podsNear(node, term.topologyKey, world).includes(other),
     ),
   );
   return isRejected ? ["node(s) didn't satisfy existing pods anti-affinity rules"] : [];
@@ -319,7 +320,7 @@ function affinityScores(pod: Pod, nodes: readonly Node[], world: World, hardWeig
     let sum = 0;
     for (const { weight, term } of preferred(pod)) {
       const near = podsNear(node, term.topologyKey, world);
-      sum += weight * near.filter((other) => isAbout(term, pod, other, world)).length;
+      sum += weight * near.filter((other) => matchesTerm(term, pod, other, world)).length;
     }
     for (const other of world.placed) {
       const theirs = [
@@ -328,7 +329,7 @@ function affinityScores(pod: Pod, nodes: readonly Node[], world: World, hardWeig
       ];
       for (const { weight, term } of theirs) {
         const isNear = podsNear(node, term.topologyKey, world).includes(other);
-        if (isNear && isAbout(term, other, pod, world)) sum += weight;
+        if (isNear && matchesTerm(term, other, pod, world)) sum += weight;
       }
     }
     return sum;

@@ -7,7 +7,7 @@ import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
 
 /** Builders for objects and views. A test specifies only the fields that it cares about. */
 
-export interface NodeWords {
+export interface NodeOptions {
   readonly labels?: Readonly<Record<string, string>>;
   readonly taints?: readonly Taint[];
   readonly unschedulable?: boolean;
@@ -15,7 +15,7 @@ export interface NodeWords {
   readonly gpus?: { readonly count: number; readonly model: string };
 }
 
-export function node(name: string, words: NodeWords = {}): Node {
+export function node(name: string, words: NodeOptions = {}): Node {
   const { taints = [], unschedulable = false, gpus = { count: 0, model: '' } } = words;
   const withGpus = nodeWithGpus(gpus.count, gpus.model);
   const labels = { ...words.labels, ...withGpus.labels };
@@ -57,7 +57,7 @@ export function view(name: string, words: PodWords = {}): PodView {
 }
 
 /** Returns a NodeInfo with the given pods on it. */
-export function nodeInfo(name: string, words: NodeWords = {}, pods: readonly PodView[] = []): NodeInfo {
+export function nodeInfo(name: string, words: NodeOptions = {}, pods: readonly PodView[] = []): NodeInfo {
   const info = new NodeInfo(name, 0);
   info.setNode(node(name, words));
   for (const each of pods) info.addPod(each, []);

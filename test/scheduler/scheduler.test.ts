@@ -13,7 +13,7 @@ import { RecordingReplayer, type RecordedLine } from '../../src/scheduler/driver
 import { Scheduler, type SchedulerOptions } from '../../src/scheduler/scheduler.ts';
 import { FakeApiServer, failure } from '../client/fake-api-server.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
-import { node, pod, type NodeWords, type PodWords } from './objects.ts';
+import { node, pod, type NodeOptions, type PodWords } from './objects.ts';
 
 const path = (name: string): string => `/api/v1/namespaces/default/pods/${name}`;
 
@@ -82,7 +82,7 @@ function setup(options: Partial<SchedulerOptions> = {}) {
     bound,
     answers,
     asked: () => asked,
-    putNode: (name: string, words: NodeWords = {}) => server.put<Node>('/api/v1/nodes', node(name, words)),
+    putNode: (name: string, words: NodeOptions = {}) => server.put<Node>('/api/v1/nodes', node(name, words)),
     putPod: (name: string, words: PodWords = {}) => server.put<Pod>('/api/v1/pods', pod(name, words)),
     events: () =>
       server
@@ -102,13 +102,13 @@ function setup(options: Partial<SchedulerOptions> = {}) {
       stop.abort();
       await platform.clock.advance(60_000);
       await running;
-      expectTheSameAgain(recording, options);
+      expectReplayMatches(recording, options);
     },
   };
 }
 
 /** Asserts that replaying the recording reproduces its decisions. */
-function expectTheSameAgain(
+function expectReplayMatches(
   recording: readonly RecordedLine[],
   { extenders = [] }: Partial<SchedulerOptions>,
 ): void {
