@@ -233,7 +233,7 @@ export const unnamedPod = fc
   }));
 
 /** What happens after a pod is evaluated: where it is placed, and which pod then leaves. */
-export interface Fate {
+export interface PodOutcome {
   /** Index of the node, which need not be feasible. */
   readonly node: number;
   /** Index of the pod that leaves, among those placed so far. */
@@ -243,7 +243,7 @@ export interface Fate {
 
 export interface Story {
   readonly world: Omit<World, 'placed'>;
-  readonly pods: readonly { readonly pod: Pod; readonly fate: Fate }[];
+  readonly pods: readonly { readonly pod: Pod; readonly fate: PodOutcome }[];
 }
 
 export const anyStory: fc.Arbitrary<Story> = fc
