@@ -2,27 +2,26 @@ import type { FencingToken } from '../api/meta/fencing-token.ts';
 import type { ApiList, ApiObject, NewObject, WatchEvent } from '../api/types/meta.ts';
 
 /**
- * client/: how every part talks to the API server, in client-go's words.
+ * client/ is how every component talks to the API server. It follows client-go's design and names, depends
+ * only on `api` and `platform`, and knows nothing about the store. A process has one ApiClient.
  *
- * Boundary: sees `api` and `platform`; knows nothing of the store. One ApiClient per process.
- *
- * Invariants
- *   C1  A write is sent at most once per call; only reads are retried on another server.
- *   C2  An Informer's cache moves forward in resourceVersion, or is replaced whole by a relist.
- *   C3  A key is processed by at most one worker of a WorkQueue at a time.
+ * Invariants:
+ * - C1: a write is sent at most once per call. Only reads are retried on another server.
+ * - C2: an Informer's cache only moves forward in resourceVersion, or is replaced entirely by a relist.
+ * - C3: a WorkQueue key is processed by at most one worker at a time.
  */
 
-/** A resource by its place in the API: `{ group: '', version: 'v1', resource: 'pods', namespaced: true }`. */
+/** Identifies an API resource, such as `{ group: '', version: 'v1', resource: 'pods', namespaced: true }`. */
 export interface ResourceRef<T extends ApiObject> {
   readonly group: string;
   readonly version: string;
-  /** Plural, as in the path. */
+  /** The plural name, as it appears in the path. */
   readonly resource: string;
   readonly kind: string;
   readonly namespaced: boolean;
-  /** Lists and watches tell the metadata of objects, and nothing else. */
+  /** Whether lists and watches return only object metadata (PartialObjectMetadata). */
   readonly isPartial?: boolean;
-  /** Carries T; never set. */
+  /** A phantom property that carries `T`. */
   readonly type?: T;
 }
 
@@ -39,24 +38,30 @@ export interface WatchOptions {
   readonly namespace?: string;
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
-  /** Exclusive start. */
+  /** The watch starts after this version. */
   readonly resourceVersion: string;
   readonly timeoutSeconds?: number;
   readonly signal?: AbortSignal;
 }
 
-/** `merge`: RFC 7386. `json`: RFC 6902. `strategic`: Kubernetes' own. `apply`: the whole of what the caller wants, made if it is not there. */
+/**
+ * `merge` is RFC 7386, `json` is RFC 6902, and `strategic` is Kubernetes' strategic merge patch. `apply` is
+ * server-side apply, which creates the object if needed.
+ */
 export type PatchType = 'merge' | 'json' | 'strategic' | 'apply';
 
-/** What becomes of an object's dependants when it is deleted; the server chooses if absent. */
+/** What happens to an object's dependents when it is deleted. If unset, the server's default applies. */
 export type PropagationPolicy = 'Background' | 'Foreground' | 'Orphan';
 
-/** A typed, single-resource door to the API. Methods reject with ApiError or NetworkError. */
+/** A typed client for one resource. Methods reject with ApiError or NetworkError. */
 export interface ResourceClient<T extends ApiObject> {
-  /** With resourceVersion '0' any state will do: the server answers from its cache. */
+  /** Gets an object. With resourceVersion '0', the server may return a stale version from its cache. */
   get(name: string, namespace?: string, options?: Pick<ListOptions, 'resourceVersion'>): Promise<T>;
   list(options?: ListOptions): Promise<ApiList<T>>;
-  /** Ends (without error) when the server ends the watch or `signal` aborts it; throws ApiError 'Expired' if the start is too old. */
+  /**
+   * Watches for changes until the server ends the watch or `signal` aborts. Throws ApiError 'Expired' if the
+   * resourceVersion is too old.
+   */
   watch(options: WatchOptions): AsyncIterable<WatchEvent<T>>;
   create(object: NewObject<T>, namespace?: string): Promise<T>;
   update(object: T): Promise<T>;
@@ -76,7 +81,7 @@ export interface ResourceClient<T extends ApiObject> {
       propagationPolicy?: PropagationPolicy;
     },
   ): Promise<void>;
-  /** GET, POST or PUT of `name`/`subresource`: `pods/web/binding`. */
+  /** Sends a request to a subresource, such as `pods/web/binding`. */
   subresource<R>(
     method: 'GET' | 'POST' | 'PUT',
     name: string,
@@ -87,11 +92,14 @@ export interface ResourceClient<T extends ApiObject> {
 
 export interface ApiClient {
   resource<T extends ApiObject>(ref: ResourceRef<T>): ResourceClient<T>;
-  /** GET of a path that is no resource's, as JSON. Rejects with ApiError or NetworkError. */
+  /** Gets a non-resource path as JSON. Rejects with ApiError or NetworkError. */
   read(path: string, accept?: string): Promise<unknown>;
-  /** The same as whoever the token is of, asked for with each request: nothing else is shown. */
+  /** Returns a client that authenticates only with a bearer token. `token` is called for each request. */
   withToken?(token: () => string): ApiClient;
-  /** The same for one turn of a leader: once that is over its writes are refused with a Conflict, however late they come. */
+  /**
+   * Returns a client whose writes carry a fencing token. Once that leadership term has ended, the server
+   * rejects them with a Conflict, however late they arrive.
+   */
   inTurn?(turn: FencingToken): ApiClient;
   /**
    * A client with another request timeout, for leases. It shares the choice of server with this client, so a

@@ -6,12 +6,12 @@ export interface BackoffOptions {
   readonly maxMillis: number;
 }
 
-/** client-go's reflector back-off: 800 ms, doubling up to 30 s. */
+/** client-go's reflector backoff: 800 ms, doubling up to 30 s. */
 export const reflectorBackoff: BackoffOptions = { baseMillis: 800, maxMillis: 30_000 };
 
 /**
- * Delays that double from base to max, each with jitter over its upper half, so that the many who lost
- * the same server do not come back in step.
+ * Exponential backoff. Each delay is jittered over its upper half, so that clients that lost the same server
+ * do not reconnect in lockstep.
  */
 export class Backoff {
   readonly #random: Random;
@@ -23,14 +23,14 @@ export class Backoff {
     this.#options = options;
   }
 
-  /** The delay before the next attempt, in (base / 2 .. max]. */
+  /** Returns the delay before the next attempt, in (base / 2, max]. */
   nextMillis(): number {
     const { baseMillis, maxMillis } = this.#options;
     const ceiling = exponentialDelayMillis(baseMillis, maxMillis, this.#failures++);
     return ceiling * (1 - this.#random.float() / 2);
   }
 
-  /** Something worked: start from base again. */
+  /** Resets the delay to the base after a success. */
   reset(): void {
     this.#failures = 0;
   }

@@ -1,19 +1,22 @@
 import type { ApiObject } from '../api/types/meta.ts';
 import type { ApiClient, ResourceRef } from './api-client.ts';
 
-/** A resource that a server has, and what it does with it. */
+/** A resource that the server serves, with its supported verbs. */
 export interface ServedRef extends ResourceRef<ApiObject> {
   readonly verbs: readonly string[];
 }
 
 export interface Discovery {
-  /** Each in the version that the server likes best. */
+  /** Every resource, in the server's preferred version. */
   readonly served: readonly ServedRef[];
-  /** Each `group/version` whose own server does not answer: `served` may lack what it has. */
+  /**
+   * Each `group/version` whose aggregated API server is unavailable. Its resources may be missing from
+   * `served`.
+   */
   readonly stale: readonly string[];
 }
 
-/** As far as it is read: apidiscovery.k8s.io/v2. */
+/** The fields of an apidiscovery.k8s.io/v2 list that we read. */
 interface GroupList {
   readonly items: readonly {
     readonly metadata?: { readonly name?: string };
@@ -32,7 +35,7 @@ interface GroupList {
 
 const accept = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
 
-/** All resources. Rejects with ApiError or NetworkError. */
+/** Discovers all resources. Rejects with ApiError or NetworkError. */
 export async function discoverResources(client: ApiClient): Promise<Discovery> {
   const found = new Map<string, ServedRef>();
   const stale: string[] = [];

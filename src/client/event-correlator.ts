@@ -1,7 +1,7 @@
 import { TokenBucket } from '../base/token-bucket.ts';
 import type { ObjectReference } from '../api/types/meta.ts';
 
-/** What a component tells about an object, for `kubectl describe`. */
+/** One occurrence of an event that a component reports about an object. */
 export interface Occurrence {
   readonly involvedObject: ObjectReference;
   readonly type: 'Normal' | 'Warning';
@@ -11,18 +11,23 @@ export interface Occurrence {
   readonly atMillis: number;
 }
 
-/** An occurrence, and what makes it the same as another: those are one Event, which counts. */
+/**
+ * An occurrence with its deduplication key. Occurrences with the same key increment the count of one Event.
+ */
 export interface Correlated extends Occurrence {
   readonly key: string;
 }
 
-/** Of what is told about one object: a burst, then one in five minutes. */
+/** The spam filter per object: a burst, then one event every five minutes. */
 const burstPerObject = 25;
 const perSecondPerObject = 1 / 300;
-/** So many that differ in their message alone are told one by one; later ones together, if each comes within ten minutes of the one before. */
+/**
+ * This many events that differ only in their message are posted separately. Further ones are aggregated, as
+ * long as each arrives within ten minutes of the previous one.
+ */
 const similarMax = 9;
 const similarMillis = 600_000;
-/** Objects, and kinds of occurrence, that are remembered. */
+/** The size of each LRU cache. */
 const rememberedMax = 4096;
 
 interface Similar {
@@ -31,15 +36,15 @@ interface Similar {
 }
 
 /**
- * Keeps a controller that makes five hundred pods from telling it five hundred times: client-go's EventCorrelator, with its numbers.
- * What is told of one object is bounded, and occurrences that differ in their message alone become one Event after the first nine.
+ * Rate-limits events per object and aggregates similar ones, like client-go's EventCorrelator and with its
+ * defaults. A controller that creates 500 pods therefore does not post 500 events.
  */
 export class EventCorrelator {
-  /** By object and by kind of occurrence; the longest unused first. */
+  /** LRU caches keyed by object and by event group, least recently used first. */
   readonly #budgets = new Map<string, TokenBucket>();
   readonly #similar = new Map<string, Similar>();
 
-  /** @returns undefined when too much was told of the object already */
+  /** Returns the event to post, or undefined if the object has exceeded its rate limit. */
   correlate(occurrence: Occurrence): Correlated | undefined {
     const { involvedObject, component, type, reason, message, atMillis } = occurrence;
     const { kind, namespace, name, uid } = involvedObject;

@@ -20,9 +20,9 @@ const attemptsMax = 3;
 const retryMillis = 2_000;
 
 /**
- * Posts core/v1 Events. Recording never waits and never fails: what does not fit the queue, or cannot be
- * posted, is dropped with a log line. The same event again raises the count of the one already posted; of many that are told about
- * one object only the first are posted (see EventCorrelator).
+ * Posts core/v1 Events. Recording never blocks or fails: an event that overflows the queue or cannot be
+ * posted is logged and dropped. A repeated event increments the count of the existing Event. EventCorrelator
+ * limits the rate per object.
  */
 export class EventRecorder {
   readonly #platform: Platform;
@@ -31,11 +31,11 @@ export class EventRecorder {
   readonly #host: string | undefined;
   readonly #correlator = new EventCorrelator();
   readonly #queue: Correlated[] = [];
-  /** By what makes two events the same; oldest use first. */
+  /** The posted Events by deduplication key, least recently used first. */
   readonly #posted = new Map<string, Posted>();
   #wake = (): void => {};
 
-  /** `source.host` is only for components of a node. */
+  /** Only node components set `source.host`. */
   constructor(platform: Platform, client: ApiClient, source: { component: string; host?: string }) {
     this.#platform = platform;
     this.#events = client.resource(events);
@@ -43,7 +43,7 @@ export class EventRecorder {
     this.#host = source.host;
   }
 
-  /** `component`: who says it, where that is not this recorder's. */
+  /** Queues an event. `component` overrides the recorder's source component. */
   record(
     object: ApiObject,
     type: 'Normal' | 'Warning',
@@ -72,7 +72,7 @@ export class EventRecorder {
     this.#wake();
   }
 
-  /** Posts what is recorded until `signal` aborts. */
+  /** Posts recorded events until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const onAbort = (): void => this.#wake();
     signal.addEventListener('abort', onAbort);
@@ -122,7 +122,7 @@ export class EventRecorder {
         this.#remember(key, { name: before.name, count });
         return;
       } catch (error) {
-        // It has expired: tell it anew.
+        // The Event has expired, so create a new one.
         if (!isApiError(error, 'NotFound')) throw error;
       }
     }

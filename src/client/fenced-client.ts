@@ -4,9 +4,12 @@ import { NetworkError } from '../platform/errors.ts';
 import type { ApiClient, ResourceClient, ResourceRef } from './api-client.ts';
 
 /**
- * A client for work that must end with a turn of a leader. Once `signal` has aborted it sends nothing any more; its methods reject
- * with a NetworkError 'ABORTED' then. What was sent before and arrives later is refused by the API server; without `turn` it is not, for nobody else can lead.
- * `prepare` is waited for before anything is sent; undefined: there is nothing to wait for.
+ * Returns a client for work that must stop when a leadership term ends. After `signal` aborts, it sends
+ * nothing, and its methods reject with NetworkError 'ABORTED'.
+ *
+ * The API server uses `token` to reject writes that were sent earlier but arrive late. Without a token they
+ * are accepted, which is safe if no other process can become leader. Each request first waits for the promise
+ * that `prepare` returns, if any.
  */
 export function createFencedClient(
   unfenced: ApiClient,

@@ -23,19 +23,31 @@ import { readAll, ServerPool } from './server-pool.ts';
 import type { Answer } from './server-pool.ts';
 
 export interface ApiClientOptions {
-  /** In order of preference; one is used as long as it works. A function may answer otherwise later. */
+  /**
+   * The API servers, in order of preference. The client stays with one until it fails. A function may return
+   * a different list over time.
+   */
   readonly servers: readonly Address[] | (() => readonly Address[]);
   readonly tls: 'mutual' | 'none';
   readonly userAgent: string;
-  /** What the user shows besides a certificate, asked for each request; '': nothing. */
+  /**
+   * Returns the bearer token for each request, or an empty string for none. It is sent in addition to any
+   * certificate.
+   */
   readonly token?: () => string;
-  /** How long a response may be silent before its request fails. Default 60 000, the API server's own limit. */
+  /**
+   * How long a response may be idle before the request fails. Defaults to 60 seconds, the API server's own
+   * timeout.
+   */
   readonly requestTimeoutMillis?: number;
-  /** A watch without even a bookmark for this long is broken off. Default 90 000: bookmarks come each minute. */
+  /**
+   * How long a watch may be idle before it is aborted. Defaults to 90 seconds, because bookmarks arrive every
+   * minute.
+   */
   readonly watchIdleMillis?: number;
 }
 
-/** The ApiClient over `platform.network.http`. Holds no connection and no timer while idle. */
+/** Creates an ApiClient over `platform.network.http`. It holds no connection or timer while idle. */
 export function createApiClient(platform: Platform, options: ApiClientOptions): ApiClient {
   const poolOf = (tls: HttpRequestOptions['tls']): ServerPool =>
     new ServerPool(platform, {
@@ -79,11 +91,11 @@ const patchContentTypes: Readonly<Record<PatchType, string>> = {
   merge: 'application/merge-patch+json',
   json: 'application/json-patch+json',
   strategic: 'application/strategic-merge-patch+json',
-  // JSON is YAML.
+  // JSON is valid YAML.
   apply: 'application/apply-patch+yaml',
 };
 
-/** Of every request. */
+/** The headers that are sent with every request. */
 type Headers = Readonly<Record<string, string>>;
 
 type Query = Readonly<Record<string, string | number | boolean | undefined>>;
@@ -109,7 +121,7 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
     const { namespace, ...query } = options;
     const request = this.#reading(this.#path({ namespace }, query), 'PartialObjectMetadataList');
     const list = decodeAnswer(await this.#pool.exchange(request, true, this.#timeoutMillis)) as ApiList<T>;
-    // kube-apiserver writes an empty list of metadata as null.
+    // kube-apiserver encodes the items of an empty metadata list as null.
     const items = (list.items as readonly T[] | null) ?? [];
     return { ...list, items: items.map((item) => this.#typed(item)) };
   }
@@ -191,7 +203,7 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
     return (await this.#exchange(method, path, options.body)) as R;
   }
 
-  /** Asks for no more than the resource is to tell: for metadata alone in `partialForm`. */
+  /** Builds a GET request. For a metadata-only resource, it asks for the kind `partialForm`. */
   #reading(path: string, partialForm: string): HttpRequest {
     const request = this.#request('GET', path);
     if (this.#ref.isPartial !== true) return request;
@@ -199,7 +211,10 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
     return { ...request, headers: { ...request.headers, accept } };
   }
 
-  /** Items of a list carry no type of their own, and metadata has another; objects elsewhere do. */
+  /**
+   * Sets `apiVersion` and `kind`, which list items lack and metadata-only objects set to
+   * PartialObjectMetadata.
+   */
   #typed(item: T): T {
     const { kind, isPartial } = this.#ref;
     if (item.kind !== undefined && isPartial !== true) return item;
@@ -218,7 +233,7 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
     if (namespaced && namespace !== undefined) parts.push('namespaces', namespace);
     parts.push(resource);
     if (name !== undefined) parts.push(name);
-    // A subresource may be deeper than one name: `proxy/metrics`.
+    // A subresource may have several segments, such as `proxy/metrics`.
     if (subresource !== undefined) parts.push(...subresource.split('/'));
     const search = new URLSearchParams();
     for (const [key, value] of Object.entries(query)) {
@@ -255,7 +270,10 @@ function decodeAnswer({ status, body }: Answer): unknown {
   return text === '' ? undefined : parseJson(text);
 }
 
-/** The server's own Status if it sent one; else one made from the HTTP status, as client-go does. */
+/**
+ * Returns an error with the server's Status, or with one derived from the HTTP status code, as client-go
+ * does.
+ */
 function apiErrorOf(code: number, text: string): ApiError {
   if (text.trimStart().startsWith('{')) {
     const body = parseJson(text) as Partial<Status>;

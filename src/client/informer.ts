@@ -8,28 +8,31 @@ export function keyOf(object: ApiObject): ObjectKey {
   return namespace === undefined ? name : `${namespace}/${name}`;
 }
 
-/** Read access to an informer's cache. Objects are shared: never change them. */
+/** Read access to an informer's cache. The objects are shared and must not be modified. */
 export interface Lister<T extends ApiObject> {
   get(key: ObjectKey): T | undefined;
-  /** All objects, in key order. */
+  /** Returns all objects, sorted by key. */
   list(): readonly T[];
 }
 
-/** Told of every change of the cache, after it happened, in order. */
+/** Receives every change to the cache, in order, after it is applied. */
 export interface ResourceEventHandler<T extends ApiObject> {
   added?(object: T): void;
   updated?(before: T, after: T): void;
   deleted?(object: T): void;
 }
 
-/** A local copy of a resource, kept fresh by list and watch (client-go's SharedInformer). */
+/** A local cache of a resource, kept up to date by list and watch (client-go's SharedInformer). */
 export interface Informer<T extends ApiObject> {
   readonly lister: Lister<T>;
   /** True once the first list is in the cache. */
   readonly synced: boolean;
-  /** Resolves when synced, or false if the signal aborts first. */
+  /** Resolves to true once the cache is synced, or to false if the signal aborts first. */
   waitForSync(signal?: AbortSignal): Promise<boolean>;
-  /** Added before `run`. A later handler is first told of everything already in the cache. */
+  /**
+   * Adds a handler, normally before `run`. A handler that is added later first receives `added` for every
+   * cached object.
+   */
   addHandler(handler: ResourceEventHandler<T>): void;
   /** Lists and watches until `signal` aborts. */
   run(signal: AbortSignal): Promise<void>;

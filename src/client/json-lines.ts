@@ -3,13 +3,13 @@ import { NetworkError } from '../platform/errors.ts';
 
 const newline = 0x0a;
 
-/** A line that is longer is not a watch event (etcd bounds an object at 1.5 MiB). */
+/** Maximum line length. No watch event is longer, because etcd limits an object to 1.5 MiB. */
 const lineBytesMax = 16 * 1024 * 1024;
 
 /**
- * Cuts a byte stream into newline-delimited JSON values, the framing of a JSON watch.
+ * Parses a byte stream as newline-delimited JSON, the framing of a JSON watch.
  *
- * @throws NetworkError if the stream breaks off within a line, or a line is no JSON
+ * @throws NetworkError if the stream ends in the middle of a line, or a line is not valid JSON
  */
 export async function* parseJsonLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<unknown, void> {
   let pending: Uint8Array[] = [];
@@ -34,7 +34,7 @@ export async function* parseJsonLines(chunks: AsyncIterable<Uint8Array>): AsyncG
   if (pendingBytes > 0) throw new NetworkError('ECONNRESET', 'the stream broke off within a line');
 }
 
-/** JSON from the network. @throws NetworkError if it is none */
+/** Parses JSON received from the network. @throws NetworkError if it is malformed */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);

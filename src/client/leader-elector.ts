@@ -11,9 +11,9 @@ import type { ApiClient, ResourceClient } from './api-client.ts';
 import { leases } from './resources.ts';
 
 export interface LeaderElectionTiming {
-  /** How long a record must stand unchanged, by our own clock, before we take it from its holder. */
+  /** How long a candidate must observe the lease unchanged, by its own clock, before taking it over. */
   readonly leaseDurationMillis: number;
-  /** How long after its last renewal a leader stops by itself. Less than the lease duration. */
+  /** How long after its last renewal a leader stops leading. Must be less than the lease duration. */
   readonly renewDeadlineMillis: number;
   readonly retryPeriodMillis: number;
 }
@@ -28,18 +28,24 @@ export const defaultLeaderElectionTiming: LeaderElectionTiming = {
 export interface LeaderElectorOptions {
   readonly namespace: string;
   readonly name: string;
-  /** Unique to this life of the process: a restarted process must not think it is still the leader. */
+  /**
+   * The holder identity. It must be unique per process lifetime, so that a restarted process does not assume
+   * that it still leads.
+   */
   readonly identity: string;
   readonly timing?: LeaderElectionTiming;
 }
 
 export interface LeaderCallbacks {
-  /** Leads until `signal` aborts, and resolves when it has stopped. What it writes belongs to `turn`. */
+  /**
+   * Does the leader's work until `signal` aborts, and resolves once it has stopped. Its writes should carry
+   * `token`.
+   */
   onStartedLeading(signal: AbortSignal, turn: FencingToken): Promise<void>;
   onStoppedLeading?(): void;
 }
 
-/** What one attempt found, and whether the record is ours now. */
+/** The lease that an attempt observed, and whether we now hold it. */
 interface Outcome {
   readonly held: boolean;
   readonly lease: Lease;
@@ -49,10 +55,10 @@ const retryJitter = 1.2;
 const leaseTimeoutMillisMin = 1000;
 
 /**
- * One leader at a time by a Lease (client-go's leaderelection). Clocks of different hosts are never
- * compared: a candidate waits until it has itself seen the record unchanged for the lease duration, and a
- * leader counts its deadline from before it sent its last renewal, so it stops before anyone takes over,
- * as long as clocks run at nearly the same rate.
+ * Elects one leader at a time with a Lease (client-go's leaderelection). It never compares the clocks of
+ * different hosts. A candidate waits until it has observed the lease unchanged for the lease duration, and a
+ * leader measures its deadline from before it sent its last renewal. The leader therefore stops before
+ * another takes over, provided that the clocks run at nearly the same rate.
  */
 export class LeaderElector {
   readonly #platform: Platform;
@@ -80,8 +86,8 @@ export class LeaderElector {
   }
 
   /**
-   * Waits to become the leader, leads once, and resolves when that is over: leadership was lost, the work
-   * ended, or `signal` aborted. After `signal` the lease is given up, so that a successor need not wait.
+   * Acquires leadership, leads once, and resolves when leadership is lost, the work ends or `signal` aborts.
+   * It then releases the lease, so that a successor need not wait.
    */
   async run(callbacks: LeaderCallbacks, signal: AbortSignal): Promise<void> {
     const { clock, logger, random } = this.#platform;
@@ -118,11 +124,14 @@ export class LeaderElector {
       signal.removeEventListener('abort', stop);
       callbacks.onStoppedLeading?.();
     }
-    // The work has ended: the next leader may start at once.
+    // The work has stopped, so the next leader may start immediately.
     if (isHeldBy(this.#observed, this.#options.identity)) await this.#release(this.#observed);
   }
 
-  /** Renews until `leading` aborts; aborts it when the deadline passes, another holder is seen, or the lease was made anew. */
+  /**
+   * Renews the lease until `leading` aborts. Aborts it if the deadline passes, another holder is observed or
+   * the lease was recreated.
+   */
   async #renew(leading: AbortController, turn: FencingToken, acquiredAtMillis: number): Promise<void> {
     const { clock } = this.#platform;
     const { renewDeadlineMillis, retryPeriodMillis } = this.#timing;
@@ -143,14 +152,14 @@ export class LeaderElector {
     timer.cancel();
   }
 
-  /** Tries once, for no longer than half the deadline, so that a dead server leaves time for a second try. */
+  /** Makes one attempt, limited to half the deadline so that a dead server leaves time for a second one. */
   async #tryAcquireOrRenew(signal: AbortSignal): Promise<boolean> {
     const { promise: tooLate, resolve } = deferred<undefined>();
     const giveUp = (): void => resolve(undefined);
     const timer = this.#platform.clock.setTimer(this.#timing.renewDeadlineMillis / 2, giveUp);
     signal.addEventListener('abort', giveUp);
     try {
-      // An attempt that is given up may still end either way; the next one reads what became of it.
+      // An abandoned attempt may still succeed or fail. The next attempt reads the result.
       const outcome = await Promise.race([this.#attempt(), tooLate]);
       if (outcome === undefined) return false;
       this.#observe(outcome.lease);
@@ -188,8 +197,8 @@ export class LeaderElector {
   }
 
   /**
-   * Whether another holder was lately seen to renew. Then a server's cache will do, which asks no quorum: a claim made of a stale record
-   * fails, and a cache that stands still ends this by itself.
+   * Whether another holder has renewed recently. The lease can then be read from the server's cache, which
+   * needs no quorum. An update based on a stale lease fails, and a stale cache eventually makes this false.
    */
   get #isStandingBy(): boolean {
     const sinceMillis = this.#platform.clock.monotonicMillis() - this.#observedAtMillis;
@@ -232,7 +241,10 @@ export class LeaderElector {
     });
   }
 
-  /** The record with us as its holder; its resourceVersion makes the update fail if anyone was faster. */
+  /**
+   * Returns the lease with us as its holder. Its resourceVersion makes the update fail if another candidate
+   * was faster.
+   */
   #claim(lease: Lease): Lease {
     const { identity } = this.#options;
     const now = this.#now();
@@ -262,7 +274,7 @@ export class LeaderElector {
         this.#observed = await release(lease);
       } catch (error) {
         if (!isApiError(error, 'Conflict')) throw error;
-        // A renewal that was under way when we stopped has got through. It was the last one.
+        // Our last renewal was still in flight when we stopped, and has succeeded since.
         const { namespace, name, identity } = this.#options;
         this.#observed = await this.#leases.get(name, namespace);
         if (isHeldBy(this.#observed, identity)) this.#observed = await release(this.#observed);

@@ -3,10 +3,10 @@ import { compareStrings } from '../base/order.ts';
 import type { ApiObject } from '../api/types/meta.ts';
 import type { Lister, ObjectKey } from './informer.ts';
 
-/** Objects by key, listed in key order (client-go's cache.Store). */
+/** A cache of objects that lists them in key order (client-go's cache.Store). */
 export class ObjectStore<T extends ApiObject> implements Lister<T> {
   readonly #objects = new Map<ObjectKey, T>();
-  /** Sorted; kept beside the map so that a list costs no sort. */
+  /** The keys, kept sorted so that listing needs no sort. */
   readonly #keys: ObjectKey[] = [];
   #list: readonly T[] | undefined;
 
@@ -43,7 +43,10 @@ export class ObjectStore<T extends ApiObject> implements Lister<T> {
   }
 }
 
-/** The objects of one namespace: a slice of the list, because keys start with the namespace. */
+/**
+ * Returns the objects of one namespace. They are contiguous in the list, because keys start with the
+ * namespace.
+ */
 export function listNamespace<T extends ApiObject>(lister: Lister<T>, namespace: string): readonly T[] {
   const list = lister.list();
   const key = (object: T): string => `${object.metadata.namespace ?? ''}/${object.metadata.name}`;

@@ -7,31 +7,33 @@ import type { ApiClient, ResourceClient, ResourceRef } from './api-client.ts';
 import { Backoff, reflectorBackoff } from './backoff.ts';
 import type { BackoffOptions } from './backoff.ts';
 
-/** What a reflector watches; absent means everything. */
+/** Selects the objects that a reflector watches. Unset fields match everything. */
 export interface Selection {
   readonly namespace?: string;
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
 }
 
-/** Where a reflector writes what it learns. Events come in the order of their resourceVersions. */
+/** Receives a reflector's results. Events arrive in resourceVersion order. */
 export interface ReflectorSink<T extends ApiObject> {
-  /** The whole content, after a list. */
+  /** Replaces the whole content after a list. */
   replace(objects: readonly T[]): void;
   apply(event: WatchEvent<T>): void;
 }
 
-/** The server ends a watch after 5 to 10 minutes, spread so that not all come back at once (client-go). */
+/**
+ * Watches time out after a random 5 to 10 minutes, as in client-go, so that clients do not all reconnect at
+ * once.
+ */
 const watchSecondsMin = 300;
-/** Objects in one page of a list, as in client-go. */
+/** The page size of a list, as in client-go. */
 const pageSize = 500;
 /** A reflector logs at most one warning in this time. Further failures are logged at debug level. */
 const warningIntervalMillis = 30_000;
 
 /**
- * Mirrors a resource: lists once, then watches from the list's resourceVersion and resumes from the last
- * one seen. Only when the server has forgotten that version (410) does it list again (client-go's
- * Reflector).
+ * Mirrors a resource (client-go's Reflector). It lists once, then watches from the list's resourceVersion and
+ * resumes from the last version seen. It lists again only if that version has expired (410).
  */
 export class Reflector<T extends ApiObject> {
   readonly #platform: Platform;
@@ -40,9 +42,9 @@ export class Reflector<T extends ApiObject> {
   readonly #selection: Selection;
   readonly #sink: ReflectorSink<T>;
   readonly #backoff: Backoff;
-  /** Where the watch resumes; undefined asks for a list. */
+  /** The resourceVersion to resume watching from, or undefined if a list is needed. */
   #resumeFrom: string | undefined;
-  /** The newest version seen: no list may be older (C2). */
+  /** The newest version seen. An older list is rejected (C2 in api-client.ts). */
   #newest = 0;
   #warnedAtMillis = -Infinity;
   readonly #resource: string;
@@ -106,7 +108,7 @@ export class Reflector<T extends ApiObject> {
     this.#sink.replace(list.items);
   }
 
-  /** One watch, to its end; true if it told anything, bookmarks included. */
+  /** Runs one watch to its end. Returns whether it received any event, including a bookmark. */
   async #watch(from: string, signal: AbortSignal): Promise<boolean> {
     let heard = false;
     const timeoutSeconds = watchSecondsMin + this.#platform.random.integer(watchSecondsMin);

@@ -23,7 +23,7 @@ import type { IpAddress, NetworkPolicy, ServiceCidr } from '../api/types/network
 import type * as storage from '../api/types/storage.ts';
 import type { ResourceRef } from './api-client.ts';
 
-/** The resources drydock's parts work with. */
+/** References to the resources that drydock's components use. */
 export const namespaces: ResourceRef<Namespace> = global('v1', 'namespaces', 'Namespace');
 export const nodes: ResourceRef<Node> = global('v1', 'nodes', 'Node');
 export const pods: ResourceRef<Pod> = namespaced('v1', 'pods', 'Pod');

@@ -1,7 +1,7 @@
 /**
- * Runs all tasks until `signal` aborts, each with a signal of its own, so that the shared one carries a
- * single listener however many they are (engines take more than ten for a leak). Ends when all have ended;
- * if one fails the others are aborted too, and its failure is thrown.
+ * Runs all tasks until `signal` aborts, and resolves when all have finished. If one fails, it aborts the
+ * others and throws that error. Each task gets its own signal, so that the shared one has a single listener;
+ * Node warns about a leak above ten.
  */
 export async function runTogether(
   tasks: readonly ((signal: AbortSignal) => Promise<void>)[],

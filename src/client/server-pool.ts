@@ -8,15 +8,15 @@ import { ServerWatchdog } from './server-watchdog.ts';
 import { StreamGuard } from './stream-guard.ts';
 
 export interface ServerPoolOptions {
-  /** In order of preference. Who gives a function may change its answer while the pool is used. */
+  /** The servers, in order of preference. A function may return a different list over time. */
   readonly servers: readonly Address[] | (() => readonly Address[]);
   readonly tls: HttpRequestOptions['tls'];
   readonly userAgent: string;
-  /** A stream that carries nothing for this long is taken for dead. */
+  /** A stream that is idle for this long is considered dead. */
   readonly watchIdleMillis: number;
 }
 
-/** An answer with its whole body. */
+/** A response with its complete body. */
 export interface Answer {
   readonly status: number;
   readonly body: Uint8Array;
@@ -24,7 +24,10 @@ export interface Answer {
 
 export interface StreamAnswer {
   readonly status: number;
-  /** Ends when the server ends it or the caller's signal aborts; throws a NetworkError if it breaks. */
+  /**
+   * The body, which ends when the server ends it or the caller's signal aborts. It throws a NetworkError if
+   * the stream breaks.
+   */
   readonly body: AsyncIterable<Uint8Array>;
 }
 
@@ -37,14 +40,14 @@ const probeTimeoutMillis = 2000;
 const onlyServerProbeTimeoutMillis = 9000;
 
 /**
- * The API servers, of which one is used as long as it works. A server that fails is left for the next
- * in order; streams that are still open on it are broken then, because a server that fails a
- * request may not report changes either. A ServerWatchdog finds dead servers before requests time out.
+ * Sends requests to one API server at a time, and fails over to the next in order. Failing over also breaks
+ * the open streams, because a server that fails requests may have stopped reporting changes too. A
+ * ServerWatchdog detects dead servers before requests time out.
  */
 export class ServerPool {
   readonly #platform: Platform;
   readonly #options: ServerPoolOptions;
-  /** The one in use. */
+  /** The server in use. */
   #current: Address;
   readonly #watchdogs = new Map<Address, ServerWatchdog>();
 
@@ -55,9 +58,9 @@ export class ServerPool {
   }
 
   /**
-   * Sends a request and reads the whole answer. `idempotent` requests are tried once on every server;
-   * others only while it is certain that no server has seen them (C1). An attempt fails when its response
-   * is silent for `timeoutMillis`, so a long body may take longer as a whole.
+   * Sends a request and reads the whole response. An `idempotent` request is tried once on every server.
+   * Others are retried only if no server can have received them (C1 in api-client.ts). `timeoutMillis` limits
+   * idle time, so a long body may take longer in total.
    *
    * @throws NetworkError
    */
@@ -175,7 +178,10 @@ export class ServerPool {
     }
   }
 
-  /** Uses the connection that requests use, so that it also detects a connection that alone is dead. */
+  /**
+   * Probes the server over the connection that requests use, so that a dead connection to a live server is
+   * detected too.
+   */
   async #probe(server: Address): Promise<void> {
     const { tls, userAgent } = this.#options;
     const timeoutMillis = this.#servers().length > 1 ? probeTimeoutMillis : onlyServerProbeTimeoutMillis;
@@ -218,7 +224,10 @@ export class ServerPool {
     return watchdog;
   }
 
-  /** Many requests may fail together; only the first moves on, or they would walk past a good server. */
+  /**
+   * Fails over from `server`. If many requests fail together, only the first does so, or they would skip a
+   * healthy server.
+   */
   #leave(server: Address, reason: string): void {
     const servers = this.#servers();
     const next = must(servers[(servers.indexOf(server) + 1) % servers.length]);
@@ -228,7 +237,7 @@ export class ServerPool {
     this.#platform.logger.info('moving to another API server', { reason, server: `${host}:${port}` });
   }
 
-  /** The connection failed, not just the request: the server's streams are taken for dead too. */
+  /** Handles a connection failure by failing over and breaking the server's watches. */
   #fail(server: Address, error: NetworkError): void {
     this.#leave(server, error.message);
     if (server === this.#current) return;
@@ -236,19 +245,21 @@ export class ServerPool {
   }
 }
 
-/** The server is up but has lost its store or its own upstream. */
+/** Reports whether the status means that the server is up but has lost its store or upstream. */
 function cannotServe(status: number): boolean {
   return status === 502 || status === 503 || status === 504;
 }
 
 async function* nothing(): AsyncGenerator<Uint8Array, void> {}
 
-/** A request that its guard aborted has timed out, although the transport reports only the abort. */
+/**
+ * Converts the abort of a timed-out request to a timeout error, because the transport reports only the abort.
+ */
 function failureOf({ brokenBecause }: StreamGuard, error: NetworkError): NetworkError {
   return brokenBecause === undefined ? error : new NetworkError('ETIMEDOUT', brokenBecause, { cause: error });
 }
 
-/** The whole body. @throws NetworkError */
+/** Reads a whole body. @throws NetworkError */
 export async function readAll(response: Pick<HttpResponse, 'body'>): Promise<Uint8Array> {
   const body = await readAllBytes(response.body, bodyBytesMax);
   if (body.length > bodyBytesMax)

@@ -15,11 +15,13 @@ import type { Selection } from './reflector.ts';
 import { runTogether } from './run-together.ts';
 
 export interface InformerOptions extends Selection {
-  /** Default 800 ms to 30 s, client-go's. */
+  /** The retry backoff. Defaults to client-go's 800 ms to 30 s. */
   readonly backoff?: BackoffOptions;
 }
 
-/** An informer of its own; a process with several users of one resource takes it from `Informers`. */
+/**
+ * Creates an unshared informer. Use `Informers` if several components in a process need the same resource.
+ */
 export function createInformer<T extends ApiObject>(
   client: ApiClient,
   platform: Platform,
@@ -30,8 +32,8 @@ export function createInformer<T extends ApiObject>(
 }
 
 /**
- * Keeps a store equal to what the reflector reports and tells handlers the difference. An object that was
- * deleted and made again under the same name is told as deleted and added, also when both were missed.
+ * Keeps a store in sync with a reflector and notifies handlers of the changes. An object that was recreated
+ * under the same name is reported as deleted and then added, even if both events were missed.
  */
 class SharedInformer<T extends ApiObject> implements Informer<T> {
   readonly #store = new ObjectStore<T>();
@@ -125,7 +127,10 @@ class SharedInformer<T extends ApiObject> implements Informer<T> {
     }
   }
 
-  /** `last` is the final state if the server told it; after a missed deletion the cached one must do. */
+  /**
+   * Removes an object. `last` is its final state from the server. If the deletion was missed, the cached
+   * state is used instead.
+   */
   #delete(key: string, last?: T): void {
     const before = this.#store.get(key);
     if (before === undefined) return;
@@ -143,7 +148,7 @@ class SharedInformer<T extends ApiObject> implements Informer<T> {
   }
 }
 
-/** One informer per resource and selection, shared by all that run in a process (SharedInformerFactory). */
+/** Shares one informer per resource and selection within a process (client-go's SharedInformerFactory). */
 export class Informers {
   readonly #client: ApiClient;
   readonly #platform: Platform;
@@ -156,7 +161,7 @@ export class Informers {
     this.#backoff = backoff;
   }
 
-  /** All are asked for before `run`. */
+  /** Returns the shared informer, creating it if needed. All informers must be requested before `run`. */
   get<T extends ApiObject>(ref: ResourceRef<T>, selection: Selection = {}): Informer<T> {
     const key = informerKey(ref, selection);
     let informer = this.#informers.get(key);
@@ -167,16 +172,16 @@ export class Informers {
       });
       this.#informers.set(key, informer);
     }
-    // The key names the resource, and the resource names T.
+    // The cast is safe because the key includes the resource, which determines T.
     return informer as Informer<T>;
   }
 
-  /** The one of all objects of a resource, if somebody has asked for it. */
+  /** Returns the unfiltered informer for a resource, if one has been requested. */
   find(ref: ResourceRef<ApiObject>): Informer<ApiObject> | undefined {
     return this.#informers.get(informerKey(ref, {}));
   }
 
-  /** Runs all of them until `signal` aborts. */
+  /** Runs all informers until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const informers = [...this.#informers.values()];
     await runTogether(

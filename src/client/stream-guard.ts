@@ -1,6 +1,8 @@
 import type { Clock } from '../platform/clock.ts';
 
-/** Ends a stream when its caller leaves, when it is told to break, or when it falls silent. */
+/**
+ * Aborts a stream when its caller's signal aborts, when `break` is called, or when it is idle for too long.
+ */
 export class StreamGuard {
   readonly #clock: Clock;
   readonly #idleMillis: number;
@@ -24,7 +26,7 @@ export class StreamGuard {
     this.#watchSilence(idleMillis);
   }
 
-  /** What the stream's request is made with. */
+  /** The signal to pass to the stream's request. */
   get signal(): AbortSignal {
     return this.#abort.signal;
   }
@@ -38,13 +40,13 @@ export class StreamGuard {
     this.#abort.abort();
   }
 
-  /** Frees the timer and the connection. Idempotent. */
+  /** Releases the timer and aborts the request. Idempotent. */
   close(): void {
     this.complete();
     this.#abort.abort();
   }
 
-  /** Frees the timer after the response was read to its end, when there is nothing to abort. */
+  /** Releases the timer after the response has been fully read, when there is nothing to abort. */
   complete(): void {
     this.#cancelTimer();
     this.#caller?.removeEventListener('abort', this.#onCaller);
@@ -56,7 +58,7 @@ export class StreamGuard {
     this.#abort.abort();
   };
 
-  /** One timer that renews itself: a chunk costs no timer. */
+  /** Checks for idleness with one self-renewing timer, so that a chunk does not have to reset it. */
   #watchSilence(delayMillis: number): void {
     const timer = this.#clock.setTimer(delayMillis, () => {
       const leftMillis = this.#heardMillis + this.#idleMillis - this.#clock.monotonicMillis();

@@ -2,16 +2,16 @@ import { assert } from '../base/assert.ts';
 import type { Clock, Timer } from '../platform/clock.ts';
 
 export interface WorkQueueOptions {
-  /** First delay of `addRateLimited` for a key; doubles with each. Default 5. */
+  /** The first delay of `addRateLimited` for a key. It doubles with each failure. Defaults to 5 ms. */
   readonly baseDelayMillis?: number;
-  /** Default 1 000 000 (client-go's 1000 s). */
+  /** The maximum delay. Defaults to client-go's 1000 seconds. */
   readonly maxDelayMillis?: number;
 }
 
 /**
- * Keys waiting to be processed (client-go's workqueue). A key that is added while it waits stays once; one
- * that is added while a worker has it comes back after `done`, so no two workers ever hold it (C3). Its
- * size is bounded by the number of distinct keys.
+ * A queue of keys to process (client-go's workqueue). Adding a key that is already waiting has no effect. A
+ * key that is added while it is being processed is queued again after `done`, so two workers never hold the
+ * same key. The size is bounded by the number of distinct keys.
  *
  * ```ts
  * for (let key = await queue.get(); key !== undefined; key = await queue.get()) {
@@ -25,10 +25,10 @@ export class WorkQueue {
   readonly #clock: Clock;
   readonly #baseDelayMillis: number;
   readonly #maxDelayMillis: number;
-  /** In the order of adding; a Set keeps it. */
+  /** The waiting keys, in insertion order. */
   readonly #waiting = new Set<string>();
   readonly #processing = new Set<string>();
-  /** Added again while being processed. */
+  /** Keys that were added again while being processed. */
   readonly #dirty = new Set<string>();
   readonly #later = new Map<string, { readonly timer: Timer; readonly dueMillis: number }>();
   readonly #failures = new Map<string, number>();
@@ -41,7 +41,7 @@ export class WorkQueue {
     this.#maxDelayMillis = options.maxDelayMillis ?? 1_000_000;
   }
 
-  /** Keys that wait for a worker now. */
+  /** The number of keys waiting for a worker. */
   get length(): number {
     return this.#waiting.size;
   }
@@ -61,7 +61,7 @@ export class WorkQueue {
     }
   }
 
-  /** Adds the key when the time has passed. Of several times set for a key the earliest counts. */
+  /** Adds the key after a delay. If the key is already scheduled, the earlier time wins. */
   addAfter(key: string, delayMillis: number): void {
     if (this.#shutDown) return;
     if (delayMillis <= 0) return this.add(key);
@@ -83,7 +83,7 @@ export class WorkQueue {
     this.addAfter(key, Math.min(this.#maxDelayMillis, this.#baseDelayMillis * 2 ** Math.min(failures, 40)));
   }
 
-  /** How often the key failed since the last `forget`. */
+  /** Returns how often the key has failed since the last `forget`. */
   failures(key: string): number {
     return this.#failures.get(key) ?? 0;
   }
@@ -92,7 +92,7 @@ export class WorkQueue {
     this.#failures.delete(key);
   }
 
-  /** The next key, which `done` must give back; undefined after shutdown. */
+  /** Returns the next key, or undefined after shutdown. The caller must pass it to `done`. */
   async get(): Promise<string | undefined> {
     if (this.#shutDown) return undefined;
     for (const key of this.#waiting) {
@@ -110,7 +110,7 @@ export class WorkQueue {
     if (this.#dirty.delete(key)) this.add(key);
   }
 
-  /** Drops what waits and sends every worker home. Idempotent. */
+  /** Drops all waiting keys and releases every worker. Idempotent. */
   shutDown(): void {
     this.#shutDown = true;
     this.#waiting.clear();

@@ -11,7 +11,7 @@ import type { Pod } from '../api/types/pod.ts';
 
 const told = ['cpu', 'memory'];
 
-/** What the pods ask for together. */
+/** Sums the CPU and memory requests of the pods. */
 export function addAmounts(pods: readonly Pod[]): ReadonlyMap<string, Quantity> {
   const sums = new Map(told.map((name) => [name, mustParseQuantity('0')]));
   for (const { spec } of pods) {
@@ -24,7 +24,7 @@ export function addAmounts(pods: readonly Pod[]): ReadonlyMap<string, Quantity> 
   return sums;
 }
 
-/** `40 % of 4 cpu, 12 % of 32Gi memory`. */
+/** Formats requests as a share of the allocatable resources, such as `40 % of 4 cpu, 12 % of 32Gi memory`. */
 export function amountsText(amounts: ReadonlyMap<string, Quantity>, allocatable: ResourceList): string {
   return [...amounts]
     .flatMap(([name, amount]) => {

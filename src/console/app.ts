@@ -21,12 +21,12 @@ import {
 } from './panels.ts';
 import type { Rollout } from './rollout.ts';
 
-/** Thousands of changes a second are shown together, this often. */
+/** The redraw interval, which batches up to thousands of changes per second. */
 const drawEveryMillis = 150;
 
 type Chosen = Parameters<Choose>[0];
 
-/** The console once somebody has logged in: what the cluster is like, and one thing in it more closely. */
+/** The console after login: an overview of the cluster, and details of the selected object. */
 export class App {
   readonly #platform: Platform;
   readonly #cluster: Cluster;
@@ -102,7 +102,7 @@ export class App {
     matchMedia('(prefers-color-scheme: dark)').addEventListener('change', changed);
   }
 
-  /** Until `signal` aborts. */
+  /** Runs the console until `signal` aborts. */
   run(signal: AbortSignal): Promise<void> {
     this.#draw();
     return this.#cluster.run(signal);
@@ -111,7 +111,7 @@ export class App {
   #changed(): void {
     if (this.#isDirty) return;
     this.#isDirty = true;
-    // A tab that nobody sees draws nothing.
+    // `requestAnimationFrame` skips drawing while the tab is hidden.
     this.#platform.clock.setTimer(drawEveryMillis, () => requestAnimationFrame(() => this.#draw()));
   }
 
@@ -157,7 +157,7 @@ export class App {
       refused.size === 0 ? '' : `This token may not see: ${[...refused].join(', ')}.`;
   }
 
-  /** What is beside the map. */
+  /** Renders the details panel next to the map. */
   #describe(rollout: Rollout | undefined): void {
     const parts = this.#detailsOf(rollout);
     this.#aside.hidden = parts === undefined;
@@ -219,7 +219,7 @@ export class App {
       this.#revisions = revisions;
       this.#changed();
     } catch (error) {
-      // It may be gone, or not to be seen: then there is less to tell.
+      // The revisions are optional, so omit them if they are deleted, forbidden or unreachable.
       if (
         !(error instanceof NetworkError) &&
         !isApiError(error, 'Forbidden') &&
