@@ -227,8 +227,11 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
   ): string {
     const { group, version, resource, namespaced } = this.#ref;
     const { namespace, name, subresource } = place;
-    assert(name !== '', 'a name is never empty');
-    assert(!namespaced || name === undefined || namespace !== undefined, () => `${resource} are namespaced`);
+    assert(name !== '', 'resource name must not be empty');
+    assert(
+      !namespaced || name === undefined || namespace !== undefined,
+      () => `a namespace is required for ${resource}`,
+    );
     const parts = group === '' ? ['api', version] : ['apis', group, version];
     if (namespaced && namespace !== undefined) parts.push('namespaces', namespace);
     parts.push(resource);
@@ -279,7 +282,7 @@ function apiErrorOf(code: number, text: string): ApiError {
     const body = parseJson(text) as Partial<Status>;
     if (body.kind === 'Status') return new ApiError(body as Status);
   }
-  const message = text.trim() === '' ? `the server answered with HTTP status ${code}` : text.trim();
+  const message = text.trim() === '' ? `the server responded with HTTP status ${code}` : text.trim();
   return new ApiError({
     apiVersion: 'v1',
     kind: 'Status',

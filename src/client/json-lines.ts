@@ -31,7 +31,7 @@ export async function* parseJsonLines(chunks: AsyncIterable<Uint8Array>): AsyncG
       throw new NetworkError('EOTHER', `a line of a stream exceeds ${lineBytesMax} bytes`);
     }
   }
-  if (pendingBytes > 0) throw new NetworkError('ECONNRESET', 'the stream broke off within a line');
+  if (pendingBytes > 0) throw new NetworkError('ECONNRESET', 'the stream ended in the middle of a line');
 }
 
 /** Parses JSON received from the network. @throws NetworkError if it is malformed */

@@ -77,8 +77,14 @@ export class LeaderElector {
     // As in client-go, a request that hangs must leave time for a second one before the deadline.
     const timeoutMillis = Math.max(leaseTimeoutMillisMin, renewDeadlineMillis / 2);
     this.#leases = (client.withTimeout?.(timeoutMillis) ?? client).resource(leases);
-    assert(renewDeadlineMillis < leaseDurationMillis, 'a leader must stop before its lease ends');
-    assert(retryPeriodMillis * retryJitter < renewDeadlineMillis, 'a leader must be able to renew in time');
+    assert(
+      renewDeadlineMillis < leaseDurationMillis,
+      'the renew deadline must be less than the lease duration',
+    );
+    assert(
+      retryPeriodMillis * retryJitter < renewDeadlineMillis,
+      'the jittered retry period must be less than the renew deadline',
+    );
   }
 
   get isLeader(): boolean {
@@ -112,7 +118,7 @@ export class LeaderElector {
     const stop = (): void => leading.abort();
     if (signal.aborted) stop();
     else signal.addEventListener('abort', stop);
-    const turn = fencingTokenOf(must(this.#observed, 'who leads has seen the lease'));
+    const turn = fencingTokenOf(must(this.#observed, 'a leader must have observed the lease'));
     this.#leading = true;
     leading.signal.addEventListener('abort', () => {
       this.#leading = false;

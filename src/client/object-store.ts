@@ -37,7 +37,7 @@ export class ObjectStore<T extends ApiObject> implements Lister<T> {
   delete(key: ObjectKey): void {
     if (!this.#objects.delete(key)) return;
     const index = lowerBound(this.#keys, key, (each) => each);
-    assert(this.#keys[index] === key, 'every object has its key in the sorted list');
+    assert(this.#keys[index] === key, 'every object must have its key in the sorted list');
     this.#keys.splice(index, 1);
     this.#list = undefined;
   }

@@ -168,7 +168,7 @@ function versionOf(resourceVersion: string): number {
   if (!Number.isSafeInteger(version)) {
     throw new NetworkError(
       'EOTHER',
-      `the server sent the resourceVersion ${JSON.stringify(resourceVersion)}`,
+      `the server sent an invalid resourceVersion ${JSON.stringify(resourceVersion)}`,
     );
   }
   return version;

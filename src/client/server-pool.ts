@@ -54,7 +54,7 @@ export class ServerPool {
   constructor(platform: Platform, options: ServerPoolOptions) {
     this.#platform = platform;
     this.#options = options;
-    this.#current = must(this.#servers()[0], 'an API client needs a server');
+    this.#current = must(this.#servers()[0], 'an API client requires at least one server');
   }
 
   /**
@@ -72,7 +72,8 @@ export class ServerPool {
       try {
         const answer = await this.#exchangeWith(server, request, timeoutMillis);
         if (!idempotent) faults.reach('client.after-write');
-        if (faults.rare('client.reconnect')) this.#fail(server, new NetworkError('ECONNRESET', 'just so'));
+        if (faults.rare('client.reconnect'))
+          this.#fail(server, new NetworkError('ECONNRESET', 'injected reconnect'));
         if (!cannotServe(answer.status)) return answer;
         this.#leave(server, `status ${answer.status}`);
         if (!idempotent || attemptsLeft === 0) return answer;

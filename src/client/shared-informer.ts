@@ -84,7 +84,7 @@ class SharedInformer<T extends ApiObject> implements Informer<T> {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    assert(!this.#running, 'an informer runs once');
+    assert(!this.#running, 'an informer can only be run once');
     this.#running = true;
     await this.#reflector.run(signal);
   }

@@ -106,7 +106,7 @@ export class WorkQueue {
   }
 
   done(key: string): void {
-    assert(this.#processing.delete(key), () => `${key} is done but was not taken`);
+    assert(this.#processing.delete(key), () => `done() called for ${key}, which is not being processed`);
     if (this.#dirty.delete(key)) this.add(key);
   }
 

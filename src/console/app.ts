@@ -73,7 +73,7 @@ export class App {
           element(
             'div',
             {},
-            section('Needs you', list('pods that need somebody', [], this.#attention)),
+            section('Needs attention', list('pods that need attention', [], this.#attention)),
             section('Events', list('events', [], this.#events)),
           ),
           element(
@@ -143,18 +143,18 @@ export class App {
     fill(
       this.#attention,
       attentionRows(meant, choose),
-      this.#cluster.synced ? 'All pods are well.' : 'Loading …',
+      this.#cluster.synced ? 'All pods are healthy.' : 'Loading …',
     );
     const meantRollouts = rollouts.filter(({ namespace, name }) => about(`${namespace}/${name}`));
     fill(this.#rollouts, rolloutRows(meantRollouts, rollout, choose), 'No workloads.');
-    fill(this.#members, memberRows(members), 'Nothing to see with this token.');
+    fill(this.#members, memberRows(members), 'No store members are visible with this token.');
     const news = this.#cluster.news.filter(({ involvedObject: { namespace, name } }) =>
       about(`${namespace}/${name}`),
     );
-    fill(this.#events, eventRows(news, now, choose), 'Nothing has happened lately.');
+    fill(this.#events, eventRows(news, now, choose), 'No recent events.');
     this.#refused.hidden = refused.size === 0;
     this.#refused.textContent =
-      refused.size === 0 ? '' : `This token may not see: ${[...refused].join(', ')}.`;
+      refused.size === 0 ? '' : `This token is not allowed to read: ${[...refused].join(', ')}.`;
   }
 
   /** Renders the details panel next to the map. */
@@ -200,13 +200,13 @@ export class App {
     if (chosen?.kind === 'pod') {
       const pod = this.#cluster.pod(chosen.key);
       return pod === undefined
-        ? ['Pod', chosen.key, 'It is gone.']
+        ? ['Pod', chosen.key, 'This pod no longer exists.']
         : ['Pod', chosen.key, ...this.#details.pod(pod)];
     }
     if (chosen?.kind === 'node') {
       const node = this.#cluster.node(chosen.name);
       return node === undefined
-        ? ['Node', chosen.name, 'It is gone.']
+        ? ['Node', chosen.name, 'This node no longer exists.']
         : ['Node', chosen.name, ...this.#details.node(node)];
     }
     return undefined;
