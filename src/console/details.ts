@@ -11,7 +11,7 @@ import * as resources from '../client/resources.ts';
 import { element, table, type Child } from '../page/element.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
-import { addAmounts, amountsText } from './amounts-text.ts';
+import { addAmounts, amountsText } from './resource-requests.ts';
 import type { Cluster } from './cluster.ts';
 import { explanationOf } from './explanation.ts';
 import { bar, eventRows } from './panels.ts';
