@@ -1,7 +1,7 @@
-# An agent is cut off: the cluster takes it for dead and replaces its pods. Then it returns, and must end the pods
-# that it kept running. A second agent loses power, a third only its kubelet's process.
+# An agent is partitioned, so the cluster marks its node NotReady and replaces its pods. When it returns, it
+# must stop the pods that it kept running. A second agent loses power, and a third has its kubelet killed.
 name: agent-loss
-about: Pods of lost agents are replaced, and what a returning agent still runs goes away.
+about: Pods of lost agents are replaced, and a returning agent stops its stale pods.
 cluster: {servers: 3, agents: 4}
 objects:
   - file: manifests/hello.yaml
@@ -10,7 +10,7 @@ workload:
 timeline:
   - {when: {pods-running: {count: 3, labels: {app: hello}}}, scale: {rc: hello, replicas: 6}}
   - {when: {pods-running: {count: 6, labels: {app: hello}}}, cut: agent-1}
-  # Four seconds of silence make a node NotReady, two more evict its pods.
+  # A node is NotReady after four seconds without heartbeats, and its pods are evicted after two more.
   - {at: +12s, crash: agent-2}
   - {at: +4s, heal: agent-1}
   - {at: +6s, restart: agent-2}

@@ -1,7 +1,8 @@
-# Many write the same objects through three API servers while the store loses its leader, a server is cut off and one dies: no list or
-# watch shows what never was, no update is lost, and a quota of five lets in five, though each server decides alone.
+# Clients write the same objects through three API servers while the store loses its leader, one server is
+# partitioned and one crashes. Lists and watches must match the store, no update may be lost, and a quota of
+# five must admit at most five objects although each server runs admission independently.
 name: api-races
-about: Lists, watches, optimistic locks and quotas hold, whichever API server is asked.
+about: Lists, watches, optimistic concurrency and quotas stay correct across API servers.
 cluster: {servers: 3, agents: 0}
 objects:
   - {apiVersion: v1, kind: ResourceQuota, metadata: {name: few}, spec: {hard: {count/configmaps: "5"}}}

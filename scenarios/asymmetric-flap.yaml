@@ -1,6 +1,7 @@
-# A follower can send and hears nothing, again and again. Without PreVote it would raise the term each time and depose the leader.
+# A follower repeatedly loses its inbound traffic but can still send. Without PreVote, it would raise the term
+# each time and depose the leader.
 name: asymmetric-flap
-about: Nobody else is ever elected, and writes go on all the time.
+about: A follower with a flapping inbound link causes no election, and writes continue.
 modes: [sim, real]
 cluster: {store: 3, tick: 100ms}
 workload: {kv: {clients: 5, keys: 4, watchers: 1, pause: 50ms}}

@@ -1,7 +1,7 @@
-# Disks fail slowly and then at once: the leader's fsync stalls for two seconds (etcd issue 15247), then its disk
-# is full. A member that cannot write must stop, and comes back when there is room.
+# The leader's fsync stalls for two seconds (etcd issue 15247), and later its disk fills up. A member that
+# cannot write must stop, and must recover once there is space again.
 name: bad-disk
-about: A leader with a slow disk and one with a full disk; no write may be acknowledged before it is durable.
+about: With a slow or full leader disk, no write is acknowledged before it is durable.
 cluster: {servers: 3, agents: 2}
 objects:
   - file: manifests/hello.yaml

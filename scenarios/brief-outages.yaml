@@ -1,6 +1,7 @@
-# Everything that can be done to real processes, in ten seconds: a kill, a stop, a way cut in one direction, a broken connection.
+# A ten-second run of the faults that work on real processes: a kill, a pause, a one-way cut and a connection
+# reset.
 name: brief-outages
-about: Whatever happens to one member at a time, what was acknowledged stays, and clients see no past.
+about: Brief faults on one member at a time lose no acknowledged write and cause no stale read.
 modes: [sim, real]
 cluster: {store: 3, tick: 50ms, snapshot-entries: 100, catch-up-entries: 20}
 workload: {kv: {clients: 3, keys: 3, watchers: 1, pause: 10ms, client: grpc}, watch: {watchers: 2, client: grpc}, lease: {holders: 1, keys: 2, client: grpc}, lock: {holders: 2, client: grpc}}

@@ -1,7 +1,8 @@
-# A switch fails for one pair only: leader and follower do not see each other, a third member sees both. Without PreVote and
-# CheckQuorum they depose each other in turn (Cloudflare, 2020-11-02: blog.cloudflare.com/a-byzantine-failure-in-the-real-world).
+# The leader and one follower cannot reach each other, while a third member reaches both. Without PreVote and
+# CheckQuorum, they depose each other in turn (Cloudflare, 2020-11-02:
+# blog.cloudflare.com/a-byzantine-failure-in-the-real-world).
 name: byzantine-switch
-about: Writes go on within five seconds, and leadership does not flap.
+about: Under a partial partition, writes resume within five seconds and leadership does not flap.
 modes: [sim, real]
 cluster: {store: 3, tick: 100ms}
 workload: {kv: {clients: 6, keys: 4, watchers: 2, pause: 50ms}}

@@ -1,7 +1,7 @@
-# Compactions and crashes, with watches from revisions that are about to go: the revision never falls, and no delete is lost between
-# a compaction and a watch (etcd issues 17780, 18089, 19179).
+# Members crash during compactions while watches start at revisions that are about to be compacted. The
+# revision must never decrease, and no watch may miss a delete (etcd issues 17780, 18089, 19179).
 name: compaction-crash
-about: Members die while they compact; watches begin at compacted revisions.
+about: Members crash during compaction while watches start at compacted revisions.
 cluster: {store: 3, tick: 50ms, snapshot-entries: 40, catch-up-entries: 10}
 workload: {kv: {clients: 4, keys: 3, watchers: 2, pause: 10ms, mix: {get: 1, put: 4, delete: 4, past: 2}}, watch: {watchers: 5}, compact: {every: 150ms, keep: 3}}
 timeline:

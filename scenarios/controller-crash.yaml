@@ -1,8 +1,8 @@
-# The host of the controllers dies before and after single writes, and is paused long enough to lose its lease: no pod is made twice
-# or left over (Sieve, OSDI 2022: intermediate states). What a paused API server had taken in before is turned away by the fence of
-# its lease when it wakes up: somebody else leads by then.
+# The controllers' host crashes before and after individual writes, and is paused until it loses its lease. No
+# pod may be duplicated or leaked (Sieve, OSDI 2022: intermediate states). When the paused API server resumes,
+# fencing must reject the old leader's pending writes.
 name: controller-crash
-about: Controllers die in the middle of their work, or wake up after their time.
+about: Controllers crash in the middle of their work, or resume after losing their lease.
 cluster: {servers: 3, agents: 2}
 objects:
   - file: manifests/hello.yaml

@@ -1,6 +1,7 @@
-# One way of the network fails: a follower sends and hears nothing, then a node's host cannot reach the leader that reaches it.
+# One-way network failures: a follower can send but not receive, and later a node's host cannot reach the
+# leader although the leader reaches it.
 name: deaf-follower
-about: The leader stays, writes go on, and no pod is taken for lost.
+about: Under one-way failures, the leader is retained, writes continue and no pod is evicted.
 modes: [sim, real]
 cluster: {servers: 3, agents: 2}
 objects:

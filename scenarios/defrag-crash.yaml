@@ -1,7 +1,7 @@
-# Members give pages back while their power fails: after a restart nothing is applied again, and nothing is missing (etcd issue
-# 14685).
+# Members lose power while they defragment. After a restart, no entry may be applied twice or be missing (etcd
+# issue 14685).
 name: defrag-crash
-about: Compaction and defragmentation under load, with crashes in the middle of them.
+about: Members crash during compaction and defragmentation under load.
 cluster: {store: 3, tick: 50ms, snapshot-entries: 30, catch-up-entries: 5}
 workload: {kv: {clients: 4, keys: 5, watchers: 2, mix: {get: 2, put: 6, cas: 1, delete: 2}}, compact: {every: 400ms, keep: 5, defragment: true}}
 timeline:

@@ -1,7 +1,8 @@
-# The leader's disk is full. Nothing that was not made durable may be acknowledged; the others go on, and the member comes back when
-# there is room (etcd's NOSPACE, and disks that fill while it is not looking).
+# The leader's disk fills up. No write may be acknowledged unless it is durable. The other members continue,
+# and the leader recovers once there is space (compare etcd's NOSPACE alarm, which does not cover a disk that
+# something else fills).
 name: disk-full-at-leader
-about: A full disk ends its member and nothing else; writes go on within seconds.
+about: A full disk stops only its own member, and writes resume within seconds.
 cluster: {store: 3, tick: 100ms, segment-bytes: 20000}
 workload: {kv: {clients: 5, keys: 3, watchers: 2, pause: 30ms}}
 timeline:

@@ -1,6 +1,7 @@
-# Hosts lose power under load, the leader's and one with pods, and come back: the pods run elsewhere meanwhile, and none twice.
+# The leader's host and a host with pods lose power under load and reboot. Meanwhile the pods run elsewhere,
+# and none runs twice.
 name: host-reboot
-about: A lost server loses no write, a lost node no pod, and both are taken back.
+about: A server and a node reboot and rejoin without losing a write or a pod.
 modes: [sim, real]
 cluster: {servers: 3, agents: 2}
 objects:
@@ -12,7 +13,7 @@ timeline:
   - {when: {pods-running: {count: 3, labels: {app: hello}}}, crash: leader, as: led}
   - {at: +3s, crash: {host: agent-1, silently: true}}
   - {at: +2s, restart: led}
-  # Four seconds of silence make a node NotReady, two more evict its pods.
+  # A node is NotReady after four seconds without heartbeats, and its pods are evicted after two more.
   - {at: +10s, restart: agent-1}
 expect:
   always: [election-safety, log-matching, state-machine-safety, no-lost-ack, linearizable, watch-guarantees, no-double-bind, no-overcommit, no-hot-loop, api-consistent, no-lost-update]

@@ -1,7 +1,8 @@
-# Members die between applying entries and making that durable, in every order: what is applied and how far must become durable
-# together, or a member applies an entry twice after a restart (etcd issue 13766 and its postmortem).
+# Members crash at each point between applying entries and committing the result. The applied data and the
+# applied index must become durable atomically, or a member applies an entry twice after a restart (etcd issue
+# 13766 and its postmortem).
 name: inconsistent-revision
-about: Crashes around the backend's commit; hashes of equal revisions stay equal.
+about: Members crash around the backend's commit, and their hashes at equal revisions stay equal.
 cluster: {store: 3, tick: 50ms, snapshot-entries: 50, catch-up-entries: 10}
 workload: {kv: {clients: 4, keys: 3, watchers: 1, mix: {get: 2, put: 5, cas: 1, delete: 1, txn: 2}}, compact: {every: 1s, keep: 20}}
 timeline:

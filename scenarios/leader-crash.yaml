@@ -1,4 +1,4 @@
-# The Raft leader loses power in the middle of a scale-up, and a follower is cut off while the rest recovers.
+# The Raft leader loses power during a scale-up, and a follower is partitioned while the cluster recovers.
 name: leader-crash
 about: A scale-up from three to ten pods survives the loss of the leader and a partition.
 cluster: {servers: 3, agents: 3}

@@ -1,6 +1,6 @@
-# The leader's host is cut off from everybody: it must give up, and its clients must not be told the past.
+# The leader's host is isolated. It must step down, and must not serve stale reads to its clients.
 name: leader-partition
-about: Two servers go on without the one that led, and pods run on.
+about: Two servers continue without the isolated leader, and pods keep running.
 modes: [sim, real]
 cluster: {servers: 3, agents: 2}
 objects:

@@ -1,6 +1,7 @@
-# Every tenth packet of the leader's host is lost, then every fifth of everybody's: all comes late, nothing may come twice or never.
+# The leader's host loses 10% of its packets, and later all hosts lose 20%. Operations may be delayed, but
+# never duplicated or lost.
 name: lossy-link
-about: A bad cable slows a cluster down and breaks no promise.
+about: Packet loss slows the cluster down but violates no guarantee.
 modes: [sim, real]
 # The election timeout of the fast profile is short enough for the packet loss to depose a leader.
 cluster: {servers: 3, agents: 2, timing: fast}

@@ -1,6 +1,7 @@
-# What is done to a cluster on purpose, and a disk that fills meanwhile: a node is emptied and upgraded, a server gets new certificates.
+# Routine maintenance while a disk fills up: a node is drained and upgraded, and a server's certificates are
+# renewed.
 name: maintenance
-about: Nobody who writes notices, and the pods move and come to rest.
+about: Maintenance does not interrupt writes, and the drained pods settle on other nodes.
 modes: [sim, real]
 cluster: {servers: 3, agents: 2}
 objects:

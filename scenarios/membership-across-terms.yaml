@@ -1,7 +1,8 @@
-# Members are replaced one by one while leaders lose their power and their followers: a change may only begin when the leader has
-# committed in its own term (Ongaro, raft-dev 2015: the bug in single-server changes).
+# Members are replaced one at a time while leaders lose power or their followers. A leader may start a
+# membership change only after committing an entry in its own term (Ongaro, raft-dev 2015: the bug in
+# single-server changes).
 name: membership-across-terms
-about: Membership changes and leader changes at the same time never make two majorities.
+about: Concurrent membership and leader changes never produce two majorities.
 cluster: {store: 3, spares: 2, tick: 50ms, snapshot-entries: 50, catch-up-entries: 10}
 workload: {kv: {clients: 4, keys: 3, watchers: 1}, membership: {every: 1s}}
 timeline:

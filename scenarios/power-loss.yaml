@@ -1,7 +1,7 @@
-# The whole rack loses power, three times, while clients write. Nothing that was acknowledged may be gone: each
-# server comes back with what its disk had really synced, and perhaps with a torn last record.
+# All servers lose power three times while clients write. No acknowledged write may be lost. Each server
+# restarts with only what its disk had synced, and possibly a torn last record.
 name: power-loss
-about: All servers lose power at once, again and again; snapshots and log segments are small, so that many are cut.
+about: All servers repeatedly lose power at once, with frequent snapshots and small log segments.
 cluster: {servers: 3, agents: 2, snapshot-entries: 200, catch-up-entries: 50, segment-bytes: 65536}
 objects:
   - file: manifests/hello.yaml
@@ -13,7 +13,7 @@ timeline:
   - {when: {leader: present}, scale: {rc: hello, replicas: 5}}
   - {at: +1s, crash: servers}
   - {at: +2s, restart: servers}
-  # One comes back late, far behind: the others have thrown away the entries that it needs.
+  # One server restarts late, after the others have compacted the entries that it needs.
   - {when: {leader: present}, crash: 'follower[0]', as: late}
   - {at: +6s, crash: servers}
   - {at: +100ms, restart: servers}

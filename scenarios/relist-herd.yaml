@@ -1,7 +1,8 @@
-# All servers but one restart at once with many agents watching: everyone lists again (kubernetes issues 86430 and 87794). API servers
-# list each kind once when they start and serve the herd from memory; the store goes on, and everything comes to rest.
+# All servers but one restart at once, so that many agents relist (Kubernetes issues 86430 and 87794). Each
+# API server must list each kind from the store only once and serve the agents from its cache. The store stays
+# available and the cluster settles.
 name: relist-herd
-about: Fifty agents lose their watches together.
+about: Fifty agents lose their watches at the same time.
 cluster: {servers: 3, agents: 50}
 objects:
   - file: manifests/hello.yaml

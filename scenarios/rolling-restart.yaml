@@ -1,7 +1,7 @@
-# An upgrade: every server is restarted in its turn, first killed as a process, then with its power, while clients
-# write and the number of pods changes. The service of the store is never away for longer than an election.
+# Each server is restarted in turn, first by killing its process and then by cutting its power, while clients
+# write and the number of pods changes. The store is never unavailable for longer than an election.
 name: rolling-restart
-about: Servers restart one after the other, twice, under load.
+about: Servers restart one at a time, twice, under load.
 cluster: {servers: 3, agents: 3, snapshot-entries: 300, catch-up-entries: 100}
 objects:
   - file: manifests/hello.yaml

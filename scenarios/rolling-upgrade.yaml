@@ -1,7 +1,7 @@
-# One after the other, as etcd and Kubernetes ask for: the cluster does what is new when its last member knows it, and until then
-# each upgrade can be taken back.
+# Hosts are upgraded one at a time, as etcd and Kubernetes require. The cluster enables new features only once
+# its last member supports them, and until then each upgrade can be rolled back.
 name: rolling-upgrade
-about: Servers, then agents, go on to the next release one after the other, one of them back and forth, under load.
+about: Servers and then agents are upgraded one at a time under load, with one rollback.
 cluster: {servers: 3, agents: 3, release: older, snapshot-entries: 300, catch-up-entries: 50}
 objects:
   - file: manifests/hello.yaml
@@ -11,7 +11,7 @@ workload:
 timeline:
   - {when: {pods-running: {count: 3}}, upgrade: 'follower[0]', as: first}
   - {at: +2s, scale: {rc: hello, replicas: 5}}
-  # Some are of the newer release now, and must not use what the others lack: one can still go back.
+  # The upgraded servers must not use new features yet, so a rollback is still possible.
   - {at: +4s, upgrade: leader, as: second}
   - {at: +4s, roll-back: first}
   - {at: +4s, crash: leader, as: lost}

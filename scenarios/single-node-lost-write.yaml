@@ -1,6 +1,7 @@
-# One member, whose power fails around the sync of its log: what was acknowledged before must be there after (etcd issue 14370).
+# A single member loses power around the sync of its log. Every acknowledged write must survive (etcd issue
+# 14370).
 name: single-node-lost-write
-about: A cluster of one loses its power again and again, at the worst moments, and no acknowledged write.
+about: A single-member cluster repeatedly loses power at the worst times and loses no acknowledged write.
 cluster: {store: 1, tick: 50ms, segment-bytes: 20000}
 workload: {kv: {clients: 4, keys: 3, watchers: 1, mix: {get: 2, put: 5, cas: 1, delete: 1}}}
 timeline:

@@ -1,7 +1,7 @@
-# The leader's disk stalls for ten seconds while others elect a new one. The old one must not end leases that were renewed elsewhere
-# (etcd issue 15247).
+# The leader's disk stalls for ten seconds while the others elect a new leader. The old leader must not revoke
+# leases that were renewed through the new one (etcd issue 15247).
 name: slow-fsync-leader
-about: A leader behind a stalled disk does no harm to leases, and the others go on.
+about: A leader with a stalled disk revokes no live lease, and the other members continue.
 cluster: {store: 3, tick: 100ms}
 workload: {kv: {clients: 3, keys: 3, watchers: 1}, lease: {holders: 4, keys: 2}, lock: {holders: 3, locks: 1}}
 timeline:

@@ -1,7 +1,8 @@
-# A node is cut off with its pods running. Those of a controller are replaced elsewhere; one that goes by its name is not, before
-# its node has said that it is gone. When the node returns it ends what is no longer wanted (pod safety guarantees).
+# A node is partitioned while its pods keep running. A controller's pods are replaced elsewhere, but a pod
+# with a stable identity is not replaced until its node confirms that it has stopped. When the node returns,
+# it stops the deleted pods (Kubernetes' pod safety guarantees).
 name: split-brain-node
-about: Replacements for the many, patience for the one.
+about: A partitioned node's replicas are replaced, but a pod with a stable identity never runs twice.
 cluster: {servers: 3, agents: 3}
 objects:
   - file: manifests/hello.yaml

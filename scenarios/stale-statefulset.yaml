@@ -1,7 +1,7 @@
-# A pod is made anew under its name on another node, while the old node's agent comes back and talks to a server that is behind: it
-# must not run what is no longer there (kubernetes issue 59848).
+# A pod is recreated under the same name on another node, while the old node's agent restarts and connects to
+# a stale API server. The agent must not run the deleted pod (Kubernetes issue 59848).
 name: stale-statefulset
-about: At most one db-0 runs, though one server is behind and its agent believes it.
+about: At most one db-0 runs, even if an agent reads from a stale API server.
 cluster: {servers: 3, agents: 2}
 objects:
   - file: manifests/db.yaml

@@ -1,8 +1,8 @@
-# Each replica has a volume of its own, which is made for it, comes and goes with it. The host of the controllers dies between the writes
-# that this takes, is paused until another leads, and one server falls behind: nobody gets what another has, and nothing is removed
-# that somebody has.
+# Each replica has its own volume, which is provisioned and deleted with it. The controllers' host crashes
+# between the writes involved and is paused until it loses leadership, and one server lags. No volume may be
+# bound to two claims, or deleted while it is bound.
 name: volumes-crash
-about: Volumes are made, bound and removed by controllers that die in between.
+about: Volumes are provisioned, bound and deleted correctly by controllers that crash midway.
 cluster: {servers: 3, agents: 2}
 objects:
   - apiVersion: storage.k8s.io/v1

@@ -1,7 +1,8 @@
-# A member is cut off until the others have thrown away what it lacks, and gets a snapshot. Watches on it must not go back, skip or
-# repeat anything across it (etcd issues 15271 and 20221).
+# A member is partitioned until the others have compacted the entries that it lacks, so it receives a
+# snapshot. Its watches must not go back, skip or repeat events across the snapshot (etcd issues 15271 and
+# 20221).
 name: watch-time-travel
-about: Watches on a member that is brought up to date by a snapshot.
+about: Watches stay correct on a member that catches up from a snapshot.
 modes: [sim, real]
 cluster: {store: 3, tick: 50ms, snapshot-entries: 20, catch-up-entries: 2}
 workload: {kv: {clients: 5, keys: 3, watchers: 3, pause: 10ms, mix: {get: 1, put: 6, cas: 1, delete: 2, stale: 2}}, watch: {watchers: 6}}

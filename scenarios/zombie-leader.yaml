@@ -1,7 +1,7 @@
-# The leader stalls for seconds, as a paused virtual machine does, and wakes up believing that it still leads; its
-# wall clock jumps and runs fast. It must not answer a read from its stale store, nor act on an expired lease.
+# The leader is paused for seconds, like a stalled virtual machine, and resumes without knowing that it was
+# deposed. Its wall clock jumps and runs fast. It must not serve a stale read or act on an expired lease.
 name: zombie-leader
-about: Paused leaders wake up believing the past, with wrong clocks; reads stay linearizable.
+about: Reads stay linearizable when paused leaders resume with stale state and wrong clocks.
 cluster: {servers: 3, agents: 3}
 objects:
   - file: manifests/hello.yaml

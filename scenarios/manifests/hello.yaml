@@ -1,10 +1,10 @@
-# Three replicas that say hello, and one address for all of them.
+# Three replicas of a small HTTP server, behind one Service.
 #
 #   kubectl apply -f hello.yaml
 #   kubectl get pods -l app=hello -o wide
 #   kubectl scale rc/hello --replicas=5
 #
-# Kill a replica, or the whole node it runs on, and watch the controller make up for it.
+# Kill a replica, or the whole node it runs on, and watch the controller replace it.
 
 apiVersion: v1
 kind: ReplicationController
@@ -21,11 +21,11 @@ spec:
       labels:
         app: hello
     spec:
-      # How long a replica may take to end after SIGTERM before it is killed.
+      # Time that a replica has to exit after SIGTERM before it is killed.
       terminationGracePeriodSeconds: 5
       containers:
         - name: hello
-          # "host" is the node itself: its own files and programs.
+          # The image "host" uses the node's own files and programs.
           image: host
           command:
             - node
@@ -45,7 +45,7 @@ spec:
                 server.closeAllConnections();
               });
           env:
-            # The pod tells its program who it is.
+            # The downward API passes the pod's identity to the program.
             - name: POD_NAME
               valueFrom:
                 fieldRef:
@@ -57,13 +57,13 @@ spec:
           ports:
             - name: http
               containerPort: 8080
-          # Only a replica that answers gets connections from the service.
+          # The Service sends connections only to ready replicas.
           readinessProbe:
             httpGet:
               path: /
               port: http
             periodSeconds: 1
-          # What the scheduler sets aside for each replica.
+          # Resources that the scheduler reserves for each replica.
           resources:
             requests:
               cpu: 50m

@@ -1,5 +1,5 @@
-# Found by the swarm, in the dock itself: a write that a crash then lost had made the acknowledged one before it fair game for
-# faults of the disk, and the log took the damage for a torn end. Seed 604667.
+# A bug in the simulator, found by swarm seed 604667. After a write that a crash later lost, disk faults could
+# corrupt the preceding acknowledged write, and the WAL mistook the damage for a torn tail.
 name: harmed-before-lost-write
 cluster: { store: 3, release: older, tick: 100ms, segment-bytes: 1315, backend-commit: 5s }
 workload:

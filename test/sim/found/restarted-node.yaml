@@ -1,6 +1,6 @@
-# Found by `npm run bench:sim`: a node was off for a moment, its pods started anew with other addresses, and their status was refused
-# for ever, for the patch left them the old address, too. Seed 1.
-# It no longer fails without the mend; test/kubelet/pod/status.test.ts does.
+# Found by the simulator benchmark with seed 1. After a brief node outage, its pods restarted with new
+# addresses. Their status updates were rejected forever, because the patch also kept the old address. This
+# file no longer fails without the fix, but test/kubelet/pod/status.test.ts does.
 name: restarted-node
 cluster: { servers: 1, agents: 1 }
 objects:

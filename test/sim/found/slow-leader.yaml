@@ -1,5 +1,5 @@
-# Found by the swarm: a leader whose links took seconds kept its office, for its heartbeats came steadily, and no write through the
-# healthy majority ended within the request timeout. Seed 502228.
+# Found by swarm seed 502228. A leader with seconds of link latency stayed in office because its heartbeats
+# arrived regularly, so no write through the healthy majority finished within the request timeout.
 name: slow-leader
 cluster: { store: 5, tick: 100ms, segment-bytes: 20000 }
 workload:

@@ -1,5 +1,5 @@
-# Found by the swarm: a second snapshot arrived while the first one waited behind a slow disk to be installed, and took its
-# place: "the snapshot is the one that was received". Seed 23.
+# Found by swarm seed 23. A second snapshot arrived while the first was waiting for a slow disk, and replaced
+# it. This failed the assertion that the installed snapshot is the received one.
 name: snapshot-while-one-waits
 cluster: { store: 3, tick: 50ms, snapshot-entries: 1000, catch-up-entries: 0 }
 workload: { kv: { clients: 6, keys: 1, watchers: 0, pause: 5ms, mix: { get: 0, put: 4, cas: 0, delete: 0 } } }
