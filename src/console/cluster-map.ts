@@ -6,10 +6,10 @@ import { element } from '../page/element.ts';
 import { lookOf, podLooks, type PodLook } from './looks.ts';
 import { cellAt, layTiles, type TileLayout } from './tile-layout.ts';
 
-/** The map grows beyond this only when there is no room even for the smallest cells. */
+/** The target height of the map. It is exceeded only if the smallest cells do not fit. */
 const heightWanted = 560;
 
-/** What can be pointed at. */
+/** A node or pod that is selected on the map. */
 export type Choice =
   | { readonly kind: 'node'; readonly name: string }
   | { readonly kind: 'pod'; readonly key: string };
@@ -19,7 +19,7 @@ interface Row {
   readonly pods: readonly Pod[];
 }
 
-/** Each node a tile, each pod on it a cell: drawn at once, however many there are. */
+/** Draws the cluster on one canvas, with a tile for each node and a cell for each of its pods. */
 export class ClusterMap {
   readonly canvas = element('canvas', {
     tabIndex: 0,
@@ -31,7 +31,7 @@ export class ClusterMap {
   readonly #choose: (choice: Choice) => void;
   #rows: readonly Row[] = [];
   #layout: TileLayout | undefined;
-  /** Where the keyboard is: a tile, and a cell in it; -1 is the node itself. */
+  /** The keyboard focus: a tile, and a cell in it or -1 for the node itself. */
   #focus = { tile: 0, cell: -1 };
 
   constructor(choose: (choice: Choice) => void) {
@@ -50,7 +50,7 @@ export class ClusterMap {
     canvas.addEventListener('blur', () => (this.#tip.hidden = true));
   }
 
-  /** `isLit` tells which pods are meant; the others fade. */
+  /** Draws the map. Pods for which `isHighlighted` returns false are dimmed. */
   draw(
     nodes: readonly Node[],
     pods: readonly Pod[],
@@ -100,7 +100,7 @@ export class ClusterMap {
       const { x, y } = layout.tiles[i]!;
       const isReady = isNodeReady(node);
       context.fillStyle = tileColor;
-      // Its outline, too, is inside of the picture.
+      // Inset the box so that its outline stays inside the canvas.
       roundedBox(context, x + 1, y + 1, tileWidth - 2, tileHeight - 2, title > 0 ? 7 : 3);
       context.fill();
       const isChosen = chosen?.kind === 'node' && chosen.name === node.metadata.name;

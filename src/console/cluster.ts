@@ -13,13 +13,18 @@ import type { LogFields, Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
 import { daemonSetRollout, deploymentRollout, statefulSetRollout, type Rollout } from './rollout.ts';
 
-/** Without HTTP/2 a page has six connections: nodes, pods and events are watched, what is small is asked for this often. */
+/**
+ * The poll interval. Without HTTP/2 a page has only six connections, so only nodes, pods and events are
+ * watched, and small resources are polled.
+ */
 const askMillis = 2000;
 
-/** Events that are shown; they come by thousands. */
+/** Maximum number of recent events to keep, out of possibly thousands. */
 const newsMax = 200;
 
-/** What may be seen of the cluster, kept fresh: what the token may not see stays empty, and `refused` says so. */
+/**
+ * A live view of the cluster. Resources that the token may not read stay empty and are listed in `forbidden`.
+ */
 export class Cluster {
   readonly client: ApiClient;
   readonly #platform: Platform;
@@ -29,10 +34,10 @@ export class Cluster {
   readonly #changed: () => void;
   rollouts: readonly Rollout[] = [];
   members: readonly StoreMember[] = [];
-  /** Newest first. */
+  /** The recent events, newest first. */
   news: readonly CoreEvent[] = [];
   #fresh: CoreEvent[] = [];
-  /** What the token may not see. */
+  /** The resources that the token may not read. */
   readonly refused = new Set<string>();
 
   constructor(platform: Platform, client: ApiClient, changed: () => void) {
@@ -51,7 +56,10 @@ export class Cluster {
     this.#events.addHandler({ added: hear, updated: (_, event) => hear(event) });
   }
 
-  /** An informer that is refused tries again, and tells its log alone. */
+  /**
+   * Returns a logger that detects Forbidden errors. An informer reports them only to its log, and then
+   * retries.
+   */
   #noticing(resource: string): Logger {
     const notice = (_: string, { error }: LogFields = {}): void => {
       if (String(error).includes('forbidden')) this.refused.add(resource);
@@ -68,7 +76,7 @@ export class Cluster {
     return this.#pods.lister.list();
   }
 
-  /** Whether nodes and pods are all there. */
+  /** Whether the nodes and pods have been loaded. */
   get synced(): boolean {
     return this.#nodes.synced && this.#pods.synced;
   }
@@ -81,14 +89,14 @@ export class Cluster {
     return this.#nodes.lister.get(name);
   }
 
-  /** Newest first. */
+  /** Returns the events about an object, newest first. */
   eventsOf({ metadata: { uid, name } }: ApiObject): readonly CoreEvent[] {
     const isAbout = ({ involvedObject: about }: CoreEvent): boolean =>
       about.uid === uid || about.uid === name;
     return this.#events.lister.list().filter(isAbout).toSorted(newestFirst);
   }
 
-  /** Puts what came since last time in order. */
+  /** Merges the events that arrived since the last call into `recentEvents`. */
   sortNews(): void {
     if (this.#fresh.length === 0) return;
     const uids = new Set(this.#fresh.map(({ metadata }) => metadata.uid));
@@ -98,7 +106,7 @@ export class Cluster {
     this.#fresh = [];
   }
 
-  /** Until `signal` aborts. */
+  /** Keeps the view up to date until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const followers = [this.#nodes, this.#pods, this.#events].map(
       (informer) => (each: AbortSignal) => informer.run(each),
@@ -132,7 +140,10 @@ export class Cluster {
     return list?.items.map(rolloutOf) ?? [];
   }
 
-  /** undefined when the token may not, or when the server does not answer, which the watches notice too. */
+  /**
+   * Runs a request. Returns undefined if it is forbidden or the server is unreachable, which the watches also
+   * detect.
+   */
   async #allowed<T>(what: string, ask: () => Promise<T>): Promise<T | undefined> {
     try {
       const answer = await ask();
@@ -151,7 +162,7 @@ function newestFirst(a: CoreEvent, b: CoreEvent): number {
   return first === second ? 0 : first > second ? -1 : 1;
 }
 
-/** When it happened last: RFC 3339 in UTC, which sorts as text. */
+/** Returns the event's last occurrence in RFC 3339 UTC, which sorts correctly as a string. */
 export function timeOf({ lastTimestamp, metadata }: CoreEvent): string {
   return lastTimestamp ?? metadata.creationTimestamp;
 }

@@ -17,11 +17,11 @@ import { explanationOf } from './explanation.ts';
 import { bar, eventRows } from './panels.ts';
 import type { Rollout } from './rollout.ts';
 
-/** What is told of one pod, node or workload beside the map. */
+/** Renders the details of one pod, node or workload. */
 export class Details {
   readonly #platform: Platform;
   readonly #cluster: Cluster;
-  /** What was thought of a pod, by its uid and version. */
+  /** The cached scheduling explanation, keyed by the pod's uid and resourceVersion. */
   #thought: { readonly of: string; readonly parts: readonly Child[] } | undefined;
   readonly #changed: () => void;
 
@@ -74,7 +74,7 @@ export class Details {
     ];
   }
 
-  /** The templates of a deployment side by side, the newest first; of other workloads how far they are. */
+  /** Renders a workload's rollout progress and, for a Deployment, its revisions, newest first. */
   rollout({ wanted, updated, ready, state }: Rollout, revisions: readonly ReplicaSet[]): readonly Child[] {
     return [
       facts([
@@ -108,7 +108,9 @@ export class Details {
     return [element('h2', {}, 'Events'), element('table', {}, body)];
   }
 
-  /** The scheduler itself runs here, over what the page knows of the cluster. */
+  /**
+   * Explains why a pod is pending by running the scheduler in the page, on the page's view of the cluster.
+   */
   #whyWaiting(pod: Pod): readonly Child[] {
     const title = element('h2', {}, 'Why it has no node');
     const of = `${pod.metadata.uid} ${pod.metadata.resourceVersion}`;
@@ -138,7 +140,10 @@ export class Details {
   }
 }
 
-/** The replica sets of a deployment that have pods, and the newest, which is first. Rejects with ApiError or NetworkError. */
+/**
+ * Returns a Deployment's newest ReplicaSet, followed by the older ones that still have pods. Rejects with
+ * ApiError or NetworkError.
+ */
 export async function revisionsOf(
   { client }: Cluster,
   { namespace, name }: Rollout,
@@ -154,7 +159,7 @@ export async function revisionsOf(
   return own.filter(({ status }, i) => i === 0 || (status?.replicas ?? 0) > 0);
 }
 
-/** Whether the workload made the pod, itself or by a replica set of its own. */
+/** Reports whether the workload controls the pod, directly or through a ReplicaSet. */
 export function isOf({ kind, namespace, name }: Rollout, { metadata }: Pod): boolean {
   if (metadata.namespace !== namespace) return false;
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);

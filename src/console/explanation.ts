@@ -5,13 +5,13 @@ import { defaultPolicy } from '../scheduler/policies/registry.ts';
 import { dryRunSchedule } from '../scheduler/driver/dry-run.ts';
 import type { Cluster } from './cluster.ts';
 
-/** Reading a few lists takes no longer, unless the token may not. */
+/** Timeout for loading the scheduler's inputs. It is normally reached only if the token may not list them. */
 const patienceMillis = 8000;
 const namesMax = 3;
 
 /**
- * Why a pod has no node, from a decision made now, by the default policy, with all that the page sees. Rejects with ApiError or
- * NetworkError.
+ * Explains why a pod is unscheduled, with a dry run of the default policy on the page's view of the cluster.
+ * Rejects with ApiError or NetworkError.
  */
 export async function explanationOf(
   platform: Platform,

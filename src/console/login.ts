@@ -16,7 +16,7 @@ const selfSubjectReviews: ResourceRef<SelfSubjectReview> = {
   namespaced: false,
 };
 
-/** Whose token the client shows. Rejects with ApiError or NetworkError. */
+/** Returns the user that the client's token belongs to. Rejects with ApiError or NetworkError. */
 async function userOf(client: ApiClient): Promise<string> {
   const review = {
     apiVersion: 'authentication.k8s.io/v1',
@@ -27,7 +27,9 @@ async function userOf(client: ApiClient): Promise<string> {
   return status?.userInfo?.username ?? '';
 }
 
-/** Asks for a token until the server knows it. `known` is tried first; it is of this tab, and goes with it. */
+/**
+ * Prompts for a token until the server accepts one. `saved`, the token stored for this tab, is tried first.
+ */
 export async function login(
   clientOf: (token: string) => ApiClient,
   known: string,

@@ -1,17 +1,20 @@
 import { isPodReady, isPodTerminating } from '../api/pods/state.ts';
 import type { Pod } from '../api/types/pod.ts';
 
-/** How a pod is, in as many words as one can tell apart at a glance. */
+/** The pod states that the console distinguishes by colour. */
 export const podLooks = ['ready', 'starting', 'waiting', 'failing', 'leaving', 'ended'] as const;
 export type PodLook = (typeof podLooks)[number];
 
-/** Why a container does not run yet, when nothing is wrong. */
+/** Waiting reasons that are a normal part of container startup. */
 const beginnings: ReadonlySet<string> = new Set(['ContainerCreating', 'PodInitializing', '']);
 
-/** Pods never change: another one comes in their place. Thousands are looked at for every picture. */
+/** Caches each pod's state, because every redraw checks thousands of pods. Pod objects are immutable. */
 const known = new WeakMap<Pod, PodLook>();
 
-/** `waiting`: it has no node. `failing`: a container cannot run, or the pod has failed. */
+/**
+ * Returns a pod's display state. `waiting` means unscheduled. `failing` means that the pod failed or a
+ * container cannot run.
+ */
 export function lookOf(pod: Pod): PodLook {
   let look = known.get(pod);
   if (look === undefined) known.set(pod, (look = judge(pod)));
@@ -30,7 +33,7 @@ function judge(pod: Pod): PodLook {
   return isStuck ? 'failing' : 'starting';
 }
 
-/** In words, for counts: `3 without a node`. */
+/** The label of each state in the legend, as in `3 unscheduled`. */
 export const looksInWords: Readonly<Record<PodLook, string>> = {
   ready: 'ready',
   starting: 'starting',
@@ -46,13 +49,13 @@ export function countLooks(pods: readonly Pod[]): Readonly<Record<PodLook, numbe
   return counts;
 }
 
-/** Whether somebody should look at it: it has no node, or cannot run. */
+/** Reports whether the pod is unscheduled or failing. */
 export function needsSomebody(pod: Pod): boolean {
   const look = lookOf(pod);
   return look === 'waiting' || look === 'failing';
 }
 
-/** What keeps such a pod, as its scheduler or its kubelet says. */
+/** Returns why a pod is not running, as reported by the scheduler or the kubelet. */
 export function whatKeeps({ status = {} }: Pod): string {
   const scheduled = status.conditions?.find(({ type }) => type === 'PodScheduled');
   if (scheduled?.status === 'False') return scheduled.message ?? scheduled.reason ?? '';

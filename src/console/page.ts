@@ -1,14 +1,15 @@
 /**
- * src/console/: the web console of the API server: nodes and pods as a map, what needs somebody and why, rollouts, the store, events.
+ * src/console/ is the API server's web console. It shows a map of nodes and pods, the pods that need
+ * attention, rollouts, store members and events.
  *
- * Boundary: a client like any other. It runs in a browser over platform/browser, asks by list and watch with the user's own token, and
- * writes nothing. Even the scheduler's reasons are found in the page, by the scheduling cycle itself.
+ * It is an ordinary read-only API client that runs in the browser on platform/browser, and lists and watches
+ * with the user's token. It explains pending pods by running the scheduling cycle in the page.
  *
- * Invariants
- *   W1  Nothing of the cluster is in the page: who has no token sees a form.
- *   W2  The token is in this tab's sessionStorage and in the header of its requests, nowhere else; there are no cookies.
- *   W3  Texts of the cluster become text nodes, never markup.
- *   W4  What is drawn is bounded: the map is one canvas, lists have a hundred rows, and changes are drawn together.
+ * Invariants:
+ * - W1: the served page contains no cluster data. Without a token, it shows only the login form.
+ * - W2: the token exists only in this tab's sessionStorage and in request headers. There are no cookies.
+ * - W3: strings from the cluster become text nodes, never markup.
+ * - W4: rendering is bounded. The map is one canvas, lists have at most 100 rows, and changes are batched.
  */
 
 import { createApiClient } from '../client/http-api-client.ts';
@@ -19,14 +20,14 @@ import { App } from './app.ts';
 import { login } from './login.ts';
 
 const tokenKey = 'drydock-token';
-/** A list of ten thousand pods is fifty megabytes, and the line may be slow. */
+/** A list of 10,000 pods is about 50 MB, and the connection may be slow. */
 const requestTimeoutMillis = 60_000;
 
 const silent: Logger = { debug() {}, info() {}, warn() {}, error() {}, with: () => silent };
 const platform = createBrowserPlatform(silent);
 
 function clientOf(token: string): ApiClient {
-  // The address is that of the page, whatever is said here.
+  // The browser platform ignores this address and always uses the page's origin.
   const servers = [{ host: location.hostname, port: Number(location.port) }];
   return createApiClient(platform, {
     servers,

@@ -19,12 +19,12 @@ import {
 } from './looks.ts';
 import type { Rollout } from './rollout.ts';
 
-/** Rows of one list; whoever has more filters. */
+/** Maximum number of rows per list. The user can filter to see the rest. */
 const rowsMax = 100;
 
 export type Choose = (choice: Choice | { readonly kind: 'rollout'; readonly rollout: Rollout }) => void;
 
-/** What one reads first. */
+/** Renders the cluster summary for the header. */
 export function factsOf(
   nodes: readonly Node[],
   pods: readonly Pod[],
@@ -57,7 +57,7 @@ function dot(look: PodLook): HTMLElement {
   return element('span', { className: `dot ${look}` });
 }
 
-/** Pods that somebody should look at: those without a node, and those that cannot run. */
+/** Renders the rows for pods that are unscheduled or failing. */
 export function attentionRows(pods: readonly Pod[], choose: Choose): Child[] {
   const needing = pods.filter(needsSomebody);
   const rows = needing.slice(0, rowsMax).map((pod) => {
@@ -83,7 +83,7 @@ export function rolloutRows(
   chosen: Rollout | undefined,
   choose: Choose,
 ): Child[] {
-  // Those that move come first.
+  // List unfinished rollouts first.
   const ordered = [
     ...rollouts.filter(({ state }) => state !== 'done'),
     ...rollouts.filter(({ state }) => state === 'done'),
@@ -109,7 +109,7 @@ export function isSameRollout(a: Rollout, b: Rollout): boolean {
   return a.kind === b.kind && a.namespace === b.namespace && a.name === b.name;
 }
 
-/** How many of those wanted are new, and how many of them serve. */
+/** Renders a progress bar of the updated and ready replicas, relative to the desired number. */
 export function bar(wanted: number, updated: number, ready: number): HTMLElement {
   const percent = (count: number): string => `${wanted === 0 ? 100 : Math.min(100, (100 * count) / wanted)}%`;
   const [made, serving] = [element('i'), element('i')];
@@ -167,7 +167,7 @@ function row(isChosen: boolean, ...cells: readonly Child[]): HTMLElement {
   return element('tr', { className: isChosen ? 'chosen' : '' }, ...cells);
 }
 
-/** What one can look at more closely; its namespace is there, and does not shout. */
+/** Renders a link that selects an object, with its namespace dimmed. */
 function objectLink(namespace: string | undefined, name: string, onclick: () => void): HTMLElement {
   const place = (namespace ?? '') === '' ? [] : [element('span', { className: 'note' }, `${namespace}/`)];
   return element('button', { type: 'button', className: 'link', onclick }, ...place, name);

@@ -1,21 +1,21 @@
 import type { DaemonSet, Deployment, StatefulSet } from '../api/types/apps.ts';
 
-/** How far a workload is with what it is to be. */
+/** The rollout progress of a workload. */
 export interface Rollout {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
-  /** Pods that there are to be. */
+  /** The desired number of pods. */
   readonly wanted: number;
-  /** Pods of the newest template. */
+  /** The number of pods with the newest template. */
   readonly updated: number;
-  /** Pods that serve, of whatever template. */
+  /** The number of available pods, with any template. */
   readonly ready: number;
-  /** `stuck`: its controller has given up waiting. */
+  /** `stuck` means that the progress deadline was exceeded. */
   readonly state: 'done' | 'moving' | 'stuck' | 'paused';
 }
 
-/** The rules of `kubectl rollout status`. */
+/** Computes a Deployment's progress by the rules of `kubectl rollout status`. */
 export function deploymentRollout({ metadata, spec, status = {} }: Deployment): Rollout {
   const wanted = spec.replicas ?? 1;
   const { updatedReplicas: updated = 0, availableReplicas: ready = 0, replicas = 0 } = status;

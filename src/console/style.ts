@@ -1,7 +1,7 @@
 import { pageStyle } from '../page/style.ts';
 import { podLooks, type PodLook } from './looks.ts';
 
-/** By look, in light and dark: what is well recedes, what needs somebody stands out. */
+/** The light and dark colour of each pod state. Healthy states are muted, and problems stand out. */
 const colors: Readonly<Record<PodLook, readonly [light: string, dark: string]>> = {
   ready: ['#4aa883', '#3a9470'],
   starting: ['#8cc4f0', '#5b9bd0'],

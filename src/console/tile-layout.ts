@@ -1,32 +1,35 @@
-/** A node's place on the map, in CSS pixels. */
+/** The position of a node's tile on the map, in CSS pixels. */
 export interface Tile {
   readonly x: number;
   readonly y: number;
 }
 
-/** How the map is laid out: each node a tile of equal size, each pod a cell in it. */
+/** The layout of the map, with an equally sized tile per node and a cell per pod. */
 export interface TileLayout {
   readonly tiles: readonly Tile[];
   readonly tileWidth: number;
   readonly tileHeight: number;
-  /** Tiles in a row. */
+  /** The number of tiles per row. */
   readonly columns: number;
-  /** Side of a cell, and from one cell to the next. */
+  /** `cell` is the side length of a cell, and `step` is the distance from one cell to the next. */
   readonly cell: number;
   readonly step: number;
-  /** Cells in a row of a tile. */
+  /** The number of cells per row of a tile. */
   readonly cellColumns: number;
-  /** Height of the line with the node's name; 0: there is no room for names. */
+  /** The height of the node name's line, or 0 if there is no room for names. */
   readonly title: number;
   readonly height: number;
 }
 
 const cellSizes = [26, 22, 18, 15, 12, 10, 8, 7, 6, 5, 4, 3];
-/** A tile with a name is at least so wide: so many times a cell. */
+/** Returns the minimum width of a tile that shows a name, for the given cell size. */
 const namedWidthMin = (cell: number): number => Math.max(108, 7 * cell);
 const titleHeight = 18;
 
-/** The largest cells with which all nodes fit into `width` × `heightWanted`; when none do the map becomes higher. */
+/**
+ * Returns the layout with the largest cells that fits into `width` × `targetHeight`. If none fits, the map is
+ * taller.
+ */
 export function layTiles(
   nodeCount: number,
   podsPerNodeMax: number,
@@ -59,7 +62,7 @@ function layoutWith(cell: number, nodeCount: number, podCount: number, width: nu
   return { tiles, tileWidth, tileHeight, columns, cell, step, cellColumns, title, height };
 }
 
-/** Where in its tile the cell with this index is. */
+/** Returns the position of a cell within its tile. */
 export function cellAt({ cellColumns, step, title, cell }: TileLayout, index: number): Tile {
   const padding = cell >= 8 ? 8 : 3;
   return {

@@ -1,8 +1,8 @@
-/** What an element may be given: properties of the DOM, `on…` handlers, `aria-…` and `data-…` attributes. */
+/** An element's DOM properties, `on…` handlers, and `aria-…` and `data-…` attributes. */
 export type Attributes = Readonly<Record<string, unknown>>;
 export type Child = Node | string;
 
-/** An element with its attributes and children. */
+/** Creates an element with the given attributes and children. */
 export function element<K extends keyof HTMLElementTagNameMap>(
   tag: K,
   attributes: Attributes = {},
@@ -18,7 +18,7 @@ export function element<K extends keyof HTMLElementTagNameMap>(
   return made;
 }
 
-/** A table of texts; the first row is its head. */
+/** Creates a table with a caption and a header row. */
 export function table(
   caption: string,
   head: readonly string[],

@@ -1,7 +1,6 @@
 /**
- * src/page/: what drydock's pages are made of, whatever they show: how they look in light and dark, and elements.
- *
- * Boundary: knows the browser's document, and nothing of drydock.
+ * src/page/ holds what all of drydock's web pages share: the light and dark styles, and helpers that create
+ * elements. It depends only on the DOM.
  */
 export const pageStyle = `
 :root {
