@@ -25,7 +25,7 @@ export class ClusterMap {
     tabIndex: 0,
     height: 0,
     role: 'application',
-    'aria-label': 'nodes and their pods: arrow keys go from one to the next, Enter tells more',
+    'aria-label': 'nodes and their pods: use the arrow keys to move and Enter to show details',
   });
   readonly #tip = element('div', { id: 'tip', role: 'status', hidden: true });
   readonly #choose: (choice: Choice) => void;

@@ -60,11 +60,11 @@ export class Details {
       facts([
         [
           'Status',
-          `${isNodeReady(node) ? 'ready' : 'not ready'}${spec.unschedulable === true ? ', takes no new pods' : ''}`,
+          `${isNodeReady(node) ? 'ready' : 'not ready'}${spec.unschedulable === true ? ', unschedulable' : ''}`,
         ],
         ...conditions.map(({ type, message = '' }) => [type, message] as const),
         ['Pods', `${pods.length} of ${status.allocatable?.['pods'] ?? '?'}`],
-        ['Asked for', amountsText(addAmounts(pods), status.allocatable ?? {})],
+        ['Requested', amountsText(addAmounts(pods), status.allocatable ?? {})],
         ['Version', status.nodeInfo?.['kubeletVersion'] ?? ''],
         ['Address', status.addresses?.[0]?.address ?? ''],
         ['Taints', (spec.taints ?? []).map(({ key, effect }) => `${key}:${effect}`).join(', ')],
@@ -112,14 +112,14 @@ export class Details {
    * Explains why a pod is pending by running the scheduler in the page, on the page's view of the cluster.
    */
   #whyWaiting(pod: Pod): readonly Child[] {
-    const title = element('h2', {}, 'Why it has no node');
+    const title = element('h2', {}, 'Why it is unscheduled');
     const of = `${pod.metadata.uid} ${pod.metadata.resourceVersion}`;
     if (this.#thought?.of !== of) {
       const before =
         this.#thought?.of.startsWith(pod.metadata.uid) === true ? this.#thought.parts : undefined;
       this.#thought = {
         of,
-        parts: before ?? [element('p', { className: 'note' }, 'asking the scheduler …')],
+        parts: before ?? [element('p', { className: 'note' }, 'running the scheduler …')],
       };
       void this.#think(pod, of);
     }
@@ -132,7 +132,7 @@ export class Details {
       parts = await explanationOf(this.#platform, this.#cluster, pod);
     } catch (error) {
       if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
-      parts = [element('p', { className: 'warning' }, `Cannot tell: ${error.message}.`)];
+      parts = [element('p', { className: 'warning' }, `Failed to run the scheduler: ${error.message}.`)];
     }
     if (this.#thought?.of !== of) return;
     this.#thought = { of, parts };

@@ -24,16 +24,18 @@ export async function explanationOf(
   const { node, nodeCount, rejected } = await dryRunSchedule(platform, client, pod, defaultPolicy, options);
   timer.cancel();
   if (node !== null)
-    return [element('p', {}, `Now ${node} would do: it is tried again when its back-off is over.`)];
+    return [element('p', {}, `The pod now fits on ${node}. The scheduler will retry it after its backoff.`)];
   return [
     element(
       'p',
       {},
-      nodeCount === 1 ? 'The only node does not suit it.' : `None of ${nodeCount} nodes suits it.`,
+      nodeCount === 1
+        ? 'The pod does not fit on the only node.'
+        : `The pod fits on none of the ${nodeCount} nodes.`,
     ),
     table(
       'reasons',
-      ['Nodes', 'Why not', 'Which'],
+      ['Nodes', 'Reason', 'Which'],
       rejected.map(({ nodeCount: count, reasons, nodes: names, plugin }) => [
         `${count}`,
         element('span', { title: plugin }, reasons.join(', ')),

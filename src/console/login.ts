@@ -41,8 +41,7 @@ export async function login(
       const user = await userOf(clientOf(token));
       return { token, user };
     } catch (error) {
-      if (isApiError(error, 'Unauthorized'))
-        problem = 'The server does not know this token, or it has expired.';
+      if (isApiError(error, 'Unauthorized')) problem = 'This token is invalid or has expired.';
       else if (error instanceof ApiError || error instanceof NetworkError) problem = `${error.message}.`;
       else throw error;
     }
@@ -76,16 +75,20 @@ function askForToken(problem: string): Promise<string> {
         'section',
         { id: 'login' },
         element('h1', {}, 'drydock'),
-        element('p', { className: 'note' }, 'You see what your token may see. It stays in this tab.'),
+        element(
+          'p',
+          { className: 'note' },
+          'The console shows what your token may read. The token is stored only in this tab.',
+        ),
         form,
         element(
           'p',
           { className: 'note' },
-          'On the machine of the cluster ',
+          'On a cluster host, ',
           element('code', {}, 'drydock console'),
-          ' makes one that reads everything and changes nothing. ',
+          ' creates a read-only token. ',
           element('code', {}, 'kubectl create token'),
-          ' makes one of any service account.',
+          ' creates a token for any service account.',
         ),
       ),
     );

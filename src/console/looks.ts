@@ -37,7 +37,7 @@ function judge(pod: Pod): PodLook {
 export const looksInWords: Readonly<Record<PodLook, string>> = {
   ready: 'ready',
   starting: 'starting',
-  waiting: 'without a node',
+  waiting: 'unscheduled',
   failing: 'failing',
   leaving: 'ending',
   ended: 'completed',
@@ -64,5 +64,5 @@ export function whatKeeps({ status = {} }: Pod): string {
   const said = [stuck?.message, stuck?.reason, status.message, status.reason].find(
     (text = '') => text !== '',
   );
-  return said ?? (status.phase === 'Failed' ? 'a container failed' : 'no scheduler has looked at it yet');
+  return said ?? (status.phase === 'Failed' ? 'a container failed' : 'no scheduler has processed it yet');
 }

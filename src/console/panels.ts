@@ -37,8 +37,10 @@ export function factsOf(
   return [
     fact(`${ready} of ${nodes.length}`, 'nodes ready', ready < nodes.length),
     fact(`${counts.ready}`, 'pods ready'),
-    ...(wrong > 0 ? [fact(`${wrong}`, wrong === 1 ? 'pod needs you' : 'pods need you', true)] : []),
-    ...(leader === undefined ? [] : [fact(leader.name, `leads, term ${leader.term}`)]),
+    ...(wrong > 0
+      ? [fact(`${wrong}`, wrong === 1 ? 'pod needs attention' : 'pods need attention', true)]
+      : []),
+    ...(leader === undefined ? [] : [fact(leader.name, `is leader, term ${leader.term}`)]),
   ];
 }
 
