@@ -16,7 +16,7 @@ import {
   podLooks,
   whatKeeps,
   type PodLook,
-} from './looks.ts';
+} from './pod-states.ts';
 import type { Rollout } from './rollout.ts';
 
 /** Maximum number of rows per list. The user can filter to see the rest. */

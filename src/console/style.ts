@@ -1,5 +1,5 @@
 import { pageStyle } from '../page/style.ts';
-import { podLooks, type PodLook } from './looks.ts';
+import { podLooks, type PodLook } from './pod-states.ts';
 
 /** The light and dark colour of each pod state. Healthy states are muted, and problems stand out. */
 const colors: Readonly<Record<PodLook, readonly [light: string, dark: string]>> = {

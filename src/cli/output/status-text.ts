@@ -1,4 +1,4 @@
-import { looksInWords, podLooks } from '../../console/looks.ts';
+import { looksInWords, podLooks } from '../../console/pod-states.ts';
 import { textTable } from './tables.ts';
 import type { ClusterStatus } from '../../host/admin/cluster-status.ts';
 

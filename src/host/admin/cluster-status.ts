@@ -12,7 +12,7 @@ import { compareStrings } from '../../base/order.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { keyOf } from '../../client/informer.ts';
 import * as resources from '../../client/resources.ts';
-import { type PodLook, countLooks, needsSomebody, whatKeeps } from '../../console/looks.ts';
+import { type PodLook, countLooks, needsSomebody, whatKeeps } from '../../console/pod-states.ts';
 import {
   type Rollout,
   daemonSetRollout,
