@@ -25,7 +25,7 @@ export function observeApiClient(
   return {
     read: (path, accept) => client.read(path, accept),
     withToken: (token) => observeApiClient(client.withToken?.(token) ?? client, bus, user, lease),
-    inTurn: (turn) => observeApiClient(client.inTurn?.(turn) ?? client, bus, user, lease),
+    withFencingToken: (turn) => observeApiClient(client.withFencingToken?.(turn) ?? client, bus, user, lease),
     withTimeout: (millis) => observeApiClient(client.withTimeout?.(millis) ?? client, bus, user, lease),
     resource<T extends ApiObject>(ref: ResourceRef<T>): ResourceClient<T> {
       const resource = client.resource(ref);

@@ -100,7 +100,7 @@ export interface ApiClient {
    * Returns a client whose writes carry a fencing token. Once that leadership term has ended, the server
    * rejects them with a Conflict, however late they arrive.
    */
-  inTurn?(turn: FencingToken): ApiClient;
+  withFencingToken?(token: FencingToken): ApiClient;
   /**
    * A client with another request timeout, for leases. It shares the choice of server with this client, so a
    * lease renewal that times out also moves this client's watches to the next server.

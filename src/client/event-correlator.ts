@@ -28,7 +28,7 @@ const perSecondPerObject = 1 / 300;
 const similarMax = 9;
 const similarMillis = 600_000;
 /** The size of each LRU cache. */
-const rememberedMax = 4096;
+const cacheSizeMax = 4096;
 
 interface Similar {
   readonly messages: Set<string>;
@@ -41,7 +41,7 @@ interface Similar {
  */
 export class EventCorrelator {
   /** LRU caches keyed by object and by event group, least recently used first. */
-  readonly #budgets = new Map<string, TokenBucket>();
+  readonly #limiters = new Map<string, TokenBucket>();
   readonly #similar = new Map<string, Similar>();
 
   /** Returns the event to post, or undefined if the object has exceeded its rate limit. */
@@ -49,15 +49,15 @@ export class EventCorrelator {
     const { involvedObject, component, type, reason, message, atMillis } = occurrence;
     const { kind, namespace, name, uid } = involvedObject;
     const object = JSON.stringify([component, kind, namespace, name, uid]);
-    const budget = recall(
-      this.#budgets,
+    const limiter = getOrCreate(
+      this.#limiters,
       object,
       () => new TokenBucket(burstPerObject, perSecondPerObject, atMillis),
     );
-    if (!budget.take(atMillis)) return undefined;
+    if (!limiter.take(atMillis)) return undefined;
 
     const group = JSON.stringify([object, type, reason]);
-    const similar = recall(this.#similar, group, () => ({ messages: new Set(), atMillis }));
+    const similar = getOrCreate(this.#similar, group, () => ({ messages: new Set(), atMillis }));
     if (atMillis - similar.atMillis > similarMillis) similar.messages.clear();
     similar.atMillis = atMillis;
     if (similar.messages.size < similarMax) similar.messages.add(message);
@@ -66,11 +66,11 @@ export class EventCorrelator {
   }
 }
 
-function recall<T>(known: Map<string, T>, key: string, make: () => T): T {
-  const value = known.get(key) ?? make();
+function getOrCreate<T>(known: Map<string, T>, key: string, create: () => T): T {
+  const value = known.get(key) ?? create();
   known.delete(key);
   known.set(key, value);
-  if (known.size > rememberedMax) {
+  if (known.size > cacheSizeMax) {
     const [oldest] = known.keys();
     known.delete(oldest!);
   }

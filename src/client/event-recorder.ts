@@ -15,7 +15,7 @@ interface Posted {
 }
 
 const queuedMax = 1000;
-const rememberedMax = 4096;
+const cacheSizeMax = 4096;
 const attemptsMax = 3;
 const retryMillis = 2_000;
 
@@ -148,7 +148,7 @@ export class EventRecorder {
   #remember(key: string, posted: Posted): void {
     this.#posted.delete(key);
     this.#posted.set(key, posted);
-    if (this.#posted.size <= rememberedMax) return;
+    if (this.#posted.size <= cacheSizeMax) return;
     for (const oldest of this.#posted.keys()) {
       this.#posted.delete(oldest);
       return;

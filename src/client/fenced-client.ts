@@ -14,18 +14,18 @@ import type { ApiClient, ResourceClient, ResourceRef } from './api-client.ts';
 export function createFencedClient(
   unfenced: ApiClient,
   signal: AbortSignal,
-  turn: FencingToken | undefined,
+  token: FencingToken | undefined,
   prepare: () => Promise<void> | undefined = () => undefined,
 ): ApiClient {
-  const pass = async (): Promise<void> => {
+  const checkFence = async (): Promise<void> => {
     const prepared = prepare();
     if (prepared !== undefined) await prepared;
     if (signal.aborted) throw new NetworkError('ABORTED', 'leadership has ended');
   };
-  const client = (turn === undefined ? undefined : unfenced.inTurn?.(turn)) ?? unfenced;
+  const client = (token === undefined ? undefined : unfenced.withFencingToken?.(token)) ?? unfenced;
   return {
     async read(path, accept) {
-      await pass();
+      await checkFence();
       return client.read(path, accept);
     },
     resource<T extends ApiObject>(ref: ResourceRef<T>): ResourceClient<T> {
@@ -33,14 +33,14 @@ export function createFencedClient(
       const fenced =
         <A extends unknown[], R>(send: (...args: A) => Promise<R>) =>
         async (...args: A): Promise<R> => {
-          await pass();
+          await checkFence();
           return send(...args);
         };
       return {
         get: fenced((...args) => resource.get(...args)),
         list: fenced((...args) => resource.list(...args)),
         async *watch(options) {
-          await pass();
+          await checkFence();
           yield* resource.watch(options);
         },
         create: fenced((...args) => resource.create(...args)),
@@ -49,7 +49,7 @@ export function createFencedClient(
         patch: fenced((...args) => resource.patch(...args)),
         delete: fenced((...args) => resource.delete(...args)),
         async subresource<R>(...args: Parameters<ResourceClient<T>['subresource']>): Promise<R> {
-          await pass();
+          await checkFence();
           return resource.subresource<R>(...args);
         },
       };

@@ -20,7 +20,7 @@ import type {
 } from './api-client.ts';
 import { parseJson, parseJsonLines } from './json-lines.ts';
 import { readAll, ServerPool } from './server-pool.ts';
-import type { Answer } from './server-pool.ts';
+import type { BufferedResponse } from './server-pool.ts';
 
 export interface ApiClientOptions {
   /**
@@ -57,22 +57,27 @@ export function createApiClient(platform: Platform, options: ApiClientOptions): 
       watchIdleMillis: options.watchIdleMillis ?? 90_000,
     });
   const { userAgent } = options;
-  const clientWith = (route: Route, more: Headers, token: () => string): ApiClient => {
-    const plain = { accept: 'application/json', 'user-agent': userAgent, ...more };
+  const clientWith = (route: Route, extraHeaders: Headers, token: () => string): ApiClient => {
+    const plain = { accept: 'application/json', 'user-agent': userAgent, ...extraHeaders };
     const headers = (): Headers => {
-      const shown = token();
-      return shown === '' ? plain : { ...plain, authorization: `Bearer ${shown}` };
+      const bearer = token();
+      return bearer === '' ? plain : { ...plain, authorization: `Bearer ${bearer}` };
     };
     return {
       resource: <T extends ApiObject>(ref: ResourceRef<T>) => new HttpResourceClient<T>(route, ref, headers),
       async read(path, accept = 'application/json') {
         const request = { method: 'GET', path, headers: { ...headers(), accept }, body: emptyBytes };
-        return decodeAnswer(await route.pool.exchange(request, true, route.timeoutMillis));
+        return decodeResponse(await route.pool.exchange(request, true, route.timeoutMillis));
       },
-      inTurn: (turn) => clientWith(route, { ...more, [fencingTokenHeader]: turn }, token),
+      withFencingToken: (fencingToken) =>
+        clientWith(route, { ...extraHeaders, [fencingTokenHeader]: fencingToken }, token),
       withToken: (other) =>
-        clientWith({ ...route, pool: poolOf(options.tls === 'none' ? 'none' : 'unnamed') }, more, other),
-      withTimeout: (timeoutMillis) => clientWith({ ...route, timeoutMillis }, more, token),
+        clientWith(
+          { ...route, pool: poolOf(options.tls === 'none' ? 'none' : 'unnamed') },
+          extraHeaders,
+          other,
+        ),
+      withTimeout: (timeoutMillis) => clientWith({ ...route, timeoutMillis }, extraHeaders, token),
     };
   };
   const timeoutMillis = options.requestTimeoutMillis ?? requestTimeoutMillisDefault;
@@ -119,23 +124,23 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
 
   async list(options: ListOptions = {}): Promise<ApiList<T>> {
     const { namespace, ...query } = options;
-    const request = this.#reading(this.#path({ namespace }, query), 'PartialObjectMetadataList');
-    const list = decodeAnswer(await this.#pool.exchange(request, true, this.#timeoutMillis)) as ApiList<T>;
+    const request = this.#readRequest(this.#path({ namespace }, query), 'PartialObjectMetadataList');
+    const list = decodeResponse(await this.#pool.exchange(request, true, this.#timeoutMillis)) as ApiList<T>;
     // kube-apiserver encodes the items of an empty metadata list as null.
     const items = (list.items as readonly T[] | null) ?? [];
-    return { ...list, items: items.map((item) => this.#typed(item)) };
+    return { ...list, items: items.map((item) => this.#withTypeMeta(item)) };
   }
 
   async *watch(options: WatchOptions): AsyncGenerator<WatchEvent<T>, void> {
     const { namespace, signal, ...query } = options;
     const path = this.#path({ namespace }, { ...query, watch: true, allowWatchBookmarks: true });
-    const request = this.#reading(path, 'PartialObjectMetadata');
+    const request = this.#readRequest(path, 'PartialObjectMetadata');
     const { status, body } = await this.#pool.open(request, signal, this.#timeoutMillis);
     if (status !== 200) throw apiErrorOf(status, decodeUtf8(await readAll({ body })));
     for await (const line of parseJsonLines(body)) {
       const event = line as WatchEvent<T> | { readonly type: 'ERROR'; readonly object: Status };
       if (event.type === 'ERROR') throw new ApiError(event.object);
-      yield this.#ref.isPartial === true ? { ...event, object: this.#typed(event.object) } : event;
+      yield this.#ref.isPartial === true ? { ...event, object: this.#withTypeMeta(event.object) } : event;
     }
   }
 
@@ -161,10 +166,10 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
     patch: unknown,
     options: { type: PatchType; namespace?: string; subresource?: string; fieldManager?: string },
   ): Promise<T> {
-    const { type, fieldManager, ...place } = options;
+    const { type, fieldManager, ...target } = options;
     return (await this.#exchange(
       'PATCH',
-      this.#path({ ...place, name }, { fieldManager, force: type === 'apply' || undefined }),
+      this.#path({ ...target, name }, { fieldManager, force: type === 'apply' || undefined }),
       patch,
       patchContentTypes[type],
     )) as T;
@@ -204,7 +209,7 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
   }
 
   /** Builds a GET request. For a metadata-only resource, it asks for the kind `partialForm`. */
-  #reading(path: string, partialForm: string): HttpRequest {
+  #readRequest(path: string, partialForm: string): HttpRequest {
     const request = this.#request('GET', path);
     if (this.#ref.isPartial !== true) return request;
     const accept = `application/json;as=${partialForm};g=meta.k8s.io;v=v1`;
@@ -215,18 +220,18 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
    * Sets `apiVersion` and `kind`, which list items lack and metadata-only objects set to
    * PartialObjectMetadata.
    */
-  #typed(item: T): T {
+  #withTypeMeta(item: T): T {
     const { kind, isPartial } = this.#ref;
     if (item.kind !== undefined && isPartial !== true) return item;
     return { ...item, apiVersion: apiVersionOf(this.#ref), kind };
   }
 
   #path(
-    place: { namespace?: string | undefined; name?: string; subresource?: string },
+    target: { namespace?: string | undefined; name?: string; subresource?: string },
     query: Query = {},
   ): string {
     const { group, version, resource, namespaced } = this.#ref;
-    const { namespace, name, subresource } = place;
+    const { namespace, name, subresource } = target;
     assert(name !== '', 'resource name must not be empty');
     assert(
       !namespaced || name === undefined || namespace !== undefined,
@@ -258,16 +263,16 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
   }
 
   async #exchange(method: string, path: string, body?: unknown, contentType?: string): Promise<unknown> {
-    const answer = await this.#pool.exchange(
+    const response = await this.#pool.exchange(
       this.#request(method, path, body, contentType),
       method === 'GET',
       this.#timeoutMillis,
     );
-    return decodeAnswer(answer);
+    return decodeResponse(response);
   }
 }
 
-function decodeAnswer({ status, body }: Answer): unknown {
+function decodeResponse({ status, body }: BufferedResponse): unknown {
   const text = decodeUtf8(body);
   if (status < 200 || status > 299) throw apiErrorOf(status, text);
   return text === '' ? undefined : parseJson(text);

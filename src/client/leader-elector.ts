@@ -41,7 +41,7 @@ export interface LeaderCallbacks {
    * Does the leader's work until `signal` aborts, and resolves once it has stopped. Its writes should carry
    * `token`.
    */
-  onStartedLeading(signal: AbortSignal, turn: FencingToken): Promise<void>;
+  onStartedLeading(signal: AbortSignal, token: FencingToken): Promise<void>;
   onStoppedLeading?(): void;
 }
 
@@ -98,15 +98,15 @@ export class LeaderElector {
   async run(callbacks: LeaderCallbacks, signal: AbortSignal): Promise<void> {
     const { clock, logger, random } = this.#platform;
     const { renewDeadlineMillis, retryPeriodMillis } = this.#timing;
-    const who = { lease: this.#options.name, identity: this.#options.identity };
+    const logFields = { lease: this.#options.name, identity: this.#options.identity };
     while (!signal.aborted) {
       const sentAtMillis = clock.monotonicMillis();
       const held = await this.#tryAcquireOrRenew(signal);
       if (held && clock.monotonicMillis() - sentAtMillis < renewDeadlineMillis) {
         this.#platform.faults.reach('leader-elector.acquired');
-        logger.info('became the leader', who);
+        logger.info('became the leader', logFields);
         await this.#lead(callbacks, sentAtMillis, signal);
-        logger.info('stopped leading', who);
+        logger.info('stopped leading', logFields);
         return;
       }
       await clock.sleep(retryPeriodMillis * (1 + retryJitter * random.float()), signal);
@@ -118,14 +118,14 @@ export class LeaderElector {
     const stop = (): void => leading.abort();
     if (signal.aborted) stop();
     else signal.addEventListener('abort', stop);
-    const turn = fencingTokenOf(must(this.#observed, 'a leader must have observed the lease'));
+    const token = fencingTokenOf(must(this.#observed, 'a leader must have observed the lease'));
     this.#leading = true;
     leading.signal.addEventListener('abort', () => {
       this.#leading = false;
     });
     try {
-      const work = callbacks.onStartedLeading(leading.signal, turn).finally(stop);
-      await Promise.all([work, this.#renew(leading, turn, acquiredAtMillis)]);
+      const work = callbacks.onStartedLeading(leading.signal, token).finally(stop);
+      await Promise.all([work, this.#renew(leading, token, acquiredAtMillis)]);
     } finally {
       signal.removeEventListener('abort', stop);
       callbacks.onStoppedLeading?.();
@@ -138,7 +138,7 @@ export class LeaderElector {
    * Renews the lease until `leading` aborts. Aborts it if the deadline passes, another holder is observed or
    * the lease was recreated.
    */
-  async #renew(leading: AbortController, turn: FencingToken, acquiredAtMillis: number): Promise<void> {
+  async #renew(leading: AbortController, token: FencingToken, acquiredAtMillis: number): Promise<void> {
     const { clock } = this.#platform;
     const { renewDeadlineMillis, retryPeriodMillis } = this.#timing;
     const deadline = (sentAtMillis: number) =>
@@ -153,20 +153,20 @@ export class LeaderElector {
         timer.cancel();
         timer = deadline(sentAtMillis);
       }
-      if (this.#observed !== undefined && fencingTokenOf(this.#observed) !== turn) leading.abort();
+      if (this.#observed !== undefined && fencingTokenOf(this.#observed) !== token) leading.abort();
     }
     timer.cancel();
   }
 
   /** Makes one attempt, limited to half the deadline so that a dead server leaves time for a second one. */
   async #tryAcquireOrRenew(signal: AbortSignal): Promise<boolean> {
-    const { promise: tooLate, resolve } = deferred<undefined>();
-    const giveUp = (): void => resolve(undefined);
-    const timer = this.#platform.clock.setTimer(this.#timing.renewDeadlineMillis / 2, giveUp);
-    signal.addEventListener('abort', giveUp);
+    const { promise: timedOut, resolve } = deferred<undefined>();
+    const abandon = (): void => resolve(undefined);
+    const timer = this.#platform.clock.setTimer(this.#timing.renewDeadlineMillis / 2, abandon);
+    signal.addEventListener('abort', abandon);
     try {
       // An abandoned attempt may still succeed or fail. The next attempt reads the result.
-      const outcome = await Promise.race([this.#attempt(), tooLate]);
+      const outcome = await Promise.race([this.#attempt(), timedOut]);
       if (outcome === undefined) return false;
       this.#observe(outcome.lease);
       return outcome.held;
@@ -178,7 +178,7 @@ export class LeaderElector {
       return false;
     } finally {
       timer.cancel();
-      signal.removeEventListener('abort', giveUp);
+      signal.removeEventListener('abort', abandon);
     }
   }
 

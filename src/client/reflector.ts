@@ -110,7 +110,7 @@ export class Reflector<T extends ApiObject> {
 
   /** Runs one watch to its end. Returns whether it received any event, including a bookmark. */
   async #watch(from: string, signal: AbortSignal): Promise<boolean> {
-    let heard = false;
+    let receivedEvent = false;
     const timeoutSeconds = watchSecondsMin + this.#platform.random.integer(watchSecondsMin);
     const events = this.#client.watch({ ...this.#selection, resourceVersion: from, timeoutSeconds, signal });
     for await (const event of events) {
@@ -120,13 +120,13 @@ export class Reflector<T extends ApiObject> {
       if (version < this.#newest) {
         throw new NetworkError('EOTHER', `the watch went back to ${version} from ${this.#newest}`);
       }
-      heard = true;
+      receivedEvent = true;
       this.#backoff.reset();
       this.#newest = version;
       this.#resumeFrom = resourceVersion;
       if (event.type !== 'BOOKMARK') this.#sink.apply(event);
     }
-    return heard;
+    return receivedEvent;
   }
 }
 

@@ -152,17 +152,17 @@ export const tokenReviews: ResourceRef<certificates.TokenReview> = global(
   'TokenReview',
 );
 
-type Place = Omit<ResourceRef<ApiObject>, 'type'>;
+type UntypedRef = Omit<ResourceRef<ApiObject>, 'type'>;
 
-function namespaced(apiVersion: string, resource: string, kind: string): Place {
+function namespaced(apiVersion: string, resource: string, kind: string): UntypedRef {
   return { ...groupVersion(apiVersion), resource, kind, namespaced: true };
 }
 
-function global(apiVersion: string, resource: string, kind: string): Place {
+function global(apiVersion: string, resource: string, kind: string): UntypedRef {
   return { ...groupVersion(apiVersion), resource, kind, namespaced: false };
 }
 
-function groupVersion(apiVersion: string): Pick<Place, 'group' | 'version'> {
+function groupVersion(apiVersion: string): Pick<UntypedRef, 'group' | 'version'> {
   const [group, version] = apiVersion.split('/') as [string, string?];
   return version === undefined ? { group: '', version: group } : { group, version };
 }

@@ -17,12 +17,12 @@ export interface ServerPoolOptions {
 }
 
 /** A response with its complete body. */
-export interface Answer {
+export interface BufferedResponse {
   readonly status: number;
   readonly body: Uint8Array;
 }
 
-export interface StreamAnswer {
+export interface StreamResponse {
   readonly status: number;
   /**
    * The body, which ends when the server ends it or the caller's signal aborts. It throws a NetworkError if
@@ -64,19 +64,23 @@ export class ServerPool {
    *
    * @throws NetworkError
    */
-  async exchange(request: HttpRequest, idempotent: boolean, timeoutMillis: number): Promise<Answer> {
+  async exchange(
+    request: HttpRequest,
+    idempotent: boolean,
+    timeoutMillis: number,
+  ): Promise<BufferedResponse> {
     for (let attemptsLeft = this.#servers().length - 1; ; attemptsLeft--) {
       const server = this.#current;
       const { faults } = this.#platform;
       if (!idempotent) faults.reach('client.before-write');
       try {
-        const answer = await this.#exchangeWith(server, request, timeoutMillis);
+        const response = await this.#exchangeWith(server, request, timeoutMillis);
         if (!idempotent) faults.reach('client.after-write');
         if (faults.rare('client.reconnect'))
           this.#fail(server, new NetworkError('ECONNRESET', 'injected reconnect'));
-        if (!cannotServe(answer.status)) return answer;
-        this.#leave(server, `status ${answer.status}`);
-        if (!idempotent || attemptsLeft === 0) return answer;
+        if (!cannotServe(response.status)) return response;
+        this.#failOver(server, `status ${response.status}`);
+        if (!idempotent || attemptsLeft === 0) return response;
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
         this.#fail(server, error);
@@ -91,13 +95,13 @@ export class ServerPool {
     request: HttpRequest,
     signal: AbortSignal | undefined,
     timeoutMillis: number,
-  ): Promise<StreamAnswer> {
+  ): Promise<StreamResponse> {
     const server = this.#current;
     const stream = this.#guard(server, this.#options.watchIdleMillis, signal);
     try {
       const response = await this.#send(server, request, stream, timeoutMillis);
       this.#watchdogOf(server).watching(stream);
-      if (cannotServe(response.status)) this.#leave(server, `status ${response.status}`);
+      if (cannotServe(response.status)) this.#failOver(server, `status ${response.status}`);
       return { status: response.status, body: this.#guarded(server, stream, response) };
     } catch (error) {
       stream.close();
@@ -128,7 +132,11 @@ export class ServerPool {
     return failure;
   }
 
-  async #exchangeWith(server: Address, request: HttpRequest, timeoutMillis: number): Promise<Answer> {
+  async #exchangeWith(
+    server: Address,
+    request: HttpRequest,
+    timeoutMillis: number,
+  ): Promise<BufferedResponse> {
     const guard = this.#guard(server, timeoutMillis, undefined);
     try {
       const response = await this.#send(server, request, guard, timeoutMillis);
@@ -161,7 +169,7 @@ export class ServerPool {
       signal: guard.signal,
       timeoutMillis,
     });
-    guard.heard();
+    guard.received();
     this.#watchdogOf(server).received();
     return response;
   }
@@ -173,7 +181,7 @@ export class ServerPool {
   ): AsyncGenerator<Uint8Array, void> {
     const watchdog = this.#watchdogOf(server);
     for await (const chunk of body instanceof Uint8Array ? [body] : body) {
-      guard.heard();
+      guard.received();
       watchdog.received();
       yield chunk;
     }
@@ -216,7 +224,7 @@ export class ServerPool {
       hasAlternative: () => this.#servers().length > 1,
       unreachable: (error) => {
         const reason = `API server ${server.host}:${server.port} is unreachable: ${error.message}`;
-        this.#leave(server, reason);
+        this.#failOver(server, reason);
         watchdog.breakRequests(reason);
         watchdog.breakWatches(reason);
       },
@@ -229,7 +237,7 @@ export class ServerPool {
    * Fails over from `server`. If many requests fail together, only the first does so, or they would skip a
    * healthy server.
    */
-  #leave(server: Address, reason: string): void {
+  #failOver(server: Address, reason: string): void {
     const servers = this.#servers();
     const next = must(servers[(servers.indexOf(server) + 1) % servers.length]);
     if (server !== this.#current || next === server) return;
@@ -240,7 +248,7 @@ export class ServerPool {
 
   /** Handles a connection failure by failing over and breaking the server's watches. */
   #fail(server: Address, error: NetworkError): void {
-    this.#leave(server, error.message);
+    this.#failOver(server, error.message);
     if (server === this.#current) return;
     this.#watchdogOf(server).breakWatches('the client moved to another API server');
   }
@@ -256,7 +264,7 @@ async function* nothing(): AsyncGenerator<Uint8Array, void> {}
 /**
  * Converts the abort of a timed-out request to a timeout error, because the transport reports only the abort.
  */
-function failureOf({ brokenBecause }: StreamGuard, error: NetworkError): NetworkError {
+function failureOf({ breakReason: brokenBecause }: StreamGuard, error: NetworkError): NetworkError {
   return brokenBecause === undefined ? error : new NetworkError('ETIMEDOUT', brokenBecause, { cause: error });
 }
 

@@ -9,9 +9,9 @@ export class StreamGuard {
   readonly #caller: AbortSignal | undefined;
   readonly #closed: () => void;
   readonly #abort = new AbortController();
-  #heardMillis: number;
+  #receivedAtMillis: number;
   #cancelTimer = (): void => {};
-  brokenBecause: string | undefined;
+  breakReason: string | undefined;
   endedByCaller = false;
 
   /** `closed` is called by `close` and `complete`. */
@@ -20,10 +20,10 @@ export class StreamGuard {
     this.#idleMillis = idleMillis;
     this.#caller = caller;
     this.#closed = closed;
-    this.#heardMillis = clock.monotonicMillis();
+    this.#receivedAtMillis = clock.monotonicMillis();
     if (caller?.aborted === true) this.#onCaller();
     else caller?.addEventListener('abort', this.#onCaller);
-    this.#watchSilence(idleMillis);
+    this.#armIdleTimer(idleMillis);
   }
 
   /** The signal to pass to the stream's request. */
@@ -31,12 +31,12 @@ export class StreamGuard {
     return this.#abort.signal;
   }
 
-  heard(): void {
-    this.#heardMillis = this.#clock.monotonicMillis();
+  received(): void {
+    this.#receivedAtMillis = this.#clock.monotonicMillis();
   }
 
   break(reason: string): void {
-    this.brokenBecause = reason;
+    this.breakReason = reason;
     this.#abort.abort();
   }
 
@@ -59,10 +59,10 @@ export class StreamGuard {
   };
 
   /** Checks for idleness with one self-renewing timer, so that a chunk does not have to reset it. */
-  #watchSilence(delayMillis: number): void {
+  #armIdleTimer(delayMillis: number): void {
     const timer = this.#clock.setTimer(delayMillis, () => {
-      const leftMillis = this.#heardMillis + this.#idleMillis - this.#clock.monotonicMillis();
-      if (leftMillis > 0) this.#watchSilence(leftMillis);
+      const leftMillis = this.#receivedAtMillis + this.#idleMillis - this.#clock.monotonicMillis();
+      if (leftMillis > 0) this.#armIdleTimer(leftMillis);
       else this.break(`no response from the API server for ${this.#idleMillis} ms`);
     });
     this.#cancelTimer = () => timer.cancel();

@@ -30,7 +30,7 @@ export class WorkQueue {
   readonly #processing = new Set<string>();
   /** Keys that were added again while being processed. */
   readonly #dirty = new Set<string>();
-  readonly #later = new Map<string, { readonly timer: Timer; readonly dueMillis: number }>();
+  readonly #delayed = new Map<string, { readonly timer: Timer; readonly dueMillis: number }>();
   readonly #failures = new Map<string, number>();
   readonly #idleWorkers: ((key: string | undefined) => void)[] = [];
   #shutDown = false;
@@ -66,14 +66,14 @@ export class WorkQueue {
     if (this.#shutDown) return;
     if (delayMillis <= 0) return this.add(key);
     const dueMillis = this.#clock.monotonicMillis() + delayMillis;
-    const set = this.#later.get(key);
+    const set = this.#delayed.get(key);
     if (set !== undefined && set.dueMillis <= dueMillis) return;
     set?.timer.cancel();
     const timer = this.#clock.setTimer(delayMillis, () => {
-      this.#later.delete(key);
+      this.#delayed.delete(key);
       this.add(key);
     });
-    this.#later.set(key, { timer, dueMillis });
+    this.#delayed.set(key, { timer, dueMillis });
   }
 
   /** Adds a key whose processing failed, after a delay that doubles each time until `forget`. */
@@ -115,8 +115,8 @@ export class WorkQueue {
     this.#shutDown = true;
     this.#waiting.clear();
     this.#dirty.clear();
-    for (const { timer } of this.#later.values()) timer.cancel();
-    this.#later.clear();
+    for (const { timer } of this.#delayed.values()) timer.cancel();
+    this.#delayed.clear();
     for (const worker of this.#idleWorkers.splice(0)) worker(undefined);
   }
 }

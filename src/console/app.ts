@@ -24,7 +24,7 @@ import type { Rollout } from './rollout.ts';
 /** The redraw interval, which batches up to thousands of changes per second. */
 const drawEveryMillis = 150;
 
-type Chosen = Parameters<Choose>[0];
+type Selected = Parameters<Choose>[0];
 
 /** The console after login: an overview of the cluster, and details of the selected object. */
 export class App {
@@ -40,7 +40,7 @@ export class App {
     'aria-keyshortcuts': '/',
     oninput: () => this.#changed(),
   });
-  readonly #facts = element('div', { className: 'facts', role: 'status' });
+  readonly #summary = element('div', { className: 'facts', role: 'status' });
   readonly #legend = element('p', { className: 'legend' });
   readonly #attention = element('tbody');
   readonly #rollouts = element('tbody');
@@ -48,8 +48,8 @@ export class App {
   readonly #events = element('tbody');
   readonly #aside = element('aside', { hidden: true });
   readonly #main: HTMLElement;
-  readonly #refused = element('p', { className: 'problem', role: 'alert' });
-  #chosen: Chosen | undefined;
+  readonly #forbiddenNotice = element('p', { className: 'problem', role: 'alert' });
+  #selected: Selected | undefined;
   #revisions: readonly ReplicaSet[] = [];
   #isDirty = false;
 
@@ -59,14 +59,14 @@ export class App {
     this.#cluster = new Cluster(platform, client, changed);
     this.#details = new Details(platform, this.#cluster, changed);
     document.body.replaceChildren();
-    this.#map = new ClusterMap((choice) => this.#choose(choice));
+    this.#map = new ClusterMap((choice) => this.#select(choice));
     this.#main = element(
       'main',
       {},
       element(
         'div',
         {},
-        section('Nodes and pods', this.#legend, this.#map.canvas, this.#refused),
+        section('Nodes and pods', this.#legend, this.#map.canvas, this.#forbiddenNotice),
         element(
           'div',
           { className: 'below' },
@@ -91,13 +91,13 @@ export class App {
         'header',
         {},
         element('h1', {}, 'drydock'),
-        this.#facts,
+        this.#summary,
         this.#filter,
         element('button', { type: 'button', id: 'logout', onclick: logout, title: user }, 'Log out'),
       ),
       this.#main,
     );
-    document.addEventListener('keydown', (event) => this.#press(event));
+    document.addEventListener('keydown', (event) => this.#onKeyDown(event));
     addEventListener('resize', changed);
     matchMedia('(prefers-color-scheme: dark)').addEventListener('change', changed);
   }
@@ -115,8 +115,8 @@ export class App {
     this.#platform.clock.setTimer(drawEveryMillis, () => requestAnimationFrame(() => this.#draw()));
   }
 
-  #choose(chosen: Chosen | undefined): void {
-    this.#chosen = chosen;
+  #select(selected: Selected | undefined): void {
+    this.#selected = selected;
     this.#revisions = [];
     this.#changed();
   }
@@ -126,39 +126,42 @@ export class App {
     const { nodes, pods, members, rollouts, refused } = this.#cluster;
     const now = this.#platform.clock.wallMillis();
     const filter = this.#filter.value.trim().toLowerCase();
-    const isMeant = (pod: Pod): boolean =>
+    const matchesFilter = (pod: Pod): boolean =>
       filter === '' || keyOf(pod).includes(filter) || pod.spec.nodeName?.includes(filter) === true;
-    const chosen = this.#chosen;
+    const selected = this.#selected;
     const rollout =
-      chosen?.kind === 'rollout' ? rollouts.find((each) => isSameRollout(each, chosen.rollout)) : undefined;
-    const isLit = (pod: Pod): boolean => isMeant(pod) && (rollout === undefined || isOf(rollout, pod));
-    const choose: Choose = (choice) => this.#choose(choice);
-    this.#describe(rollout);
+      selected?.kind === 'rollout'
+        ? rollouts.find((each) => isSameRollout(each, selected.rollout))
+        : undefined;
+    const isHighlighted = (pod: Pod): boolean =>
+      matchesFilter(pod) && (rollout === undefined || isOf(rollout, pod));
+    const choose: Choose = (choice) => this.#select(choice);
+    this.#renderDetails(rollout);
     this.#cluster.sortNews();
-    const meant = filter === '' ? pods : pods.filter(isMeant);
-    const about = (name = ''): boolean => filter === '' || name.includes(filter);
-    this.#facts.replaceChildren(...factsOf(nodes, pods, members));
-    this.#legend.replaceChildren(...legendOf(meant));
-    this.#map.draw(nodes, pods, isLit, chosen?.kind === 'rollout' ? undefined : chosen);
+    const matchingPods = filter === '' ? pods : pods.filter(matchesFilter);
+    const matchesName = (name = ''): boolean => filter === '' || name.includes(filter);
+    this.#summary.replaceChildren(...factsOf(nodes, pods, members));
+    this.#legend.replaceChildren(...legendOf(matchingPods));
+    this.#map.draw(nodes, pods, isHighlighted, selected?.kind === 'rollout' ? undefined : selected);
     fill(
       this.#attention,
-      attentionRows(meant, choose),
+      attentionRows(matchingPods, choose),
       this.#cluster.synced ? 'All pods are healthy.' : 'Loading …',
     );
-    const meantRollouts = rollouts.filter(({ namespace, name }) => about(`${namespace}/${name}`));
-    fill(this.#rollouts, rolloutRows(meantRollouts, rollout, choose), 'No workloads.');
+    const matchingRollouts = rollouts.filter(({ namespace, name }) => matchesName(`${namespace}/${name}`));
+    fill(this.#rollouts, rolloutRows(matchingRollouts, rollout, choose), 'No workloads.');
     fill(this.#members, memberRows(members), 'No store members are visible with this token.');
-    const news = this.#cluster.news.filter(({ involvedObject: { namespace, name } }) =>
-      about(`${namespace}/${name}`),
+    const events = this.#cluster.news.filter(({ involvedObject: { namespace, name } }) =>
+      matchesName(`${namespace}/${name}`),
     );
-    fill(this.#events, eventRows(news, now, choose), 'No recent events.');
-    this.#refused.hidden = refused.size === 0;
-    this.#refused.textContent =
+    fill(this.#events, eventRows(events, now, choose), 'No recent events.');
+    this.#forbiddenNotice.hidden = refused.size === 0;
+    this.#forbiddenNotice.textContent =
       refused.size === 0 ? '' : `This token is not allowed to read: ${[...refused].join(', ')}.`;
   }
 
   /** Renders the details panel next to the map. */
-  #describe(rollout: Rollout | undefined): void {
+  #renderDetails(rollout: Rollout | undefined): void {
     const parts = this.#detailsOf(rollout);
     this.#aside.hidden = parts === undefined;
     this.#main.classList.toggle('detailed', parts !== undefined);
@@ -168,7 +171,7 @@ export class App {
     const hadFocus = this.#aside.contains(document.activeElement);
     const close = element(
       'button',
-      { type: 'button', onclick: () => this.#choose(undefined), 'aria-label': 'close' },
+      { type: 'button', onclick: () => this.#select(undefined), 'aria-label': 'close' },
       '✕',
     );
     const panel = element(
@@ -188,7 +191,7 @@ export class App {
   }
 
   #detailsOf(rollout: Rollout | undefined): readonly [string, string, ...Child[]] | undefined {
-    const chosen = this.#chosen;
+    const selected = this.#selected;
     if (rollout !== undefined) {
       if (rollout.kind === 'Deployment') void this.#readRevisions(rollout);
       return [
@@ -197,17 +200,17 @@ export class App {
         ...this.#details.rollout(rollout, this.#revisions),
       ];
     }
-    if (chosen?.kind === 'pod') {
-      const pod = this.#cluster.pod(chosen.key);
+    if (selected?.kind === 'pod') {
+      const pod = this.#cluster.pod(selected.key);
       return pod === undefined
-        ? ['Pod', chosen.key, 'This pod no longer exists.']
-        : ['Pod', chosen.key, ...this.#details.pod(pod)];
+        ? ['Pod', selected.key, 'This pod no longer exists.']
+        : ['Pod', selected.key, ...this.#details.pod(pod)];
     }
-    if (chosen?.kind === 'node') {
-      const node = this.#cluster.node(chosen.name);
+    if (selected?.kind === 'node') {
+      const node = this.#cluster.node(selected.name);
       return node === undefined
-        ? ['Node', chosen.name, 'This node no longer exists.']
-        : ['Node', chosen.name, ...this.#details.node(node)];
+        ? ['Node', selected.name, 'This node no longer exists.']
+        : ['Node', selected.name, ...this.#details.node(node)];
     }
     return undefined;
   }
@@ -229,9 +232,9 @@ export class App {
     }
   }
 
-  #press(event: KeyboardEvent): void {
-    if (event.key === 'Escape' && this.#chosen !== undefined) {
-      this.#choose(undefined);
+  #onKeyDown(event: KeyboardEvent): void {
+    if (event.key === 'Escape' && this.#selected !== undefined) {
+      this.#select(undefined);
       this.#map.canvas.focus();
     } else if (event.key === '/' && document.activeElement !== this.#filter) {
       event.preventDefault();
@@ -261,7 +264,7 @@ function list(caption: string, head: readonly string[], body: HTMLElement): HTML
   );
 }
 
-function fill(body: HTMLElement, rows: readonly Child[], otherwise: string): void {
+function fill(body: HTMLElement, rows: readonly Child[], emptyText: string): void {
   if (rows.length > 0) body.replaceChildren(...rows);
-  else body.replaceChildren(element('tr', {}, element('td', { className: 'note', colSpan: 5 }, otherwise)));
+  else body.replaceChildren(element('tr', {}, element('td', { className: 'note', colSpan: 5 }, emptyText)));
 }

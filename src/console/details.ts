@@ -11,7 +11,7 @@ import * as resources from '../client/resources.ts';
 import { element, table, type Child } from '../page/element.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
-import { addAmounts, amountsText } from './resource-requests.ts';
+import { sumRequests, formatRequests } from './resource-requests.ts';
 import type { Cluster } from './cluster.ts';
 import { explanationOf } from './explanation.ts';
 import { bar, eventRows } from './panels.ts';
@@ -64,7 +64,7 @@ export class Details {
         ],
         ...conditions.map(({ type, message = '' }) => [type, message] as const),
         ['Pods', `${pods.length} of ${status.allocatable?.['pods'] ?? '?'}`],
-        ['Requested', amountsText(addAmounts(pods), status.allocatable ?? {})],
+        ['Requested', formatRequests(sumRequests(pods), status.allocatable ?? {})],
         ['Version', status.nodeInfo?.['kubeletVersion'] ?? ''],
         ['Address', status.addresses?.[0]?.address ?? ''],
         ['Taints', (spec.taints ?? []).map(({ key, effect }) => `${key}:${effect}`).join(', ')],

@@ -9,14 +9,14 @@ import {
 import type { ResourceList } from '../api/types/node.ts';
 import type { Pod } from '../api/types/pod.ts';
 
-const told = ['cpu', 'memory'];
+const shownResources = ['cpu', 'memory'];
 
 /** Sums the CPU and memory requests of the pods. */
-export function addAmounts(pods: readonly Pod[]): ReadonlyMap<string, Quantity> {
-  const sums = new Map(told.map((name) => [name, mustParseQuantity('0')]));
+export function sumRequests(pods: readonly Pod[]): ReadonlyMap<string, Quantity> {
+  const sums = new Map(shownResources.map((name) => [name, mustParseQuantity('0')]));
   for (const { spec } of pods) {
     const totals = podTotals(spec as unknown as JsonMap, 'requests');
-    for (const name of told) {
+    for (const name of shownResources) {
       const amount = totals.get(name);
       if (amount !== undefined) sums.set(name, addQuantities(sums.get(name)!, amount));
     }
@@ -25,7 +25,7 @@ export function addAmounts(pods: readonly Pod[]): ReadonlyMap<string, Quantity> 
 }
 
 /** Formats requests as a share of the allocatable resources, such as `40 % of 4 cpu, 12 % of 32Gi memory`. */
-export function amountsText(amounts: ReadonlyMap<string, Quantity>, allocatable: ResourceList): string {
+export function formatRequests(amounts: ReadonlyMap<string, Quantity>, allocatable: ResourceList): string {
   return [...amounts]
     .flatMap(([name, amount]) => {
       const all = allocatable[name];

@@ -191,7 +191,7 @@ describe('the eyes in a client of the API', () => {
     }
     expect(got).toEqual(['8', '9']);
     await observed.resource(leases).create({} as Lease);
-    await observed.inTurn!('turn').resource(pods).create(pod('p', '1'));
+    await observed.withFencingToken!('turn').resource(pods).create(pod('p', '1'));
     const cache = 'server-1 manager pods (default)';
     expect(seen).toEqual([
       { type: 'cache-moved', cache, resourceVersion: 7, relisted: true },
