@@ -8,7 +8,8 @@ import { pods } from '../client/resources.ts';
 import type { ControllerContext } from './controller.ts';
 import type { Expectations } from './expectations.ts';
 import { controllerReference } from './ownership.ts';
-import { forEachParallel, isRequestError } from './reconcile-loop.ts';
+import { forEachParallel } from './reconcile-loop.ts';
+import { isRequestError } from './request-error.ts';
 
 /**
  * Returns a pod built from the owner's template and controlled by it. `more` overrides the template's

@@ -1,10 +1,9 @@
-import { ApiError } from '../api/meta/status.ts';
 import { inParallel } from '../base/parallel.ts';
 import type { ObjectKey } from '../client/informer.ts';
 import { WorkQueue } from '../client/work-queue.ts';
-import { NetworkError } from '../platform/errors.ts';
 import type { LogFields } from '../platform/logger.ts';
 import type { Controller, ControllerContext } from './controller.ts';
+import { isRequestError } from './request-error.ts';
 
 /** Reconciles one object with its desired state. If it rejects, the key is retried. */
 export type Reconcile = (key: ObjectKey) => Promise<void>;
@@ -68,11 +67,6 @@ export function reportFailure(
 ): void {
   if (isRequestError(error)) logger.debug(message, { ...fields, error: error.message });
   else platform.containment.contain('reconcile', error, { controller, ...fields });
-}
-
-/** Reports whether `error` is an expected request failure, as opposed to a bug. */
-export function isRequestError(error: unknown): error is ApiError | NetworkError {
-  return error instanceof ApiError || error instanceof NetworkError;
 }
 
 /** Maximum number of concurrent writes for one decision. */

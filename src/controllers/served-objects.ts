@@ -6,8 +6,8 @@ import { keyOf, type Informer } from '../client/informer.ts';
 import { createInformer, type Informers } from '../client/shared-informer.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
-import { isRequestError } from './reconcile-loop.ts';
 import type { ControllerTiming } from './timing.ts';
+import { isRequestError } from './request-error.ts';
 
 /** Interval between discovery runs. */
 const discoveryMillis = 30_000;

@@ -5,7 +5,7 @@ import { must } from '../base/assert.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { serviceAccounts } from '../client/resources.ts';
 import type { Platform } from '../platform/platform.ts';
-import { isRequestError } from './reconcile-loop.ts';
+import { isRequestError } from './request-error.ts';
 
 const namespace = 'kube-system';
 const tokenSeconds = 3600;

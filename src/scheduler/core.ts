@@ -10,10 +10,10 @@ import { recordOf } from './cycle/decision-record.ts';
 import { pluginsOf, type ExtenderResults } from './extenders/extender-results.ts';
 import type { ClusterEvent, Nomination, Plugin, Profile, QueuedPod, Rejection } from './framework.ts';
 import { Gangs, gangOf, gangScheduling, helpsGang } from './cycle/gang.ts';
-import type { NodeSnapshot } from './state/node-view.ts';
 import { PodViews, type PodShape, type PodView } from './state/pod-view.ts';
 import { SchedulingQueue, type BackoffTiming, type QueueCounts } from './queue.ts';
 import { seededIntegers } from './cycle/tie-break.ts';
+import type { NodeSnapshot } from './state/node-snapshot.ts';
 
 /** An input to the core, as plain JSON. A sequence of inputs is sufficient to replay a scheduler. */
 export type Input = { readonly atMillis: number } & (

@@ -1,9 +1,10 @@
 import type { JsonMap } from '../api/formats/json.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { ObjectKinds } from './state/cluster-objects.ts';
-import type { NodeSnapshot, NodeView } from './state/node-view.ts';
+import type { NodeView } from './state/node-view.ts';
 import type { PodShape, PodView } from './state/pod-view.ts';
 import type { TypicalPod } from './policies/typical-pods.ts';
+import type { NodeSnapshot } from './state/node-snapshot.ts';
 
 /**
  * The plugin interface of the scheduling framework, with the extension points of kube-scheduler in their

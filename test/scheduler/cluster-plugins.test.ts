@@ -4,11 +4,11 @@ import type { Node } from '../../src/api/types/node.ts';
 import type { Affinity, Pod, TopologySpreadConstraint } from '../../src/api/types/pod.ts';
 import { SchedulerCache } from '../../src/scheduler/state/cache.ts';
 import type { Plugin } from '../../src/scheduler/framework.ts';
-import type { NodeSnapshot } from '../../src/scheduler/state/node-view.ts';
 import { plugins } from '../../src/scheduler/plugins/registry.ts';
 import { PodViews } from '../../src/scheduler/state/pod-view.ts';
 import { normalizedScores } from './naive.ts';
 import { node, pod, type PodWords } from './objects.ts';
+import type { NodeSnapshot } from '../../src/scheduler/state/node-snapshot.ts';
 
 /** Tests the cluster-wide plugins on cases that can be computed by hand: three zones with one node each. */
 

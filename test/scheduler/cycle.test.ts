@@ -5,12 +5,13 @@ import { must } from '../../src/base/assert.ts';
 import { SchedulerCache } from '../../src/scheduler/state/cache.ts';
 import { SchedulingCycle, type Decision } from '../../src/scheduler/cycle/cycle.ts';
 import type { Profile } from '../../src/scheduler/framework.ts';
-import type { NodeSnapshot, NodeView } from '../../src/scheduler/state/node-view.ts';
+import type { NodeView } from '../../src/scheduler/state/node-view.ts';
 import { defaultPolicy, policies } from '../../src/scheduler/policies/registry.ts';
 import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
 import { anyNodes, anyPods } from './arbitraries.ts';
 import { decideNaively } from './naive.ts';
 import { node, snapshotOf, view } from './objects.ts';
+import type { NodeSnapshot } from '../../src/scheduler/state/node-snapshot.ts';
 
 const never = (): number => {
   throw new Error('no randomness is needed');

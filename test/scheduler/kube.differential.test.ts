@@ -6,12 +6,12 @@ import type { Pod } from '../../src/api/types/pod.ts';
 import { SchedulerCache } from '../../src/scheduler/state/cache.ts';
 import { SchedulingCycle } from '../../src/scheduler/cycle/cycle.ts';
 import type { Plugin, Profile } from '../../src/scheduler/framework.ts';
-import type { NodeSnapshot } from '../../src/scheduler/state/node-view.ts';
 import { plugins } from '../../src/scheduler/plugins/registry.ts';
 import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
 import { oracles, ratioShape, type Oracle, type World } from './kube.ts';
 import { normalizedScores } from './naive.ts';
 import { anyStory, type Story } from './worlds.ts';
+import type { NodeSnapshot } from '../../src/scheduler/state/node-snapshot.ts';
 
 /**
  * Compares the plugins with kube.ts, an independent implementation of the documented formulas. It checks each

@@ -1,6 +1,7 @@
 import type { Plugin, Profile } from '../../src/scheduler/framework.ts';
-import type { NodeSnapshot, NodeView } from '../../src/scheduler/state/node-view.ts';
+import type { NodeView } from '../../src/scheduler/state/node-view.ts';
 import type { PodView } from '../../src/scheduler/state/pod-view.ts';
+import type { NodeSnapshot } from '../../src/scheduler/state/node-snapshot.ts';
 
 /** A reference implementation of the framework that calls every plugin for every node, without caching. */
 

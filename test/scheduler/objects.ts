@@ -2,8 +2,9 @@ import type { Node, ResourceList, Taint } from '../../src/api/types/node.ts';
 import type { Pod, PodSpec } from '../../src/api/types/pod.ts';
 import { SchedulerCache } from '../../src/scheduler/state/cache.ts';
 import { gpuAnnotations, nodeWithGpus, type GpuRequest } from '../../src/scheduler/state/gpus.ts';
-import { NodeInfo, type NodeSnapshot } from '../../src/scheduler/state/node-view.ts';
+import { NodeInfo } from '../../src/scheduler/state/node-view.ts';
 import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
+import type { NodeSnapshot } from '../../src/scheduler/state/node-snapshot.ts';
 
 /** Builders for objects and views. A test specifies only the fields that it cares about. */
 

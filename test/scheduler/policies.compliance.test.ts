@@ -5,11 +5,11 @@ import { must } from '../../src/base/assert.ts';
 import { SchedulerCache } from '../../src/scheduler/state/cache.ts';
 import { SchedulingCycle } from '../../src/scheduler/cycle/cycle.ts';
 import { nodeScoreMax, type Plugin } from '../../src/scheduler/framework.ts';
-import type { NodeSnapshot } from '../../src/scheduler/state/node-view.ts';
 import { policies } from '../../src/scheduler/policies/registry.ts';
 import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
 import { anyNodes, anyPods } from './arbitraries.ts';
 import { normalizedScores, passes } from './naive.ts';
+import type { NodeSnapshot } from '../../src/scheduler/state/node-snapshot.ts';
 
 /** The contract of every registered policy and plugin (framework.ts). New ones are tested automatically. */
 

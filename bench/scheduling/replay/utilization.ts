@@ -1,9 +1,10 @@
 import { totalMilliLeft } from '../../../src/scheduler/state/gpus.ts';
 import { nodeFragmentation } from '../../../src/scheduler/policies/fragmentation.ts';
-import type { NodeSnapshot, NodeView } from '../../../src/scheduler/state/node-view.ts';
+import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
 import type { PodShape } from '../../../src/scheduler/state/pod-view.ts';
 import type { TypicalPod } from '../../../src/scheduler/policies/typical-pods.ts';
 import { TimeWeighted } from './time-weighted.ts';
+import type { NodeSnapshot } from '../../../src/scheduler/state/node-snapshot.ts';
 
 /**
  * The power of a node that has pods, at zero and at full CPU allocation. A node without pods counts as off.

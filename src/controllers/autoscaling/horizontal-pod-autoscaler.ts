@@ -20,12 +20,13 @@ import {
 } from '../../client/resources.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
-import { isRequestError, reconcilingController } from '../reconcile-loop.ts';
+import { reconcilingController } from '../reconcile-loop.ts';
 import { kindNameOf } from '../served-objects.ts';
 import { writeStatus } from '../status.ts';
 import { evaluateMetric, type MetricFailure, type MetricOutcome } from './metric-source.ts';
 import { MetricsApis } from './metrics-apis.ts';
 import { limitReplicas, limitsOf, updateHistory, type ScalingHistory } from './scaling-limits.ts';
+import { isRequestError } from '../request-error.ts';
 
 const workers = 5;
 /** kube-controller-manager's `--horizontal-pod-autoscaler-sync-period`. */

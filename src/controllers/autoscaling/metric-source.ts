@@ -2,7 +2,6 @@ import { formatQuantity, mustParseQuantity, quantityMilliValue } from '../../api
 import { isSidecar } from '../../api/pods/all-containers.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { MetricSpec, MetricTarget, ObjectName } from '../../api/types/autoscaling.ts';
-import { isRequestError } from '../reconcile-loop.ts';
 import { NoMetricsError, type MetricsApis } from './metrics-apis.ts';
 import {
   replicasForPods,
@@ -13,6 +12,7 @@ import {
   type Sample,
   type ScaleState,
 } from './replicas-decision.ts';
+import { isRequestError } from '../request-error.ts';
 
 /** The current value of one autoscaler metric and the replica count that it proposes. */
 

@@ -5,11 +5,12 @@ import { emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { certificateSigningRequests } from '../../client/resources.ts';
 import type { SigningOptions } from '../../platform/credentials.ts';
 import type { Controller } from '../controller.ts';
-import { isRequestError, reconcilingController } from '../reconcile-loop.ts';
+import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
 import { writeStatus } from '../status.ts';
 import { decisionOf, hasFailed } from './request-state.ts';
 import { signerRules } from './signers.ts';
+import { isRequestError } from '../request-error.ts';
 
 const workers = 5;
 

@@ -10,7 +10,7 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { Dependents } from '../dependents.ts';
 import { controllerOf, controllerReference } from '../ownership.ts';
 import { isPodTerminal } from '../../api/pods/state.ts';
-import { forEachParallel, isRequestError, reconcilingController } from '../reconcile-loop.ts';
+import { forEachParallel, reconcilingController } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
 import {
   countedStatus,
@@ -42,6 +42,7 @@ import {
   type Resize,
 } from './rollout.ts';
 import { isSameTemplate, templateHash, templateHashLabel } from './template-hash.ts';
+import { isRequestError } from '../request-error.ts';
 
 const workers = 5;
 

@@ -9,7 +9,7 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { Dependents } from '../dependents.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
 import { isPodActive, isPodTerminating } from '../../api/pods/state.ts';
-import { isRequestError, reconcilingController, type Reconcile } from '../reconcile-loop.ts';
+import { reconcilingController, type Reconcile } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
 import {
   nextAvailabilityMillis,
@@ -20,6 +20,7 @@ import {
   type Scaling,
   type ScalingFailure,
 } from './replicaset-decision.ts';
+import { isRequestError } from '../request-error.ts';
 
 const workers = 5;
 

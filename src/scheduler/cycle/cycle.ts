@@ -25,12 +25,13 @@ import {
   type Trial,
   type Verdict,
 } from '../framework.ts';
-import type { NodeSnapshot, NodeView } from '../state/node-view.ts';
+import type { NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import type { QueueRules } from '../queue.ts';
 import { feasibleNodesWanted } from './sampling.ts';
 import { NodeTrial, firstRejection, type CycleFilter } from '../state/trial.ts';
 import { createTieBreaker, type TieBreaker, type RandomInteger } from './tie-break.ts';
+import type { NodeSnapshot } from '../state/node-snapshot.ts';
 
 /** The outcome of a scheduling cycle for one pod. */
 export type Decision = Scheduled | Unschedulable;

@@ -3,9 +3,9 @@ import { fnv1a64 } from '../../base/hash.ts';
 import type { DisruptionBudget } from '../state/cluster-objects.ts';
 import { fields, integer, type Decoder } from '../config/decoders.ts';
 import type { Nomination, Plugin, Trial } from '../framework.ts';
-import type { NodeSnapshot, NodeView } from '../state/node-view.ts';
-import type { PodIndex } from '../state/pod-indexes.ts';
+import type { NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
+import type { PodIndex, NodeSnapshot } from '../state/node-snapshot.ts';
 
 export interface DefaultPreemptionArgs {
   /**

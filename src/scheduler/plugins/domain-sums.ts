@@ -1,5 +1,6 @@
-import type { NodeSnapshot, NodeView } from '../state/node-view.ts';
+import type { NodeView } from '../state/node-view.ts';
 import type { Topology } from '../state/topology.ts';
+import type { NodeSnapshot } from '../state/node-snapshot.ts';
 
 interface KeySums {
   readonly key: string;

@@ -1,10 +1,10 @@
 import { fields, integer, bool, type Decoder } from '../config/decoders.ts';
 import { nodeScoreMax, unresolvable, unschedulable, type NodeFilter, type Plugin } from '../framework.ts';
-import type { NodeSnapshot, NodeView } from '../state/node-view.ts';
-import type { PodIndex, PodIndexMaker } from '../state/pod-indexes.ts';
+import type { NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import { DomainSums } from './domain-sums.ts';
 import { affinityTermsOf, matchesTerm, type AffinityTerm } from './pod-affinity-terms.ts';
+import type { PodIndexMaker, PodIndex, NodeSnapshot } from '../state/node-snapshot.ts';
 
 export interface InterPodAffinityArgs {
   /** Scoring weight, from 0 to 100, of an existing pod's required affinity to the incoming pod. */

@@ -2,11 +2,11 @@ import { isEmptySelector } from '../../api/meta/label-selector.ts';
 import { selectorWithKeys } from '../../api/pods/label-keys.ts';
 import { matchesLabelSelector } from '../../api/meta/selector.ts';
 import type { TopologySpreadConstraint } from '../../api/types/pod.ts';
-import type { NodeSnapshot, NodeView } from '../state/node-view.ts';
-import type { PodIndex } from '../state/pod-indexes.ts';
+import type { NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import { matchesNodeAffinity } from './node-affinity.ts';
 import { hasUntoleratedTaint } from '../../api/nodes/toleration.ts';
+import type { PodIndex, NodeSnapshot } from '../state/node-snapshot.ts';
 
 export const hostname = 'kubernetes.io/hostname';
 

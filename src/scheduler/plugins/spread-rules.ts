@@ -1,9 +1,9 @@
 import type { TopologySpreadConstraint } from '../../api/types/pod.ts';
 import type { ClusterObjects } from '../state/cluster-objects.ts';
-import type { PodIndexMaker } from '../state/pod-indexes.ts';
 import type { PodShape } from '../state/pod-view.ts';
 import { defaultSelectorOf } from './default-selector.ts';
 import { SpreadCounts, spreadOf } from './spread-counts.ts';
+import type { PodIndexMaker } from '../state/node-snapshot.ts';
 
 /** The indexes for a pod's hard and soft constraints. Each is undefined if the pod has none of that kind. */
 export interface PodRules {

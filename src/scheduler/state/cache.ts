@@ -2,10 +2,11 @@ import { assert, must } from '../../base/assert.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { Node } from '../../api/types/node.ts';
 import { KnownObjects, type ObjectKinds } from './cluster-objects.ts';
-import { NodeInfo, type NodeSnapshot, type NodeView } from './node-view.ts';
+import { NodeInfo, type NodeView } from './node-view.ts';
 import { PodIndexes } from './pod-indexes.ts';
 import type { PodView } from './pod-view.ts';
 import { Topology } from './topology.ts';
+import type { NodeSnapshot } from './node-snapshot.ts';
 
 interface CachedPod {
   readonly pod: PodView;

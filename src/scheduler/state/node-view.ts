@@ -1,10 +1,7 @@
 import type { Node, Taint } from '../../api/types/node.ts';
 import { amountNamed, listedAmounts, RunningTotal, type Amounts, type CpuAndMemory } from './amounts.ts';
-import type { ClusterObjects } from './cluster-objects.ts';
 import { gpuCountOf, gpuModelOf, wholeGpuMilli, type Gpus } from './gpus.ts';
-import type { PodIndex, PodIndexMaker } from './pod-indexes.ts';
 import type { PodView } from './pod-view.ts';
-import type { Topology } from './topology.ts';
 
 /** A node as plugins see it: its resources and its pods. */
 export interface NodeView {
@@ -30,22 +27,6 @@ export interface NodeView {
   readonly generation: number;
   /** A small index that is unique among the current nodes, for use in arrays. */
   readonly slot: number;
-}
-
-/** A read-only view of all nodes. It does not change during a cycle. */
-export interface NodeSnapshot {
-  /** The nodes in name order. */
-  readonly nodes: readonly NodeView[];
-  node(name: string): NodeView | undefined;
-  /** Reports whether any node has `nominated` pods. */
-  isRoomMade(): boolean;
-  readonly objects: ClusterObjects;
-  /** Number of nodes that have an image, keyed by each of its names. */
-  readonly nodesWithImage: ReadonlyMap<string, number>;
-  /** Groups the nodes by their value of the label `key`. */
-  topology(key: string): Topology;
-  /** Returns the index that `make` creates, populated with all placed pods. */
-  index<T extends PodIndex>(make: PodIndexMaker<T>): T;
 }
 
 const nothing: Amounts = { milliCpu: 0, memoryBytes: 0, others: {} };

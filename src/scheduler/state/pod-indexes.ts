@@ -1,21 +1,7 @@
 import { must } from '../../base/assert.ts';
-import type { NodeSnapshot, NodeView } from './node-view.ts';
+import type { NodeView } from './node-view.ts';
 import type { PodView } from './pod-view.ts';
-
-/**
- * A plugin's incremental summary of the placed pods, such as the number that match a selector per zone. It
- * avoids scanning all pods in every cycle.
- */
-export interface PodIndex {
-  /** Called when `pod` is added to (1) or removed from (-1) `node`. */
-  podMoved(pod: PodView, node: NodeView, by: 1 | -1): void;
-}
-
-/**
- * Creates an empty index. The function's identity is the cache key: it maps to the same index until a node is
- * added or removed, or its labels or taints change.
- */
-export type PodIndexMaker<T extends PodIndex> = (snapshot: NodeSnapshot) => T;
+import type { PodIndex, PodIndexMaker, NodeSnapshot } from './node-snapshot.ts';
 
 /** Capacity of the LRU cache of indexes. */
 const indexesMax = 512;
