@@ -87,7 +87,7 @@ describe('the scheduler cache', () => {
   it('rejects assuming a pod twice', () => {
     const cache = cacheWith('a');
     cache.assume(view('p'), 'a');
-    expect(() => cache.assume(view('p'), 'a')).toThrow('has a node already');
+    expect(() => cache.assume(view('p'), 'a')).toThrow('is already on a node');
   });
 
   it('counts pods that are observed before their node', () => {

@@ -221,7 +221,7 @@ describe('plugin arguments', () => {
       'PodTopologySpread',
       { defaultConstraints: [{ maxSkew: 1, topologyKey: 7 }] },
       'defaultConstraints[0].topologyKey',
-      'of a wrong type',
+      'has the wrong type',
     ],
   ] as const)('%s rejects %j', (name, args, field, message) => {
     expect(() => plugins[name].configure(args)).toThrow(expect.objectContaining({ field, message }));

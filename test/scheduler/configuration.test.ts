@@ -78,7 +78,7 @@ profiles:
       true,
     );
     expect(all.leaderElection).toMatchObject({ isWanted: false, timing: { leaseDurationMillis: 90_000 } });
-    expect(all.warnings).toEqual(['DynamicResources has no effect: there is no such plugin here']);
+    expect(all.warnings).toEqual(['DynamicResources has no effect: the plugin is not implemented']);
   });
 
   it('accepts settings that have no effect, with a warning', () => {
@@ -103,12 +103,12 @@ extenders: [{urlPrefix: "http://a", managedResources: [{name: example.com/fpga, 
     ['podInitialBackoffSeconds: 20', 'podMaxBackoffSeconds', 'must not be less'],
     ['leaderElection: {leaseDuration: soon}', 'leaderElection.leaseDuration', 'like 15s'],
     ['leaderElection: {renewDeadline: 20s}', 'leaderElection.leaseDuration', 'longer than renewDeadline'],
-    ['sampling: all\npercentageOfNodesToScore: 5', 'sampling', 'give one of them'],
+    ['sampling: all\npercentageOfNodesToScore: 5', 'sampling', 'cannot be combined with percentageOfNodesToScore'],
     ['profiles: [{schedulerName: a}, {schedulerName: a}]', 'profiles[1].schedulerName', 'there already'],
     [
       'profiles: [{plugins: {score: {enabled: [{name: NodeResourceFit}]}}}]',
       'profiles[0].plugins.score.enabled[0].name',
-      'no plugin is called NodeResourceFit',
+      'unknown plugin NodeResourceFit',
     ],
     [
       'profiles: [{plugins: {queueSort: {disabled: [{name: "*"}]}}}]',
@@ -122,7 +122,7 @@ extenders: [{urlPrefix: "http://a", managedResources: [{name: example.com/fpga, 
     ],
     ['extenders: [{urlPrefix: here}]', 'extenders[0].urlPrefix', 'must be a URL'],
     ['extenders: [{urlPrefix: "http://a", prioritizeVerb: best}]', 'extenders[0].weight', 'must be positive'],
-    ['profiles: [{policy: best}]', 'profiles[0].policy', 'no policy is called best'],
+    ['profiles: [{policy: best}]', 'profiles[0].policy', 'unknown policy best'],
   ])('is rejected for %s', (yaml, field, problem) => {
     const error = captured(() => configured(yaml));
     expect(error).toBeInstanceOf(ConfigurationError);

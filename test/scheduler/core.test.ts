@@ -65,7 +65,7 @@ describe('permission', () => {
     world.pod('p', oneCpu);
     expect([world.decide(), world.nextWakeMillis]).toEqual([['p holds'], 5000]);
     world.now = 5000;
-    expect(world.decide()).toEqual(['p: InPairs did not let the pod go in time']);
+    expect(world.decide()).toEqual(['p: timed out waiting for permit plugin InPairs']);
     world.pod('q', oneCpu);
     expect(world.decide()).toEqual(['q holds']);
   });

@@ -84,6 +84,6 @@ it('rejects claims that a local directory cannot satisfy', async () => {
   expect(volumes()).toEqual([]);
   const events = lab.server.objects('/api/v1/events') as unknown as { reason: string; message: string }[];
   expect(events.find(({ reason }) => reason === 'ProvisioningFailed')?.message).toMatch(
-    /^folders are on one node/,
+    /^local volumes exist on one node/,
   );
 });
