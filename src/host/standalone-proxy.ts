@@ -9,7 +9,7 @@ import { deleteTableScript } from '../linux/nft-family.ts';
 import { SkippedValueLog, skipInto, type SkippedValue } from '../linux/skipped-values.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Listener } from '../platform/network.ts';
-import { readProcessMetrics } from '../platform/os/process-facts.ts';
+import { readProcessMetrics } from '../platform/os/process/own-metrics.ts';
 import type { Platform } from '../platform/platform.ts';
 import { NftablesBackend } from '../proxy/nftables-backend.ts';
 import { tableName } from '../proxy/nftables-rules.ts';

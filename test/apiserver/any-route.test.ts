@@ -8,7 +8,7 @@ import { consolePath } from '../../src/host/console-files.ts';
 import { joinPath, joinService, membersPath, snapshotPath } from '../../src/cluster/join/join-service.ts';
 import { EtcdError } from '../../src/etcd/errors.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
-import { gzipIfLarge } from '../../src/platform/os/gzip.ts';
+import { gzipIfLarge } from '../../src/platform/os/http/gzip.ts';
 import { isThorough, shareOf } from '../thorough.ts';
 import { admin, configMap, configMaps, Harness, pod, pods, readText } from './harness.ts';
 import { settle, testPlatform } from './test-platform.ts';

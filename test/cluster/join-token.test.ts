@@ -8,7 +8,7 @@ import { formatJoinToken, parseJoinToken } from '../../src/cluster/join/join-tok
 import { newJoinToken, pinOf } from '../../src/host/pki/ca-pin.ts';
 import { KnownServers } from '../../src/cluster/agent/maintenance.ts';
 import type { Address } from '../../src/platform/network.ts';
-import { createAuthority } from '../../src/platform/os/pki.ts';
+import { createAuthority } from '../../src/platform/os/crypto/pki.ts';
 
 it('pins the CA in a token, and rejects a token without a pin', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-token-'));

@@ -12,7 +12,7 @@ import type { HttpResponse, HttpServerRequest } from '../../src/platform/http.ts
 import type { Address, Listener } from '../../src/platform/network.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
-import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
+import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 

@@ -10,7 +10,7 @@ import { ClusterZone } from '../../src/dns/cluster-zone.ts';
 import { recordTypes, writeQuery } from '../../src/dns/dns-message.ts';
 import { DnsServer } from '../../src/dns/dns-server.ts';
 import { FrameReader, framed } from '../../src/dns/frames.ts';
-import { OsDatagrams } from '../../src/platform/os/os-datagrams.ts';
+import { OsDatagrams } from '../../src/platform/os/net/os-datagrams.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { silent } from '../kubelet/worlds.ts';
 import { serviceOf, sliceOf } from '../proxy/objects.ts';

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { mapOf, type JsonMap } from '../../src/api/formats/json.ts';
 import { must } from '../../src/base/assert.ts';
-import { createAuthority, issueCertificate, type Authority } from '../../src/platform/os/pki.ts';
+import { createAuthority, issueCertificate, type Authority } from '../../src/platform/os/crypto/pki.ts';
 import { findCachedTool } from '../tools.ts';
 import { EtcdProcess, freePorts } from './etcd-process.ts';
 import { drydock } from './live-cluster.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
+import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { requires } from '../requirements.ts';
 import { describeFlavours } from './etcd-flavours.ts';
 import { EtcdProcess } from './etcd-process.ts';

@@ -10,7 +10,7 @@ import { WebSocket } from 'ws';
 
 import { concatBytes } from '../../src/base/bytes.ts';
 import { flag, frameType, preface } from '../../src/grpc/frame.ts';
-import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
+import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { data, frame, headers, hello, message, settings, uint32 } from '../grpc/wire.ts';
 import { requires } from '../requirements.ts';
 import { EtcdProcess, startCluster } from './etcd-process.ts';

@@ -1,5 +1,5 @@
 // oxlint-disable-next-line import/no-unassigned-import -- imported for what it adds to Reflect
-import '../../src/platform/os/reflect-metadata.ts';
+import '../../src/platform/os/crypto/reflect-metadata.ts';
 
 import { PemConverter, X509Certificate as PeculiarCertificate, X509CrlGenerator } from '@peculiar/x509';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { connect as tlsConnect, type TLSSocket } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import { type Authority, createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
+import { type Authority, createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { requires } from '../requirements.ts';
 import { EtcdProcess, freePorts, type EtcdOptions, type Flavour } from './etcd-process.ts';
 import { base64, call, gateway } from './etcd-tools.ts';

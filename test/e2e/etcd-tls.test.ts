@@ -6,7 +6,7 @@ import { connect as tlsConnect, type ConnectionOptions } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
+import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { requires } from '../requirements.ts';
 import { EtcdProcess, freePorts, type EtcdOptions } from './etcd-process.ts';
 import { base64, call, etcdctl, etcdctlOk, gateway, runDrydock, type CallOptions } from './etcd-tools.ts';

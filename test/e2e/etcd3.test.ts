@@ -23,7 +23,7 @@ import {
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
+import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { describeFlavours } from './etcd-flavours.ts';
 import { EtcdProcess } from './etcd-process.ts';
 import { eventually } from './etcd-tools.ts';

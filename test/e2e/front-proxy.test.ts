@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import type { TlsMaterial } from '../../src/platform/network.ts';
-import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
+import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { ApiServerProcess } from './apiserver-process.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-front-proxy-'));

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
-import { loadTlsMaterial } from '../../src/platform/os/tls.ts';
+import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 export const drydock = join(root, 'dist/program/cli/drydock.js');

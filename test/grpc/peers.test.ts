@@ -16,7 +16,7 @@ import type { GrpcMethod } from '../../src/grpc/service.ts';
 import type { GrpcError, GrpcStatus } from '../../src/grpc/status.ts';
 import type { Listener } from '../../src/platform/network.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
-import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
+import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { requires } from '../requirements.ts';
 

@@ -17,8 +17,8 @@ import {
   issueCertificate,
   loadAuthority,
   requestCertificate,
-} from '../../src/platform/os/pki.ts';
-import { loadTlsMaterial } from '../../src/platform/os/tls.ts';
+} from '../../src/platform/os/crypto/pki.ts';
+import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'drydock-cas-'));
 afterAll(() => rmSync(root, { recursive: true, force: true }));

@@ -12,8 +12,8 @@ import {
   replicationControllers,
   services,
 } from '../../src/client/resources.ts';
-import { certificateSignerOf } from '../../src/platform/os/os-certificate-signer.ts';
-import { loadAuthority, requestCertificate } from '../../src/platform/os/pki.ts';
+import { certificateSignerOf } from '../../src/platform/os/crypto/certificate-signer.ts';
+import { loadAuthority, requestCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';

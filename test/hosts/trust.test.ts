@@ -7,7 +7,7 @@ import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { configMaps, nodes, pods, services } from '../../src/client/resources.ts';
-import { createSelfSigned } from '../../src/platform/os/pki.ts';
+import { createSelfSigned } from '../../src/platform/os/crypto/pki.ts';
 import { drydock, eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { TestCluster } from './test-cluster.ts';

@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import { DiskError } from '../../src/platform/errors.ts';
-import { LmdbBackends } from '../../src/platform/os/lmdb-backend.ts';
+import { LmdbBackends } from '../../src/platform/os/disk/lmdb-backend.ts';
 import { backendCompliance } from './backend.compliance.ts';
 
 backendCompliance(

@@ -1,11 +1,11 @@
 // oxlint-disable-next-line import/no-unassigned-import -- imported for what it adds to Reflect
-import '../../src/platform/os/reflect-metadata.ts';
+import '../../src/platform/os/crypto/reflect-metadata.ts';
 
 import { webcrypto } from 'node:crypto';
 import { Pkcs10CertificateRequestGenerator } from '@peculiar/x509';
 import { describe, expect, it } from 'vitest';
 
-import { checkCertificateRequest } from '../../src/platform/os/os-certificate-request.ts';
+import { checkCertificateRequest } from '../../src/platform/os/crypto/certificate-request.ts';
 
 const rsa = { publicExponent: new Uint8Array([1, 0, 1]), modulusLength: 2048 };
 

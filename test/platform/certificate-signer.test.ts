@@ -7,8 +7,8 @@ import { afterAll, expect, it } from 'vitest';
 import { expiryMillis } from '../../src/api/certificates/certificate.ts';
 import { readRequest, requestBytes } from '../../src/api/certificates/request.ts';
 import { must } from '../../src/base/assert.ts';
-import { certificateSignerOf } from '../../src/platform/os/os-certificate-signer.ts';
-import { authorityOf, createAuthority } from '../../src/platform/os/pki.ts';
+import { certificateSignerOf } from '../../src/platform/os/crypto/certificate-signer.ts';
+import { authorityOf, createAuthority } from '../../src/platform/os/crypto/pki.ts';
 import { certificateRequest } from '../controllers/certificates/requests.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-signer-'));

@@ -10,7 +10,7 @@ import { GrpcServer } from '../../src/grpc/server.ts';
 import { runContained } from '../../src/platform/containment.ts';
 import { requestBodyBytesMax } from '../../src/platform/http.ts';
 import { createOsContainment } from '../../src/platform/os/os-containment.ts';
-import { OsHttp } from '../../src/platform/os/os-http.ts';
+import { OsHttp } from '../../src/platform/os/http/os-http.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { FakeClock } from '../client/fake-platform.ts';
 import { recordingContainment } from '../recording-containment.ts';

@@ -20,7 +20,7 @@ import { readAll } from '../../src/client/server-pool.ts';
 import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../../src/platform/http.ts';
 import type { Address, TlsMaterial } from '../../src/platform/network.ts';
 import { createOsPlatform, type OsPlatform } from '../../src/platform/os/os-platform.ts';
-import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
+import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 
 let folder = '';
 let first: TlsMaterial;

@@ -15,18 +15,18 @@ import type { LinkEvents } from '../../src/platform/links.ts';
 import type { Listener } from '../../src/platform/network.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
 import { requestBodyBytesMax } from '../../src/platform/http.ts';
-import { linkSilenceMillisMax } from '../../src/platform/os/os-links.ts';
+import { linkSilenceMillisMax } from '../../src/platform/os/net/os-links.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import {
   createAuthority,
   issueCertificate,
   loadAuthority,
   saveTlsMaterial,
-} from '../../src/platform/os/pki.ts';
-import type { Authority } from '../../src/platform/os/pki.ts';
-import { linkOverPort } from '../../src/platform/os/port-links.ts';
-import { loadTlsMaterial } from '../../src/platform/os/tls.ts';
-import type { TlsMaterial } from '../../src/platform/os/tls.ts';
+} from '../../src/platform/os/crypto/pki.ts';
+import type { Authority } from '../../src/platform/os/crypto/pki.ts';
+import { linkOverPort } from '../../src/platform/os/net/port-links.ts';
+import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
+import type { TlsMaterial } from '../../src/platform/os/net/tls.ts';
 
 let folder = '';
 let authority: Authority;

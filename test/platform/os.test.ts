@@ -7,7 +7,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { BrowserClock } from '../../src/platform/browser/browser-clock.ts';
 import { browserRandom } from '../../src/platform/browser/browser-random.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
-import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
+import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { clockCompliance } from './clock.compliance.ts';
 import { diskCompliance } from './disk.compliance.ts';
 import { filesCompliance } from './files.compliance.ts';

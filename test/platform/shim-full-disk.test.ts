@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
-import { OsProcesses } from '../../src/platform/os/os-processes.ts';
+import { OsProcesses } from '../../src/platform/os/process/os-processes.ts';
 import { requires } from '../requirements.ts';
 
 it('records the exit code of a program that has filled the disk', requires('namespaces'), async () => {

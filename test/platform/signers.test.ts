@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 // oxlint-disable-next-line import/no-unassigned-import -- imported for what it adds to Reflect
-import '../../src/platform/os/reflect-metadata.ts';
+import '../../src/platform/os/crypto/reflect-metadata.ts';
 
 import { webcrypto } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -12,8 +12,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { emptyBytes } from '../../src/base/bytes.ts';
 import type { Identity, Listener, TlsMaterial } from '../../src/platform/network.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
-import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
-import type { Authority } from '../../src/platform/os/pki.ts';
+import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
+import type { Authority } from '../../src/platform/os/crypto/pki.ts';
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 

@@ -6,7 +6,7 @@ import type { ApiClient } from '../../src/client/api-client.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { configMaps, pods } from '../../src/client/resources.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
-import { loadTlsMaterial } from '../../src/platform/os/tls.ts';
+import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
 import { Writer } from '../hosts/test-cluster.ts';
 import { requires } from '../requirements.ts';
 import { Workspace, type Build } from './builds.ts';

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { createAuthority, issueCertificate, type Authority } from '../../../src/platform/os/pki.ts';
+import { createAuthority, issueCertificate, type Authority } from '../../../src/platform/os/crypto/pki.ts';
 import {
   cpuMillis,
   freePort,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { crc32c } from '../../../src/base/crc32c.ts';
-import { OsDisk } from '../../../src/platform/os/os-disk.ts';
+import { OsDisk } from '../../../src/platform/os/disk/os-disk.ts';
 import { Wal } from '../../../src/wal/wal.ts';
 import type { WalRecord } from '../../../src/wal/wal.ts';
 

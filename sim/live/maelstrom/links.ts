@@ -2,7 +2,7 @@ import { NetworkError } from '../../../src/platform/errors.ts';
 import type { Link, LinkEvents, Links } from '../../../src/platform/links.ts';
 import type { Address, Listener } from '../../../src/platform/network.ts';
 import type { Clock, Timer } from '../../../src/platform/clock.ts';
-import { decodeFrame, encodeFrame } from '../../../src/platform/os/link-frames.ts';
+import { decodeFrame, encodeFrame } from '../../../src/platform/os/net/link-frames.ts';
 import type { Body, Envelope } from './node.ts';
 
 /** A link's packet on Maelstrom's network, which drops messages silently. */

@@ -5,17 +5,17 @@ import { Option, type Command } from 'commander';
 
 import { ApiServer, defaultVersion } from '../../apiserver/api-server.ts';
 import { NetworkError } from '../../platform/errors.ts';
-import { checkCertificateRequest } from '../../platform/os/os-certificate-request.ts';
+import { checkCertificateRequest } from '../../platform/os/crypto/certificate-request.ts';
 import {
   disableParallelScavengeOnFewCores,
   limitHeapGrowth,
   limitInlining,
   optimizeSooner,
 } from '../../platform/os/engine-limits.ts';
-import { gzipIfLarge } from '../../platform/os/gzip.ts';
+import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { StorageMediaType } from '../../apiserver/storage/stored-value.ts';
-import { readProcessMetrics } from '../../platform/os/process-facts.ts';
+import { readProcessMetrics } from '../../platform/os/process/own-metrics.ts';
 import { flagGroups, type FlagName } from '../flags/apiserver/flag-table.ts';
 import { readAdmission } from '../flags/apiserver/admission.ts';
 import { administratorFile } from '../../host/pki/apiserver-administrator.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { loadAuthority } from '../../platform/os/pki.ts';
+import { loadAuthority } from '../../platform/os/crypto/pki.ts';
 import { UserError } from '../../base/user-error.ts';
 import { textTable } from '../output/tables.ts';
 import { defaultDataDirectory } from '../../host/machine-address.ts';

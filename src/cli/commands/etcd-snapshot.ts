@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import { rejectEtcdDirectory } from '../../etcd/storage/foreign-data.ts';
 import { restoreDataDirectory } from '../../etcd/storage/restore.ts';
 import { SnapshotFileError } from '../../etcd/storage/snapshot-file.ts';
-import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
+import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readInitialCluster } from '../flags/etcd/flags.ts';

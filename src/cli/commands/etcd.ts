@@ -7,7 +7,7 @@ import { EtcdService, type EtcdServiceOptions } from '../../etcd/server/etcd-ser
 import { etcdVersion } from '../../etcd/membership/cluster-version.ts';
 import { rejectEtcdDirectory } from '../../etcd/storage/foreign-data.ts';
 import { limitHeapGrowth } from '../../platform/os/engine-limits.ts';
-import { OsDisk, withoutSync } from '../../platform/os/os-disk.ts';
+import { OsDisk, withoutSync } from '../../platform/os/disk/os-disk.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { Wal } from '../../wal/wal.ts';
 import { UserError } from '../../base/user-error.ts';

@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import type { Command } from 'commander';
 
 import type { Logger } from '../../platform/logger.ts';
-import { readProcessMetrics } from '../../platform/os/process-facts.ts';
+import { readProcessMetrics } from '../../platform/os/process/own-metrics.ts';
 import { Scheduler } from '../../scheduler/scheduler.ts';
 import { SchedulerMetrics } from '../../scheduler/driver/scheduler-metrics.ts';
 import { connect } from '../../host/api-connection.ts';

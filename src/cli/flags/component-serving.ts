@@ -94,7 +94,7 @@ async function loadSelfSigned(
   const request = { commonName: component, hosts: certificateHosts([host]), days: selfSignedDays };
   const directory = flags['cert-dir'];
   if (directory === undefined) {
-    const { createSelfSigned } = await import('../../platform/os/pki.ts');
+    const { createSelfSigned } = await import('../../platform/os/crypto/pki.ts');
     return createSelfSigned(request);
   }
   const path = join(String(directory), component);

@@ -23,7 +23,7 @@ import { addressOf } from '../../etcd/membership/cluster.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { isProcessAlive } from '../../platform/os/process-stat.ts';
+import { isProcessAlive } from '../../platform/os/process/process-stat.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { formatAddress } from '../../cluster/address.ts';
 import { loadCertificate } from '../pki/certificates.ts';

@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { restoreDataDirectory } from '../../etcd/storage/restore.ts';
 import { hashBytes, SnapshotFileError } from '../../etcd/storage/snapshot-file.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
-import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
+import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';

@@ -6,7 +6,7 @@ import { isApiError } from '../../api/meta/status.ts';
 import { must } from '../../base/assert.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
-import { tlsFiles } from '../../platform/os/tls.ts';
+import { tlsFiles } from '../../platform/os/net/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';

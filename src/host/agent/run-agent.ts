@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { startAgent, type AgentAdapters } from '../../cluster/agent/agent.ts';
 import type { ProxyMode } from '../../cluster/agent/network.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
-import { OsDatagrams } from '../../platform/os/os-datagrams.ts';
+import { OsDatagrams } from '../../platform/os/net/os-datagrams.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { createComponentPlatform, withDirectoryLocked } from '../component.ts';
 import { isMachineStopping } from '../machine-stopping.ts';

@@ -1,6 +1,6 @@
 import { stringify } from 'yaml';
 
-import type { TlsMaterial } from '../../platform/os/tls.ts';
+import type { TlsMaterial } from '../../platform/os/net/tls.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 

@@ -24,7 +24,8 @@ export async function ensureAdministrator(
   // If the address has changed, write a new kubeconfig with the same CA.
   if (!existsSync(configPath) || !readFileSync(configPath, 'utf8').includes(httpsUrl(address))) {
     // Import lazily: loading the certificate library takes longer than starting a server.
-    const { createAuthority, issueCertificate, loadAuthority } = await import('../../platform/os/pki.ts');
+    const { createAuthority, issueCertificate, loadAuthority } =
+      await import('../../platform/os/crypto/pki.ts');
     const ca = existsSync(caPath)
       ? await loadAuthority(directory)
       : await createAuthority(directory, 'drydock-apiserver-ca');

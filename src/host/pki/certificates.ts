@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { DiskError } from '../../platform/errors.ts';
 import type { TlsPolicy } from '../../platform/network.ts';
-import { loadTlsMaterial, nextSuffix, tlsFiles, type TlsMaterial } from '../../platform/os/tls.ts';
+import { loadTlsMaterial, nextSuffix, tlsFiles, type TlsMaterial } from '../../platform/os/net/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { UserError } from '../../base/user-error.ts';
 

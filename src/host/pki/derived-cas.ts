@@ -10,8 +10,8 @@ import { createECDH, createPrivateKey, hkdfSync, X509Certificate, type KeyObject
 import { join } from 'node:path';
 
 import { must } from '../../base/assert.ts';
-import type { Authority } from '../../platform/os/pki.ts';
-import { authorityKeyFile, tlsFiles } from '../../platform/os/tls.ts';
+import type { Authority } from '../../platform/os/crypto/pki.ts';
+import { authorityKeyFile, tlsFiles } from '../../platform/os/net/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readTextIfExists } from '../files/config-file.ts';
@@ -74,7 +74,7 @@ function deriveKey(cluster: ClusterCa, { commonName }: DerivedCa): KeyObject {
 /** Returns the CA for signing. Its certificates differ between calls only in serial number and signature. */
 export async function deriveCa(cluster: ClusterCa, ca: DerivedCa): Promise<Authority> {
   // The X.509 library takes 200 ms to load, and most server starts do not need it.
-  const { createAuthorityForKey } = await import('../../platform/os/pki.ts');
+  const { createAuthorityForKey } = await import('../../platform/os/crypto/pki.ts');
   return createAuthorityForKey(ca.commonName, deriveKey(cluster, ca), cluster.cert);
 }
 

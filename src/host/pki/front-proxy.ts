@@ -32,7 +32,7 @@ export async function issueFrontProxyCertificate(
   pkiDirectory: string,
   cluster: ClusterCa,
 ): Promise<TlsMaterial> {
-  const { issueCertificate, saveTlsMaterial } = await import('../../platform/os/pki.ts');
+  const { issueCertificate, saveTlsMaterial } = await import('../../platform/os/crypto/pki.ts');
   const ca = await ensureCaCertificate(pkiDirectory, cluster, derivedCas.frontProxy);
   const request = { commonName: clientName, organizations: [], hosts: [] };
   const material = {

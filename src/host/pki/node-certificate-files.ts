@@ -6,7 +6,7 @@ import { join } from 'node:path';
 
 import type { NodeCertificate, NodeCertificateStore } from '../../cluster/certificates/node-certificates.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
-import { nextSuffix, tlsFiles } from '../../platform/os/tls.ts';
+import { nextSuffix, tlsFiles } from '../../platform/os/net/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 
 const locations = {
@@ -18,7 +18,8 @@ const locations = {
 export function nodeCertificateFiles(pkiDirectory: string): NodeCertificateStore {
   return {
     // The X.509 library takes 200 ms to load, and an agent needs it once in months.
-    createRequest: async (subject) => (await import('../../platform/os/pki.ts')).requestCertificate(subject),
+    createRequest: async (subject) =>
+      (await import('../../platform/os/crypto/pki.ts')).requestCertificate(subject),
     save(kind, issued) {
       const { subdirectory } = locations[kind];
       if (subdirectory !== '') {

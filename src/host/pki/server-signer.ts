@@ -15,8 +15,8 @@ export function createSigner(
 ): SignCertificate {
   return async (request, terms) => {
     // The X.509 library is slow to load, and a server may never have to sign.
-    const { authorityOf } = await import('../../platform/os/pki.ts');
-    const { certificateSignerOf } = await import('../../platform/os/os-certificate-signer.ts');
+    const { authorityOf } = await import('../../platform/os/crypto/pki.ts');
+    const { certificateSignerOf } = await import('../../platform/os/crypto/certificate-signer.ts');
     const isServing = terms.signerName === kubeletServingSigner;
     if (isServing && (await isKubeletCaTrusted())) {
       return certificateSignerOf(await deriveCa(cluster, derivedCas.kubeletServing))(request, terms);

@@ -4,7 +4,7 @@ import { clientTrust } from '../../apiserver/bootstrap/client-trust.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Http } from '../../platform/http.ts';
 import type { TlsMaterial } from '../../platform/network.ts';
-import { OsHttp } from '../../platform/os/os-http.ts';
+import { OsHttp } from '../../platform/os/http/os-http.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { loadCertificate, watchCertificate } from './certificates.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
@@ -14,8 +14,8 @@ import { ensureFrontProxyCertificate, frontProxyDirectoryOf, requestHeaderOf } f
 import { KubeletCaRollout } from '../../cluster/certificates/kubelet-ca-rollout.ts';
 import { createSigner } from './server-signer.ts';
 import type { ServerTrust } from '../../cluster/server/control-plane.ts';
-import { checkCertificateRequest } from '../../platform/os/os-certificate-request.ts';
-import { authorityKeyFile } from '../../platform/os/tls.ts';
+import { checkCertificateRequest } from '../../platform/os/crypto/certificate-request.ts';
+import { authorityKeyFile } from '../../platform/os/net/tls.ts';
 
 export interface ServerTrustOptions {
   readonly config: ServerConfig;

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 
-import type { SelfSignedRequest } from '../../platform/os/pki.ts';
+import type { SelfSignedRequest } from '../../platform/os/crypto/pki.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { UserError } from '../../base/user-error.ts';
 import { usageError } from '../options.ts';
@@ -70,7 +70,7 @@ export async function ensureSelfSigned(
 ): Promise<{ readonly cert: string; readonly key: string }> {
   if (!existsSync(paths.cert) || !existsSync(paths.key)) {
     // Import lazily: loading the certificate library takes longer than starting a server.
-    const { createSelfSigned } = await import('../../platform/os/pki.ts');
+    const { createSelfSigned } = await import('../../platform/os/crypto/pki.ts');
     const created = await createSelfSigned(request);
     writeFileAtomically(paths.key, created.key);
     writeFileAtomically(paths.cert, created.cert);

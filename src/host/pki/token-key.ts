@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 
 import type { KeyRing } from '../../platform/credentials.ts';
-import { openKeyRing } from '../../platform/os/os-key-ring.ts';
+import { openKeyRing } from '../../platform/os/crypto/key-ring.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { UserError } from '../../base/user-error.ts';

@@ -5,8 +5,8 @@ import { createReadStream, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { runControlPlane, type ControlPlaneAdapters } from '../../cluster/server/control-plane.ts';
-import { gzipIfLarge } from '../../platform/os/gzip.ts';
-import { authorityKeyFile, tlsFiles } from '../../platform/os/tls.ts';
+import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
+import { authorityKeyFile, tlsFiles } from '../../platform/os/net/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { consoleFiles } from '../console-files.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';

@@ -5,7 +5,7 @@ import { ApiError } from '../../api/meta/status.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { tlsFiles } from '../../platform/os/tls.ts';
+import { tlsFiles } from '../../platform/os/net/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 import { httpsUrl } from '../../cluster/address.ts';

@@ -111,7 +111,7 @@ function serverCertificateFiles(directory: string, config: ServerConfig): Server
   return {
     isDue: (nowMillis) => isDue(config.pkiDirectory, 'client', nowMillis),
     async renew() {
-      const { loadAuthority } = await import('../../platform/os/pki.ts');
+      const { loadAuthority } = await import('../../platform/os/crypto/pki.ts');
       await issueServerCertificates(await loadAuthority(config.pkiDirectory), directory, config);
     },
   };

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 
 import { AddressRange } from '../../apiserver/services/address-range.ts';
 import { must } from '../../base/assert.ts';
-import type { Authority } from '../../platform/os/pki.ts';
+import type { Authority } from '../../platform/os/crypto/pki.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { authorityKeyFile, tlsFiles } from '../../platform/os/tls.ts';
+import { authorityKeyFile, tlsFiles } from '../../platform/os/net/tls.ts';
 import { makeDirectory, writeFileAtomically } from '../files/atomic-file.ts';
 import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
 import { serverComponents, serverUser } from '../../cluster/settings.ts';
@@ -25,7 +25,7 @@ export const kubeconfigFile = 'kubeconfig';
 /**
  * Imports the certificate library lazily. It takes 200 ms to load, and an existing server rarely needs it.
  */
-const loadPki = () => import('../../platform/os/pki.ts');
+const loadPki = () => import('../../platform/os/crypto/pki.ts');
 
 /**
  * Creates the CA and all files of a new cluster's first server. `server.json` is written last, because its

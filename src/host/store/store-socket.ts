@@ -2,7 +2,7 @@ import { chmodSync, rmSync } from 'node:fs';
 
 import { EtcdService } from '../../etcd/server/etcd-service.ts';
 import type { Member } from '../../etcd/member/member.ts';
-import { createBcrypt } from '../../platform/os/os-bcrypt.ts';
+import { createBcrypt } from '../../platform/os/crypto/bcrypt.ts';
 import type { Platform } from '../../platform/platform.ts';
 
 /**

@@ -4,7 +4,7 @@ import { deferred, type Deferred } from '../../base/deferred.ts';
 import { EtcdError, type GrpcCode } from '../../etcd/errors.ts';
 import { LinkEtcdClient } from '../../etcd/client/link-client.ts';
 import type { MemberOptions } from '../../etcd/member/options.ts';
-import { linkOverPort } from '../../platform/os/port-links.ts';
+import { linkOverPort } from '../../platform/os/net/port-links.ts';
 import { UserError } from '../../base/user-error.ts';
 import { takeStoreThread } from './spare-thread.ts';
 import { administrationMethods, type StoreAdministration } from './store-administration.ts';

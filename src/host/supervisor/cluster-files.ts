@@ -8,10 +8,10 @@ import {
   type Authority,
   loadAuthority,
   saveTlsMaterial,
-} from '../../platform/os/pki.ts';
+} from '../../platform/os/crypto/pki.ts';
 import { DiskError } from '../../platform/errors.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
-import { authorityKeyFile, tlsFiles, type TlsMaterial } from '../../platform/os/tls.ts';
+import { authorityKeyFile, tlsFiles, type TlsMaterial } from '../../platform/os/net/tls.ts';
 import { loadCertificate } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
 import { planCluster, type ClusterPlan, type SavedPlan, tokenKeyFile } from './cluster-plan.ts';

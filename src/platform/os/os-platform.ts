@@ -17,14 +17,14 @@ import type { Platform } from '../platform.ts';
 import { ConsoleLogger } from './console-logger.ts';
 import { OsClock } from './os-clock.ts';
 import { createOsContainment } from './os-containment.ts';
-import { OsDisk } from './os-disk.ts';
-import { OsFiles } from './os-files.ts';
-import { OsHttp } from './os-http.ts';
-import { OsLinks } from './os-links.ts';
-import { OsProcesses } from './os-processes.ts';
+import { OsDisk } from './disk/os-disk.ts';
+import { OsFiles } from './disk/os-files.ts';
+import { OsHttp } from './http/os-http.ts';
+import { OsLinks } from './net/os-links.ts';
+import { OsProcesses } from './process/os-processes.ts';
 import { OsRandom } from './os-random.ts';
-import { OsStreams } from './os-streams.ts';
-import type { TlsMaterial } from './tls.ts';
+import { OsStreams } from './net/os-streams.ts';
+import type { TlsMaterial } from './net/tls.ts';
 
 export interface OsPlatformOptions {
   readonly hostname: string;

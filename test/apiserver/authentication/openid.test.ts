@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { readAuthenticationConfiguration } from '../../../src/apiserver/authentication/openid/configuration.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import type { HttpRequest } from '../../../src/platform/http.ts';
-import { verifyToken } from '../../../src/platform/os/os-token-verifier.ts';
+import { verifyToken } from '../../../src/platform/os/crypto/token-verifier.ts';
 import { Harness } from '../harness.ts';
 import type { Json } from '../harness.ts';
 import { testPlatform } from '../test-platform.ts';

@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 
 import { simulatedKeyRing } from '../../../sim/core/simulated-key-ring.ts';
-import { openKeyRing } from '../../../src/platform/os/os-key-ring.ts';
+import { openKeyRing } from '../../../src/platform/os/crypto/key-ring.ts';
 import { Harness, pod, pods } from '../harness.ts';
 import type { Json } from '../harness.ts';
 import { settle } from '../test-platform.ts';

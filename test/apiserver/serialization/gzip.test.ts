@@ -6,7 +6,7 @@ import { gunzipSync } from 'node:zlib';
 import { beforeAll, expect, it, vi } from 'vitest';
 
 import { emptyBytes } from '../../../src/base/bytes.ts';
-import { gzipIfLarge } from '../../../src/platform/os/gzip.ts';
+import { gzipIfLarge } from '../../../src/platform/os/http/gzip.ts';
 import { configMap, configMaps, Harness } from '../harness.ts';
 
 const headers = { 'accept-encoding': 'br, gzip' };

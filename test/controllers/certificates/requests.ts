@@ -1,5 +1,5 @@
 // oxlint-disable-next-line import/no-unassigned-import -- imported for what it adds to Reflect
-import '../../../src/platform/os/reflect-metadata.ts';
+import '../../../src/platform/os/crypto/reflect-metadata.ts';
 
 import { webcrypto } from 'node:crypto';
 import { Pkcs10CertificateRequestGenerator, SubjectAlternativeNameExtension } from '@peculiar/x509';

@@ -13,9 +13,9 @@ import type { GrpcStatus } from '../../../src/grpc/status.ts';
 import { type AuthInfo, AuthStore } from '../../../src/mvcc/auth/auth-store.ts';
 import { MemoryBackend } from '../../../src/mvcc/memory-backend.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
-import { createBcrypt } from '../../../src/platform/os/os-bcrypt.ts';
+import { createBcrypt } from '../../../src/platform/os/crypto/bcrypt.ts';
 import { OsRandom } from '../../../src/platform/os/os-random.ts';
-import { openTokenSigner } from '../../../src/platform/os/os-token-signer.ts';
+import { openTokenSigner } from '../../../src/platform/os/crypto/token-signer.ts';
 import type { Index } from '../../../src/raft/types.ts';
 
 class ManualClock implements Clock {

@@ -9,7 +9,7 @@ import type { EtcdServer } from '../../../src/etcd/member/etcd-server.ts';
 import { exponentialBounds, Metrics } from '../../../src/base/metrics.ts';
 import type { CallEvents, ServerCall, StreamingMethod, UnaryMethod } from '../../../src/grpc/service.ts';
 import type { HttpHandler } from '../../../src/platform/http.ts';
-import { readProcessMetrics } from '../../../src/platform/os/process-facts.ts';
+import { readProcessMetrics } from '../../../src/platform/os/process/own-metrics.ts';
 import { memberId, noMember } from '../../../src/raft/types.ts';
 
 /** Returns the endpoints of a fake member that has only what the health checks use. */

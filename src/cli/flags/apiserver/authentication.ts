@@ -3,7 +3,7 @@ import { parse } from 'yaml';
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import { readAuthenticationConfiguration } from '../../../apiserver/authentication/openid/configuration.ts';
 import type { AuthenticationConfiguration } from '../../../apiserver/authentication/openid/configuration.ts';
-import { verifyToken } from '../../../platform/os/os-token-verifier.ts';
+import { verifyToken } from '../../../platform/os/crypto/token-verifier.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
 import { readWebhook } from '../webhook-config.ts';

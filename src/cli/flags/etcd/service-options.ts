@@ -1,9 +1,9 @@
 import type { ClusterConfig, ConfiguredMember } from '../../../etcd/membership/cluster.ts';
 import type { EtcdServiceOptions } from '../../../etcd/server/etcd-service.ts';
-import { LmdbBackends } from '../../../platform/os/lmdb-backend.ts';
-import { createBcrypt } from '../../../platform/os/os-bcrypt.ts';
-import { openTokenSigner } from '../../../platform/os/os-token-signer.ts';
-import { readProcessMetrics } from '../../../platform/os/process-facts.ts';
+import { LmdbBackends } from '../../../platform/os/disk/lmdb-backend.ts';
+import { createBcrypt } from '../../../platform/os/crypto/bcrypt.ts';
+import { openTokenSigner } from '../../../platform/os/crypto/token-signer.ts';
+import { readProcessMetrics } from '../../../platform/os/process/own-metrics.ts';
 import { readAutoCompaction, readInitialCluster, readUrls, type EtcdFlags, type EtcdUrl } from './flags.ts';
 import { durationMillis } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import type { ServerTls } from '../../../platform/http.ts';
 import type { TlsPolicy } from '../../../platform/network.ts';
-import type { TlsMaterial } from '../../../platform/os/tls.ts';
+import type { TlsMaterial } from '../../../platform/os/net/tls.ts';
 import type { EtcdFlags, EtcdUrl } from './flags.ts';
 import { listValue } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';

@@ -1,0 +1,879 @@
+/**
+ * The production implementation of mvcc's Backend, on LMDB. docs/design/storage.md explains the choice.
+ *
+ * Records are packed into blocks, each of which is one LMDB value (see lmdb-backend-block.ts). The heap holds
+ * only each block's first revision, and contents are read from LMDB's pages. Data that is not durable yet is
+ * held in memory and read from there: the uncommitted step, the tail of records that are not in a block yet,
+ * and the blocks that are being written. LMDB writes transactions on its own thread.
+ *
+ * LmdbBackends is the only entry point. A directory is open in at most one backend and one process.
+ *
+ * Invariants (B2 and B3 are those of the Backend interface in mvcc):
+ * - L1: an LMDB transaction contains whole steps, in order, and only one is in flight. This gives B2.
+ * - L2: blocks are immutable. A deletion creates a new block with the same or a later first revision, so open
+ *   views are unaffected. This gives B3.
+ * - L3: a block's bytes leave the heap only after its transaction is durable (synced, not just visible) and
+ *   the read transaction has been renewed.
+ * - L4: blocks are ordered and do not overlap.
+ */
+
+import { statSync } from 'node:fs';
+
+import { open } from 'lmdb';
+import type { Database, RootDatabase, Transaction } from 'lmdb';
+
+import { assert, must } from '../../../base/assert.ts';
+import { deferred } from '../../../base/deferred.ts';
+import type { Deferred } from '../../../base/deferred.ts';
+import { compareStrings } from '../../../base/order.ts';
+import type { Backend, Backends, BackendView, VisitRecord } from '../../../mvcc/backend.ts';
+import { recordKeyBytes } from '../../../mvcc/memory-backend.ts';
+
+import type { DiskFile, DiskLock } from '../../disk.ts';
+import { DiskError, replaceMemberRemedy } from '../../errors.ts';
+import { BlockReader, encodeBlocks } from './lmdb-block.ts';
+import type { RevisionRecord } from './lmdb-block.ts';
+import { OsDisk } from './os-disk.ts';
+
+export interface LmdbBackendOptions {
+  /** The longest delay before committed data is written to disk. etcd uses 100 ms. */
+  readonly commitMillis?: number;
+}
+
+const commitMillisDefault = 100;
+/** A write also starts once this many operations (as in etcd) or bytes are pending. */
+const commitOperationsMax = 10_000;
+const commitBytesMax = 2 * 1024 * 1024;
+/** Blocks with deleted records are repacked once there are this many, which takes about 1 ms. */
+const editedBlocksMax = 256;
+/** The tail is packed into blocks at this size, so that its records die young and are cheap to collect. */
+const tailRecordsMax = 1024;
+/** Above this many pending bytes, `drained` makes the caller wait. */
+const pendingBytesMax = 32 * 1024 * 1024;
+/** Size of the cache of recently written blocks. Most reads are for recent writes. */
+const cachedBytesMax = 4 * 1024 * 1024;
+/** The size of the memory map. It reserves address space only; the file grows as needed. */
+const mapBytes = 64 * 1024 ** 3;
+const formatVersion = 1;
+const dataFile = 'data.mdb';
+
+/** Totals that are stored with every transaction, because recomputing them at startup would be too slow. */
+interface Counts {
+  readonly format: number;
+  readonly records: number;
+  readonly liveBytes: number;
+}
+
+/** An immutable run of consecutive records (L2). */
+class Block {
+  /** The block's first revision, which is its key. */
+  readonly main: number;
+  readonly sub: number;
+  /** The block's contents, while they are in the heap. */
+  bytes: Uint8Array | undefined;
+  /** One byte per record, set to 1 if the record was deleted since the last seal. */
+  dead: Uint8Array | undefined;
+  deadCount = 0;
+
+  constructor(main: number, sub: number, bytes?: Uint8Array) {
+    this.main = main;
+    this.sub = sub;
+    this.bytes = bytes;
+  }
+}
+
+/** A record that is not in a block yet. */
+interface TailRecord extends RevisionRecord {
+  deleted: boolean;
+}
+
+/** A block to write in the next transaction, or to delete if `bytes` is undefined. */
+interface BlockWrite {
+  readonly block: Block;
+  readonly bytes: Uint8Array | undefined;
+}
+
+/** Opens LMDB environments, each in its own directory. */
+export class LmdbBackends implements Backends {
+  readonly #options: LmdbBackendOptions;
+
+  constructor(options: LmdbBackendOptions = {}) {
+    this.#options = options;
+  }
+
+  async open(directory: string): Promise<LmdbBackend> {
+    const disk = new OsDisk();
+    await disk.makeDirectory(directory);
+    const lock = await disk.lock(directory);
+    try {
+      await checkMetaPages(directory);
+      const root = openEnvironment(directory);
+      try {
+        const backend = new LmdbBackend(directory, root, lock, this.#options);
+        // LMDB syncs its file, but not the directory entries of new files.
+        await disk.syncDirectory(directory);
+        await disk.syncDirectory(`${directory}/..`);
+        return backend;
+      } catch (error) {
+        await root.close();
+        throw error;
+      }
+    } catch (error) {
+      await lock.release();
+      throw error;
+    }
+  }
+}
+
+export class LmdbBackend implements Backend {
+  readonly failed: Promise<Error>;
+  onDurable?: (millis: number) => void;
+  readonly #directory: string;
+  readonly #root: RootDatabase<Counts, string>;
+  readonly #blockTable: Database<Buffer, Buffer>;
+  readonly #valueTable: Database<Buffer, string>;
+  readonly #lock: DiskLock;
+  readonly #commitMillis: number;
+  readonly #failure = deferred<Error>();
+  #error: Error | undefined;
+
+  /** All blocks, sorted by first revision. Each view has a copy. */
+  #blocks: Block[] = [];
+  /** The records after the last block. The first `#tailCommitted` belong to committed steps. */
+  #tail: TailRecord[] = [];
+  #tailCommitted = 0;
+  /** All values as of the last commit. */
+  readonly #values = new Map<string, Uint8Array>();
+  /** The changes of the current, uncommitted step. */
+  readonly #stepDeletes = new Map<number, Set<number>>();
+  readonly #stepValues = new Map<string, Uint8Array | undefined>();
+  #stepOperations = 0;
+
+  /** Changes that are committed but not yet packed into blocks. */
+  #openOperations = 0;
+  #openBytes = 0;
+  readonly #edited = new Set<Block>();
+  /** Writes that are ready but not yet submitted to LMDB. */
+  #blockWrites: BlockWrite[] = [];
+  #valueWrites = new Map<string, Uint8Array | undefined>();
+  #waitingBytes = 0;
+  /** Writes that were submitted to LMDB and are not durable yet. */
+  #writing: readonly BlockWrite[] = [];
+  #writingBytes = 0;
+  #isWriting = false;
+  /** The number of committed steps and of durable steps. */
+  #finished = 0;
+  #durable = 0;
+  #flushes: { readonly step: number; readonly done: Deferred<void> }[] = [];
+  #drained: Deferred<void> | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  /** Durable blocks whose bytes are still in the heap, oldest first. */
+  readonly #cached: Block[] = [];
+  #cachedBytes = 0;
+  /** The most recently read block, cached because scans and deletions are sequential. */
+  #last: { readonly block: Block; readonly reader: BlockReader } | undefined;
+
+  /** The totals as of the last commit. */
+  #counts: Counts = { format: formatVersion, records: 0, liveBytes: 0 };
+  #transient: { readonly from: Uint8Array; readonly reader: BlockReader } | undefined;
+  #liveBytes = 0;
+  #recordCount = 0;
+  #fileBytes = 0;
+  readonly #views = new Set<BackendView>();
+  #lastMain = -1;
+  #lastSub = -1;
+  #closing: Promise<void> | undefined;
+
+  constructor(
+    directory: string,
+    root: RootDatabase<Counts, string>,
+    lock: DiskLock,
+    options: LmdbBackendOptions,
+  ) {
+    this.failed = this.#failure.promise;
+    this.#directory = directory;
+    this.#root = root;
+    this.#lock = lock;
+    this.#commitMillis = options.commitMillis ?? commitMillisDefault;
+    this.#blockTable = root.openDB('blocks', { encoding: 'binary', keyEncoding: 'binary' });
+    this.#valueTable = root.openDB('values', { encoding: 'binary' });
+    this.#load();
+  }
+
+  get liveBytes(): number {
+    return this.#liveBytes;
+  }
+
+  get fileBytes(): number {
+    return this.#fileBytes;
+  }
+
+  get recordCount(): number {
+    return this.#recordCount;
+  }
+
+  /** The size of the data that is not durable yet. */
+  get pendingBytes(): number {
+    return this.#openBytes + this.#waitingBytes + this.#writingBytes;
+  }
+
+  /**
+   * Resolves once at most `pendingBytesMax` bytes are pending, usually immediately. This applies backpressure
+   * to a caller that outruns the disk.
+   */
+  drained(): Promise<void> {
+    if (this.pendingBytes <= pendingBytesMax || this.#error !== undefined) return Promise.resolve();
+    this.#drained ??= deferred<void>();
+    return this.#drained.promise;
+  }
+
+  get(main: number, sub: number): Uint8Array | undefined {
+    if (this.#isStepDeleted(main, sub)) return undefined;
+    const inTail = this.#tailPosition(main, sub);
+    const found = this.#tail[inTail];
+    if (found !== undefined && found.main === main && found.sub === sub) {
+      return found.deleted ? undefined : found.record;
+    }
+    // All blocks precede the tail.
+    if (inTail > 0) return undefined;
+    const block = this.#blocks[blockPosition(this.#blocks, main, sub)];
+    if (block === undefined) return undefined;
+    const reader = this.#transientReader(block);
+    const i = reader.find(main, sub);
+    if (i === undefined || block.dead?.[i] === 1) return undefined;
+    return reader.copy(i);
+  }
+
+  scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub = 0): void {
+    const checked: VisitRecord = (main, sub, record) =>
+      this.#isStepDeleted(main, sub) ? undefined : visit(main, sub, record);
+    if (!scanBlocks(this.#blocks, (block) => this.#reader(block), fromMain, fromSub, endMain, checked))
+      return;
+    for (let i = this.#tailPosition(fromMain, fromSub); i < this.#tail.length; i++) {
+      const { main, sub, record, deleted } = this.#tail[i]!;
+      if (main >= endMain) return;
+      if (!deleted && checked(main, sub, record) === false) return;
+    }
+  }
+
+  value(name: string): Uint8Array | undefined {
+    return this.#stepValues.has(name) ? this.#stepValues.get(name) : this.#values.get(name);
+  }
+
+  values(prefix: string): readonly (readonly [name: string, value: Uint8Array])[] {
+    if (this.#stepValues.size === 0) return valuesOf(this.#values, prefix);
+    const merged = new Map(this.#values);
+    for (const [name, value] of this.#stepValues) setOrDelete(merged, name, value);
+    return valuesOf(merged, prefix);
+  }
+
+  put(main: number, sub: number, record: Uint8Array): void {
+    assert(
+      main > this.#lastMain || (main === this.#lastMain && sub > this.#lastSub),
+      () => `revisions must increase: got ${main}.${sub} after ${this.#lastMain}.${this.#lastSub}`,
+    );
+    this.#lastMain = main;
+    this.#lastSub = sub;
+    this.#tail.push({ main, sub, record, deleted: false });
+    const bytes = record.length + recordKeyBytes;
+    this.#liveBytes += bytes;
+    this.#recordCount++;
+    this.#openBytes += bytes;
+    this.#stepOperations++;
+  }
+
+  delete(main: number, sub: number): void {
+    const length = this.#recordLength(main, sub);
+    assert(length !== undefined, () => `no record at ${main}.${sub}`);
+    const subs = this.#stepDeletes.get(main);
+    if (subs === undefined) this.#stepDeletes.set(main, new Set([sub]));
+    else subs.add(sub);
+    this.#liveBytes -= length + recordKeyBytes;
+    this.#recordCount--;
+    this.#stepOperations++;
+  }
+
+  setValue(name: string, value: Uint8Array | undefined): void {
+    const old = this.value(name);
+    if (old !== undefined) this.#liveBytes -= name.length + old.length;
+    if (value !== undefined) {
+      this.#liveBytes += name.length + value.length;
+      this.#openBytes += name.length + value.length;
+    }
+    this.#stepValues.set(name, value);
+    this.#stepOperations++;
+  }
+
+  commit(): void {
+    if (this.#stepOperations === 0) return;
+    assert(this.#closing === undefined, 'commit to a closed backend');
+    this.#openOperations += this.#stepOperations;
+    this.#stepOperations = 0;
+    this.#finished++;
+    this.#tailCommitted = this.#tail.length;
+    for (const [main, subs] of this.#stepDeletes) for (const sub of subs) this.#markDeleted(main, sub);
+    this.#stepDeletes.clear();
+    for (const [name, value] of this.#stepValues) {
+      setOrDelete(this.#values, name, value);
+      this.#valueWrites.set(name, value);
+    }
+    this.#stepValues.clear();
+    this.#counts = { format: formatVersion, records: this.#recordCount, liveBytes: this.#liveBytes };
+    if (this.#edited.size >= editedBlocksMax || this.#tailCommitted >= tailRecordsMax) this.#seal();
+    if (this.#isDue()) this.#write();
+    else this.#timer ??= setTimeout(() => this.#onCommitTimer(), this.#commitMillis);
+  }
+
+  flush(): Promise<void> {
+    if (this.#error !== undefined) return Promise.reject(this.#error);
+    if (this.#durable === this.#finished) return Promise.resolve();
+    const done = deferred<void>();
+    this.#flushes.push({ step: this.#finished, done });
+    this.#write();
+    return done.promise;
+  }
+
+  view(): BackendView {
+    this.#seal();
+    const pending = new Map<Block, Uint8Array>();
+    for (const { block, bytes } of [...this.#writing, ...this.#blockWrites]) {
+      if (bytes !== undefined) pending.set(block, bytes);
+    }
+    // Move to the latest durable state, which contains every block that is not pending.
+    this.#root.resetReadTxn();
+    const view: LmdbView = new LmdbView(
+      this.#blocks.slice(),
+      pending,
+      new Map(this.#values),
+      this.#root.useReadTransaction(),
+      (block, transaction) => this.#readBlock(block, transaction),
+      () => void this.#views.delete(view),
+    );
+    this.#views.add(view);
+    return view;
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    try {
+      await this.flush();
+    } catch {
+      // The error was already reported through `failed`.
+    }
+    clearTimeout(this.#timer);
+    // Close the views first, so that LMDB does not unmap pages that are being read.
+    for (const view of this.#views) view.close();
+    await this.#root.close();
+    await this.#lock.release();
+  }
+
+  /** Loads the block keys and the named values, but not the block contents. @throws DiskError */
+  #load(): void {
+    const counts = this.#root.get('counts');
+    if (counts !== undefined && counts.format !== formatVersion) {
+      throw corruptionError(
+        this.#directory,
+        `has format ${counts.format}, but this version of drydock reads format ${formatVersion}`,
+      );
+    }
+    this.#counts = counts ?? this.#counts;
+    this.#liveBytes = this.#counts.liveBytes;
+    this.#recordCount = this.#counts.records;
+    this.#fileBytes = statSync(`${this.#directory}/${dataFile}`).size;
+    for (const key of this.#blockTable.getKeys()) {
+      this.#blocks.push(new Block(key.readUInt32BE(0) * 2 ** 32 + key.readUInt32BE(4), key.readUInt32BE(8)));
+    }
+    for (const { key, value } of this.#valueTable.getRange()) this.#values.set(key, new Uint8Array(value));
+    const last = this.#blocks.at(-1);
+    if (last === undefined) return;
+    const reader = this.#reader(last);
+    this.#lastMain = reader.main(reader.count - 1);
+    this.#lastSub = reader.sub(reader.count - 1);
+  }
+
+  #isStepDeleted(main: number, sub: number): boolean {
+    return this.#stepDeletes.size > 0 && this.#stepDeletes.get(main)?.has(sub) === true;
+  }
+
+  /** Returns the position of the first tail record at or after the revision. */
+  #tailPosition(main: number, sub: number): number {
+    const tail = this.#tail;
+    let low = 0;
+    let high = tail.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const at = tail[middle]!;
+      if (at.main < main || (at.main === main && at.sub < sub)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #recordLength(main: number, sub: number): number | undefined {
+    if (this.#isStepDeleted(main, sub)) return undefined;
+    const found = this.#tail[this.#tailPosition(main, sub)];
+    if (found !== undefined && found.main === main && found.sub === sub) {
+      return found.deleted ? undefined : found.record.length;
+    }
+    const block = this.#blocks[blockPosition(this.#blocks, main, sub)];
+    if (block === undefined) return undefined;
+    const reader = this.#reader(block);
+    const i = reader.find(main, sub);
+    return i === undefined || block.dead?.[i] === 1 ? undefined : reader.recordLength(i);
+  }
+
+  #markDeleted(main: number, sub: number): void {
+    const found = this.#tail[this.#tailPosition(main, sub)];
+    if (found !== undefined && found.main === main && found.sub === sub) {
+      found.deleted = true;
+      return;
+    }
+    const position = blockPosition(this.#blocks, main, sub);
+    let block = must(this.#blocks[position]);
+    const reader = this.#reader(block);
+    if (block.dead === undefined) {
+      // Copy on write, so that open views keep the old block.
+      block = new Block(block.main, block.sub, block.bytes);
+      block.dead = new Uint8Array(reader.count);
+      this.#blocks[position] = block;
+      this.#last = { block, reader };
+      this.#edited.add(block);
+    }
+    block.dead[must(reader.find(main, sub))] = 1;
+    block.deadCount++;
+  }
+
+  /** Packs the changes of committed steps into blocks. */
+  #seal(): void {
+    if (this.#edited.size > 0) this.#sealEdited();
+    if (this.#tailCommitted > 0) {
+      const live = this.#tail.slice(0, this.#tailCommitted).filter(({ deleted }) => !deleted);
+      for (const block of this.#pack(live)) this.#blocks.push(block);
+      this.#tail = this.#tail.slice(this.#tailCommitted);
+      this.#tailCommitted = 0;
+    }
+    this.#waitingBytes += this.#openBytes;
+    this.#openBytes = 0;
+    this.#openOperations = 0;
+  }
+
+  /**
+   * Repacks edited blocks without their deleted records. Adjacent edited blocks are merged, which keeps
+   * compacted history dense.
+   */
+  #sealEdited(): void {
+    const blocks: Block[] = [];
+    let survivors: RevisionRecord[] = [];
+    const packSurvivors = (): void => {
+      for (const block of this.#pack(survivors)) blocks.push(block);
+      survivors = [];
+    };
+    for (const block of this.#blocks) {
+      if (block.dead === undefined) {
+        if (survivors.length > 0) packSurvivors();
+        blocks.push(block);
+        continue;
+      }
+      this.#blockWrites.push({ block, bytes: undefined });
+      if (block.deadCount === block.dead.length) continue;
+      const reader = this.#reader(block);
+      for (let i = 0; i < reader.count; i++) {
+        if (block.dead[i] === 1) continue;
+        survivors.push({ main: reader.main(i), sub: reader.sub(i), record: reader.record(i) });
+      }
+    }
+    packSurvivors();
+    this.#blocks = blocks;
+    this.#edited.clear();
+    this.#last = undefined;
+  }
+
+  #pack(records: readonly RevisionRecord[]): Block[] {
+    return encodeBlocks(records).map((bytes) => {
+      const reader = new BlockReader(bytes);
+      const block = new Block(reader.main(0), reader.sub(0), bytes);
+      this.#blockWrites.push({ block, bytes });
+      return block;
+    });
+  }
+
+  #isDue(): boolean {
+    return (
+      this.#openOperations >= commitOperationsMax || this.#openBytes + this.#waitingBytes >= commitBytesMax
+    );
+  }
+
+  #onCommitTimer(): void {
+    this.#timer = undefined;
+    this.#write();
+  }
+
+  /**
+   * Submits all committed steps to LMDB's thread. If a transaction is in flight, `#written` calls this again.
+   */
+  #write(): void {
+    if (this.#isWriting || this.#error !== undefined || this.#durable === this.#finished) return;
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    this.#seal();
+    const step = this.#finished;
+    const blockWrites = this.#blockWrites;
+    const valueWrites = this.#valueWrites;
+    this.#writing = blockWrites;
+    this.#writingBytes = this.#waitingBytes;
+    this.#blockWrites = [];
+    this.#valueWrites = new Map();
+    this.#waitingBytes = 0;
+    this.#isWriting = true;
+    const startMillis = performance.now();
+    // Each operation rejects along with the batch, so handle only the batch's error.
+    const done = (operation: Promise<boolean>): void => void operation.catch(() => {});
+    const written = this.#root.batch(() => {
+      for (const { block, bytes } of blockWrites) {
+        if (bytes === undefined) done(this.#blockTable.remove(blockKey(block)));
+        else done(this.#blockTable.put(blockKey(block), asBuffer(bytes)));
+      }
+      for (const [name, value] of valueWrites) {
+        if (value === undefined) done(this.#valueTable.remove(name));
+        else done(this.#valueTable.put(name, asBuffer(value)));
+      }
+      done(this.#root.put('counts', this.#counts));
+    });
+    written.then(
+      () => {
+        this.onDurable?.(performance.now() - startMillis);
+        this.#written(step);
+      },
+      async (error: unknown) => this.#fail(await commitReason(error)),
+    );
+  }
+
+  #written(step: number): void {
+    try {
+      this.#fileBytes = statSync(`${this.#directory}/${dataFile}`).size;
+    } catch (error) {
+      // The file was removed while it was open, so the transaction would not survive a restart.
+      this.#fail(error);
+      return;
+    }
+    this.#root.resetReadTxn();
+    for (const { block, bytes } of this.#writing) {
+      // If the block was replaced in the meantime, only views use it, and they hold its bytes.
+      if (bytes !== undefined) this.#cache(block, bytes);
+    }
+    this.#isWriting = false;
+    this.#writing = [];
+    this.#writingBytes = 0;
+    this.#durable = step;
+    const done = this.#flushes.filter((flush) => flush.step <= step);
+    this.#flushes = this.#flushes.filter((flush) => flush.step > step);
+    for (const flush of done) flush.done.resolve();
+    if (this.pendingBytes <= pendingBytesMax) {
+      this.#drained?.resolve();
+      this.#drained = undefined;
+    }
+    // Start any write that became due while this one was in flight.
+    if (this.#flushes.length > 0 || this.#isDue() || this.#timer === undefined) this.#write();
+  }
+
+  #fail(cause: unknown): void {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    const error = new DiskError(
+      'EIO',
+      this.#directory,
+      `cannot write the database ${this.#directory}: ${reason}; repair the disk and restart this member`,
+      { cause },
+    );
+    this.#error = error;
+    for (const { done } of this.#flushes) done.reject(error);
+    this.#flushes = [];
+    this.#drained?.resolve();
+    this.#failure.resolve(error);
+  }
+
+  #cache(block: Block, bytes: Uint8Array): void {
+    this.#cached.push(block);
+    this.#cachedBytes += bytes.length;
+    let drop = 0;
+    while (this.#cachedBytes > cachedBytesMax && drop < this.#cached.length) {
+      const oldest = this.#cached[drop++]!;
+      this.#cachedBytes -= oldest.bytes?.length ?? 0;
+      oldest.bytes = undefined;
+    }
+    if (drop > 0) this.#cached.splice(0, drop);
+  }
+
+  #reader(block: Block): BlockReader {
+    if (this.#last?.block === block) return this.#last.reader;
+    const reader = new BlockReader(block.bytes ?? this.#readBlock(block));
+    this.#last = { block, reader };
+    return reader;
+  }
+
+  /**
+   * Returns a reader that skips the checksum and is valid only until the next read, because LMDB reuses its
+   * buffer.
+   */
+  #transientReader(block: Block): BlockReader {
+    if (block.bytes !== undefined || this.#last?.block === block) return this.#reader(block);
+    const bytes = must(this.#blockTable.getBinaryFast(blockKey(block, scratchKey)));
+    // LMDB usually returns the same buffer, so the reader can be reused.
+    if (this.#transient?.from !== bytes) this.#transient = { from: bytes, reader: new BlockReader(bytes) };
+    return this.#transient.reader;
+  }
+
+  /** Reads a block from LMDB. @throws DiskError if it is missing or corrupt */
+  #readBlock(block: Block, transaction?: Transaction): Uint8Array {
+    const options = transaction === undefined ? undefined : { transaction };
+    const bytes = this.#blockTable.get(blockKey(block), options);
+    if (bytes === undefined || !new BlockReader(bytes).isIntact()) {
+      throw corruptionError(
+        this.#directory,
+        `has a corrupt block of records starting at revision ${block.main}.${block.sub}`,
+      );
+    }
+    return bytes;
+  }
+}
+
+/**
+ * A point-in-time view (L2). It reads pending blocks from memory and the others through a read transaction.
+ */
+class LmdbView implements BackendView {
+  readonly #blocks: readonly Block[];
+  readonly #pending: ReadonlyMap<Block, Uint8Array>;
+  readonly #values: ReadonlyMap<string, Uint8Array>;
+  readonly #transaction: Transaction;
+  readonly #read: (block: Block, transaction: Transaction) => Uint8Array;
+  readonly #onClose: () => void;
+  #closed = false;
+
+  constructor(
+    blocks: readonly Block[],
+    pending: ReadonlyMap<Block, Uint8Array>,
+    values: ReadonlyMap<string, Uint8Array>,
+    transaction: Transaction,
+    read: (block: Block, transaction: Transaction) => Uint8Array,
+    onClose: () => void,
+  ) {
+    this.#onClose = onClose;
+    this.#blocks = blocks;
+    this.#pending = pending;
+    this.#values = values;
+    this.#transaction = transaction;
+    this.#read = read;
+  }
+
+  get(main: number, sub: number): Uint8Array | undefined {
+    const block = this.#blocks[blockPosition(this.#blocks, main, sub)];
+    if (block === undefined) return undefined;
+    const reader = this.#reader(block);
+    const i = reader.find(main, sub);
+    return i === undefined ? undefined : reader.copy(i);
+  }
+
+  scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub = 0): void {
+    scanBlocks(this.#blocks, (block) => this.#reader(block), fromMain, fromSub, endMain, visit);
+  }
+
+  value(name: string): Uint8Array | undefined {
+    return this.#values.get(name);
+  }
+
+  values(prefix: string): readonly (readonly [name: string, value: Uint8Array])[] {
+    return valuesOf(this.#values, prefix);
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#transaction.done();
+    this.#onClose();
+  }
+
+  #reader(block: Block): BlockReader {
+    assert(!this.#closed, 'read of a closed view');
+    return new BlockReader(this.#pending.get(block) ?? this.#read(block, this.#transaction));
+  }
+}
+
+const guessedBlocksMin = 64;
+const guessError = 8;
+
+/**
+ * Returns the position of the last block that starts at or before the revision, or -1. No other block can
+ * contain the revision.
+ */
+function blockPosition(blocks: readonly Block[], main: number, sub: number): number {
+  let low = 0;
+  let high = blocks.length;
+  if (high > guessedBlocksMin) {
+    // Revisions are almost evenly distributed, so interpolation usually narrows the search to a few blocks
+    // and avoids cache misses.
+    const first = blocks[0]!.main;
+    const guess = Math.floor(((main - first) / (blocks[high - 1]!.main - first)) * (high - 1));
+    const below = guess - guessError;
+    const above = guess + guessError;
+    if (below > 0 && below < high && blocks[below]!.main < main) low = below;
+    if (above >= 0 && above < high && blocks[above]!.main > main) high = above;
+  }
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const block = blocks[middle]!;
+    if (block.main < main || (block.main === main && block.sub <= sub)) low = middle + 1;
+    else high = middle;
+  }
+  return low - 1;
+}
+
+/** Visits the records in a range. Returns false if `visit` stopped the scan. */
+function scanBlocks(
+  blocks: readonly Block[],
+  readerOf: (block: Block) => BlockReader,
+  fromMain: number,
+  fromSub: number,
+  endMain: number,
+  visit: VisitRecord,
+): boolean {
+  for (
+    let position = Math.max(0, blockPosition(blocks, fromMain, fromSub));
+    position < blocks.length;
+    position++
+  ) {
+    const block = blocks[position]!;
+    if (block.main >= endMain) return true;
+    const reader = readerOf(block);
+    for (let i = reader.search(fromMain, fromSub); i < reader.count; i++) {
+      const main = reader.main(i);
+      if (main >= endMain) return true;
+      if (block.dead?.[i] !== 1 && visit(main, reader.sub(i), reader.record(i)) === false) return false;
+    }
+  }
+  return true;
+}
+
+function valuesOf(
+  values: ReadonlyMap<string, Uint8Array>,
+  prefix: string,
+): (readonly [name: string, value: Uint8Array])[] {
+  return [...values].filter(([name]) => name.startsWith(prefix)).toSorted(([a], [b]) => compareStrings(a, b));
+}
+
+function setOrDelete(
+  map: Map<string, Uint8Array | undefined>,
+  name: string,
+  value: Uint8Array | undefined,
+): void {
+  if (value === undefined) map.delete(name);
+  else map.set(name, value);
+}
+
+const scratchKey = Buffer.alloc(12);
+
+/** Encodes a block's key so that keys sort in revision order. */
+function blockKey({ main, sub }: Block, key = Buffer.allocUnsafe(12)): Buffer {
+  key.writeUInt32BE(Math.floor(main / 2 ** 32), 0);
+  key.writeUInt32BE(main % 2 ** 32, 4);
+  key.writeUInt32BE(sub, 8);
+  return key;
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+/**
+ * Returns the cause of a failed transaction, which lmdb delivers through the error's `commitError` promise.
+ */
+async function commitReason(failure: unknown): Promise<unknown> {
+  const details = (failure as { commitError?: Promise<unknown> }).commitError;
+  if (details === undefined) return failure;
+  const reason = details.then(
+    () => failure,
+    (cause: unknown) => cause,
+  );
+  const timeout = new Promise<unknown>((resolve) => void setTimeout(resolve, 100, failure));
+  return await Promise.race([reason, timeout]);
+}
+
+function openEnvironment(directory: string): RootDatabase<Counts, string> {
+  try {
+    const root = open<Counts, string>({
+      path: directory,
+      // Otherwise lmdb treats a path that contains a dot as a file.
+      noSubdir: false,
+      encoding: 'json',
+      maxDbs: 4,
+      mapSize: mapBytes,
+      // Resolve a commit only after it is synced (L3).
+      overlappingSync: false,
+      // Start transactions only for our explicit batches (L1).
+      eventTurnBatching: false,
+      // Buffers are fully written, so no uninitialized memory can leak into the file.
+      noMemInit: true,
+    });
+    const { pageSize, lastPageNumber } = root.getStats() as { pageSize: number; lastPageNumber: number };
+    const needed = (lastPageNumber + 1) * pageSize;
+    const { size } = statSync(`${directory}/${dataFile}`);
+    // Reading a page beyond the end of the file would kill the process with SIGBUS.
+    if (size > 0 && size < needed) {
+      void root.close();
+      throw corruptionError(directory, `is truncated: it has ${size} bytes, expected at least ${needed}`);
+    }
+    return root;
+  } catch (error) {
+    if (error instanceof DiskError) throw error;
+    const reason = error instanceof Error ? error.message : String(error);
+    throw corruptionError(directory, `cannot be opened: ${reason}`, error);
+  }
+}
+
+/**
+ * Offsets of the magic number, version and page size in an LMDB meta page. The file starts with two such
+ * pages.
+ */
+const metaLayout = { magic: 24, version: 28, pageSize: 48, bytes: 64 };
+const lmdbMagic = 0xbeef_c0de;
+const lmdbVersion = 2;
+
+/** Validates the meta pages, because LMDB trusts its file and crashes with SIGSEGV on an invalid one. */
+async function checkMetaPages(directory: string): Promise<void> {
+  const disk = new OsDisk();
+  const path = `${directory}/${dataFile}`;
+  if (!(await disk.exists(path))) return;
+  const file = await disk.open(path, 'read');
+  try {
+    // An empty file is left by an interrupted first start.
+    if ((await file.size()) === 0) return;
+    const pageSize = await checkMetaPage(directory, file, 0);
+    await checkMetaPage(directory, file, pageSize);
+  } finally {
+    await file.close();
+  }
+}
+
+/** Validates one meta page and returns its page size. @throws DiskError */
+async function checkMetaPage(directory: string, file: DiskFile, offset: number): Promise<number> {
+  const meta = await file.read(offset, metaLayout.bytes);
+  if (meta.length < metaLayout.bytes) {
+    throw corruptionError(directory, `is truncated: it has ${await file.size()} bytes`);
+  }
+  const view = new DataView(meta.buffer, meta.byteOffset, meta.byteLength);
+  if (
+    view.getUint32(metaLayout.magic, true) !== lmdbMagic ||
+    view.getUint32(metaLayout.version, true) !== lmdbVersion
+  ) {
+    throw corruptionError(directory, `cannot be opened: no LMDB meta page at offset ${offset}`);
+  }
+  return view.getUint32(metaLayout.pageSize, true);
+}
+
+function corruptionError(directory: string, what: string, cause?: unknown): DiskError {
+  const message = `the database ${directory}/${dataFile} ${what}; ${replaceMemberRemedy}`;
+  return new DiskError('EOTHER', directory, message, { cause });
+}

@@ -1,0 +1,257 @@
+import { Agent as HttpAgent, createServer, request as httpRequest } from 'node:http';
+import type { ClientRequest, IncomingMessage, RequestOptions, ServerResponse } from 'node:http';
+import { Agent as HttpsAgent, createServer as createTlsServer, request as httpsRequest } from 'node:https';
+import type { RequestOptions as HttpsRequestOptions } from 'node:https';
+import { isIP } from 'node:net';
+import type { Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
+
+import { assert } from '../../../base/assert.ts';
+import { emptyBytes } from '../../../base/bytes.ts';
+import { deferred } from '../../../base/deferred.ts';
+
+import { percentEncoded } from '../../../base/percent.ts';
+import { containStream } from '../../contained-stream.ts';
+import { noContainment, type Containment } from '../../containment.ts';
+import type {
+  ExternalTls,
+  Http,
+  HttpHandler,
+  HttpRequest,
+  HttpRequestOptions,
+  HttpResponse,
+  HttpServeOptions,
+} from '../../http.ts';
+import type { Address, Listener } from '../../network.ts';
+import type { ByteStream, Dial, StreamEvents } from '../../streams.ts';
+import { DialledSocket } from '../net/dialled-socket.ts';
+import { headOf } from './headers.ts';
+import { Http2Client } from './http2-client.ts';
+import { listenOn } from '../net/listening.ts';
+import { rejectMalformedRequests } from './malformed-request.ts';
+import { abortedError, bodyOf, startResponseDeadline } from './outgoing-request.ts';
+import { serveRequest, serveUpgrade } from './served-request.ts';
+import { takeOver } from '../net/socket-stream.ts';
+import { connectError, tryDial } from '../system-errors.ts';
+import { divertHttp2 } from './http2-sniffer.ts';
+import {
+  noMaterialError,
+  serverCheck,
+  serverTlsOptions,
+  tlsOptions,
+  recordSigners,
+  examineCertificates,
+  rejectDisallowedClients,
+} from '../net/tls.ts';
+import type { TlsMaterial } from '../net/tls.ts';
+
+/** Maximum connections to one address. Each watch occupies one. */
+const socketsPerAddressMax = 512;
+const idleSocketsPerAddressMax = 32;
+/** The server's keep-alive timeout. It is advertised to clients, which close idle connections earlier. */
+const serverIdleMillisMax = 75_000;
+
+const pool = {
+  keepAlive: true,
+  maxSockets: socketsPerAddressMax,
+  maxFreeSockets: idleSocketsPerAddressMax,
+};
+
+/**
+ * Implements Http with Node's http and https modules, and with HTTP/2 for requests that share a connection.
+ */
+export class OsHttp implements Http {
+  #tls: TlsMaterial | undefined;
+  readonly #plainAgent: HttpAgent;
+  readonly #tlsAgent: HttpsAgent;
+  /** The agent for external servers. It pools connections separately by CA and server name. */
+  readonly #externalAgent: HttpsAgent;
+  readonly #anonymousAgent: HttpsAgent;
+  readonly #dialled = new WeakMap<Dial, HttpsAgent>();
+  readonly #shared = {
+    mutual: new Http2Client(() => ownOptions(this.#material())),
+    unnamed: new Http2Client(() => ({ ca: this.#material().ca, ...serverCheck(this.#material().policy) })),
+  };
+  /** Callbacks that update the listeners that present this host's certificate. */
+  readonly #renewals = new Set<(tls: TlsMaterial) => void>();
+
+  readonly #containment: Containment;
+
+  constructor(tls: TlsMaterial | undefined, containment = noContainment) {
+    this.#containment = containment;
+    this.#tls = tls;
+    this.#plainAgent = new HttpAgent(pool);
+    this.#externalAgent = new HttpsAgent(pool);
+    this.#anonymousAgent = new HttpsAgent({ ...pool, ...serverCheck(tls?.policy) });
+    this.#tlsAgent = new HttpsAgent(tls === undefined ? pool : { ...pool, ...ownOptions(tls) });
+  }
+
+  /**
+   * Uses a new certificate for future client and server connections. Established connections are unaffected.
+   */
+  renewTls(tls: TlsMaterial): void {
+    this.#tls = tls;
+    Object.assign(this.#tlsAgent.options, tlsOptions(tls));
+    for (const client of Object.values(this.#shared)) client.retireAll();
+    for (const renew of this.#renewals) renew(tls);
+  }
+
+  async serve(address: Address, handle: HttpHandler, options: HttpServeOptions): Promise<Listener> {
+    const containment = this.#containment;
+    const service = { handle, containment, reportsLargeBodies: options.reportsLargeBodies === true };
+    const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
+      serveRequest(service, request, response);
+    };
+    const { tls, http2 } = options;
+    const protocols = http2 === undefined ? ['http/1.1'] : ['h2', 'http/1.1'];
+    const server =
+      tls === 'none'
+        ? createServer(onRequest)
+        : createTlsServer(serverTlsOptions(tls === 'mutual' ? this.#material() : tls, protocols), onRequest);
+    rejectMalformedRequests(server);
+    if (options.upgrades === true) {
+      server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+        void serveUpgrade(service, request, socket, head);
+      });
+    }
+    if (http2 !== undefined)
+      divertHttp2(
+        server,
+        tls === 'none' ? 'connection' : 'secureConnection',
+        containStream(containment, http2),
+      );
+    if (typeof tls === 'object') {
+      rejectDisallowedClients(server, tls.policy);
+      recordSigners(server, tls);
+    }
+    if (options.examinesCertificates === true) examineCertificates(server);
+    server.keepAliveTimeout = serverIdleMillisMax;
+    if (tls === 'mutual' && 'setSecureContext' in server) {
+      const renew = (renewed: TlsMaterial): void =>
+        server.setSecureContext(serverTlsOptions(renewed, protocols));
+      this.#renewals.add(renew);
+      server.once('close', () => this.#renewals.delete(renew));
+    }
+    return listenOn(server, address);
+  }
+
+  async request(
+    address: Address,
+    request: HttpRequest,
+    options: HttpRequestOptions,
+    accept?: (stream: ByteStream) => StreamEvents,
+  ): Promise<HttpResponse> {
+    if (options.signal?.aborted === true) throw abortedError(address);
+    const { isShared, tls } = options;
+    const shared =
+      isShared === true && (tls === 'mutual' || tls === 'unnamed') ? this.#shared[tls] : undefined;
+    return (
+      (await shared?.request(address, request, options)) ??
+      this.#requestHttp1(address, request, options, accept)
+    );
+  }
+
+  #requestHttp1(
+    address: Address,
+    request: HttpRequest,
+    options: HttpRequestOptions,
+    accept?: (stream: ByteStream) => StreamEvents,
+  ): Promise<HttpResponse> {
+    const { signal } = options;
+    if (signal?.aborted === true) throw abortedError(address);
+    const head = deferred<HttpResponse>();
+    const requestOptions: RequestOptions = {
+      host: address.host,
+      port: address.port,
+      method: request.method,
+      path: percentEncoded(request.path),
+      headers: {
+        ...request.headers,
+        ...(request.repeated as Record<string, string[]> | undefined),
+        'content-length': String(request.body.length),
+      },
+    };
+    const outgoing = tryDial(address, () => this.#send(requestOptions, options));
+    const deadline = startResponseDeadline(address, options, (error) => outgoing.destroy(error));
+    outgoing.once('response', (incoming) => {
+      deadline.headReceived();
+      // Callers do not read the body of a HEAD response, but the connection is reused only after the body
+      // ends.
+      if (request.method === 'HEAD') incoming.resume();
+      head.resolve({ ...headOf(incoming), body: bodyOf(incoming, address, signal) });
+    });
+    // Also handle unrequested upgrades. Otherwise Node closes the connection without emitting a response or
+    // an error.
+    outgoing.once('upgrade', (incoming: IncomingMessage, socket: Socket, rest: Buffer) => {
+      deadline.headReceived();
+      if (accept === undefined) socket.destroy();
+      else takeOver(socket, rest, containStream(this.#containment, accept));
+      head.resolve({ ...headOf(incoming), body: emptyBytes });
+    });
+    outgoing.on('error', (error) => head.reject(connectError(error, address)));
+    outgoing.once('close', () => deadline.ended());
+    try {
+      outgoing.end(request.body);
+    } catch (error) {
+      // Node validates the combination of headers only at this point.
+      outgoing.destroy(connectError(error, address));
+    }
+    return head.promise;
+  }
+
+  #send(request: RequestOptions, { tls, dial }: HttpRequestOptions): ClientRequest {
+    if (dial !== undefined) {
+      assert(tls === 'none' || tls === 'mutual', 'a custom dialer can only be used for cluster servers');
+      return tls === 'none'
+        ? httpRequest({ ...request, createConnection: () => new DialledSocket(dial) })
+        : httpsRequest({ ...request, agent: this.#agentFor(dial) });
+    }
+    return tls === 'none'
+      ? httpRequest({ ...request, agent: this.#plainAgent })
+      : httpsRequest({ ...request, ...this.#tlsOf(tls) });
+  }
+
+  /** Returns the agent that pools the connections of a custom dialer. */
+  #agentFor(dial: Dial): HttpsAgent {
+    this.#material();
+    const known = this.#dialled.get(dial);
+    if (known !== undefined) return known;
+    const agent = new HttpsAgent(pool);
+    agent.createConnection = (options) =>
+      // The order matters: use the current certificate, but the request's own host.
+      connectTls({
+        ...this.#tlsAgent.options,
+        ...options,
+        socket: new DialledSocket(dial),
+      } as ConnectionOptions);
+    this.#dialled.set(dial, agent);
+    return agent;
+  }
+
+  #material(): TlsMaterial {
+    if (this.#tls === undefined) throw noMaterialError();
+    return this.#tls;
+  }
+
+  #tlsOf(tls: 'mutual' | 'unnamed' | ExternalTls): HttpsRequestOptions {
+    if (tls === 'unnamed') return { agent: this.#anonymousAgent, ca: this.#material().ca };
+    if (tls !== 'mutual') {
+      return {
+        agent: this.#externalAgent,
+        // SNI does not allow IP addresses. Without SNI, the certificate is checked against the connection's
+        // address.
+        servername: isIP(tls.serverName) === 0 ? tls.serverName : '',
+        rejectUnauthorized: tls.isUnchecked !== true,
+        ...(tls.ca !== '' && { ca: tls.ca }),
+        ...tls.client,
+      };
+    }
+    this.#material();
+    return { agent: this.#tlsAgent };
+  }
+}
+
+function ownOptions(tls: TlsMaterial): ConnectionOptions {
+  return { ...tlsOptions(tls), rejectUnauthorized: tls.policy?.unchecked !== true };
+}

@@ -1,0 +1,62 @@
+import type { Server, Socket } from 'node:net';
+
+import { isUnixSocket, type Address, type Listener } from '../../network.ts';
+import { breakSocket, isShuttingDown } from './socket-stream.ts';
+import { listenError } from '../system-errors.ts';
+
+/**
+ * Maximum connections per listener. Further connections are dropped so that they cannot exhaust the process.
+ */
+const connectionsMax = 8_192;
+
+/**
+ * Binds `server` and returns a Listener whose `close` also closes every accepted connection. Rejects with a
+ * NetworkError that names the address and the remedy.
+ */
+export async function listenOn(server: Server, address: Address): Promise<Listener> {
+  server.maxConnections = connectionsMax;
+  const sockets = new Set<Socket>();
+  const secured = new Set<Socket>();
+  const trackIn = (set: Set<Socket>) => (socket: Socket) => {
+    set.add(socket);
+    socket.once('close', () => set.delete(socket));
+  };
+  server.on('connection', trackIn(sockets));
+  server.on('secureConnection', trackIn(secured));
+  await new Promise<void>((resolve, reject) => {
+    const fail = (error: Error): void => reject(listenError(error, address));
+    server.once('error', fail);
+    const target = isUnixSocket(address)
+      ? { path: address.host }
+      : { host: address.host, port: address.port };
+    server.listen(target, () => {
+      server.off('error', fail);
+      resolve();
+    });
+  });
+  const bound = server.address();
+  const port = typeof bound === 'object' && bound !== null ? bound.port : address.port;
+  let closed: Promise<void> | undefined;
+  return {
+    address: { host: address.host, port },
+    close: () => {
+      closed ??= new Promise<void>((resolve) => {
+        server.close(() => resolve());
+        // Resetting a TCP socket during its TLS shutdown leaks the handle, and only the TLS socket knows
+        // about the shutdown.
+        const ending = new Set<string>();
+        for (const socket of secured) {
+          if (!isShuttingDown(socket)) continue;
+          ending.add(peerOf(socket));
+          socket.destroy();
+        }
+        for (const socket of sockets) if (!ending.has(peerOf(socket))) breakSocket(socket);
+      });
+      return closed;
+    },
+  };
+}
+
+function peerOf({ remoteAddress, remotePort }: Socket): string {
+  return `${remoteAddress} ${remotePort}`;
+}

@@ -1,0 +1,36 @@
+import { createSocket } from 'node:dgram';
+import { isIP } from 'node:net';
+
+import type { Datagrams, DatagramSocket } from '../../datagrams.ts';
+import type { Address } from '../../network.ts';
+import { listenError } from '../system-errors.ts';
+
+/** Datagrams over Node's UDP sockets. */
+export class OsDatagrams implements Datagrams {
+  async open(address: Address, receive: (bytes: Uint8Array, from: Address) => void): Promise<DatagramSocket> {
+    const socket = createSocket(isIP(address.host) === 6 ? 'udp6' : 'udp4');
+    socket.on('message', (bytes, from) =>
+      receive(new Uint8Array(bytes), { host: from.address, port: from.port }),
+    );
+    await new Promise<void>((resolve, reject) => {
+      const fail = (error: Error): void => reject(listenError(error, address));
+      socket.once('error', fail);
+      socket.bind({ address: address.host, port: address.port }, () => {
+        socket.off('error', fail);
+        resolve();
+      });
+    });
+    // Ignore ICMP errors for sent datagrams, and treat them as packet loss.
+    socket.on('error', () => {});
+    let closed: Promise<void> | undefined;
+    return {
+      address: { host: address.host, port: socket.address().port },
+      send: (bytes, to) => {
+        // A request may claim source port 0, for which Node's `send` throws.
+        if (closed === undefined && to.port > 0 && to.port <= 0xffff)
+          socket.send(bytes, to.port, to.host, () => {});
+      },
+      close: () => (closed ??= new Promise((resolve) => void socket.close(() => resolve()))),
+    };
+  }
+}

@@ -1,0 +1,219 @@
+import { createServer as createPlainServer } from 'node:http';
+import { createServer } from 'node:https';
+import { Socket } from 'node:net';
+import { WebSocket, WebSocketServer } from 'ws';
+
+import { must } from '../../../base/assert.ts';
+
+import { NetworkError } from '../../errors.ts';
+import type { Link, LinkEvents, LinkMetrics, Links } from '../../links.ts';
+import type { Address, Identity, Listener } from '../../network.ts';
+import { decodeFrame, encodeFrame } from './link-frames.ts';
+import { listenOn } from './listening.ts';
+import { addressText, connectError } from '../system-errors.ts';
+import { peerIdentity, tlsOptions, rejectDisallowedClients } from './tls.ts';
+import type { TlsMaterial } from './tls.ts';
+
+/** Maximum message size. A Raft snapshot is sent as one message. */
+export const linkMessageBytesMax = 512 * 1024 * 1024;
+/** A link is closed once this many bytes are queued for its peer. A single message may exceed the limit. */
+export const linkBufferedBytesMax = 64 * 1024 * 1024;
+const linkPingMillis = 1_500;
+const linkSilentPingsMax = 3;
+/** A link is closed after receiving nothing, not even a pong, for this long. */
+export const linkSilenceMillisMax = linkPingMillis * (linkSilentPingsMax + 1);
+const linkConnectMillisMax = 5_000;
+
+/** Implements Links with WebSocket frames over mutual TLS. */
+export class OsLinks implements Links {
+  #tls: TlsMaterial | 'plain' | undefined;
+  readonly #renewals = new Set<(tls: TlsMaterial) => void>();
+
+  /** `plain` disables TLS, for a trusted network or at the operator's request. */
+  constructor(tls: TlsMaterial | 'plain' | undefined) {
+    this.#tls = tls;
+  }
+
+  /** Uses a new certificate for future links. Established links are unaffected. */
+  renewTls(tls: TlsMaterial): void {
+    this.#tls = tls;
+    for (const renew of this.#renewals) renew(tls);
+  }
+
+  async listen(address: Address, accept: (link: Link) => LinkEvents): Promise<Listener> {
+    // Only cluster hosts may connect, so the handshake requires a certificate from our CA.
+    const material = this.#material();
+    const checked = material === 'plain' || material.policy?.unchecked !== true;
+    const server =
+      material === 'plain'
+        ? createPlainServer()
+        : createServer({ ...tlsOptions(material), requestCert: checked, rejectUnauthorized: checked });
+    if (material !== 'plain') rejectDisallowedClients(server, material.policy);
+    if ('setSecureContext' in server) {
+      const renew = (renewed: TlsMaterial): void => server.setSecureContext(tlsOptions(renewed));
+      this.#renewals.add(renew);
+      server.once('close', () => this.#renewals.delete(renew));
+    }
+    const sockets = new WebSocketServer({
+      noServer: true,
+      maxPayload: linkMessageBytesMax,
+      perMessageDeflate: false,
+    });
+    server.on('request', (_request, response) => {
+      response.writeHead(426, { 'content-type': 'text/plain', upgrade: 'websocket' });
+      response.end('this port accepts only WebSocket connections\n');
+    });
+    server.on('upgrade', (request, socket, head) => {
+      sockets.handleUpgrade(request, socket, head, (webSocket) => {
+        const link = new WebSocketLink(webSocket, peerIdentity(request.socket));
+        link.start(accept(link));
+      });
+    });
+    return listenOn(server, address);
+  }
+
+  async connect(address: Address, events: LinkEvents): Promise<Link> {
+    const host = address.host.includes(':') ? `[${address.host}]` : address.host;
+    const material = this.#material();
+    const scheme = material === 'plain' ? 'ws' : 'wss';
+    const webSocket = new WebSocket(`${scheme}://${host}:${address.port}/`, {
+      ...(material === 'plain'
+        ? {}
+        : { ...tlsOptions(material), rejectUnauthorized: material.policy?.unchecked !== true }),
+      handshakeTimeout: linkConnectMillisMax,
+      maxPayload: linkMessageBytesMax,
+      perMessageDeflate: false,
+    });
+    return new Promise((resolve, reject) => {
+      let identity: Identity | undefined;
+      webSocket.once('upgrade', (response) => {
+        identity = peerIdentity(response.socket);
+      });
+      const fail = (error: Error): void => reject(connectFailure(error, address));
+      webSocket.on('error', fail);
+      webSocket.once('open', () => {
+        webSocket.off('error', fail);
+        const link = new WebSocketLink(webSocket, identity);
+        link.start(events);
+        resolve(link);
+      });
+    });
+  }
+
+  #material(): TlsMaterial | 'plain' {
+    if (this.#tls === undefined) {
+      throw new NetworkError('EUNTRUSTED', 'this host has no certificate: create one before using links');
+    }
+    return this.#tls;
+  }
+}
+
+function connectFailure(error: Error, address: Address): NetworkError {
+  if (error.message === 'Opening handshake has timed out') {
+    const message = `connection to ${addressText(address)} failed: no response within ${linkConnectMillisMax} ms`;
+    return new NetworkError('ETIMEDOUT', message, { cause: error });
+  }
+  return connectError(error, address);
+}
+
+class WebSocketLink implements Link {
+  readonly identity?: Identity;
+  readonly #webSocket: WebSocket;
+  #meter: LinkMetrics | undefined;
+  #closing = false;
+  #reason = 'the other side closed the link';
+
+  constructor(webSocket: WebSocket, identity: Identity | undefined) {
+    this.#webSocket = webSocket;
+    if (identity !== undefined) this.identity = identity;
+  }
+
+  /**
+   * Attaches the event handlers. Call it in the event loop iteration in which the link opened, so that no
+   * event is missed.
+   */
+  start(events: LinkEvents): void {
+    const webSocket = this.#webSocket;
+    const { meter } = events;
+    this.#meter = meter;
+    let pingedMillis = 0;
+    // Count pings instead of elapsed time, so that a stall of this process is not mistaken for a silent peer.
+    let silentPings = 0;
+    let wasPinged = false;
+    const liveness = setInterval(() => {
+      if (silentPings === linkSilentPingsMax) {
+        this.#break(`the other side was silent for ${linkSilenceMillisMax} ms`);
+      } else {
+        silentPings++;
+        // One ping and its pong prove liveness to both sides, but measuring round-trip time requires our own
+        // ping.
+        if (!wasPinged || meter?.roundTrip !== undefined) {
+          pingedMillis = performance.now();
+          webSocket.ping();
+        }
+        wasPinged = false;
+      }
+    }, linkPingMillis);
+    webSocket.on('ping', () => {
+      wasPinged = true;
+    });
+    // Any received data proves liveness, even part of a long message.
+    must(socketOf(webSocket)).on('data', () => {
+      silentPings = 0;
+    });
+    if (meter !== undefined) {
+      webSocket.on('pong', () => meter.roundTrip?.(performance.now() - pingedMillis));
+    }
+    webSocket.on('message', (data) => {
+      if (this.#closing) return;
+      meter?.received((data as Buffer).length);
+      let message: unknown;
+      try {
+        message = decodeFrame(data as Buffer);
+      } catch (error) {
+        this.#break(`the other side sent a malformed frame: ${String(error)}`);
+        return;
+      }
+      events.message(message);
+    });
+    webSocket.on('error', (error) => this.#break(error.message));
+    webSocket.once('close', () => {
+      clearInterval(liveness);
+      this.#closing = true;
+      events.closed(this.#reason);
+    });
+  }
+
+  send(message: unknown): void {
+    if (this.#closing) return;
+    if (this.#webSocket.bufferedAmount > linkBufferedBytesMax) {
+      this.#break(`the other side is too slow: more than ${linkBufferedBytesMax} bytes are queued`);
+      return;
+    }
+    const frame = encodeFrame(message);
+    this.#meter?.sent(frame.length);
+    // Errors are reported by the socket's `error` and `close` events.
+    this.#webSocket.send(frame, { binary: true }, () => {});
+  }
+
+  bufferedBytes(): number {
+    return this.#webSocket.bufferedAmount;
+  }
+
+  close(): void {
+    this.#break('closed by this side');
+  }
+
+  #break(reason: string): void {
+    if (this.#closing) return;
+    this.#closing = true;
+    this.#reason = reason;
+    this.#webSocket.terminate();
+  }
+}
+
+/** Returns a WebSocket's underlying socket, which `ws` stores in an undocumented field. */
+function socketOf(webSocket: WebSocket): Socket | undefined {
+  const socket: unknown = '_socket' in webSocket ? webSocket._socket : undefined;
+  return socket instanceof Socket ? socket : undefined;
+}

@@ -1,0 +1,254 @@
+import { constants, X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import type { Server } from 'node:net';
+import { checkServerIdentity, DEFAULT_CIPHERS } from 'node:tls';
+import type { ConnectionOptions, TLSSocket, TlsOptions } from 'node:tls';
+
+import type { ServerTls } from '../../http.ts';
+import type { Identity, TlsMaterial, TlsPolicy } from '../../network.ts';
+import { NetworkError } from '../../errors.ts';
+import { diskError } from '../system-errors.ts';
+
+/** Maximum length of a client's certificate chain. Real chains have one or two certificates. */
+const chainLengthMax = 8;
+
+/**
+ * Node's default ciphers with AES-128 first, as in Go. Encryption is the largest single cost of a large
+ * response.
+ */
+const servedCiphers = [...new Set(['TLS_AES_128_GCM_SHA256', ...DEFAULT_CIPHERS.split(':')])].join(':');
+
+export type { TlsMaterial } from '../../network.ts';
+
+/** The file names in a directory that holds TlsMaterial. */
+export const tlsFiles = {
+  ca: 'ca.crt',
+  cert: 'host.crt',
+  key: 'host.key',
+  servingCert: 'serving.crt',
+  servingKey: 'serving.key',
+} as const;
+
+/**
+ * The suffix of a new certificate until its key is written, because two files cannot be replaced atomically.
+ */
+export const nextSuffix = '.next';
+
+/** The CA's key, stored next to `ca.crt` on hosts that may sign certificates. */
+export const authorityKeyFile = 'ca.key';
+
+/**
+ * Reads `ca.crt`, `host.crt` and `host.key`, plus `serving.crt` and `serving.key` if present. Rejects with a
+ * DiskError.
+ */
+export async function loadTlsMaterial(directory: string): Promise<TlsMaterial> {
+  const read = async (name: string): Promise<string> => {
+    const path = `${directory}/${name}`;
+    try {
+      return await readFile(path, 'utf8');
+    } catch (error) {
+      throw diskError(error, 'read', path);
+    }
+  };
+  const own = { ca: await read(tlsFiles.ca), cert: await read(tlsFiles.cert), key: await read(tlsFiles.key) };
+  if (!existsSync(`${directory}/${tlsFiles.servingCert}`)) return own;
+  return {
+    ...own,
+    serving: { cert: await read(tlsFiles.servingCert), key: await read(tlsFiles.servingKey) },
+  };
+}
+
+/**
+ * Returns TLS options for either side: our certificate and CA, HTTP/1.1 only, and TLS 1.3 unless the policy
+ * caps the version.
+ */
+export function tlsOptions(tls: TlsMaterial): PolicyOptions & {
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+  readonly ALPNProtocols: string[];
+} {
+  const minVersion = tls.policy?.maxVersion === 'TLSv1.2' ? 'TLSv1.2' : 'TLSv1.3';
+  return {
+    ...pemOptions(tls),
+    ...policyOptions(tls.policy, minVersion),
+    // Not in the return type, because the typings of ws declare this option incorrectly.
+    ...serverCheck(tls.policy),
+    ALPNProtocols: ['http/1.1'],
+  };
+}
+
+/** Client options that enforce `rejectedServerGroup` in addition to the host name check. */
+export function serverCheck(policy: TlsPolicy | undefined): Pick<ConnectionOptions, 'checkServerIdentity'> {
+  const group = policy?.rejectedServerGroup;
+  if (group === undefined) return {};
+  return {
+    checkServerIdentity(host, certificate) {
+      if (![certificate.subject?.O].flat().includes(group)) return checkServerIdentity(host, certificate);
+      const message = `the certificate of ${host} belongs to the group ${group}, not to a server`;
+      return Object.assign(new Error(message), { code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
+    },
+  };
+}
+
+interface PolicyOptions {
+  readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
+  readonly maxVersion?: 'TLSv1.2' | 'TLSv1.3';
+  readonly ciphers?: string;
+  readonly crl?: string;
+}
+
+function policyOptions(
+  policy: TlsPolicy | undefined,
+  defaultMinVersion: 'TLSv1.2' | 'TLSv1.3',
+): PolicyOptions {
+  const { minVersion, maxVersion, ciphers, crl } = policy ?? {};
+  return {
+    minVersion: minVersion === 'TLSv1.3' ? minVersion : defaultMinVersion,
+    ...(maxVersion !== undefined && { maxVersion }),
+    ...(ciphers !== undefined && { ciphers }),
+    ...(crl !== undefined && { crl }),
+  };
+}
+
+/** Closes connections from clients that `policy` does not allow, before any other listener sees them. */
+export function rejectDisallowedClients(server: Server, policy: TlsPolicy | undefined): void {
+  const { allowedHosts, allowedNames } = policy ?? {};
+  if (allowedHosts === undefined && allowedNames === undefined) return;
+  server.prependListener('secureConnection', (socket: TLSSocket) => {
+    const certificate = socket.getPeerX509Certificate();
+    const name = peerIdentity(socket)?.user;
+    const allowed =
+      certificate !== undefined &&
+      (allowedHosts?.some((host) => certificate.checkHost(host) ?? certificate.checkIP(host)) ?? true) &&
+      (allowedNames === undefined || (name !== undefined && allowedNames.includes(name)));
+    if (!allowed) socket.destroy();
+  });
+}
+
+/**
+ * Records in each client's identity which of the listener's CAs signed its certificate, before any other
+ * listener runs.
+ */
+export function recordSigners(server: Server, { ca, otherAuthorities }: ServerTls): void {
+  if (otherAuthorities === undefined) return;
+  const authorities = Object.entries({ ca, ...otherAuthorities }).map(
+    ([name, pem]) => [name, certificatesIn(pem)] as const,
+  );
+  server.prependListener('secureConnection', (socket: TLSSocket) => {
+    const identity = peerIdentity(socket);
+    const certificate = socket.getPeerX509Certificate();
+    if (identity === undefined || certificate === undefined) return;
+    const signers = authorities
+      .filter(([, certificates]) => isSignedBy(certificate, certificates))
+      .map(([name]) => name);
+    if (signers.join() !== 'ca') identities.set(socket, { ...identity, signedBy: signers });
+  });
+}
+
+/** Implements `HttpServeOptions.examinesCertificates`, before any other listener sees a connection. */
+export function examineCertificates(server: Server): void {
+  server.prependListener('secureConnection', (socket: TLSSocket) => {
+    // This is an empty object if no certificate was presented. A second `getPeerX509Certificate` call would
+    // lack the chain.
+    const { fingerprint256 }: { fingerprint256?: string } = socket.getPeerCertificate();
+    if (fingerprint256 === undefined) return;
+    const fingerprint = fingerprint256.replaceAll(':', '').toLowerCase();
+    const identity = peerIdentity(socket) ?? { user: '', groups: [], signedBy: [] };
+    identities.set(socket, { ...identity, fingerprint });
+  });
+}
+
+function certificatesIn(pem: string): readonly X509Certificate[] {
+  const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  return blocks.map((block) => new X509Certificate(block));
+}
+
+/**
+ * Reports whether the certificate chains to one of `authorities`. OpenSSL has only verified that some trusted
+ * CA signed it. Every link is verified again, because clients can send arbitrary intermediates.
+ */
+function isSignedBy(certificate: X509Certificate, authorities: readonly X509Certificate[]): boolean {
+  const isIssuedBy = (one: X509Certificate, issuer: X509Certificate): boolean =>
+    issuer.ca &&
+    Date.parse(issuer.validTo) > Date.now() &&
+    one.checkIssued(issuer) &&
+    one.verify(issuer.publicKey);
+  let one = certificate;
+  for (let depth = 0; depth < chainLengthMax; depth++) {
+    if (authorities.some((authority) => isIssuedBy(one, authority))) return true;
+    const { issuerCertificate } = one;
+    if (issuerCertificate === undefined || !isIssuedBy(one, issuerCertificate)) return false;
+    one = issuerCertificate;
+  }
+  return false;
+}
+
+/**
+ * Returns a listener's TLS options. A listener with its own certificates also accepts TLS 1.2, as etcd does.
+ */
+export function serverTlsOptions(tls: TlsMaterial | ServerTls, protocols: readonly string[]): TlsOptions {
+  const own = 'clientCertificates' in tls;
+  const ca = own ? [tls.ca, ...Object.values(tls.otherAuthorities ?? {})].join('\n').trim() : tls.ca;
+  return {
+    ciphers: servedCiphers,
+    ...pemOptions({ ...tls, ...tls.serving, ca }),
+    ...policyOptions(tls.policy, own ? 'TLSv1.2' : 'TLSv1.3'),
+    ALPNProtocols: [...protocols],
+    // Disable session tickets, because a resumed session has the client's certificate but not its
+    // intermediates.
+    ...(own && tls.otherAuthorities !== undefined && { secureOptions: constants.SSL_OP_NO_TICKET }),
+    // A client without a certificate has no identity, but may still request /healthz.
+    requestCert: !own || tls.clientCertificates !== 'none',
+    rejectUnauthorized: own && tls.clientCertificates === 'required',
+  };
+}
+
+/** Returns a client's TLS options. */
+export function clientTlsOptions(tls: TlsMaterial, protocol: string | undefined): ConnectionOptions {
+  return {
+    ...pemOptions(tls),
+    ...policyOptions(tls.policy, 'TLSv1.2'),
+    ...serverCheck(tls.policy),
+    ...(protocol !== undefined && { ALPNProtocols: [protocol] }),
+  };
+}
+
+function pemOptions({ ca, cert, key }: TlsMaterial): { ca?: string; cert?: string; key?: string } {
+  return { ...(ca !== '' && { ca }), ...(cert !== '' && { cert, key }) };
+}
+
+/** The part of a TLSSocket that identifies the peer. */
+interface AuthenticatedSocket {
+  readonly authorized: boolean;
+  getPeerCertificate(): { subject?: { CN?: string | string[]; O?: string | string[] } };
+}
+
+/** Caches the identity per connection, which may carry thousands of requests. */
+const identities = new WeakMap<object, Identity>();
+
+/** Returns the CN and O of the peer's certificate, if it presented one that our CA signed. */
+export function peerIdentity(socket: object): Identity | undefined {
+  const known = identities.get(socket);
+  if (known !== undefined) return known;
+  const identity = isAuthenticated(socket) ? subjectOf(socket) : undefined;
+  if (identity !== undefined) identities.set(socket, identity);
+  return identity;
+}
+
+function subjectOf(socket: AuthenticatedSocket): Identity | undefined {
+  const subject = socket.getPeerCertificate().subject;
+  // A subject with two CNs is ambiguous, so it has no identity.
+  if (subject === undefined || typeof subject.CN !== 'string') return undefined;
+  const { O: organizations = [] } = subject;
+  return { user: subject.CN, groups: typeof organizations === 'string' ? [organizations] : organizations };
+}
+
+function isAuthenticated(socket: object): socket is AuthenticatedSocket {
+  return 'authorized' in socket && socket.authorized === true && 'getPeerCertificate' in socket;
+}
+
+export function noMaterialError(): NetworkError {
+  return new NetworkError('EUNTRUSTED', 'this host has no certificate: create one before using mutual TLS');
+}

@@ -1,0 +1,161 @@
+import { spawn } from 'node:child_process';
+import { constants } from 'node:fs';
+import { access, open, readFile, stat } from 'node:fs/promises';
+import { delimiter, join, resolve } from 'node:path';
+
+import { deferred } from '../../../base/deferred.ts';
+import { ProcessError } from '../../errors.ts';
+import type { DetachedProcess, LaunchSpec } from '../../processes.ts';
+import { DirectoryWatch, OsDetachedProcess } from './detached-process.ts';
+import { shimScript, stageScript } from './shim.ts';
+import { diskError, trySpawn, systemCode } from '../system-errors.ts';
+
+/** The shim's PATH if this process has none. */
+const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+/** How long to wait for a shim to fill in `report` after creating it. */
+const claimMillisMax = 1000;
+const claimPollMillis = 5;
+
+/** The contents of the shim's `report` file. */
+interface Report {
+  readonly pid: number;
+  readonly bootId: string;
+  readonly startId: string;
+  /** The result of the sandbox setup: `ready`, or `failed` followed by the reason. */
+  readonly outcome?: string;
+}
+
+/** Starts a program under its own shim (see shim.ts). */
+export async function launch(spec: LaunchSpec): Promise<DetachedProcess> {
+  const { folder: directory, command, prepares = false } = spec;
+  await requireProgram(spec);
+  const reported = deferred<Report | undefined>();
+  const check = async (hasEnded: boolean): Promise<void> => {
+    const report = await readReport(directory);
+    if (hasEnded || (report !== undefined && (!prepares || report.outcome !== undefined))) {
+      reported.resolve(report);
+    }
+  };
+  const watch = new DirectoryWatch(directory, (name) => {
+    if (name === undefined || name === 'report') void check(false);
+  });
+  try {
+    const shim = trySpawn(command[0], () => startShim(spec, prepares));
+    shim.once('error', (error) => {
+      reported.reject(new ProcessError('EOTHER', `cannot start sh: ${error.message}`, { cause: error }));
+    });
+    shim.once('exit', () => void check(true));
+    const report = await reported.promise;
+    if (report === undefined || (prepares && report.outcome !== 'ready')) {
+      const reason = report?.outcome?.replace(/^failed /, '') ?? (await readShimError(directory));
+      throw new ProcessError('EOTHER', `cannot start ${command[0]}: ${reason}`);
+    }
+    return new OsDetachedProcess(directory, report);
+  } finally {
+    watch.close();
+  }
+}
+
+/**
+ * Returns the program launched in `directory`. If it returns undefined, no program will ever start there (S2
+ * in shim.ts).
+ */
+export async function findLaunched(directory: string): Promise<DetachedProcess | undefined> {
+  const path = join(directory, 'report');
+  try {
+    await (await open(path, 'wx', 0o600)).close();
+    return undefined;
+  } catch (error) {
+    if (systemCode(error) === 'ENOENT') return undefined;
+    if (systemCode(error) !== 'EEXIST') throw diskError(error, 'create', path);
+  }
+  let report = await readReport(directory);
+  for (let waited = 0; report === undefined && waited < claimMillisMax; waited += claimPollMillis) {
+    await new Promise((done) => setTimeout(done, claimPollMillis));
+    report = await readReport(directory);
+  }
+  if (report === undefined) return undefined;
+  // PIDs and start times are meaningful only within one boot.
+  const isOfThisBoot = report.bootId === (await currentBootId());
+  return new OsDetachedProcess(
+    directory,
+    isOfThisBoot ? report : { pid: report.pid, startId: 'of another boot' },
+  );
+}
+
+function startShim(spec: LaunchSpec, prepares: boolean) {
+  const { folder: directory, command, environment, workingDirectory, hasInput = false } = spec;
+  const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
+  const place = [workingDirectory, String(variables.length), String(prepares)];
+  const shim = spawn('sh', ['-c', 'eval "$DRYDOCK_SHIM"', 'drydock-shim', ...place, ...command], {
+    cwd: directory,
+    env: {
+      PATH: process.env['PATH'] ?? defaultPath,
+      DRYDOCK_SHIM: shimScript,
+      DRYDOCK_STAGE: stageScript,
+      ...(hasInput && { DRYDOCK_INPUT: 'yes' }),
+      ...Object.fromEntries(variables.map((variable, i) => [`DRYDOCK_${i}`, variable])),
+    },
+    detached: true,
+    stdio: 'ignore',
+  });
+  // Do not wait for the shim, which may outlive this process.
+  shim.unref();
+  return shim;
+}
+
+/** Checks that the program can be run, because the shell would only report exit code 127. */
+async function requireProgram({ command, environment, workingDirectory }: LaunchSpec): Promise<void> {
+  const [program] = command;
+  const path = environment['PATH'] ?? '';
+  try {
+    if (!(await stat(workingDirectory)).isDirectory()) throw new Error('not a directory');
+  } catch (error) {
+    const message = `cannot start ${program}: working directory ${workingDirectory} does not exist`;
+    throw new ProcessError('ENOENT', message, { cause: error });
+  }
+  const candidates = program.includes('/')
+    ? [resolve(workingDirectory, program)]
+    : path.split(delimiter).map((directory) => resolve(workingDirectory, directory, program));
+  let exists = false;
+  for (const place of candidates) {
+    try {
+      await access(place, constants.X_OK);
+      return;
+    } catch (error) {
+      exists ||= systemCode(error) === 'EACCES';
+    }
+  }
+  if (exists) throw new ProcessError('EACCES', `cannot start ${program}: it is not executable`);
+  const where = program.includes('/') ? '' : ` on PATH ${JSON.stringify(path)}`;
+  throw new ProcessError('ENOENT', `cannot start ${program}: no such program${where}`);
+}
+
+async function readReport(directory: string): Promise<Report | undefined> {
+  let text: string;
+  try {
+    text = await readFile(join(directory, 'report'), 'latin1');
+  } catch {
+    return undefined;
+  }
+  const [identity, outcome, rest] = text.split('\n');
+  // A line without a newline is still being written.
+  if (identity === undefined || outcome === undefined) return undefined;
+  const [pid, bootId = ''] = identity.split(' ', 2);
+  // Parse the proc(5) fields after the program name, which may contain any character.
+  const startId = identity.slice(identity.lastIndexOf(')') + 2).split(' ')[19] ?? '';
+  return { pid: Number(pid), bootId, startId, ...(rest !== undefined && { outcome }) };
+}
+
+async function currentBootId(): Promise<string> {
+  try {
+    return (await readFile('/proc/sys/kernel/random/boot_id', 'latin1')).trim();
+  } catch {
+    return '';
+  }
+}
+
+async function readShimError(directory: string): Promise<string> {
+  const text = await readFile(join(directory, 'shim.log'), 'utf8').catch(() => '');
+  return text.trim() === '' ? 'the shim exited' : text.trim();
+}
