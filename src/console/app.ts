@@ -8,23 +8,23 @@ import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { Cluster } from './cluster.ts';
 import { ClusterMap } from './cluster-map.ts';
-import { Details, isOf, revisionsOf } from './details.ts';
+import { Details, ownsPod, listRevisions } from './details.ts';
 import {
   attentionRows,
   eventRows,
-  factsOf,
+  renderSummary,
   isSameRollout,
-  legendOf,
+  renderLegend,
   memberRows,
   rolloutRows,
-  type Choose,
+  type Select,
 } from './panels.ts';
 import type { Rollout } from './rollout.ts';
 
 /** The redraw interval, which batches up to thousands of changes per second. */
 const drawEveryMillis = 150;
 
-type Selected = Parameters<Choose>[0];
+type Selected = Parameters<Select>[0];
 
 /** The console after login: an overview of the cluster, and details of the selected object. */
 export class App {
@@ -123,7 +123,7 @@ export class App {
 
   #draw(): void {
     this.#isDirty = false;
-    const { nodes, pods, members, rollouts, refused } = this.#cluster;
+    const { nodes, pods, members, rollouts, forbidden: refused } = this.#cluster;
     const now = this.#platform.clock.wallMillis();
     const filter = this.#filter.value.trim().toLowerCase();
     const matchesFilter = (pod: Pod): boolean =>
@@ -134,14 +134,14 @@ export class App {
         ? rollouts.find((each) => isSameRollout(each, selected.rollout))
         : undefined;
     const isHighlighted = (pod: Pod): boolean =>
-      matchesFilter(pod) && (rollout === undefined || isOf(rollout, pod));
-    const choose: Choose = (choice) => this.#select(choice);
+      matchesFilter(pod) && (rollout === undefined || ownsPod(rollout, pod));
+    const choose: Select = (choice) => this.#select(choice);
     this.#renderDetails(rollout);
-    this.#cluster.sortNews();
+    this.#cluster.mergeNewEvents();
     const matchingPods = filter === '' ? pods : pods.filter(matchesFilter);
     const matchesName = (name = ''): boolean => filter === '' || name.includes(filter);
-    this.#summary.replaceChildren(...factsOf(nodes, pods, members));
-    this.#legend.replaceChildren(...legendOf(matchingPods));
+    this.#summary.replaceChildren(...renderSummary(nodes, pods, members));
+    this.#legend.replaceChildren(...renderLegend(matchingPods));
     this.#map.draw(nodes, pods, isHighlighted, selected?.kind === 'rollout' ? undefined : selected);
     fill(
       this.#attention,
@@ -151,7 +151,7 @@ export class App {
     const matchingRollouts = rollouts.filter(({ namespace, name }) => matchesName(`${namespace}/${name}`));
     fill(this.#rollouts, rolloutRows(matchingRollouts, rollout, choose), 'No workloads.');
     fill(this.#members, memberRows(members), 'No store members are visible with this token.');
-    const events = this.#cluster.news.filter(({ involvedObject: { namespace, name } }) =>
+    const events = this.#cluster.recentEvents.filter(({ involvedObject: { namespace, name } }) =>
       matchesName(`${namespace}/${name}`),
     );
     fill(this.#events, eventRows(events, now, choose), 'No recent events.');
@@ -217,7 +217,7 @@ export class App {
 
   async #readRevisions(rollout: Rollout): Promise<void> {
     try {
-      const revisions = await revisionsOf(this.#cluster, rollout);
+      const revisions = await listRevisions(this.#cluster, rollout);
       if (JSON.stringify(revisions) === JSON.stringify(this.#revisions)) return;
       this.#revisions = revisions;
       this.#changed();

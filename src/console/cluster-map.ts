@@ -3,14 +3,14 @@ import type { Node } from '../api/types/node.ts';
 import type { Pod } from '../api/types/pod.ts';
 import { keyOf } from '../client/informer.ts';
 import { element } from '../page/element.ts';
-import { lookOf, podLooks, type PodLook } from './pod-states.ts';
-import { cellAt, layTiles, type TileLayout } from './tile-layout.ts';
+import { podStateOf, podStates, type PodState } from './pod-states.ts';
+import { cellAt, layOutTiles, type TileLayout } from './tile-layout.ts';
 
 /** The target height of the map. It is exceeded only if the smallest cells do not fit. */
-const heightWanted = 560;
+const targetHeight = 560;
 
 /** A node or pod that is selected on the map. */
-export type Choice =
+export type MapSelection =
   | { readonly kind: 'node'; readonly name: string }
   | { readonly kind: 'pod'; readonly key: string };
 
@@ -28,25 +28,25 @@ export class ClusterMap {
     'aria-label': 'nodes and their pods: use the arrow keys to move and Enter to show details',
   });
   readonly #tip = element('div', { id: 'tip', role: 'status', hidden: true });
-  readonly #choose: (choice: Choice) => void;
+  readonly #select: (choice: MapSelection) => void;
   #rows: readonly Row[] = [];
   #layout: TileLayout | undefined;
   /** The keyboard focus: a tile, and a cell in it or -1 for the node itself. */
   #focus = { tile: 0, cell: -1 };
 
-  constructor(choose: (choice: Choice) => void) {
-    this.#choose = choose;
+  constructor(select: (choice: MapSelection) => void) {
+    this.#select = select;
     document.body.append(this.#tip);
     const { canvas } = this;
-    canvas.addEventListener('pointermove', (event) => this.#point(event));
+    canvas.addEventListener('pointermove', (event) => this.#onPointerMove(event));
     canvas.addEventListener('pointerleave', () => (this.#tip.hidden = true));
     canvas.addEventListener('click', (event) => {
-      const place = this.#placeAt(event.offsetX, event.offsetY);
-      if (place === undefined) return;
-      this.#focus = place;
-      this.#choose(this.#choiceAt(place)!);
+      const position = this.#positionAt(event.offsetX, event.offsetY);
+      if (position === undefined) return;
+      this.#focus = position;
+      this.#select(this.#selectionAt(position)!);
     });
-    canvas.addEventListener('keydown', (event) => this.#press(event));
+    canvas.addEventListener('keydown', (event) => this.#onKeyDown(event));
     canvas.addEventListener('blur', () => (this.#tip.hidden = true));
   }
 
@@ -54,15 +54,15 @@ export class ClusterMap {
   draw(
     nodes: readonly Node[],
     pods: readonly Pod[],
-    isLit: (pod: Pod) => boolean,
-    chosen: Choice | undefined,
+    isHighlighted: (pod: Pod) => boolean,
+    selected: MapSelection | undefined,
   ): void {
     const byNode = new Map<string, Pod[]>(nodes.map(({ metadata }) => [metadata.name, []]));
     for (const pod of pods) byNode.get(pod.spec.nodeName ?? '')?.push(pod);
     this.#rows = nodes.map((node) => ({ node, pods: byNode.get(node.metadata.name)! }));
     const width = this.canvas.clientWidth;
     const most = this.#rows.reduce((max, row) => Math.max(max, row.pods.length), 0);
-    const layout = layTiles(nodes.length, most, width, heightWanted);
+    const layout = layOutTiles(nodes.length, most, width, targetHeight);
     this.#layout = layout;
     const scale = devicePixelRatio;
     const [pixelWidth, pixelHeight] = [Math.round(width * scale), Math.round(layout.height * scale)];
@@ -74,18 +74,18 @@ export class ClusterMap {
     const context = this.canvas.getContext('2d')!;
     context.setTransform(scale, 0, 0, scale, 0, 0);
     context.clearRect(0, 0, width, layout.height);
-    this.#paint(context, layout, isLit, chosen);
+    this.#paint(context, layout, isHighlighted, selected);
   }
 
   #paint(
     context: CanvasRenderingContext2D,
     layout: TileLayout,
-    isLit: (pod: Pod) => boolean,
-    chosen: Choice | undefined,
+    isHighlighted: (pod: Pod) => boolean,
+    selected: MapSelection | undefined,
   ): void {
     const style = getComputedStyle(document.documentElement);
     const color = (name: string): string => style.getPropertyValue(`--${name}`).trim();
-    const colors = new Map<PodLook, string>(podLooks.map((look) => [look, color(look)]));
+    const colors = new Map<PodState, string>(podStates.map((state) => [state, color(state)]));
     const [tileColor, faint, text, bad, ring] = ['tile', 'faint', 'text', 'bad', 'chosen'].map(color) as [
       string,
       string,
@@ -103,11 +103,11 @@ export class ClusterMap {
       // Inset the box so that its outline stays inside the canvas.
       roundedBox(context, x + 1, y + 1, tileWidth - 2, tileHeight - 2, title > 0 ? 7 : 3);
       context.fill();
-      const isChosen = chosen?.kind === 'node' && chosen.name === node.metadata.name;
-      if (!isReady || isChosen || node.spec.unschedulable === true) {
-        context.strokeStyle = isChosen ? ring : isReady ? faint : bad;
-        context.lineWidth = isChosen ? 2 : 1.5;
-        context.setLineDash(isReady && !isChosen ? [3, 3] : []);
+      const isSelected = selected?.kind === 'node' && selected.name === node.metadata.name;
+      if (!isReady || isSelected || node.spec.unschedulable === true) {
+        context.strokeStyle = isSelected ? ring : isReady ? faint : bad;
+        context.lineWidth = isSelected ? 2 : 1.5;
+        context.setLineDash(isReady && !isSelected ? [3, 3] : []);
         context.stroke();
         context.setLineDash([]);
       }
@@ -118,14 +118,14 @@ export class ClusterMap {
       }
       for (const [j, pod] of pods.entries()) {
         const at = cellAt(layout, j);
-        context.globalAlpha = isLit(pod) ? 1 : 0.18;
-        context.fillStyle = colors.get(lookOf(pod))!;
+        context.globalAlpha = isHighlighted(pod) ? 1 : 0.18;
+        context.fillStyle = colors.get(podStateOf(pod))!;
         if (cell < 6) context.fillRect(x + at.x, y + at.y, cell, cell);
         else {
           roundedBox(context, x + at.x, y + at.y, cell, cell, cell / 4);
           context.fill();
         }
-        if (chosen?.kind !== 'pod' || chosen.key !== keyOf(pod)) continue;
+        if (selected?.kind !== 'pod' || selected.key !== keyOf(pod)) continue;
         context.globalAlpha = 1;
         context.strokeStyle = ring;
         context.lineWidth = 2;
@@ -135,7 +135,7 @@ export class ClusterMap {
     }
   }
 
-  #placeAt(x: number, y: number): { tile: number; cell: number } | undefined {
+  #positionAt(x: number, y: number): { tile: number; cell: number } | undefined {
     const layout = this.#layout;
     if (layout === undefined) return undefined;
     const tile = layout.tiles.findIndex(
@@ -151,7 +151,7 @@ export class ClusterMap {
     return { tile, cell };
   }
 
-  #choiceAt({ tile, cell }: { tile: number; cell: number }): Choice | undefined {
+  #selectionAt({ tile, cell }: { tile: number; cell: number }): MapSelection | undefined {
     const row = this.#rows[tile];
     if (row === undefined) return undefined;
     const pod = row.pods[cell];
@@ -160,34 +160,34 @@ export class ClusterMap {
       : { kind: 'pod', key: keyOf(pod) };
   }
 
-  #point({ offsetX, offsetY, clientX, clientY }: PointerEvent): void {
-    const place = this.#placeAt(offsetX, offsetY);
-    this.canvas.style.cursor = place === undefined ? 'default' : 'pointer';
-    this.#tell(place, clientX, clientY);
+  #onPointerMove({ offsetX, offsetY, clientX, clientY }: PointerEvent): void {
+    const position = this.#positionAt(offsetX, offsetY);
+    this.canvas.style.cursor = position === undefined ? 'default' : 'pointer';
+    this.#showTooltip(position, clientX, clientY);
   }
 
-  #tell(place: { tile: number; cell: number } | undefined, x: number, y: number): void {
-    this.#tip.hidden = place === undefined;
-    if (place === undefined) return;
-    const { node, pods } = this.#rows[place.tile]!;
-    const pod = pods[place.cell];
+  #showTooltip(position: { tile: number; cell: number } | undefined, x: number, y: number): void {
+    this.#tip.hidden = position === undefined;
+    if (position === undefined) return;
+    const { node, pods } = this.#rows[position.tile]!;
+    const pod = pods[position.cell];
     const { name } = node.metadata;
     this.#tip.textContent =
       pod === undefined
         ? `${name}: ${isNodeReady(node) ? 'ready' : 'not ready'}, ${pods.length} pods`
-        : `${keyOf(pod)}: ${lookOf(pod)}, on ${name}`;
+        : `${keyOf(pod)}: ${podStateOf(pod)}, on ${name}`;
     const { offsetWidth } = this.#tip;
     this.#tip.style.left = `${Math.min(x + 14, innerWidth - offsetWidth - 8)}px`;
     this.#tip.style.top = `${y + 18}px`;
   }
 
-  #press(event: KeyboardEvent): void {
+  #onKeyDown(event: KeyboardEvent): void {
     const columns = this.#layout?.columns ?? 1;
     const { tile, cell } = this.#focus;
     const last = this.#rows.length - 1;
     const podsOf = (index: number): number => this.#rows[index]?.pods.length ?? 0;
     if (last < 0) return;
-    if (event.key === 'Enter') return this.#choose(this.#choiceAt(this.#focus)!);
+    if (event.key === 'Enter') return this.#select(this.#selectionAt(this.#focus)!);
     else if (event.key === 'ArrowRight' && cell + 1 < podsOf(tile)) this.#focus = { tile, cell: cell + 1 };
     else if (event.key === 'ArrowRight') this.#focus = { tile: Math.min(tile + 1, last), cell: -1 };
     else if (event.key === 'ArrowLeft' && cell >= 0) this.#focus = { tile, cell: cell - 1 };
@@ -201,7 +201,7 @@ export class ClusterMap {
     const { x, y } = layout.tiles[this.#focus.tile]!;
     const at = this.#focus.cell < 0 ? { x: 0, y: 0 } : cellAt(layout, this.#focus.cell);
     const box = this.canvas.getBoundingClientRect();
-    this.#tell(this.#focus, box.left + x + at.x, box.top + y + at.y);
+    this.#showTooltip(this.#focus, box.left + x + at.x, box.top + y + at.y);
   }
 }
 

@@ -17,10 +17,10 @@ import { daemonSetRollout, deploymentRollout, statefulSetRollout, type Rollout }
  * The poll interval. Without HTTP/2 a page has only six connections, so only nodes, pods and events are
  * watched, and small resources are polled.
  */
-const askMillis = 2000;
+const pollMillis = 2000;
 
 /** Maximum number of recent events to keep, out of possibly thousands. */
-const newsMax = 200;
+const recentEventsMax = 200;
 
 /**
  * A live view of the cluster. Resources that the token may not read stay empty and are listed in `forbidden`.
@@ -35,34 +35,38 @@ export class Cluster {
   rollouts: readonly Rollout[] = [];
   members: readonly StoreMember[] = [];
   /** The recent events, newest first. */
-  news: readonly CoreEvent[] = [];
+  recentEvents: readonly CoreEvent[] = [];
   #fresh: CoreEvent[] = [];
   /** The resources that the token may not read. */
-  readonly refused = new Set<string>();
+  readonly forbidden = new Set<string>();
 
   constructor(platform: Platform, client: ApiClient, changed: () => void) {
     this.#platform = platform;
     this.client = client;
     this.#changed = changed;
     const follow = <T extends ApiObject>(ref: ResourceRef<T>): Informer<T> => {
-      const informer = createInformer(client, { ...platform, logger: this.#noticing(ref.resource) }, ref);
+      const informer = createInformer(
+        client,
+        { ...platform, logger: this.#forbiddenDetector(ref.resource) },
+        ref,
+      );
       informer.addHandler({ added: changed, updated: changed, deleted: changed });
       return informer;
     };
     this.#nodes = follow(resources.nodes);
     this.#pods = follow(resources.pods);
     this.#events = follow(resources.events);
-    const hear = (event: CoreEvent): void => void this.#fresh.push(event);
-    this.#events.addHandler({ added: hear, updated: (_, event) => hear(event) });
+    const onEvent = (event: CoreEvent): void => void this.#fresh.push(event);
+    this.#events.addHandler({ added: onEvent, updated: (_, event) => onEvent(event) });
   }
 
   /**
    * Returns a logger that detects Forbidden errors. An informer reports them only to its log, and then
    * retries.
    */
-  #noticing(resource: string): Logger {
+  #forbiddenDetector(resource: string): Logger {
     const notice = (_: string, { error }: LogFields = {}): void => {
-      if (String(error).includes('forbidden')) this.refused.add(resource);
+      if (String(error).includes('forbidden')) this.forbidden.add(resource);
     };
     const logger: Logger = { debug: notice, info() {}, warn: notice, error() {}, with: () => logger };
     return logger;
@@ -97,12 +101,12 @@ export class Cluster {
   }
 
   /** Merges the events that arrived since the last call into `recentEvents`. */
-  sortNews(): void {
+  mergeNewEvents(): void {
     if (this.#fresh.length === 0) return;
     const uids = new Set(this.#fresh.map(({ metadata }) => metadata.uid));
     const latest = new Map(this.#fresh.map((event) => [event.metadata.uid, event]));
-    const others = this.news.filter(({ metadata }) => !uids.has(metadata.uid));
-    this.news = [...latest.values(), ...others].toSorted(newestFirst).slice(0, newsMax);
+    const others = this.recentEvents.filter(({ metadata }) => !uids.has(metadata.uid));
+    this.recentEvents = [...latest.values(), ...others].toSorted(newestFirst).slice(0, recentEventsMax);
     this.#fresh = [];
   }
 
@@ -111,20 +115,20 @@ export class Cluster {
     const followers = [this.#nodes, this.#pods, this.#events].map(
       (informer) => (each: AbortSignal) => informer.run(each),
     );
-    await runTogether([...followers, (each) => this.#ask(each)], signal);
+    await runTogether([...followers, (each) => this.#poll(each)], signal);
   }
 
-  async #ask(signal: AbortSignal): Promise<void> {
+  async #poll(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const lists = await Promise.all([
-        this.#listed(resources.deployments, deploymentRollout),
-        this.#listed(resources.statefulSets, statefulSetRollout),
-        this.#listed(resources.daemonSets, daemonSetRollout),
+        this.#listRollouts(resources.deployments, deploymentRollout),
+        this.#listRollouts(resources.statefulSets, statefulSetRollout),
+        this.#listRollouts(resources.daemonSets, daemonSetRollout),
       ]);
       this.rollouts = lists.flat();
-      this.members = (await this.#allowed('the store', () => this.#readMembers())) ?? [];
+      this.members = (await this.#tryRequest('the store', () => this.#readMembers())) ?? [];
       this.#changed();
-      await this.#platform.clock.sleep(askMillis, signal);
+      await this.#platform.clock.sleep(pollMillis, signal);
     }
   }
 
@@ -132,11 +136,11 @@ export class Cluster {
     return (await this.client.read('/debug/store/members')) as readonly StoreMember[];
   }
 
-  async #listed<T extends ApiObject>(
+  async #listRollouts<T extends ApiObject>(
     ref: ResourceRef<T>,
     rolloutOf: (object: T) => Rollout,
   ): Promise<readonly Rollout[]> {
-    const list = await this.#allowed(ref.resource, () => this.client.resource(ref).list());
+    const list = await this.#tryRequest(ref.resource, () => this.client.resource(ref).list());
     return list?.items.map(rolloutOf) ?? [];
   }
 
@@ -144,13 +148,13 @@ export class Cluster {
    * Runs a request. Returns undefined if it is forbidden or the server is unreachable, which the watches also
    * detect.
    */
-  async #allowed<T>(what: string, ask: () => Promise<T>): Promise<T | undefined> {
+  async #tryRequest<T>(what: string, request: () => Promise<T>): Promise<T | undefined> {
     try {
-      const answer = await ask();
-      this.refused.delete(what);
-      return answer;
+      const result = await request();
+      this.forbidden.delete(what);
+      return result;
     } catch (error) {
-      if (isApiError(error, 'Forbidden')) this.refused.add(what);
+      if (isApiError(error, 'Forbidden')) this.forbidden.add(what);
       else if (!(error instanceof Error)) throw error;
       return undefined;
     }

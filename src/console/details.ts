@@ -13,7 +13,7 @@ import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { sumRequests, formatRequests } from './resource-requests.ts';
 import type { Cluster } from './cluster.ts';
-import { explanationOf } from './explanation.ts';
+import { explainScheduling } from './explanation.ts';
 import { bar, eventRows } from './panels.ts';
 import type { Rollout } from './rollout.ts';
 
@@ -22,7 +22,7 @@ export class Details {
   readonly #platform: Platform;
   readonly #cluster: Cluster;
   /** The cached scheduling explanation, keyed by the pod's uid and resourceVersion. */
-  #thought: { readonly of: string; readonly parts: readonly Child[] } | undefined;
+  #explanation: { readonly of: string; readonly parts: readonly Child[] } | undefined;
   readonly #changed: () => void;
 
   constructor(platform: Platform, cluster: Cluster, changed: () => void) {
@@ -36,7 +36,7 @@ export class Details {
     const [, ready, status, restarts, age, ip, node] = podCells(pod as unknown as JsonMap, now).map(String);
     const images = pod.spec.containers.map(({ image }) => image ?? '').join(', ');
     return [
-      facts([
+      propertyTable([
         ['Status', `${status}, ${ready} containers ready`],
         ['Node', node!],
         ['Address', ip!],
@@ -44,7 +44,7 @@ export class Details {
         ['Restarts', restarts!],
         ['Age', age!],
       ]),
-      ...((pod.spec.nodeName ?? '') === '' ? this.#whyWaiting(pod) : []),
+      ...((pod.spec.nodeName ?? '') === '' ? this.#renderExplanation(pod) : []),
       ...this.#events(pod),
     ];
   }
@@ -57,7 +57,7 @@ export class Details {
       ({ type, status: is }) => (type === 'Ready') !== (is === 'True'),
     );
     return [
-      facts([
+      propertyTable([
         [
           'Status',
           `${isNodeReady(node) ? 'ready' : 'not ready'}${spec.unschedulable === true ? ', unschedulable' : ''}`,
@@ -75,9 +75,12 @@ export class Details {
   }
 
   /** Renders a workload's rollout progress and, for a Deployment, its revisions, newest first. */
-  rollout({ wanted, updated, ready, state }: Rollout, revisions: readonly ReplicaSet[]): readonly Child[] {
+  rollout(
+    { desired: wanted, updated, ready, state }: Rollout,
+    revisions: readonly ReplicaSet[],
+  ): readonly Child[] {
     return [
-      facts([
+      propertyTable([
         ['State', state],
         ['Wanted', `${wanted}`],
         ['Updated', `${updated}`],
@@ -111,31 +114,31 @@ export class Details {
   /**
    * Explains why a pod is pending by running the scheduler in the page, on the page's view of the cluster.
    */
-  #whyWaiting(pod: Pod): readonly Child[] {
+  #renderExplanation(pod: Pod): readonly Child[] {
     const title = element('h2', {}, 'Why it is unscheduled');
     const of = `${pod.metadata.uid} ${pod.metadata.resourceVersion}`;
-    if (this.#thought?.of !== of) {
+    if (this.#explanation?.of !== of) {
       const before =
-        this.#thought?.of.startsWith(pod.metadata.uid) === true ? this.#thought.parts : undefined;
-      this.#thought = {
+        this.#explanation?.of.startsWith(pod.metadata.uid) === true ? this.#explanation.parts : undefined;
+      this.#explanation = {
         of,
         parts: before ?? [element('p', { className: 'note' }, 'running the scheduler …')],
       };
-      void this.#think(pod, of);
+      void this.#explain(pod, of);
     }
-    return [title, ...this.#thought.parts];
+    return [title, ...this.#explanation.parts];
   }
 
-  async #think(pod: Pod, of: string): Promise<void> {
+  async #explain(pod: Pod, of: string): Promise<void> {
     let parts: readonly Child[];
     try {
-      parts = await explanationOf(this.#platform, this.#cluster, pod);
+      parts = await explainScheduling(this.#platform, this.#cluster, pod);
     } catch (error) {
       if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
       parts = [element('p', { className: 'warning' }, `Failed to run the scheduler: ${error.message}.`)];
     }
-    if (this.#thought?.of !== of) return;
-    this.#thought = { of, parts };
+    if (this.#explanation?.of !== of) return;
+    this.#explanation = { of, parts };
     this.#changed();
   }
 }
@@ -144,7 +147,7 @@ export class Details {
  * Returns a Deployment's newest ReplicaSet, followed by the older ones that still have pods. Rejects with
  * ApiError or NetworkError.
  */
-export async function revisionsOf(
+export async function listRevisions(
   { client }: Cluster,
   { namespace, name }: Rollout,
 ): Promise<readonly ReplicaSet[]> {
@@ -160,7 +163,7 @@ export async function revisionsOf(
 }
 
 /** Reports whether the workload controls the pod, directly or through a ReplicaSet. */
-export function isOf({ kind, namespace, name }: Rollout, { metadata }: Pod): boolean {
+export function ownsPod({ kind, namespace, name }: Rollout, { metadata }: Pod): boolean {
   if (metadata.namespace !== namespace) return false;
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
   if (owner === undefined) return false;
@@ -168,7 +171,7 @@ export function isOf({ kind, namespace, name }: Rollout, { metadata }: Pod): boo
   return owner.kind === 'ReplicaSet' && owner.name.slice(0, owner.name.lastIndexOf('-')) === name;
 }
 
-function facts(rows: readonly (readonly [string, string])[]): HTMLElement {
+function propertyTable(rows: readonly (readonly [string, string])[]): HTMLElement {
   const cells = rows
     .filter(([, value]) => value !== '' && value !== '<none>')
     .map(([what, value]) =>

@@ -6,21 +6,21 @@ import { dryRunSchedule } from '../scheduler/driver/dry-run.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Timeout for loading the scheduler's inputs. It is normally reached only if the token may not list them. */
-const patienceMillis = 8000;
+const timeoutMillis = 8000;
 const namesMax = 3;
 
 /**
  * Explains why a pod is unscheduled, with a dry run of the default policy on the page's view of the cluster.
  * Rejects with ApiError or NetworkError.
  */
-export async function explanationOf(
+export async function explainScheduling(
   platform: Platform,
   { client, nodes, pods }: Cluster,
   pod: Pod,
 ): Promise<readonly Child[]> {
-  const giveUp = new AbortController();
-  const timer = platform.clock.setTimer(patienceMillis, () => giveUp.abort());
-  const options = { known: { nodes, pods }, signal: giveUp.signal };
+  const timeout = new AbortController();
+  const timer = platform.clock.setTimer(timeoutMillis, () => timeout.abort());
+  const options = { known: { nodes, pods }, signal: timeout.signal };
   const { node, nodeCount, rejected } = await dryRunSchedule(platform, client, pod, defaultPolicy, options);
   timer.cancel();
   if (node !== null)

@@ -32,10 +32,10 @@ async function userOf(client: ApiClient): Promise<string> {
  */
 export async function login(
   clientOf: (token: string) => ApiClient,
-  known: string,
+  saved: string,
 ): Promise<{ readonly token: string; readonly user: string }> {
   let problem = '';
-  for (let token = known; ; token = await askForToken(problem)) {
+  for (let token = saved; ; token = await promptForToken(problem)) {
     if (token === '') continue;
     try {
       const user = await userOf(clientOf(token));
@@ -48,7 +48,7 @@ export async function login(
   }
 }
 
-function askForToken(problem: string): Promise<string> {
+function promptForToken(problem: string): Promise<string> {
   return new Promise((resolve) => {
     const token = element('input', {
       id: 'token',

@@ -7,71 +7,73 @@ import type { Pod } from '../api/types/pod.ts';
 import { keyOf } from '../client/informer.ts';
 import { element, type Child } from '../page/element.ts';
 import { timeOf } from './cluster.ts';
-import type { Choice } from './cluster-map.ts';
+import type { MapSelection } from './cluster-map.ts';
 import {
-  countLooks,
-  lookOf,
-  looksInWords,
-  needsSomebody,
-  podLooks,
-  whatKeeps,
-  type PodLook,
+  countPodStates,
+  podStateOf,
+  podStateLabels,
+  needsAttention,
+  podStates,
+  notRunningReason,
+  type PodState,
 } from './pod-states.ts';
 import type { Rollout } from './rollout.ts';
 
 /** Maximum number of rows per list. The user can filter to see the rest. */
 const rowsMax = 100;
 
-export type Choose = (choice: Choice | { readonly kind: 'rollout'; readonly rollout: Rollout }) => void;
+export type Select = (
+  selection: MapSelection | { readonly kind: 'rollout'; readonly rollout: Rollout },
+) => void;
 
 /** Renders the cluster summary for the header. */
-export function factsOf(
+export function renderSummary(
   nodes: readonly Node[],
   pods: readonly Pod[],
   members: readonly StoreMember[],
 ): Child[] {
   const ready = nodes.filter(isNodeReady).length;
-  const counts = countLooks(pods);
+  const counts = countPodStates(pods);
   const wrong = counts.failing + counts.waiting;
   const leader = members.find(({ role }) => role === 'leader');
   return [
-    fact(`${ready} of ${nodes.length}`, 'nodes ready', ready < nodes.length),
-    fact(`${counts.ready}`, 'pods ready'),
+    summaryItem(`${ready} of ${nodes.length}`, 'nodes ready', ready < nodes.length),
+    summaryItem(`${counts.ready}`, 'pods ready'),
     ...(wrong > 0
-      ? [fact(`${wrong}`, wrong === 1 ? 'pod needs attention' : 'pods need attention', true)]
+      ? [summaryItem(`${wrong}`, wrong === 1 ? 'pod needs attention' : 'pods need attention', true)]
       : []),
-    ...(leader === undefined ? [] : [fact(leader.name, `is leader, term ${leader.term}`)]),
+    ...(leader === undefined ? [] : [summaryItem(leader.name, `is leader, term ${leader.term}`)]),
   ];
 }
 
-function fact(value: string, what: string, isBad = false): HTMLElement {
+function summaryItem(value: string, what: string, isBad = false): HTMLElement {
   return element('span', { className: isBad ? 'bad' : '' }, element('b', {}, value), ` ${what}`);
 }
 
-export function legendOf(pods: readonly Pod[]): Child[] {
-  const counts = countLooks(pods);
-  return podLooks
-    .filter((look) => counts[look] > 0 || look === 'ready')
-    .map((look) => element('span', {}, dot(look), `${counts[look]} ${looksInWords[look]}`));
+export function renderLegend(pods: readonly Pod[]): Child[] {
+  const counts = countPodStates(pods);
+  return podStates
+    .filter((podState) => counts[podState] > 0 || podState === 'ready')
+    .map((podState) => element('span', {}, dot(podState), `${counts[podState]} ${podStateLabels[podState]}`));
 }
 
-function dot(look: PodLook): HTMLElement {
-  return element('span', { className: `dot ${look}` });
+function dot(podState: PodState): HTMLElement {
+  return element('span', { className: `dot ${podState}` });
 }
 
 /** Renders the rows for pods that are unscheduled or failing. */
-export function attentionRows(pods: readonly Pod[], choose: Choose): Child[] {
-  const needing = pods.filter(needsSomebody);
+export function attentionRows(pods: readonly Pod[], select: Select): Child[] {
+  const needing = pods.filter(needsAttention);
   const rows = needing.slice(0, rowsMax).map((pod) => {
     const key = keyOf(pod);
     return row(
       false,
-      element('td', { className: 'dots' }, dot(lookOf(pod))),
+      element('td', { className: 'dots' }, dot(podStateOf(pod))),
       element(
         'td',
         {},
-        objectLink(pod.metadata.namespace, pod.metadata.name, () => choose({ kind: 'pod', key })),
-        element('div', { className: 'note' }, whatKeeps(pod)),
+        objectLink(pod.metadata.namespace, pod.metadata.name, () => select({ kind: 'pod', key })),
+        element('div', { className: 'note' }, notRunningReason(pod)),
       ),
     );
   });
@@ -82,8 +84,8 @@ export function attentionRows(pods: readonly Pod[], choose: Choose): Child[] {
 
 export function rolloutRows(
   rollouts: readonly Rollout[],
-  chosen: Rollout | undefined,
-  choose: Choose,
+  selected: Rollout | undefined,
+  select: Select,
 ): Child[] {
   // List unfinished rollouts first.
   const ordered = [
@@ -91,13 +93,13 @@ export function rolloutRows(
     ...rollouts.filter(({ state }) => state === 'done'),
   ];
   return ordered.slice(0, rowsMax).map((rollout) => {
-    const { kind, namespace, name, wanted, updated, ready, state } = rollout;
+    const { kind, namespace, name, desired: wanted, updated, ready, state } = rollout;
     return row(
-      chosen !== undefined && isSameRollout(chosen, rollout),
+      selected !== undefined && isSameRollout(selected, rollout),
       element(
         'td',
         {},
-        objectLink(namespace, name, () => choose({ kind: 'rollout', rollout })),
+        objectLink(namespace, name, () => select({ kind: 'rollout', rollout })),
         element('div', { className: 'note' }, kind),
       ),
       element('td', {}, bar(wanted, updated, ready)),
@@ -114,11 +116,16 @@ export function isSameRollout(a: Rollout, b: Rollout): boolean {
 /** Renders a progress bar of the updated and ready replicas, relative to the desired number. */
 export function bar(wanted: number, updated: number, ready: number): HTMLElement {
   const percent = (count: number): string => `${wanted === 0 ? 100 : Math.min(100, (100 * count) / wanted)}%`;
-  const [made, serving] = [element('i'), element('i')];
-  made.style.width = percent(updated);
-  serving.style.width = percent(Math.min(ready, updated));
+  const [updatedBar, readyBar] = [element('i'), element('i')];
+  updatedBar.style.width = percent(updated);
+  readyBar.style.width = percent(Math.min(ready, updated));
   const label = `${updated} of ${wanted} updated, ${ready} ready`;
-  return element('span', { className: 'bar', role: 'img', 'aria-label': label, title: label }, made, serving);
+  return element(
+    'span',
+    { className: 'bar', role: 'img', 'aria-label': label, title: label },
+    updatedBar,
+    readyBar,
+  );
 }
 
 export function memberRows(members: readonly StoreMember[]): Child[] {
@@ -132,20 +139,20 @@ export function memberRows(members: readonly StoreMember[]): Child[] {
   );
 }
 
-export function eventRows(events: readonly CoreEvent[], nowMillis: number, choose?: Choose): Child[] {
+export function eventRows(events: readonly CoreEvent[], nowMillis: number, select?: Select): Child[] {
   return events.slice(0, rowsMax).map((event) => {
     const { involvedObject: about, reason = '', message = '', type, count = 1 } = event;
     const { namespace = '', name = '', kind = '' } = about;
     const key = `${namespace}/${name}`;
-    const choice: Choice | undefined =
+    const selection: MapSelection | undefined =
       kind === 'Pod' ? { kind: 'pod', key } : kind === 'Node' ? { kind: 'node', name } : undefined;
     const what =
-      choice === undefined || choose === undefined ? name : objectLink('', name, () => choose(choice));
+      selection === undefined || select === undefined ? name : objectLink('', name, () => select(selection));
     const times = count > 1 ? ` (${count} times)` : '';
     return row(
       false,
       element('td', { className: 'time' }, humanDuration(nowMillis - Date.parse(timeOf(event)))),
-      ...(choose === undefined
+      ...(select === undefined
         ? []
         : [
             element(
@@ -165,8 +172,8 @@ export function eventRows(events: readonly CoreEvent[], nowMillis: number, choos
   });
 }
 
-function row(isChosen: boolean, ...cells: readonly Child[]): HTMLElement {
-  return element('tr', { className: isChosen ? 'chosen' : '' }, ...cells);
+function row(isSelected: boolean, ...cells: readonly Child[]): HTMLElement {
+  return element('tr', { className: isSelected ? 'chosen' : '' }, ...cells);
 }
 
 /** Renders a link that selects an object, with its namespace dimmed. */

@@ -2,26 +2,26 @@ import { isPodReady, isPodTerminating } from '../api/pods/state.ts';
 import type { Pod } from '../api/types/pod.ts';
 
 /** The pod states that the console distinguishes by colour. */
-export const podLooks = ['ready', 'starting', 'waiting', 'failing', 'leaving', 'ended'] as const;
-export type PodLook = (typeof podLooks)[number];
+export const podStates = ['ready', 'starting', 'waiting', 'failing', 'leaving', 'ended'] as const;
+export type PodState = (typeof podStates)[number];
 
 /** Waiting reasons that are a normal part of container startup. */
-const beginnings: ReadonlySet<string> = new Set(['ContainerCreating', 'PodInitializing', '']);
+const startupReasons: ReadonlySet<string> = new Set(['ContainerCreating', 'PodInitializing', '']);
 
 /** Caches each pod's state, because every redraw checks thousands of pods. Pod objects are immutable. */
-const known = new WeakMap<Pod, PodLook>();
+const stateCache = new WeakMap<Pod, PodState>();
 
 /**
  * Returns a pod's display state. `waiting` means unscheduled. `failing` means that the pod failed or a
  * container cannot run.
  */
-export function lookOf(pod: Pod): PodLook {
-  let look = known.get(pod);
-  if (look === undefined) known.set(pod, (look = judge(pod)));
-  return look;
+export function podStateOf(pod: Pod): PodState {
+  let state = stateCache.get(pod);
+  if (state === undefined) stateCache.set(pod, (state = classify(pod)));
+  return state;
 }
 
-function judge(pod: Pod): PodLook {
+function classify(pod: Pod): PodState {
   const { status, spec } = pod;
   if (status?.phase === 'Failed') return 'failing';
   if (status?.phase === 'Succeeded') return 'ended';
@@ -29,12 +29,12 @@ function judge(pod: Pod): PodLook {
   if ((spec.nodeName ?? '') === '') return 'waiting';
   if (isPodReady(pod)) return 'ready';
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
-  const isStuck = containers.some(({ state }) => !beginnings.has(state?.waiting?.reason ?? ''));
+  const isStuck = containers.some(({ state }) => !startupReasons.has(state?.waiting?.reason ?? ''));
   return isStuck ? 'failing' : 'starting';
 }
 
 /** The label of each state in the legend, as in `3 unscheduled`. */
-export const looksInWords: Readonly<Record<PodLook, string>> = {
+export const podStateLabels: Readonly<Record<PodState, string>> = {
   ready: 'ready',
   starting: 'starting',
   waiting: 'unscheduled',
@@ -43,26 +43,26 @@ export const looksInWords: Readonly<Record<PodLook, string>> = {
   ended: 'completed',
 };
 
-export function countLooks(pods: readonly Pod[]): Readonly<Record<PodLook, number>> {
+export function countPodStates(pods: readonly Pod[]): Readonly<Record<PodState, number>> {
   const counts = { ready: 0, starting: 0, waiting: 0, failing: 0, leaving: 0, ended: 0 };
-  for (const pod of pods) counts[lookOf(pod)]++;
+  for (const pod of pods) counts[podStateOf(pod)]++;
   return counts;
 }
 
 /** Reports whether the pod is unscheduled or failing. */
-export function needsSomebody(pod: Pod): boolean {
-  const look = lookOf(pod);
-  return look === 'waiting' || look === 'failing';
+export function needsAttention(pod: Pod): boolean {
+  const state = podStateOf(pod);
+  return state === 'waiting' || state === 'failing';
 }
 
 /** Returns why a pod is not running, as reported by the scheduler or the kubelet. */
-export function whatKeeps({ status = {} }: Pod): string {
+export function notRunningReason({ status = {} }: Pod): string {
   const scheduled = status.conditions?.find(({ type }) => type === 'PodScheduled');
   if (scheduled?.status === 'False') return scheduled.message ?? scheduled.reason ?? '';
   const containers = [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])];
   const stuck = containers.find(({ state }) => state?.waiting !== undefined)?.state?.waiting;
-  const said = [stuck?.message, stuck?.reason, status.message, status.reason].find(
+  const reported = [stuck?.message, stuck?.reason, status.message, status.reason].find(
     (text = '') => text !== '',
   );
-  return said ?? (status.phase === 'Failed' ? 'a container failed' : 'no scheduler has processed it yet');
+  return reported ?? (status.phase === 'Failed' ? 'a container failed' : 'no scheduler has processed it yet');
 }

@@ -6,7 +6,7 @@ export interface Rollout {
   readonly namespace: string;
   readonly name: string;
   /** The desired number of pods. */
-  readonly wanted: number;
+  readonly desired: number;
   /** The number of pods with the newest template. */
   readonly updated: number;
   /** The number of available pods, with any template. */
@@ -17,33 +17,33 @@ export interface Rollout {
 
 /** Computes a Deployment's progress by the rules of `kubectl rollout status`. */
 export function deploymentRollout({ metadata, spec, status = {} }: Deployment): Rollout {
-  const wanted = spec.replicas ?? 1;
+  const desired = spec.replicas ?? 1;
   const { updatedReplicas: updated = 0, availableReplicas: ready = 0, replicas = 0 } = status;
   const isSeen = (status.observedGeneration ?? 0) >= (metadata.generation ?? 0);
-  const isDone = isSeen && updated >= wanted && replicas <= updated && ready >= updated;
+  const isDone = isSeen && updated >= desired && replicas <= updated && ready >= updated;
   const isStuck = status.conditions?.some(({ reason }) => reason === 'ProgressDeadlineExceeded') === true;
   const state = isDone ? 'done' : spec.paused === true ? 'paused' : isStuck ? 'stuck' : 'moving';
-  return { ...nameOf('Deployment', metadata), wanted, updated, ready, state };
+  return { ...nameOf('Deployment', metadata), desired, updated, ready, state };
 }
 
 export function statefulSetRollout({ metadata, spec, status }: StatefulSet): Rollout {
-  const wanted = spec.replicas ?? 1;
+  const desired = spec.replicas ?? 1;
   const ready = status?.readyReplicas ?? 0;
   const isOneRevision = status?.currentRevision === status?.updateRevision;
   const updated = isOneRevision ? (status?.replicas ?? 0) : (status?.updatedReplicas ?? 0);
   const isSeen = (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
   const isDone =
-    isSeen && ready >= wanted && updated >= wanted - (spec.updateStrategy?.rollingUpdate?.partition ?? 0);
-  return { ...nameOf('StatefulSet', metadata), wanted, updated, ready, state: isDone ? 'done' : 'moving' };
+    isSeen && ready >= desired && updated >= desired - (spec.updateStrategy?.rollingUpdate?.partition ?? 0);
+  return { ...nameOf('StatefulSet', metadata), desired, updated, ready, state: isDone ? 'done' : 'moving' };
 }
 
 export function daemonSetRollout({ metadata, status }: DaemonSet): Rollout {
-  const wanted = status?.desiredNumberScheduled ?? 0;
+  const desired = status?.desiredNumberScheduled ?? 0;
   const updated = status?.updatedNumberScheduled ?? 0;
   const ready = status?.numberAvailable ?? 0;
   const isSeen = (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
-  const isDone = isSeen && updated >= wanted && ready >= wanted;
-  return { ...nameOf('DaemonSet', metadata), wanted, updated, ready, state: isDone ? 'done' : 'moving' };
+  const isDone = isSeen && updated >= desired && ready >= desired;
+  return { ...nameOf('DaemonSet', metadata), desired, updated, ready, state: isDone ? 'done' : 'moving' };
 }
 
 function nameOf(

@@ -1,8 +1,8 @@
 import { pageStyle } from '../page/style.ts';
-import { podLooks, type PodLook } from './pod-states.ts';
+import { podStates, type PodState } from './pod-states.ts';
 
 /** The light and dark colour of each pod state. Healthy states are muted, and problems stand out. */
-const colors: Readonly<Record<PodLook, readonly [light: string, dark: string]>> = {
+const colors: Readonly<Record<PodState, readonly [light: string, dark: string]>> = {
   ready: ['#4aa883', '#3a9470'],
   starting: ['#8cc4f0', '#5b9bd0'],
   waiting: ['#e0a526', '#e3b341'],
@@ -12,7 +12,7 @@ const colors: Readonly<Record<PodLook, readonly [light: string, dark: string]>> 
 };
 
 const variables = (scheme: 0 | 1): string =>
-  podLooks.map((look) => `--${look}: ${colors[look][scheme]};`).join(' ');
+  podStates.map((state) => `--${state}: ${colors[state][scheme]};`).join(' ');
 
 export const style = `${pageStyle}
 :root { --tile: #eef1f4; --chosen: #1c2430; ${variables(0)} }
@@ -35,7 +35,7 @@ main.detailed .below { grid-template-columns: minmax(0, 1fr); }
 aside section { position: sticky; top: 66px; max-height: calc(100vh - 84px); overflow: auto; }
 .legend { display: flex; flex-wrap: wrap; gap: 2px 16px; margin: 0 0 12px; color: var(--faint); }
 .legend .dot, td .dot { border-radius: 3px; margin-right: 6px; }
-${podLooks.map((look) => `.dot.${look} { background: var(--${look}); }`).join('\n')}
+${podStates.map((state) => `.dot.${state} { background: var(--${state}); }`).join('\n')}
 canvas { cursor: default; touch-action: auto; border-radius: 4px; }
 canvas:focus-visible { outline-offset: 4px; }
 #tip { position: fixed; z-index: 3; pointer-events: none; max-width: 420px; padding: 4px 10px; border-radius: 6px; background: var(--text); color: var(--panel); font-size: 13px; overflow-wrap: anywhere; }

@@ -30,16 +30,16 @@ const titleHeight = 18;
  * Returns the layout with the largest cells that fits into `width` × `targetHeight`. If none fits, the map is
  * taller.
  */
-export function layTiles(
+export function layOutTiles(
   nodeCount: number,
   podsPerNodeMax: number,
   width: number,
-  heightWanted: number,
+  targetHeight: number,
 ): TileLayout {
   let layout: TileLayout | undefined;
   for (const cell of cellSizes) {
     layout = layoutWith(cell, nodeCount, Math.max(podsPerNodeMax, 4), width);
-    if (layout.height <= heightWanted) break;
+    if (layout.height <= targetHeight) break;
   }
   return layout!;
 }

@@ -1,12 +1,12 @@
 import { property, assert, integer } from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { cellAt, layTiles } from '../../src/console/tile-layout.ts';
+import { cellAt, layOutTiles } from '../../src/console/tile-layout.ts';
 
 describe('the map', () => {
   it('has names while there is room, and all thousand nodes on one screen', () => {
-    expect(layTiles(3, 12, 1400, 560)).toMatchObject({ cell: 26, title: 18 });
-    const many = layTiles(1000, 16, 1400, 560);
+    expect(layOutTiles(3, 12, 1400, 560)).toMatchObject({ cell: 26, title: 18 });
+    const many = layOutTiles(1000, 16, 1400, 560);
     expect(many.title).toBe(0);
     expect(many.height).toBeLessThan(700);
   });
@@ -18,7 +18,7 @@ describe('the map', () => {
         integer({ min: 0, max: 110 }),
         integer({ min: 300, max: 2000 }),
         (nodes, pods, width) => {
-          const layout = layTiles(nodes, pods, width, 560);
+          const layout = layOutTiles(nodes, pods, width, 560);
           const { tiles, tileWidth, tileHeight, columns, height, cell } = layout;
           expect(new Set(tiles.map(({ x, y }) => `${x} ${y}`)).size).toBe(nodes);
           for (const { x, y } of tiles) {

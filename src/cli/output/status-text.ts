@@ -1,4 +1,4 @@
-import { looksInWords, podLooks } from '../../console/pod-states.ts';
+import { podStateLabels, podStates } from '../../console/pod-states.ts';
 import { textTable } from './tables.ts';
 import type { ClusterStatus } from '../../host/admin/cluster-status.ts';
 
@@ -22,9 +22,9 @@ export function statusText({ servers, work }: ClusterStatus): string {
   if (work === undefined)
     return `${members}\n\nThe API is unavailable: a majority of the servers must be running.`;
   const { nodesReady, nodeCount, tunnelled, pods, rollouts, needing } = work;
-  const counts = podLooks
+  const counts = podStates
     .filter((look) => pods[look] > 0)
-    .map((look) => `${pods[look]} ${looksInWords[look]}`);
+    .map((look) => `${pods[look]} ${podStateLabels[look]}`);
   const parts = [
     members,
     `${nodesReady} of ${nodeCount} nodes ready; pods: ${counts.length === 0 ? 'none' : counts.join(', ')}`,
@@ -40,7 +40,7 @@ export function statusText({ servers, work }: ClusterStatus): string {
     parts.push(
       truncatedTable(
         ['ROLLOUT', 'UPDATED', 'READY', 'DESIRED', 'STATE'],
-        rollouts.map(({ kind, namespace, name, updated, ready, wanted, state }) => [
+        rollouts.map(({ kind, namespace, name, updated, ready, desired: wanted, state }) => [
           `${kind} ${namespace}/${name}`,
           updated,
           ready,

@@ -12,7 +12,7 @@ import { compareStrings } from '../../base/order.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { keyOf } from '../../client/informer.ts';
 import * as resources from '../../client/resources.ts';
-import { type PodLook, countLooks, needsSomebody, whatKeeps } from '../../console/pod-states.ts';
+import { type PodState, countPodStates, needsAttention, notRunningReason } from '../../console/pod-states.ts';
 import {
   type Rollout,
   daemonSetRollout,
@@ -58,7 +58,7 @@ interface WorkloadSummary {
   readonly nodeCount: number;
   /** Nodes whose kubelet at least one server can reach only through the agent's tunnel. */
   readonly tunnelled: readonly string[];
-  readonly pods: Readonly<Record<PodLook, number>>;
+  readonly pods: Readonly<Record<PodState, number>>;
   /** Rollouts that are not complete. */
   readonly rollouts: readonly Rollout[];
   /** Pods that need an operator's attention, with the reason. */
@@ -184,9 +184,9 @@ export async function queryWorkloads(
       nodesReady: nodes.filter(isNodeReady).length,
       nodeCount: nodes.length,
       tunnelled,
-      pods: countLooks(pods),
+      pods: countPodStates(pods),
       rollouts: rollouts.filter(({ state }) => state !== 'done'),
-      needing: pods.filter(needsSomebody).map((pod) => ({ pod: keyOf(pod), why: whatKeeps(pod) })),
+      needing: pods.filter(needsAttention).map((pod) => ({ pod: keyOf(pod), why: notRunningReason(pod) })),
     };
   } catch (error) {
     if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
