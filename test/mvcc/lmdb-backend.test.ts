@@ -145,7 +145,7 @@ describe('LMDB on a real disk', () => {
     expect(reports.some(({ failed }) => failed?.includes(`cannot write the database ${directory}/db`))).toBe(
       true,
     );
-    expect(reports.at(-1)?.refused).toContain('mend the disk and restart this member');
+    expect(reports.at(-1)?.refused).toContain('repair the disk and restart this member');
     const flushed = reports.findLast((report) => report.flushed !== undefined)?.flushed ?? 0;
     expect(await check()).toBeGreaterThanOrEqual(flushed);
   });
@@ -196,11 +196,11 @@ describe('LMDB on a real disk', () => {
     const whole = readFileSync(file);
     expect(await failure()).toBeUndefined();
     const damages: (readonly [string, () => void])[] = [
-      ['is cut short', () => truncateSync(file, whole.length - 4096)],
-      ['is cut short', () => truncateSync(file, 5000)],
+      ['is truncated', () => truncateSync(file, whole.length - 4096)],
+      ['is truncated', () => truncateSync(file, 5000)],
       ['cannot be opened', () => writeFileSync(file, 'not a database. '.repeat(1000))],
       [
-        'has an unreadable block of records from revision',
+        'has a corrupt block of records starting at revision',
         () => {
           const changed = Buffer.from(whole);
           const at = changed.indexOf('record 777 ');
