@@ -123,7 +123,7 @@ export class App {
 
   #draw(): void {
     this.#isDirty = false;
-    const { nodes, pods, members, rollouts, forbidden: refused } = this.#cluster;
+    const { nodes, pods, members, rollouts, forbidden } = this.#cluster;
     const now = this.#platform.clock.wallMillis();
     const filter = this.#filter.value.trim().toLowerCase();
     const matchesFilter = (pod: Pod): boolean =>
@@ -155,9 +155,9 @@ export class App {
       matchesName(`${namespace}/${name}`),
     );
     fill(this.#events, eventRows(events, now, choose), 'No recent events.');
-    this.#forbiddenNotice.hidden = refused.size === 0;
+    this.#forbiddenNotice.hidden = forbidden.size === 0;
     this.#forbiddenNotice.textContent =
-      refused.size === 0 ? '' : `This token is not allowed to read: ${[...refused].join(', ')}.`;
+      forbidden.size === 0 ? '' : `This token is not allowed to read: ${[...forbidden].join(', ')}.`;
   }
 
   /** Renders the details panel next to the map. */

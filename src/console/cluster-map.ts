@@ -3,7 +3,7 @@ import type { Node } from '../api/types/node.ts';
 import type { Pod } from '../api/types/pod.ts';
 import { keyOf } from '../client/informer.ts';
 import { element } from '../page/element.ts';
-import { podStateOf, podStates, type PodState } from './pod-states.ts';
+import { podStateLabels, podStateOf, podStates, type PodState } from './pod-states.ts';
 import { cellAt, layOutTiles, type TileLayout } from './tile-layout.ts';
 
 /** The target height of the map. It is exceeded only if the smallest cells do not fit. */
@@ -175,7 +175,7 @@ export class ClusterMap {
     this.#tip.textContent =
       pod === undefined
         ? `${name}: ${isNodeReady(node) ? 'ready' : 'not ready'}, ${pods.length} pods`
-        : `${keyOf(pod)}: ${podStateOf(pod)}, on ${name}`;
+        : `${keyOf(pod)}: ${podStateLabels[podStateOf(pod)]}, on ${name}`;
     const { offsetWidth } = this.#tip;
     this.#tip.style.left = `${Math.min(x + 14, innerWidth - offsetWidth - 8)}px`;
     this.#tip.style.top = `${y + 18}px`;

@@ -35,7 +35,7 @@ export async function explainScheduling(
     ),
     table(
       'reasons',
-      ['Nodes', 'Reason', 'Which'],
+      ['Nodes', 'Reason', 'Names'],
       rejected.map(({ nodeCount: count, reasons, nodes: names, plugin }) => [
         `${count}`,
         element('span', { title: plugin }, reasons.join(', ')),

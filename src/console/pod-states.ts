@@ -39,7 +39,7 @@ export const podStateLabels: Readonly<Record<PodState, string>> = {
   starting: 'starting',
   waiting: 'unscheduled',
   failing: 'failing',
-  leaving: 'ending',
+  leaving: 'terminating',
   ended: 'completed',
 };
 
