@@ -264,8 +264,8 @@ async function* nothing(): AsyncGenerator<Uint8Array, void> {}
 /**
  * Converts the abort of a timed-out request to a timeout error, because the transport reports only the abort.
  */
-function failureOf({ breakReason: brokenBecause }: StreamGuard, error: NetworkError): NetworkError {
-  return brokenBecause === undefined ? error : new NetworkError('ETIMEDOUT', brokenBecause, { cause: error });
+function failureOf({ breakReason }: StreamGuard, error: NetworkError): NetworkError {
+  return breakReason === undefined ? error : new NetworkError('ETIMEDOUT', breakReason, { cause: error });
 }
 
 /** Reads a whole body. @throws NetworkError */

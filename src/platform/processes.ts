@@ -26,7 +26,7 @@ export interface Processes {
    * Returns the program launched in the directory, possibly before this process restarted. Returns undefined
    * if none was started, and also cancels any launch that is still in progress.
    */
-  find(folder: string): Promise<DetachedProcess | undefined>;
+  find(directory: string): Promise<DetachedProcess | undefined>;
 }
 
 export interface LaunchSpec extends Pick<ProcessSpec, 'command' | 'environment' | 'workingDirectory'> {

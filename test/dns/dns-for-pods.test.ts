@@ -13,7 +13,7 @@ const built = join(import.meta.dirname, '../../dist/src');
 const program = `
   const load = (path) => import('${built}/' + path);
   const [{ DnsServer }, { ClusterZone }, { ObjectStore }, { OsDatagrams }, { createOsPlatform }] = await Promise.all(
-    ['dns/dns-server.js', 'dns/cluster-zone.js', 'client/object-store.js', 'platform/os/os-datagrams.js', 'platform/os/os-platform.js'].map(load),
+    ['dns/dns-server.js', 'dns/cluster-zone.js', 'client/object-store.js', 'platform/os/net/os-datagrams.js', 'platform/os/os-platform.js'].map(load),
   );
   const [services, slices] = [new ObjectStore(), new ObjectStore()];
   services.set('default/web', ${JSON.stringify(serviceOf({ clusterIP: '10.96.0.80' }))});

@@ -430,7 +430,7 @@ describe('processes', () => {
       code: 'EACCES',
     });
     const elsewhere = processes.spawn({ ...spec, command: ['true'], workingDirectory: `${folder}/none` });
-    await expect(elsewhere).rejects.toThrow(`its working folder ${folder}/none does not exist`);
+    await expect(elsewhere).rejects.toThrow(`working directory ${folder}/none does not exist`);
   });
 });
 

@@ -1,7 +1,7 @@
 /**
  * The production implementation of mvcc's Backend, on LMDB. docs/design/storage.md explains the choice.
  *
- * Records are packed into blocks, each of which is one LMDB value (see lmdb-backend-block.ts). The heap holds
+ * Records are packed into blocks, each of which is one LMDB value (see lmdb-block.ts). The heap holds
  * only each block's first revision, and contents are read from LMDB's pages. Data that is not durable yet is
  * held in memory and read from there: the uncommitted step, the tail of records that are not in a block yet,
  * and the blocks that are being written. LMDB writes transactions on its own thread.

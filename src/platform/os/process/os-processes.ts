@@ -76,8 +76,8 @@ export class OsProcesses implements Processes {
     return launch(spec);
   }
 
-  find(folder: string): Promise<DetachedProcess | undefined> {
-    return findLaunched(folder);
+  find(directory: string): Promise<DetachedProcess | undefined> {
+    return findLaunched(directory);
   }
 }
 
