@@ -8,7 +8,7 @@ import { TestMember, TestNetwork, id, ids } from './network.ts';
 
 const asyncStorageWrites = true;
 
-/** AppendEntries with one entry after the empty log's start. */
+/** Returns a MsgApp that appends one entry to an empty log. */
 function append(from: number, inTerm: number): MsgApp {
   const entry = { index: index(1), term: term(inTerm), type: 'normal', data: emptyBytes } as const;
   const base = { type: 'MsgApp', from: id(from), to: id(1), term: term(inTerm) } as const;
@@ -60,14 +60,14 @@ describe('asynchronous storage writes', () => {
     const a = appendOf(member.node.ready());
     member.node.step(append(3, 2));
     const b = appendOf(member.node.ready());
-    // Member 2 is elected again and sends its old entry: A once more, under term 3.
+    // Member 2 is re-elected in term 3 and resends its old entry, A.
     heartbeat(2, 3, 0);
     member.node.step({ ...append(2, 1), term: term(3) });
     const again = appendOf(member.node.ready());
     expect(again.entries).toEqual(a.entries);
     member.write(a);
     member.write(b);
-    // The disk holds B now. Had A's answer counted, the log would read B where A is.
+    // The disk now holds B. If A's response had counted, the log would read B in place of A.
     heartbeat(2, 3, 1);
     const before = member.node.ready();
     expect(before.apply).toBeUndefined();

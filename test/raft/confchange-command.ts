@@ -15,9 +15,9 @@ import type { Change } from './naive-changer.ts';
 import { id } from './network.ts';
 
 /**
- * The commands of etcd's raft's confchange/testdata: `simple`, `enter-joint autoleave=true` with steps below, and
- * `leave-joint`. They show the membership and what a leader knows of everybody. Each command finds the log one entry
- * longer, so that `next` tells when a member's progress began.
+ * Runs the commands of etcd-raft's confchange/testdata: `simple`, `enter-joint autoleave=true` followed by
+ * steps, and `leave-joint`. Each prints the configuration and the progress of every member. Each command also
+ * appends one entry, so that `next` shows when a member's progress was created.
  */
 export class ConfChanges {
   readonly #state: RaftState;
@@ -70,7 +70,7 @@ function apply(before: RaftState['confState'], change: Change) {
 }
 
 function changeOf({ name, options, input }: Command): Change {
-  // etcd writes 0 for a change that its driver refused, and u for one that is none: they have no step here.
+  // Skip etcd's no-op steps: id 0 marks a change that the driver rejected, and `u` is an update.
   const words = input.join(' ').split(/\s+/);
   const steps = parseSteps(words.filter((word) => !/^(u\d+|.0)$/.test(word)).join(' '));
   if (name === 'simple') return { kind: name, steps };

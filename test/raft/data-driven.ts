@@ -2,9 +2,9 @@ import { memberId } from '../../src/raft/types.ts';
 import type { ConfChangeStep, MemberId } from '../../src/raft/types.ts';
 
 /**
- * The grammar of etcd's data-driven tests (cockroachdb/datadriven): `#` comments; a command `name word key=value
- * key=(a,b)`, which a `\` at its end continues, with lines of input below it; `----`; what it showed, up to a blank
- * line. What has blank lines itself stands between two `----` on both sides.
+ * A command in the format of etcd's data-driven tests (cockroachdb/datadriven). A command line is `name word
+ * key=value key=(a,b)`, and a trailing `\` continues it. Input lines follow, then `----`, then the output up
+ * to a blank line. Output that contains blank lines is enclosed in double `----` lines. `#` starts a comment.
  */
 export interface Command {
   readonly name: string;
@@ -39,7 +39,9 @@ function joinContinued([line = '', ...rest]: readonly string[]): readonly string
 
 const separator = '----';
 
-/** The same text with every command's output as `run` gives it now; nothing at all shows as `ok`. */
+/**
+ * Returns the text with each command's output replaced by the result of `run`. Empty output is shown as `ok`.
+ */
 export function replay(text: string, run: (command: Command) => readonly string[]): string {
   const given = text.trimEnd().split('\n');
   const lines: string[] = [];
@@ -65,7 +67,7 @@ function framed(output: readonly string[]): readonly string[] {
   return [separator, separator, ...output, separator, separator];
 }
 
-/** Where what was shown before ends; `at` is its first `----`. */
+/** Returns the line after the recorded output. `at` is the line of its first `----`. */
 function endOfOutput(lines: readonly string[], at: number): number {
   if (lines[at + 1] !== separator) {
     const end = lines.indexOf('', at);
@@ -83,7 +85,7 @@ const stepTypes: { readonly [letter: string]: ConfChangeStep['type'] } = {
   r: 'remove',
 };
 
-/** `v1 l2 r3`: voter, learner, removed. etcd's fourth, u for update, is left out: our changes know no update. */
+/** Parses steps such as `v1 l2 r3` (add voter, add learner, remove). etcd's `u` (update) is not supported. */
 export function parseSteps(text: string): ConfChangeStep[] {
   return text
     .split(/\s+/)

@@ -8,7 +8,7 @@ import type { TraceEvent } from '../../src/raft/trace.ts';
 import { noMember } from '../../src/raft/types.ts';
 import type { ConfChangeStep, ConfState, Entry, MemberId, Role, Snapshot } from '../../src/raft/types.ts';
 
-/** Values as transcripts show them, in etcd's raft's format: positions in the log are `term/index`. */
+/** Formats values for transcripts as etcd-raft does. Log positions are written as `term/index`. */
 
 const roleNames = {
   follower: 'StateFollower',
@@ -19,10 +19,10 @@ const roleNames = {
 
 const stepLetters = { 'add-voter': 'v', 'add-learner': 'l', remove: 'r' } as const;
 
-/** All that members and their threads say to each other. */
+/** Any message between members or their storage threads. */
 export type Traffic = Message | LocalResponse | MsgStorageAppend | MsgStorageApply;
 
-/** `v1 l2 r3`, as `parseSteps` reads it. */
+/** Formats steps as `v1 l2 r3`, the syntax of `parseSteps`. */
 function describeSteps(changes: readonly ConfChangeStep[]): string {
   return changes.map(({ type, member }) => `${stepLetters[type]}${member}`).join(' ');
 }
@@ -36,7 +36,7 @@ export function describeLogEntry(entry: Pick<Entry, 'type' | 'data'> & Partial<E
   return `${position}EntryConfChange${version} ${how}${describeSteps(changes)}`.trimEnd();
 }
 
-/** As etcd prints a tracker's config: `voters=(1 2)&&(2 3) learners=(4) autoleave`. */
+/** Formats a configuration as etcd does: `voters=(1 2)&&(2 3) learners=(4) autoleave`. */
 export function describeConfState(confState: ConfState): string {
   const list = (members: readonly MemberId[]): string => `(${members.join(' ')})`;
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = confState;
@@ -58,7 +58,7 @@ function describeTarget(target: string): string {
   return target === 'append' ? 'AppendThread' : target === 'apply' ? 'ApplyThread' : target;
 }
 
-/** One line, and more for several entries, a snapshot or responses. */
+/** Formats a message as one line, plus more for multiple entries, a snapshot or responses. */
 export function describeMessage(message: Traffic): string[] {
   const { from, to, type } = message;
   const head = `${describeTarget(from)}->${describeTarget(to)} ${type}`;
@@ -95,8 +95,9 @@ export function describeMessage(message: Traffic): string[] {
 }
 
 /**
- * `MessagesBeforeSync` is ours: what may leave before the write (thesis §10.2.1). With asynchronous writes all are
- * `Messages`, as the others are responses of the append thread.
+ * Formats a Ready. `MessagesBeforeSync`, which etcd lacks, lists the messages that may be sent before the
+ * write (thesis §10.2.1). With asynchronous writes they are listed as `Messages`, because all others are
+ * responses of the append thread.
  */
 export function describeReady(ready: Ready, asynchronous: boolean): string[] {
   const section = (title: string, lines: readonly string[]): string[] =>

@@ -145,7 +145,7 @@ describe('Raft §5.2, leader election: one leader a term, by the votes of a majo
     network.node(1).campaign();
     network.node(2).campaign();
     network.collect();
-    // Each candidate has its own vote and one other: nobody has three.
+    // Each candidate gets two votes, so neither has the three that it needs.
     for (const message of network.inFlight.splice(0)) {
       if ((message.from === id(1)) === (message.to === id(3))) network.deliver(message);
     }
@@ -284,7 +284,7 @@ describe('thesis §9.6, pre-vote: nobody raises its term who could not win', () 
       member.node.step({ ...ask, index: index(9), logTerm: term(9) });
       expect(member.node.status()).toMatchObject({ role, term: ours, vote: voted });
       const answers = member.node.hasReady() ? member.handleReady() : [];
-      // Who leads hears a leader: itself.
+      // A leader is always within its own lease.
       expect(answers.filter(({ type }) => type === 'MsgPreVoteResp')).toMatchObject(
         role === 'leader' ? [] : [{ to: id(2), term: ours + 1, reject: false }],
       );

@@ -8,16 +8,16 @@ import { MemoryStorage } from '../../src/raft/storage.ts';
 import { index } from '../../src/raft/types.ts';
 import type { ConfState, Entry, Index, MemberId, Snapshot } from '../../src/raft/types.ts';
 
-/** A member of a transcript. Its state machine is the text of all entries, one after the other. */
+/** A member in a transcript. Its state machine is the concatenated text of all entries. */
 export class InteractionNode {
   readonly id: MemberId;
   readonly storage: MemoryStorage;
   readonly node: RawNode;
   readonly asynchronous: boolean;
-  /** The append and the apply thread's work, oldest first. */
+  /** The queues of the append and apply threads, oldest first. */
   readonly appends: MsgStorageAppend[] = [];
   readonly applies: MsgStorageApply[] = [];
-  /** What the next election timeout draws above electionTicks. */
+  /** The random offset that the next election timeout adds to electionTicks. */
   timeoutOffset = 0;
   #content: string;
   #confState: ConfState;
@@ -42,7 +42,7 @@ export class InteractionNode {
     this.node = new RawNode({ ...config, id, storage: this.storage, applied: this.#applied, randomInteger });
   }
 
-  /** The four duties of the synchronous mode. */
+  /** Handles a Ready synchronously and returns the messages to send. */
   handle(ready: Ready): Message[] {
     this.#write(ready);
     for (const entry of ready.committedEntries) this.#apply(entry);
@@ -50,7 +50,7 @@ export class InteractionNode {
     return [...ready.messagesBeforeSync, ...ready.messages];
   }
 
-  /** The threads' work is queued; what may leave at once is returned. */
+  /** Queues the storage threads' work and returns the messages that may be sent immediately. */
   enqueue({ append, apply, messagesBeforeSync }: Ready): readonly Message[] {
     if (append !== undefined) this.appends.push(append);
     if (apply !== undefined) this.applies.push(apply);
@@ -85,13 +85,13 @@ export class InteractionNode {
     else this.#confState = this.node.applyConfChange(decodeConfChangeV2(entry.data));
   }
 
-  /** Makes a snapshot at the applied index and drops the log up to `upTo`. */
+  /** Creates a snapshot at the applied index and compacts the log up to `upTo`. */
   compact(upTo: number): void {
     this.storage.createSnapshot(this.#applied, this.#confState, encodeUtf8(this.#content));
     this.storage.compact(index(upTo));
   }
 
-  /** A snapshot at the applied index, made now. */
+  /** Returns a new snapshot at the applied index. */
   snapshot(): Snapshot {
     const stored = this.storage.term(this.#applied);
     if (!stored.ok) throw new Error(stored.error);

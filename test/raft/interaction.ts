@@ -19,7 +19,10 @@ import { id } from './network.ts';
 const electionTicks = 3;
 const heartbeatTicks = 1;
 
-/** The members of one transcript and the messages between them: etcd's interaction environment, its 21 commands. */
+/**
+ * The members of one transcript and their in-flight messages. It implements the 21 commands of etcd's
+ * InteractionEnv.
+ */
 export class Interaction {
   readonly #nodes: InteractionNode[] = [];
   #inFlight: Exclude<Traffic, { type: 'MsgStorageAppend' | 'MsgStorageApply' }>[] = [];
@@ -48,7 +51,7 @@ export class Interaction {
       case 'add-nodes':
         return this.#addNodes(Number(words[0]), options);
       case 'set-randomized-election-timeout':
-        // Drawn at the next change of role or term: the node's own is private.
+        // The node's timeout is private, so this takes effect at the next change of role or term.
         at().timeoutOffset = Number(options.get('timeout')![0]) - electionTicks;
         return;
       case 'campaign':
@@ -57,7 +60,7 @@ export class Interaction {
         return this.#proposal(at().node.propose(encodeUtf8(words[1]!)));
       case 'propose-conf-change':
         return this.#proposeConfChange(at(), command);
-      // Not one of etcd's commands: it has no reads in its transcripts.
+      // This command is our own. etcd's transcripts have no reads.
       case 'read-index':
         return this.#proposal(at().node.readIndex(words[1]!));
       case 'transfer-leadership':
@@ -119,7 +122,10 @@ export class Interaction {
     if (result === 'dropped') this.#output.push('dropped');
   }
 
-  /** With `voters` and `index` the new members found the cluster; without, they wait to be told of it. */
+  /**
+   * With `voters` and `index`, the new members bootstrap the cluster. Otherwise they start empty and wait for
+   * a snapshot.
+   */
   #addNodes(count: number, options: Command['options']): void {
     const is = (name: string): boolean => options.get(name)?.[0] === 'true';
     const number = (name: string): number | undefined =>
@@ -165,7 +171,7 @@ export class Interaction {
     this.#proposal(node.proposeConfChange({ transition: transition as ConfChangeV2['transition'], changes }));
   }
 
-  /** One node plainly, several each below its title. */
+  /** Runs a command on each named node. With several nodes, each one's output is nested under a title. */
   #each(words: readonly string[], run: (node: InteractionNode) => void, title: string): void {
     for (const word of words) {
       const node = this.#node(word);
@@ -207,7 +213,9 @@ export class Interaction {
     this.#inFlight.push(...responses);
   }
 
-  /** To the members named; `drop` names members whose messages are lost, `type` picks of both. */
+  /**
+   * Delivers messages to the named members, and drops those to the members in `drop`. `type` filters both.
+   */
   #deliverAll(words: readonly string[], options: Command['options']): void {
     const type = options.get('type')?.[0];
     const drop = members(options.get('drop'));
@@ -230,7 +238,10 @@ export class Interaction {
     return messages.length;
   }
 
-  /** Until nothing moves, each in member order: Readys, deliveries, the append threads, the apply threads. */
+  /**
+   * Processes Readys, deliveries, append threads and apply threads, each in member order, until no work
+   * remains.
+   */
   #stabilize(nodes: readonly InteractionNode[]): void {
     const phases: readonly {
       readonly title: string;

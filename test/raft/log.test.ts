@@ -19,7 +19,7 @@ function entries(from: number, terms: readonly number[]): Entry[] {
 
 const everything = Infinity;
 
-/** `stored` entries in Storage, the rest not written yet. */
+/** Returns a log whose first `stored` entries are in Storage, and whose other entries are unstable. */
 function logOf(terms: readonly number[], stored: number, committed = 0): RaftLog {
   const storage = new MemoryStorage();
   storage.append(entries(1, terms.slice(0, stored)));
@@ -29,7 +29,7 @@ function logOf(terms: readonly number[], stored: number, committed = 0): RaftLog
   return log;
 }
 
-/** As `logOf`, with a snapshot at `compacted` in the place of what is before. */
+/** Returns a stored log that is compacted up to `compacted`. */
 function compactedLog(terms: readonly number[], compacted: number): RaftLog {
   const storage = new MemoryStorage();
   storage.append(entries(1, terms));
@@ -39,7 +39,7 @@ function compactedLog(terms: readonly number[], compacted: number): RaftLog {
 }
 
 describe('RaftLog', () => {
-  /** An array is the naive log: AppendEntries of figure 2, word for word. */
+  /** The naive log is an array that follows AppendEntries in figure 2 literally. */
   it('maybeAppend agrees with the naive log', () => {
     const append = array(integer({ min: 1, max: 3 }), { maxLength: 5 });
     assert(

@@ -30,7 +30,7 @@ describe('thesis §4.1, safety: old and new majorities overlap, for one member c
   it('a new leader changes nothing before it applied what it found, for it may hold a change', () => {
     const network = founded(3);
     network.elect(1);
-    // Only member 2 hears of the change, and the leader is cut off.
+    // Only member 2 receives the change, and then the leader is isolated.
     network.node(1).proposeConfChange({ type: 'add-learner', member: id(4) });
     network.collect();
     for (const message of network.inFlight.splice(0)) if (message.to === id(2)) network.deliver(message);
@@ -236,7 +236,7 @@ describe('thesis §4.2.2, removing the current leader: it leads until that is co
     network.elect(1);
     network.node(1).proposeConfChange({ type: 'remove', member: id(1) });
     network.member(1).propose('only member 1 has this');
-    // The removal reaches member 2 alone, and that it is committed reaches nobody.
+    // Member 2 receives the removal, but never learns that it is committed.
     const ready = network.node(1).ready();
     network.member(1).persist(ready);
     const [append] = ready.messagesBeforeSync;

@@ -1,7 +1,7 @@
 import { compareMembers } from '../../src/raft/types.ts';
 import type { ConfChangeStep, ConfState, MemberId } from '../../src/raft/types.ts';
 
-/** What a change does, told by what each member is afterwards: the last step about it decides. */
+/** A conf change for the naive model, in which the last step that mentions a member decides its role. */
 export type Change =
   | { readonly kind: 'simple'; readonly steps: readonly ConfChangeStep[] }
   | { readonly kind: 'enter-joint'; readonly steps: readonly ConfChangeStep[]; readonly autoLeave: boolean }
@@ -11,7 +11,7 @@ type Wish = 'voter' | 'learner' | 'nothing';
 
 const wishes = { 'add-voter': 'voter', 'add-learner': 'learner', remove: 'nothing' } as const;
 
-/** The membership afterwards, or etcd's words for why there is none. */
+/** Returns the new configuration, or etcd's error message. */
 export function naiveChange(before: ConfState, change: Change): ConfState | string {
   const outgoingBefore = before.votersOutgoing ?? [];
   const joint = outgoingBefore.length > 0;

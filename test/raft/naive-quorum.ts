@@ -1,7 +1,7 @@
 import type { VoteResult } from '../../src/raft/quorum.ts';
 import type { MemberId } from '../../src/raft/types.ts';
 
-/** By definition: the largest value that more than half have reached. */
+/** Returns the largest value that more than half have reached, computed from the definition. */
 export function naiveMajorityValue(values: readonly number[]): number {
   const reached = values.filter(
     (value) => values.filter((other) => other >= value).length * 2 > values.length,
@@ -9,7 +9,10 @@ export function naiveMajorityValue(values: readonly number[]): number {
   return Math.max(0, ...reached);
 }
 
-/** By definition: won if the missing votes do not matter, lost if they cannot help, in any of the majorities. */
+/**
+ * Tallies votes from the definition: won if every majority holds without the missing votes, and lost if some
+ * majority fails even with them.
+ */
 export function naiveVoteResult(
   majorities: readonly (readonly MemberId[])[],
   votes: ReadonlyMap<MemberId, boolean>,

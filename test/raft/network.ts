@@ -15,7 +15,7 @@ export const id = (value: number): MemberId => memberId(value.toString(16));
 
 export const ids = (...values: number[]): MemberId[] => values.map(id);
 
-/** A small generator for tests: mulberry32. */
+/** Returns a small seeded random number generator (mulberry32). */
 export function generator(seed: number): (bound: number) => number {
   let state = seed >>> 0;
   return (bound) => {
@@ -29,15 +29,18 @@ export function generator(seed: number): (bound: number) => number {
 export interface MemberOptions extends Partial<Config> {
   readonly voters?: readonly MemberId[];
   readonly learners?: readonly MemberId[];
-  /** Found the cluster at index 1, so that others can join; else the log begins at 1, as in the paper. */
+  /**
+   * Bootstraps the cluster at index 1, so that other members can join. Otherwise the log starts at 1, as in
+   * the paper.
+   */
   readonly bootstrap?: boolean;
 }
 
-/** A member with the smallest driver that keeps the four duties: its state machine is the list of entries. */
+/** A member with a minimal driver. Its state machine is the list of applied entries. */
 export class TestMember {
   readonly id: MemberId;
   readonly storage: MemoryStorage;
-  /** Applied entries, in order, as `index/term data`; a snapshot carries the list. */
+  /** The applied entries in order, as `index/term data`. A snapshot contains this list. */
   applied: string[] = [];
   appliedIndex = index(0);
   confState: ConfState;
@@ -78,7 +81,7 @@ export class TestMember {
     });
   }
 
-  /** As `restart`, with a state machine that is only as durable as its snapshot. */
+  /** Like `restart`, but the state machine is restored from its last snapshot. */
   restartFromSnapshot(): void {
     const snapshot = this.storage.snapshot();
     if (!snapshot.ok) throw new Error(snapshot.error);
@@ -92,20 +95,20 @@ export class TestMember {
     this.confState = metadata.confState;
   }
 
-  /** A crash: what Storage holds is what was durable, the state machine is durable with its index. */
+  /** Simulates a crash and restart. Storage, the state machine and its applied index all survive. */
   restart(): void {
     this.storage.setConfState(this.confState);
     this.node = this.#start();
   }
 
-  /** Duty 1. */
+  /** Persists a Ready (step 1 in RawNode's protocol). */
   persist(ready: Pick<Ready, 'snapshot' | 'entries' | 'hardState'>): void {
     if (ready.snapshot !== undefined) this.storage.applySnapshot(ready.snapshot);
     this.storage.append(ready.entries);
     if (ready.hardState !== undefined) this.storage.setHardState(ready.hardState);
   }
 
-  /** Duty 3. */
+  /** Applies a Ready (step 3 in RawNode's protocol). */
   apply(ready: Pick<Ready, 'snapshot' | 'committedEntries' | 'readStates'>): void {
     if (ready.snapshot !== undefined) this.#restoreState(ready.snapshot);
     for (const entry of ready.committedEntries) this.#applyEntry(entry);
@@ -123,7 +126,7 @@ export class TestMember {
     expect(this.confState).toEqual(expected);
   }
 
-  /** All four duties at once. Returns what to send. */
+  /** Handles one Ready completely and returns the messages to send. */
   handleReady(): Message[] {
     const ready = this.node.ready();
     if (this.#options.asyncStorageWrites === true) return this.#handleAsync(ready);
@@ -141,7 +144,7 @@ export class TestMember {
     return out;
   }
 
-  /** The append thread. Returns what goes to others. */
+  /** Acts as the append thread. Returns the messages for other members. */
   write(append: MsgStorageAppend): Message[] {
     this.persist(append);
     if (append.snapshot !== undefined) this.#restoreState(append.snapshot);
@@ -153,7 +156,7 @@ export class TestMember {
     return out;
   }
 
-  /** The apply thread. */
+  /** Acts as the apply thread. */
   applyAsync(apply: MsgStorageApply): void {
     for (const entry of apply.entries) this.#applyEntry(entry);
     for (const response of apply.responses) this.node.step(response);
@@ -169,7 +172,7 @@ export class TestMember {
     return this.node.propose(encodeUtf8(text));
   }
 
-  /** The stored log as `index/term data`. */
+  /** Returns the stored log as `index/term data` strings. */
   log(): string[] {
     const lo = this.storage.firstIndex();
     const stored = this.storage.entries(lo, index(this.storage.lastIndex() + 1), Infinity);
@@ -177,7 +180,7 @@ export class TestMember {
     return stored.value.map(describeEntry);
   }
 
-  /** Puts the member where a history left it, before it hears anything. */
+  /** Restarts the member with the given log terms and hard state. */
   seed(terms: readonly number[], hardState: Partial<HardState> = {}): void {
     const first = this.storage.lastIndex() + 1;
     this.storage.append(
@@ -202,7 +205,7 @@ export function describeEntry(entry: Entry): string {
   return `${entry.index}/${entry.term} ${decodeUtf8(entry.data)}`.trimEnd();
 }
 
-/** Members and the messages between them; what is cut loses messages. Deterministic: all in id order. */
+/** A deterministic network of members, which it processes in id order. Cut links drop messages. */
 export class TestNetwork {
   readonly members: TestMember[];
   inFlight: Message[] = [];
@@ -212,7 +215,7 @@ export class TestNetwork {
     this.members = [...members];
   }
 
-  /** `count` voters with ids from 1. */
+  /** Creates a cluster of `count` voters, with ids starting at 1. */
   static of(count: number, options: MemberOptions = {}): TestNetwork {
     const voters = ids(...Array.from({ length: count }, (_, i) => i + 1));
     return new TestNetwork(voters.map((voter) => new TestMember(voter, { voters, ...options })));
@@ -250,7 +253,7 @@ export class TestNetwork {
     this.members.find((member) => member.id === message.to)?.node.step(message);
   }
 
-  /** Handles Readys and delivers until nothing moves. */
+  /** Handles Readys and delivers messages until no work remains. */
   settle(): void {
     for (let round = 0; round < 10_000; round++) {
       this.collect();
