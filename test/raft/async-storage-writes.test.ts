@@ -16,12 +16,12 @@ function append(from: number, inTerm: number): MsgApp {
 }
 
 function appendOf(ready: Ready): MsgStorageAppend {
-  if (ready.append === undefined) throw new Error('nothing to write');
+  if (ready.append === undefined) throw new Error('the Ready has no append');
   return ready.append;
 }
 
 describe('asynchronous storage writes', () => {
-  it('hands out the next Ready while the last one is being written', () => {
+  it('returns the next Ready while the previous one is being written', () => {
     const member = new TestMember(id(1), { voters: ids(1), asyncStorageWrites });
     member.node.campaign();
     const first = appendOf(member.node.ready());
@@ -35,7 +35,7 @@ describe('asynchronous storage writes', () => {
     expect(member.node.status().commit).toBe(2);
   });
 
-  it('hands out committed entries only when they are durable here', () => {
+  it('returns committed entries only once they are locally durable', () => {
     const member = new TestMember(id(1), { voters: ids(1, 2, 3), asyncStorageWrites });
     member.node.step({ ...append(2, 1), commit: index(1) });
     const ready = member.node.ready();
@@ -45,7 +45,7 @@ describe('asynchronous storage writes', () => {
     expect(member.node.ready().apply?.entries.map((entry) => entry.index)).toEqual([1]);
   });
 
-  it('A, B, A: the answer to a write that was replaced twice says nothing about its like', () => {
+  it('ignores the response to a write that was replaced and then restored (ABA)', () => {
     const member = new TestMember(id(1), { voters: ids(1, 2, 3), asyncStorageWrites });
     const heartbeat = (from: number, inTerm: number, commit: number): void =>
       member.node.step({
@@ -77,7 +77,7 @@ describe('asynchronous storage writes', () => {
     expect(member.node.ready().apply?.entries).toEqual(a.entries);
   });
 
-  it('replicates, commits and applies as the synchronous mode does', () => {
+  it('replicates, commits and applies like the synchronous mode', () => {
     const network = TestNetwork.of(3, { asyncStorageWrites });
     network.elect(1);
     network.member(1).propose('a');
@@ -85,7 +85,7 @@ describe('asynchronous storage writes', () => {
     for (const member of network.members) expect(member.applied).toEqual(['1/1', '2/1 a']);
   });
 
-  it('bounds what is handed out and not applied', () => {
+  it('limits the size of the entries being applied', () => {
     const options = { voters: ids(1), asyncStorageWrites, committedBytesMax: 40 };
     const member = new TestMember(id(1), options);
     member.node.campaign();

@@ -49,7 +49,7 @@ function apply(confState: ConfState, change: Change): Result<ConfState, string> 
 }
 
 describe('any sequence of membership changes', () => {
-  it('goes as the naive model says, errors included', () => {
+  it('matches the naive model, including errors', () => {
     assert(
       property(array(change, { maxLength: 20 }), (changes) => {
         let confState: ConfState = { voters: [], learners: [] };
@@ -63,7 +63,7 @@ describe('any sequence of membership changes', () => {
     );
   });
 
-  it('makes nobody voter and learner at once', () => {
+  it('never makes a member both a voter and a learner', () => {
     assert(
       property(array(change, { maxLength: 20 }), (changes) => {
         let confState: ConfState = { voters: ids(1), learners: [] };
@@ -82,7 +82,7 @@ describe('any sequence of membership changes', () => {
   });
 });
 
-describe('Raft §6, joint consensus: while it lasts both majorities decide', () => {
+describe('Raft §6: joint consensus', () => {
   it('a decision needs both majorities', () => {
     const ballot = array(constantFrom(true, false, undefined), { minLength: 6, maxLength: 6 });
     assert(
@@ -94,7 +94,7 @@ describe('Raft §6, joint consensus: while it lasts both majorities decide', () 
     );
   });
 
-  it('refuses in the words of etcd', () => {
+  it("rejects invalid changes with etcd's messages", () => {
     const plain: ConfState = { voters: ids(1, 2), learners: [] };
     const joint: ConfState = { voters: ids(1), learners: [], votersOutgoing: ids(1, 2) };
     expect(enterJoint(joint, false, [])).toEqual({ ok: false, error: 'config is already joint' });
@@ -110,8 +110,8 @@ describe('Raft §6, joint consensus: while it lasts both majorities decide', () 
   });
 });
 
-describe('thesis §4.1, one voter at a time: any two majorities overlap', () => {
-  it('any two majorities of the membership before and after a simple change overlap', () => {
+describe('thesis §4.1: single-voter changes', () => {
+  it('the majorities before and after a simple change always overlap', () => {
     assert(
       property(founders, steps, integer({ min: 0, max: 63 }), (voters, changes, mask) => {
         const changed = simple({ voters, learners: [] }, changes);
@@ -125,7 +125,7 @@ describe('thesis §4.1, one voter at a time: any two majorities overlap', () => 
     );
   });
 
-  it('more than one voter needs a joint membership', () => {
+  it('changing more than one voter requires a joint configuration', () => {
     const changes = [
       { type: 'add-voter', member: id(2) },
       { type: 'add-voter', member: id(3) },
@@ -137,8 +137,8 @@ describe('thesis §4.1, one voter at a time: any two majorities overlap', () => 
   });
 });
 
-describe('the data of a conf-change entry', () => {
-  it('comes back as it went in, context included', () => {
+describe('conf change encoding', () => {
+  it('round-trips, including the context', () => {
     const context = encodeUtf8('http://a\nb');
     const one = { type: 'add-voter', member: id(0x1f), context } as const;
     expect(decodeConfChange(encodeConfChange(one))).toEqual(one);

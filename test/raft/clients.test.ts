@@ -4,8 +4,8 @@ import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { index } from '../../src/raft/types.ts';
 import { TestNetwork, id } from './network.ts';
 
-describe('Raft §8, client interaction: all requests go to the leader, who begins with an entry of its own', () => {
-  it('a leader commits an entry without data at the start of its term, and with it all before', () => {
+describe('Raft §8: client interaction', () => {
+  it('a new leader commits an empty entry, and with it all earlier entries', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     expect(network.member(1).log()).toEqual(['1/1']);
@@ -18,7 +18,7 @@ describe('Raft §8, client interaction: all requests go to the leader, who begin
     expect(network.commits()).toEqual([3, 3, 3]);
   });
 
-  it('a follower sends what clients ask of it to its leader', () => {
+  it('a follower forwards proposals to its leader', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     expect(network.member(2).propose('a')).toBe('accepted');
@@ -27,7 +27,7 @@ describe('Raft §8, client interaction: all requests go to the leader, who begin
     expect(forwarded).toEqual({ type: 'MsgProp', from: id(2), to: id(1), term: 0, entries });
   });
 
-  it('once: a member that was taken for the leader, and is not, does not pass it on', () => {
+  it('a forwarded proposal is not forwarded again by a former leader', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.member(2).propose('a');
@@ -39,7 +39,7 @@ describe('Raft §8, client interaction: all requests go to the leader, who begin
     expect(network.member(3).log()).toEqual(['1/1', '2/2']);
   });
 
-  it('without a leader a request is dropped at once, so that its client can try another member', () => {
+  it('without a leader, a request is dropped immediately so that the client can try another member', () => {
     const network = TestNetwork.of(3);
     expect(network.member(1).propose('a')).toBe('dropped');
     network.node(1).campaign();
@@ -48,7 +48,7 @@ describe('Raft §8, client interaction: all requests go to the leader, who begin
     expect(network.node(1).readIndex('r')).toBe('dropped');
   });
 
-  it('a request that was sent twice is in the log twice: the state machine tells them apart', () => {
+  it('a duplicated proposal is appended twice, leaving deduplication to the state machine', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.member(2).propose('serial 7: a');
@@ -59,7 +59,7 @@ describe('Raft §8, client interaction: all requests go to the leader, who begin
     expect(network.member(1).log()).toEqual(['1/1', '2/1 serial 7: a', '3/1 serial 7: a']);
   });
 
-  it('after a restart, what was committed and is not applied is handed out again, in pages', () => {
+  it('after a restart, unapplied committed entries are delivered again in pages', () => {
     const network = TestNetwork.of(1, { maxSizePerMessageBytes: 60 });
     const member = network.member(1);
     network.elect(1);
@@ -80,7 +80,7 @@ describe('Raft §8, client interaction: all requests go to the leader, who begin
     expect(member.node.status()).toMatchObject({ role: 'follower', applied: 11 });
   });
 
-  it('a Ready comes only when there is something to do, and all of it', () => {
+  it('a Ready exists only when there is work, and contains all of it', () => {
     const network = TestNetwork.of(1);
     const { node } = network.member(1);
     expect(node.hasReady()).toBe(false);
@@ -92,7 +92,7 @@ describe('Raft §8, client interaction: all requests go to the leader, who begin
       mustSync: true,
       committedEntries: [],
     });
-    expect(() => node.ready(), 'one at a time').toThrow('advance()');
+    expect(() => node.ready(), 'only one Ready may be outstanding').toThrow('advance()');
     network.member(1).persist(first);
     node.advance();
     const second = node.ready();

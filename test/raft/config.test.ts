@@ -20,8 +20,8 @@ const valid: Config = {
   randomInteger: () => 0,
 };
 
-describe("a member's configuration", () => {
-  it('is accepted at its limits', () => {
+describe('validateConfig', () => {
+  it('accepts values at their limits', () => {
     validateConfig(valid);
     validateConfig({ ...valid, electionTicks: 2, maxSizePerMessageBytes: 0, inflightBytesMax: 1 });
     validateConfig({ ...valid, readOnly: 'lease-based' });
@@ -29,7 +29,7 @@ describe("a member's configuration", () => {
   });
 
   it.each<[string, Partial<Config>]>([
-    ['a member needs an id', { id: noMember }],
+    ['id must not be noMember', { id: noMember }],
     ['heartbeatTicks must be at least 1', { heartbeatTicks: 0 }],
     ['electionTicks must be greater than heartbeatTicks', { electionTicks: 1 }],
     ['electionTicks must be greater than heartbeatTicks', { electionTicks: 3, heartbeatTicks: 3 }],
@@ -39,11 +39,11 @@ describe("a member's configuration", () => {
     ['inflightBytesMax must be positive', { inflightBytesMax: 0 }],
     ['uncommittedBytesMax must be positive', { uncommittedBytesMax: 0 }],
     ['lease-based reads need checkQuorum', { readOnly: 'lease-based', checkQuorum: false }],
-  ])('is refused where %s', (message, wrong) => {
+  ])('rejects a config unless %s', (message, wrong) => {
     expect(() => validateConfig({ ...valid, ...wrong })).toThrow(message);
   });
 
-  it('is refused when its storage contradicts it', () => {
+  it('rejects a commit index beyond the stored log', () => {
     const member = new TestMember(id(1), { voters: ids(1) });
     expect(() => member.seed([1], { commit: index(3) })).toThrow('commit 3 is beyond the stored log');
   });

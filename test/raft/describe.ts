@@ -138,18 +138,18 @@ export function describeTrace(event: TraceEvent): string {
         : `INFO ${id} became ${event.role} at term ${event.term}`;
     case 'vote': {
       const { candidate, term, pre, granted } = event;
-      return `INFO ${id} ${granted ? 'grants' : 'refuses'} ${candidate} its ${pre ? 'pre-vote' : 'vote'} at term ${term}`;
+      return `INFO ${id} ${granted ? 'granted' : 'rejected'} ${pre ? 'pre-vote' : 'vote'} for ${candidate} at term ${term}`;
     }
     case 'quorum-lost':
-      return `INFO ${id} heard from no majority at term ${event.term}`;
+      return `INFO ${id} lost its quorum at term ${event.term}`;
     case 'conflict':
       return `INFO ${id} has no entry ${event.term}/${event.index}`;
     case 'snapshot-sent':
-      return `INFO ${id} sends ${event.to} the snapshot at index ${event.index}`;
+      return `INFO ${id} sent snapshot at index ${event.index} to ${event.to}`;
     case 'snapshot-restored':
       return `INFO ${id} restored the snapshot at ${event.term}/${event.index}`;
     case 'membership':
-      return `INFO ${id} now has ${describeConfState(event.confState)}`;
+      return `INFO ${id} switched to configuration ${describeConfState(event.confState)}`;
     default:
       return unreachable(event);
   }

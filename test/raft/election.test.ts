@@ -20,7 +20,7 @@ function heartbeat(from: number, at: number): Message {
   return { type: 'MsgHeartbeat', from: id(from), to: id(1), term: term(at), commit: index(0), context: '' };
 }
 
-describe('Raft §5.1, terms: a later term is followed at once, a stale one is refused', () => {
+describe('Raft §5.1: terms', () => {
   it.each(['follower', 'candidate', 'leader'] as const)(
     'a %s of an older term becomes a follower',
     (role) => {
@@ -34,14 +34,14 @@ describe('Raft §5.1, terms: a later term is followed at once, a stale one is re
     },
   );
 
-  it('a member that sees a larger term follows it, whatever its role', () => {
+  it('a member in any role becomes a follower when it sees a higher term', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.node(1).step(heartbeat(2, 5));
     expect(network.node(1).status()).toMatchObject({ role: 'follower', term: 5, leader: id(2) });
   });
 
-  it('a stale leader changes nothing and is told the term', () => {
+  it("a stale leader's message changes nothing and is answered with the current term", () => {
     const member = new TestMember(id(1), { voters });
     member.seed([3]);
     member.node.step(heartbeat(2, 2));
@@ -49,7 +49,7 @@ describe('Raft §5.1, terms: a later term is followed at once, a stale one is re
     expect(member.handleReady()).toMatchObject([{ type: 'MsgAppResp', to: id(2), term: 3 }]);
   });
 
-  it('messages to others and from nobody we know do no harm', () => {
+  it('ignores misaddressed messages and messages from unknown members', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.node(1).step({ ...heartbeat(2, 9), to: id(3) });
@@ -58,8 +58,8 @@ describe('Raft §5.1, terms: a later term is followed at once, a stale one is re
   });
 });
 
-describe('Raft §5.2, leader election: one leader a term, by the votes of a majority', () => {
-  it('starts as a follower, whatever it was before', () => {
+describe('Raft §5.2: leader election', () => {
+  it('starts as a follower, regardless of its previous role', () => {
     const network = TestNetwork.of(3);
     expect(network.node(1).role).toBe('follower');
     network.elect(1);
@@ -67,7 +67,7 @@ describe('Raft §5.2, leader election: one leader a term, by the votes of a majo
     expect(network.node(1).status()).toMatchObject({ role: 'follower', term: 1, leader: noMember });
   });
 
-  it('a leader tells everybody every heartbeatTicks that it is there', () => {
+  it('a leader broadcasts a heartbeat every heartbeatTicks', () => {
     const network = TestNetwork.of(3, { heartbeatTicks: 2 });
     network.elect(1);
     const heard = (): string[] => {
@@ -100,19 +100,22 @@ describe('Raft §5.2, leader election: one leader a term, by the votes of a majo
     [5, [false, false, false, true], 'follower'],
     [7, [true, true, true, false, false, false], 'leader'],
     [7, [true, true, false, false, false, false], 'follower'],
-  ] as const)('of %i members with the answers %j it is then a %s', (count, answers, role) => {
-    const everybody = ids(...Array.from({ length: count }, (_, i) => i + 1));
-    const { node } = new TestMember(id(1), { voters: everybody });
-    node.campaign();
-    for (const [i, granted] of answers.entries()) {
-      const nothing = { commit: index(0), commitTerm: term(0) };
-      const from = id(i + 2);
-      node.step({ type: 'MsgVoteResp', from, to: id(1), term: term(1), reject: !granted, ...nothing });
-    }
-    expect(node.status()).toMatchObject({ role, term: 1 });
-  });
+  ] as const)(
+    'a candidate among %i members that receives the votes %j becomes a %s',
+    (count, answers, role) => {
+      const everybody = ids(...Array.from({ length: count }, (_, i) => i + 1));
+      const { node } = new TestMember(id(1), { voters: everybody });
+      node.campaign();
+      for (const [i, granted] of answers.entries()) {
+        const nothing = { commit: index(0), commitTerm: term(0) };
+        const from = id(i + 2);
+        node.step({ type: 'MsgVoteResp', from, to: id(1), term: term(1), reject: !granted, ...nothing });
+      }
+      expect(node.status()).toMatchObject({ role, term: 1 });
+    },
+  );
 
-  it('a candidate draws a new timeout for each try', () => {
+  it('a candidate picks a new random timeout for each election', () => {
     const seen = new Set<number>();
     const { node } = new TestMember(id(1), { voters, randomInteger: generator(1) });
     let ticks = 0;
@@ -127,7 +130,7 @@ describe('Raft §5.2, leader election: one leader a term, by the votes of a majo
     expect([...seen].toSorted((a, b) => a - b)).toEqual([10, 11, 12, 13, 14, 15, 16, 17, 18, 19]);
   });
 
-  it('drawn timeouts seldom end together: one member campaigns before the others think of it', () => {
+  it('randomized timeouts usually let one member campaign before the others', () => {
     let conflicts = 0;
     const rounds = 500;
     for (let seed = 0; seed < rounds; seed++) {
@@ -140,7 +143,7 @@ describe('Raft §5.2, leader election: one leader a term, by the votes of a majo
     expect(conflicts / rounds).toBeLessThan(0.45);
   });
 
-  it('a split vote ends with the term, and the next one finds a leader', () => {
+  it('a split vote is resolved in a later term', () => {
     const network = TestNetwork.of(4, { randomInteger: generator(2) });
     network.node(1).campaign();
     network.node(2).campaign();
@@ -156,7 +159,7 @@ describe('Raft §5.2, leader election: one leader a term, by the votes of a majo
     expect(network.node(1).term).toBeGreaterThan(1);
   });
 
-  it('draws its timeout from [electionTicks, 2 × electionTicks)', () => {
+  it('picks its election timeout from [electionTicks, 2 × electionTicks)', () => {
     const seen = new Set<number>();
     for (let seed = 0; seed < 200; seed++) {
       const member = new TestMember(id(1), { voters, randomInteger: generator(seed) });
@@ -170,7 +173,7 @@ describe('Raft §5.2, leader election: one leader a term, by the votes of a majo
     expect([...seen].toSorted((a, b) => a - b)).toEqual([10, 11, 12, 13, 14, 15, 16, 17, 18, 19]);
   });
 
-  it('wins with a majority, and followers learn of it by its first append', () => {
+  it('wins with a majority, and announces itself with its first append', () => {
     const network = TestNetwork.of(5);
     network.isolate(4);
     network.isolate(5);
@@ -178,14 +181,14 @@ describe('Raft §5.2, leader election: one leader a term, by the votes of a majo
     expect(network.node(2).status()).toMatchObject({ role: 'follower', term: 1, leader: id(1) });
   });
 
-  it('without a majority it stays a candidate and tries again in the next term', () => {
+  it('without a majority, stays a candidate and retries in the next term', () => {
     const network = TestNetwork.of(3);
     network.isolate(1);
     for (let i = 0; i < 25; i++) network.node(1).tick();
     expect(network.node(1).status()).toMatchObject({ role: 'candidate', term: 2 });
   });
 
-  it('gives up when a majority refuses', () => {
+  it('becomes a follower when a majority rejects it', () => {
     const member = new TestMember(id(1), { voters });
     member.node.campaign();
     const nothing = { commit: index(0), commitTerm: term(0) };
@@ -196,7 +199,7 @@ describe('Raft §5.2, leader election: one leader a term, by the votes of a majo
     expect(member.node.status()).toMatchObject({ role: 'follower', term: 1 });
   });
 
-  it('votes once per term, first come first served, also after a crash', () => {
+  it('grants one vote per term to the first candidate, even across a crash', () => {
     const member = new TestMember(id(1), { voters });
     const answer = (message: Message): unknown => {
       member.node.step(message);
@@ -209,14 +212,14 @@ describe('Raft §5.2, leader election: one leader a term, by the votes of a majo
     expect(answer(vote(2, 1, [0, 0]))).toMatchObject([{ to: id(2), reject: false }]);
   });
 
-  it('a candidate that hears the leader of its term follows it', () => {
+  it('a candidate becomes a follower on a message from the leader of its term', () => {
     const member = new TestMember(id(1), { voters });
     member.node.campaign();
     member.node.step(heartbeat(2, 1));
     expect(member.node.status()).toMatchObject({ role: 'follower', term: 1, leader: id(2) });
   });
 
-  it('the only voter leads at once, and only tells learners so when its term is durable', () => {
+  it('a sole voter becomes leader immediately, but contacts learners only once its term is durable', () => {
     const member = new TestMember(id(1), { voters: ids(1), learners: ids(2) });
     member.node.campaign();
     const ready = member.node.ready();
@@ -226,8 +229,8 @@ describe('Raft §5.2, leader election: one leader a term, by the votes of a majo
   });
 });
 
-describe('Raft §5.4.1, election restriction: nobody is elected who lacks what a voter has', () => {
-  it('a candidate shows everybody its last entry, in its new term', () => {
+describe('Raft §5.4.1: election restriction', () => {
+  it('a candidate sends its new term and its last entry to every voter', () => {
     const member = new TestMember(id(1), { voters });
     member.seed([1, 2, 2]);
     member.node.campaign();
@@ -244,7 +247,7 @@ describe('Raft §5.4.1, election restriction: nobody is elected who lacks what a
     );
   });
 
-  it('a member with the newest log wins against one that asked first', () => {
+  it('a member with a newer log wins over one that campaigned first', () => {
     const network = TestNetwork.of(3);
     network.member(1).seed([1]);
     network.member(2).seed([1, 2]);
@@ -257,11 +260,11 @@ describe('Raft §5.4.1, election restriction: nobody is elected who lacks what a
   });
 
   it.each([
-    ['a later last term wins', [1, 3], true],
-    ['an earlier last term loses, however long', [9, 1], false],
-    ['the same term and a longer log wins', [3, 2], true],
-    ['the same log wins', [2, 2], true],
-    ['the same term and a shorter log loses', [1, 2], false],
+    ['grants a vote for a higher last term', [1, 3], true],
+    ['rejects a lower last term, even with a longer log', [9, 1], false],
+    ['grants a vote for the same term and a longer log', [3, 2], true],
+    ['grants a vote for an identical log', [2, 2], true],
+    ['rejects the same term with a shorter log', [1, 2], false],
   ] as const)('%s', (_, last, granted) => {
     const member = new TestMember(id(1), { voters });
     member.seed([1, 2]);
@@ -270,9 +273,9 @@ describe('Raft §5.4.1, election restriction: nobody is elected who lacks what a
   });
 });
 
-describe('thesis §9.6, pre-vote: nobody raises its term who could not win', () => {
+describe('thesis §9.6: pre-vote', () => {
   it.each(['follower', 'pre-candidate', 'candidate', 'leader'] as const)(
-    'a %s answers a pre-vote without changing its term or its vote',
+    'a %s handles a pre-vote without changing its term or vote',
     (role) => {
       const network = TestNetwork.of(3, { preVote: role === 'pre-candidate' });
       const member = network.member(1);
@@ -291,7 +294,7 @@ describe('thesis §9.6, pre-vote: nobody raises its term who could not win', () 
     },
   );
 
-  it('a majority of refusals ends the campaign in the term that was', () => {
+  it('a majority of rejections ends the campaign without changing the term', () => {
     const { node } = new TestMember(id(1), { voters, preVote: true });
     node.campaign();
     const nothing = { commit: index(0), commitTerm: term(0) };
@@ -301,7 +304,7 @@ describe('thesis §9.6, pre-vote: nobody raises its term who could not win', () 
     expect(node.status()).toMatchObject({ role: 'follower', term: 0 });
   });
 
-  it('a refusal of a later term brings that term', () => {
+  it('adopts the higher term of a rejection', () => {
     const { node } = new TestMember(id(1), { voters, preVote: true });
     node.campaign();
     const nothing = { commit: index(0), commitTerm: term(0) };
@@ -309,7 +312,7 @@ describe('thesis §9.6, pre-vote: nobody raises its term who could not win', () 
     expect(node.status()).toMatchObject({ role: 'follower', term: 4 });
   });
 
-  it('members with and without it elect together, while it is being introduced', () => {
+  it('members with and without pre-vote elect a leader together during a migration', () => {
     const options = { checkQuorum: true, randomInteger: generator(5) };
     const network = new TestNetwork(
       voters.map((voter, i) => new TestMember(voter, { voters, ...options, preVote: i > 0 })),
@@ -323,7 +326,7 @@ describe('thesis §9.6, pre-vote: nobody raises its term who could not win', () 
     expect(new Set(network.members.map(({ node }) => node.leader)).size).toBe(1);
   });
 
-  it('an isolated member does not raise its term, and disturbs nobody when it returns', () => {
+  it('an isolated member does not increase its term, and does not disrupt the cluster when it returns', () => {
     const network = TestNetwork.of(3, { preVote: true, checkQuorum: true });
     network.elect(1);
     network.isolate(3);
@@ -335,7 +338,7 @@ describe('thesis §9.6, pre-vote: nobody raises its term who could not win', () 
     expect(network.node(3).status().term).toBe(1);
   });
 
-  it('still elects when the leader is gone', () => {
+  it('still elects a new leader when the old one is gone', () => {
     const network = TestNetwork.of(3, { preVote: true, checkQuorum: true, randomInteger: generator(1) });
     network.elect(1);
     network.isolate(1);
@@ -343,7 +346,7 @@ describe('thesis §9.6, pre-vote: nobody raises its term who could not win', () 
     expect(network.members.slice(1).some((member) => member.node.status().role === 'leader')).toBe(true);
   });
 
-  it('does not take a grant for an older campaign as one for this', () => {
+  it('ignores a grant from an earlier campaign', () => {
     const member = new TestMember(id(1), { voters, preVote: true });
     member.seed([1]);
     member.node.campaign();
@@ -362,7 +365,7 @@ describe('thesis §9.6, pre-vote: nobody raises its term who could not win', () 
   });
 });
 
-describe('thesis §6.2, CheckQuorum: a leader without a majority does not go on for ever', () => {
+describe('thesis §6.2: CheckQuorum', () => {
   it('a leader without a majority steps down within two election timeouts', () => {
     const network = TestNetwork.of(3, { checkQuorum: true });
     network.elect(1);
@@ -372,7 +375,7 @@ describe('thesis §6.2, CheckQuorum: a leader without a majority does not go on 
     expect(network.node(1).role).not.toBe('leader');
   });
 
-  it('answers of a majority keep it in office, whoever they are', () => {
+  it('a leader stays in power while any majority responds', () => {
     const network = TestNetwork.of(5, { checkQuorum: true });
     network.elect(1);
     network.isolate(4);
@@ -382,8 +385,8 @@ describe('thesis §6.2, CheckQuorum: a leader without a majority does not go on 
   });
 });
 
-describe('thesis §4.2.3, disruptive servers: who hears its leader ignores candidates', () => {
-  it('who hears its leader ignores candidates, unless the leader sent them', () => {
+describe('thesis §4.2.3: disruptive servers', () => {
+  it('a follower with an active leader ignores vote requests, except for a leadership transfer', () => {
     const member = new TestMember(id(1), { voters, checkQuorum: true });
     member.node.step(heartbeat(2, 1));
     member.handleReady();
@@ -394,7 +397,7 @@ describe('thesis §4.2.3, disruptive servers: who hears its leader ignores candi
     expect(member.handleReady()).toMatchObject([{ type: 'MsgVoteResp', to: id(3), reject: false }]);
   });
 
-  it('a member ahead in term that others stick against makes the leader come to its term', () => {
+  it('a member whose higher term the others ignore makes the leader adopt that term', () => {
     const network = TestNetwork.of(3, { checkQuorum: true, randomInteger: generator(3) });
     network.elect(1);
     network.isolate(3);

@@ -131,7 +131,8 @@ export class Interaction {
     const number = (name: string): number | undefined =>
       options.has(name) ? Number(options.get(name)![0]) : undefined;
     const first = number('index') ?? 0;
-    if (options.has('voters') !== first > 1) throw new Error('founders need voters and an index above 1');
+    if (options.has('voters') !== first > 1)
+      throw new Error('initial members need voters and an index above 1');
     const confState = { voters: members(options.get('voters')), learners: members(options.get('learners')) };
     const snapshot = {
       metadata: { ...emptySnapshot.metadata, index: index(first), confState },
@@ -163,7 +164,7 @@ export class Interaction {
     const changes = parseSteps(input.join(' '));
     const [only, ...more] = changes;
     if (options.get('v1')?.[0] === 'true') {
-      if (only === undefined || more.length > 0) throw new Error('a V1 change has one step');
+      if (only === undefined || more.length > 0) throw new Error('a V1 change must have exactly one step');
       return this.#proposal(node.proposeConfChange(only));
     }
     const named = options.get('transition')?.[0] ?? 'auto';

@@ -78,7 +78,7 @@ describe('RaftLog', () => {
     );
   });
 
-  it('slice gives what is asked for, from Storage and from what is not written yet, cut as Storage cuts', () => {
+  it('slice returns stable and unstable entries, with the same size limit as Storage', () => {
     const sixteen = 16;
     assert(
       property(nat(8), nat(8), nat(8), nat(10), (stored, a, b, count) => {
@@ -92,7 +92,7 @@ describe('RaftLog', () => {
     );
   });
 
-  it('slice refuses what is beyond the log, and tells of what is compacted', () => {
+  it('slice rejects out-of-range indexes and reports compacted ones', () => {
     const log = compactedLog([1, 1, 1, 1, 1], 3);
     expect(() => log.slice(index(4), index(7), everything)).toThrow('slice');
     expect(() => log.slice(index(5), index(4), everything)).toThrow('slice');
@@ -100,7 +100,7 @@ describe('RaftLog', () => {
     expect(log.slice(index(4), index(4), everything)).toEqual(ok([]));
   });
 
-  it('knows the term of what it holds, and of the entry before', () => {
+  it('returns the terms of its entries and of the entry before the first', () => {
     const log = compactedLog([1, 1, 2, 2, 3], 3);
     const termsAt = [2, 3, 4, 5, 6].map((at) => log.termAt(index(at)));
     expect(termsAt).toEqual([undefined, 2, 2, 3, undefined]);
@@ -122,21 +122,21 @@ describe('RaftLog', () => {
     );
   });
 
-  it('findConflictByTerm stops where the log is compacted: who knows what is there', () => {
+  it('findConflictByTerm stops at the compacted part of the log', () => {
     const log = compactedLog([3, 3, 3, 5, 5], 3);
     expect(log.findConflictByTerm(index(5), term(4))).toEqual({ index: 3, term: 3 });
     expect(log.findConflictByTerm(index(5), term(2))).toEqual({ index: 2, term: 0 });
   });
 
-  it('commits nothing beyond its end, and never goes back', () => {
+  it('never commits beyond its end or lowers the commit index', () => {
     const log = logOf([1, 1, 1], 3, 2);
     log.commitTo(index(1));
     expect(log.committed).toBe(2);
     expect(() => log.commitTo(index(4))).toThrow('the leader has committed index 4');
-    expect(() => log.append(entries(2, [2])), 'nor replaces it what is committed').toThrow('committed');
+    expect(() => log.append(entries(2, [2])), 'committed entries cannot be replaced').toThrow('committed');
   });
 
-  it('hands out what is committed once, in pages, and unwritten entries only to who writes first', () => {
+  it('returns committed entries once, in pages, and unstable ones only if allowed', () => {
     const log = logOf([1, 1, 1, 1], 2, 3);
     const next = (maxBytes: number, allowUnstable: boolean): number[] =>
       log.nextCommitted(maxBytes, allowUnstable).map((entry) => entry.index);
@@ -152,7 +152,7 @@ describe('RaftLog', () => {
     expect(() => log.appliedTo(index(4))).toThrow('beyond commit');
   });
 
-  it('a snapshot replaces all, and nothing behind it is applied before it', () => {
+  it('a snapshot replaces the log, and is applied before any later entry', () => {
     const log = logOf([1, 1, 1], 3, 3);
     const metadata = { index: index(8), term: term(4), confState: emptyConfState };
     log.restore({ metadata, data: emptyBytes });
@@ -164,7 +164,7 @@ describe('RaftLog', () => {
     expect(log.hasNextCommitted(true)).toBe(true);
   });
 
-  it('§5.4.1: is as up-to-date as another by the last term first, then by length', () => {
+  it('§5.4.1: compares logs by last term first, then by length', () => {
     const log = logOf([1, 2, 2], 3);
     const upToDate = [
       [9, 1],

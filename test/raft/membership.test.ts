@@ -9,8 +9,8 @@ function founded(count: number): TestNetwork {
   return TestNetwork.of(count, { bootstrap: true, randomInteger: generator(count) });
 }
 
-describe('thesis §4.1, safety: old and new majorities overlap, for one member changes at a time', () => {
-  it('one change at a time, and none before the first own commit', () => {
+describe('thesis §4.1: safety of membership changes', () => {
+  it("allows one pending change, and none before the leader's first commit", () => {
     const network = founded(3);
     network.node(1).campaign();
     const change = { type: 'add-learner', member: id(4) } as const;
@@ -27,7 +27,7 @@ describe('thesis §4.1, safety: old and new majorities overlap, for one member c
     expect(network.node(1).proposeConfChange({ type: 'remove', member: id(3) })).toBe('accepted');
   });
 
-  it('a new leader changes nothing before it applied what it found, for it may hold a change', () => {
+  it('a new leader accepts no change until it has applied its log, which may contain one', () => {
     const network = founded(3);
     network.elect(1);
     // Only member 2 receives the change, and then the leader is isolated.
@@ -51,7 +51,7 @@ describe('thesis §4.1, safety: old and new majorities overlap, for one member c
     expect(network.member(3).confState.learners).toEqual(ids(4, 5));
   });
 
-  it('a change that never was committed does not block its leader, when it leads again', () => {
+  it('a change that was never committed does not block its leader after re-election', () => {
     const network = founded(3);
     network.elect(1);
     network.isolate(1);
@@ -65,7 +65,7 @@ describe('thesis §4.1, safety: old and new majorities overlap, for one member c
     expect(network.node(1).proposeConfChange({ type: 'add-learner', member: id(5) })).toBe('accepted');
   });
 
-  it('the same change again, and one that its driver refuses, do no harm and do not block the next', () => {
+  it('duplicate changes and changes that the driver rejects do not block the next one', () => {
     const network = founded(1);
     network.elect(1);
     const add = { type: 'add-learner', member: id(2) } as const;
@@ -84,7 +84,7 @@ describe('thesis §4.1, safety: old and new majorities overlap, for one member c
     expect(node.proposeConfChange(add)).toBe('accepted');
   });
 
-  it('nobody campaigns on a membership that a committed entry has changed already', () => {
+  it('a member does not campaign while a committed conf change is unapplied', () => {
     const network = founded(3);
     network.elect(1);
     network.node(1).proposeConfChange({ type: 'remove', member: id(3) });
@@ -104,7 +104,7 @@ describe('thesis §4.1, safety: old and new majorities overlap, for one member c
     expect(late.node.role).toBe('candidate');
   });
 
-  it('a smaller majority may hold more: removal commits what waited', () => {
+  it('removing a voter commits the entries that the smaller quorum has', () => {
     const network = founded(2);
     network.elect(1);
     network.node(1).proposeConfChange({ type: 'remove', member: id(2) });
@@ -116,7 +116,7 @@ describe('thesis §4.1, safety: old and new majorities overlap, for one member c
     expect(network.member(1).applied.at(-1)).toMatch(/ b$/);
   });
 
-  it('is a pure function that never leaves a cluster without voters', () => {
+  it('applyToConfState is pure and never removes the last voter', () => {
     const one: ConfState = { voters: ids(1), learners: ids(2) };
     expect(applyToConfState(one, { type: 'remove', member: id(1) })).toBe(one);
     expect(applyToConfState(one, { type: 'add-learner', member: id(1) })).toBe(one);
@@ -127,14 +127,14 @@ describe('thesis §4.1, safety: old and new majorities overlap, for one member c
     expect(applyToConfState(one, { type: 'add-learner', member: id(16) }).learners).toEqual(ids(2, 16));
   });
 
-  it('encodes to text and back', () => {
+  it('a conf change round-trips through its encoding', () => {
     const change = { type: 'add-voter', member: id(0xab) } as const;
     expect(decodeConfChange(encodeConfChange(change))).toEqual(change);
   });
 });
 
-describe('thesis §4.2.1, catching up new servers: who is far behind holds nobody up', () => {
-  it('a joining member gets the snapshot, then counts', () => {
+describe('thesis §4.2.1: catching up new servers', () => {
+  it('a joining member receives a snapshot and then counts toward the quorum', () => {
     const network = founded(1);
     network.elect(1);
     network.members.push(new TestMember(id(2)));
@@ -151,7 +151,7 @@ describe('thesis §4.2.1, catching up new servers: who is far behind holds nobod
     expect(network.member(2).applied).toContain('4/1 a');
   });
 
-  it('a learner gets everything and decides nothing, until it is promoted', () => {
+  it('a learner receives entries but does not count toward the quorum until it is promoted', () => {
     const network = founded(1);
     network.elect(1);
     network.members.push(new TestMember(id(2)));
@@ -170,7 +170,7 @@ describe('thesis §4.2.1, catching up new servers: who is far behind holds nobod
     expect(network.member(2).confState).toEqual({ voters: ids(1, 2), learners: [] });
   });
 
-  it('a learner never campaigns, but votes: it may have been promoted without knowing it yet', () => {
+  it('a learner never campaigns, but votes because it may have been promoted without knowing', () => {
     const learner = new TestMember(id(2), { voters: ids(1), learners: ids(2) });
     for (let i = 0; i < 100; i++) learner.node.tick();
     expect(learner.node.role).toBe('follower');
@@ -179,7 +179,7 @@ describe('thesis §4.2.1, catching up new servers: who is far behind holds nobod
     expect(learner.handleReady()).toMatchObject([{ type: 'MsgVoteResp', to: id(1), reject: false }]);
   });
 
-  it('a learner counts for no majority: not of votes, not of copies, not of answers', () => {
+  it('a learner does not count toward elections, commits or CheckQuorum', () => {
     const network = TestNetwork.of(2, { voters: ids(1, 2), learners: ids(3), checkQuorum: true });
     network.members.push(new TestMember(id(3), { voters: ids(1, 2), learners: ids(3), checkQuorum: true }));
     network.isolate(2);
@@ -191,13 +191,13 @@ describe('thesis §4.2.1, catching up new servers: who is far behind holds nobod
     network.isolate(2);
     network.member(1).propose('a');
     network.settle();
-    expect(network.member(3).log(), 'it has it').toContain('2/2 a');
+    expect(network.member(3).log(), 'the learner has the entry').toContain('2/2 a');
     expect(network.node(1).status().commit).toBe(1);
     for (let i = 0; i < 21; i++) {
       network.node(1).tick();
       network.settle();
     }
-    expect(network.node(1).role, 'only a learner answers').not.toBe('leader');
+    expect(network.node(1).role, 'only the learner responds').not.toBe('leader');
   });
 
   it('a learner that was promoted can be elected', () => {
@@ -214,8 +214,8 @@ describe('thesis §4.2.1, catching up new servers: who is far behind holds nobod
   });
 });
 
-describe('thesis §4.2.2, removing the current leader: it leads until that is committed', () => {
-  it('a removed leader steps down when the change is committed, and the others go on', () => {
+describe('thesis §4.2.2: removing the current leader', () => {
+  it('a removed leader steps down when the change is committed, and the others continue', () => {
     const network = founded(3);
     network.elect(1);
     network.node(1).proposeConfChange({ type: 'remove', member: id(1) });
@@ -231,7 +231,7 @@ describe('thesis §4.2.2, removing the current leader: it leads until that is co
     expect(network.member(3).applied).toEqual(network.member(2).applied);
   });
 
-  it('who does not know of the removal learns it from the refusal of the removed', () => {
+  it("a candidate learns of a committed removal from the removed member's vote rejection", () => {
     const network = founded(2);
     network.elect(1);
     network.node(1).proposeConfChange({ type: 'remove', member: id(1) });
@@ -240,7 +240,7 @@ describe('thesis §4.2.2, removing the current leader: it leads until that is co
     const ready = network.node(1).ready();
     network.member(1).persist(ready);
     const [append] = ready.messagesBeforeSync;
-    if (append?.type !== 'MsgApp') throw new Error('an append was to be sent');
+    if (append?.type !== 'MsgApp') throw new Error('expected a MsgApp');
     network.node(2).step({ ...append, entries: append.entries.slice(0, 1) });
     network.node(1).advance();
     for (const message of network.member(2).handleReady()) network.node(1).step(message);
@@ -253,8 +253,8 @@ describe('thesis §4.2.2, removing the current leader: it leads until that is co
   });
 });
 
-describe('thesis §4.2.3, disruptive servers: who was removed cannot depose a leader', () => {
-  it('a removed member that missed it does not disturb those who hear their leader', () => {
+describe('thesis §4.2.3: disruption by removed servers', () => {
+  it('a member that missed its own removal does not disrupt an active leader', () => {
     for (const options of [{ checkQuorum: true }, { preVote: true, checkQuorum: true }]) {
       const network = TestNetwork.of(4, { bootstrap: true, randomInteger: generator(1), ...options });
       network.elect(1);

@@ -260,7 +260,7 @@ export class TestNetwork {
       if (this.inFlight.length === 0) return;
       for (const message of this.inFlight.splice(0)) this.deliver(message);
     }
-    throw new Error('the network does not settle');
+    throw new Error('the network did not settle');
   }
 
   tickAll(count = 1): void {
