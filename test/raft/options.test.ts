@@ -30,7 +30,7 @@ for (const asyncStorageWrites of [false, true]) {
       network.settle();
       network.tickAll(3);
       expect(network.member(2).confState).toEqual({ voters: ids(2, 3, 4), learners: [] });
-      // Thesis §4.2.2: a leader that the change removed steps down once the new membership is committed.
+      // A removed leader steps down once the new configuration is committed (thesis §4.2.2).
       expect(node.role).toBe('follower');
       network.tickAll(40);
       expect(network.members.filter((member) => member.node.role === 'leader')).toHaveLength(1);
@@ -80,7 +80,7 @@ for (const asyncStorageWrites of [false, true]) {
         { type: 'add-learner', member: id(3) },
       ] as const;
       network.node(1).proposeConfChange({ transition: 'joint-implicit', changes });
-      // Committed and applied by the leader only; then it is cut off.
+      // Only the leader commits and applies the change, and is then isolated.
       network.collect();
       for (const message of network.inFlight.splice(0)) if (message.to !== id(4)) network.deliver(message);
       network.collect();

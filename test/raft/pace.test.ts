@@ -5,7 +5,10 @@ import { TestNetwork, id, type MemberOptions } from './network.ts';
 
 const roundTicksMax = 10;
 
-/** Member 1 leads. Its messages to the `slow` ones take `delayTicks(tick)`, in order; returns the tick at which it stepped down. */
+/**
+ * Returns the tick at which leader 1 steps down, if its messages to the `slow` members are delayed by
+ * `delayTicks(tick)` in order.
+ */
 function stepsDownAt(
   options: MemberOptions,
   slow: readonly number[],
@@ -28,7 +31,7 @@ function stepsDownAt(
   return undefined;
 }
 
-/** Slowly enough that answers never stay away for an election timeout. */
+/** Increases the delay slowly, so that responses never pause for an election timeout. */
 const growingTo = (ticks: number) => (tick: number) => Math.min(tick, ticks);
 
 describe('thesis §6.2: a leader whose rounds of heartbeats take too long steps down', () => {

@@ -5,7 +5,7 @@ import { Progress } from '../../src/raft/progress.ts';
 import type { ProgressState } from '../../src/raft/progress.ts';
 import { index } from '../../src/raft/types.ts';
 
-/** A follower that holds `match`, and was sent all before `next`. */
+/** Returns the progress of a follower that has `match` and was sent everything before `next`. */
 function progress(state: ProgressState, match: number, next: number, inflightMax = 4): Progress {
   const progress = new Progress(index(next), inflightMax);
   progress.match = index(match);

@@ -13,9 +13,10 @@ const resultNames = { won: 'VoteWon', pending: 'VotePending', lost: 'VoteLost' }
 type Acks = ReadonlyMap<MemberId, number>;
 
 /**
- * The commands of etcd's raft's quorum/testdata: `committed cfg=(1,2) cfgj=(2,3) idx=(_,5,6)` and `vote … votes=(y,n,_)`.
- * Values are in the order in which voters are named, once each; `_` is none. `cfgj=zero`: joint with nobody. Each
- * answer is held to the definition, and to what must not change it.
+ * Runs the commands of etcd-raft's quorum/testdata: `committed cfg=(1,2) cfgj=(2,3) idx=(_,5,6)` and `vote …
+ * votes=(y,n,_)`. There is one value per voter, in order of first mention, and `_` means no value.
+ * `cfgj=zero` is an empty outgoing set. Each result is also checked against the naive definition, and under
+ * transformations that must not change it.
  */
 export function runQuorum({ name, options }: Command): readonly string[] {
   const incoming = members(options.get('cfg'));
@@ -89,7 +90,10 @@ function vote(
   return [resultNames[result]];
 }
 
-/** As etcd draws them: a bar is as long as the number of voters that have less; `?` has said nothing. */
+/**
+ * Draws acks as etcd does. A bar's length is the number of voters with a lower index, and `?` marks a voter
+ * with no ack.
+ */
 function describeAcks(voters: readonly MemberId[], acks: Acks): readonly string[] {
   if (voters.length === 0) return ['<empty majority quorum>'];
   const width = voters.length;

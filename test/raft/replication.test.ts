@@ -186,7 +186,7 @@ describe("Raft §5.3, log replication: followers take the leader's log, and what
     expect(member.node.status().commit).toBe(1);
   });
 
-  // Figure 7: the leader of term 8 is on top; the others may hold any of these.
+  // Figure 7: the leader for term 8 has the top log, and a follower may have any of these.
   it.each([
     ['a: an entry missing', [1, 1, 1, 4, 4, 5, 5, 6, 6]],
     ['b: many missing', [1, 1, 1, 4]],
@@ -248,18 +248,21 @@ describe("Raft §5.3, log replication: followers take the leader's log, and what
   });
 });
 
-/** Figure 8, (a) to (c): member 1 wrote entry 2 of term 2 to member 2 only, member 5 another one of term 3 to nobody. */
+/**
+ * Sets up figure 8 (a) to (c). Member 1 replicated entry 2 of term 2 only to member 2, and member 5 has its
+ * own unreplicated entry 2 of term 3.
+ */
 function figure8(): TestNetwork {
   const network = TestNetwork.of(5);
   const logs = [[1, 2], [1, 2], [1], [1], [1, 3]];
   for (const [i, log] of logs.entries()) network.members[i]!.seed(log, { term: term(3) });
-  // (c): member 1 leads again, in term 4, and brings entry 2 to member 3: it is on a majority now.
+  // (c): member 1 is re-elected in term 4 and replicates entry 2 to member 3, which makes a majority.
   for (const cut of [4, 5]) network.isolate(cut);
   network.node(1).campaign();
   for (let i = 0; i < 20 && network.member(3).log().length < 2; i++) {
     network.collect();
     for (const message of network.inFlight.splice(0)) {
-      // Its own entry, of term 4, gets to nobody.
+      // Its own entry from term 4 reaches no follower.
       if (message.type === 'MsgApp' && message.to !== id(3)) continue;
       if (message.type !== 'MsgApp') network.deliver(message);
       else network.deliver({ ...message, entries: message.entries.filter((one) => one.term < 4) });

@@ -4,10 +4,10 @@ import { describe, expect, it } from 'vitest';
 import { generator } from './network.ts';
 import { World } from './world.ts';
 
-/** `SEEDS=5000 npx vitest run test/raft/safety.test.ts` explores that many stories instead of 80. */
+/** Set `SEEDS=5000` to run that many seeds instead of 80. */
 const seeds = Number(process.env['SEEDS'] ?? 80);
 const stepsPerStory = 10_000;
-/** A story takes some 30 ms. */
+/** One run takes about 30 ms. */
 const timeoutMillis = 30_000 + seeds * 200;
 
 const anyNumber = integer({ min: 0, max: 2 ** 31 - 1 });
@@ -61,7 +61,7 @@ describe('Raft figure 3 under faults', () => {
           for (const dice of story) world.step(dice);
           world.calm();
         }),
-        // Looking for a shorter story has an end, too.
+        // Limit the time spent on shrinking.
         { numRuns: Math.max(50, seeds / 10), interruptAfterTimeLimit: timeoutMillis / 2 },
       );
     },

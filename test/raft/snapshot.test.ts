@@ -5,7 +5,7 @@ import { encodeConfChange } from '../../src/raft/conf-change.ts';
 import { index, term } from '../../src/raft/types.ts';
 import { TestMember, TestNetwork, id, ids } from './network.ts';
 
-/** Member 3 misses so much that the leader no longer has the entries. */
+/** Returns a cluster in which member 3 needs entries that the leader has compacted. */
 function behind(): TestNetwork {
   const network = TestNetwork.of(3);
   network.elect(1);

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 
-/** A line of a trace, as `traceLine` writes it. */
+/** A trace line, as formatted by `traceLine`. */
 export interface SpecLine {
   readonly name: string;
   readonly nid: string;
@@ -39,10 +39,10 @@ interface SpecEntry {
   readonly conf?: Conf;
 }
 
-/** A message of the model: what it holds besides the kind depends on the kind. */
+/** A message in the model. Which fields apply depends on `kind`. */
 interface ModelMessage {
   readonly kind: 'vote' | 'vote-response' | 'append' | 'append-response';
-  /** app, heartbeat or snapshot. */
+  /** `app`, `heartbeat` or `snapshot`. */
   readonly subtype: string;
   readonly term: number;
   readonly from: string;
@@ -64,10 +64,10 @@ interface Server {
   votesGranted: Set<string>;
   match: Map<string, number>;
   pendingConfIndex: number;
-  /** Sent, but not before the next Ready. */
+  /** Messages that are held until the next Ready. */
   pending: ModelMessage[];
   durable: { term: number; vote: string; log: number; commit: number; conf: Conf };
-  /** Past its bootstrap. */
+  /** Whether the server has finished bootstrapping. */
   running: boolean;
 }
 
@@ -85,13 +85,13 @@ const kinds: { readonly [type: string]: readonly [ModelMessage['kind'], string] 
 };
 
 /**
- * etcd-raft's TLA+ specification (tla/etcdraft.tla) and its trace validation (tla/Traceetcdraft.tla), as far as a
- * trace needs them: each line must be a step that the specification allows, from the state that the lines before led
- * to. It stands in for TLC, which needs Java and minutes.
+ * A port of the parts of etcd-raft's TLA+ specification (tla/etcdraft.tla) and trace validation
+ * (tla/Traceetcdraft.tla) that traces need. Each line must be a valid step from the state that the previous
+ * lines produced. It replaces TLC, which needs Java and takes minutes.
  */
 export class Specification {
   readonly #servers = new Map<string, Server>();
-  /** The network: a bag. */
+  /** The network, modelled as a multiset of messages. */
   readonly #messages: ModelMessage[] = [];
   #line: SpecLine | undefined;
   #previous = new Map<string, SpecLine>();
@@ -102,7 +102,7 @@ export class Specification {
     this.#previous.set(line.nid, line);
   }
 
-  /** What the specification calls LogInv, MoreThanOneLeaderInv and LogMatchingInv. */
+  /** Checks the specification's LogInv, MoreThanOneLeaderInv and LogMatchingInv. */
   checkInvariants(): void {
     const servers = [...this.#servers.values()];
     for (const a of servers) {
@@ -133,7 +133,7 @@ export class Specification {
     return server;
   }
 
-  /** A server's first lines say where it begins. */
+  /** Handles a server's first lines, which set its initial state. */
   #bootstrap({ name, nid, state, role, log, conf, prop }: SpecLine): boolean {
     const known = this.#servers.get(nid);
     if (known?.running === true) return false;
@@ -226,7 +226,7 @@ export class Specification {
     server.match = new Map();
   }
 
-  /** Such a step was part of the receipt before it. */
+  /** Reports whether this step-down was already part of the preceding receive step. */
   #followsFromMessage({ nid, state }: SpecLine): boolean {
     const before = this.#previous.get(nid);
     if (before?.msg === undefined || !before.name.startsWith('Receive') || before.msg.term !== state.term) {
@@ -251,7 +251,7 @@ export class Specification {
       const without = (members: readonly string[]): string[] => members.filter((member) => member !== nid);
       conf = { voters: without(voters), learners: without(learners) };
     }
-    // One at a time: the model makes an ordinary entry of a second one.
+    // Only one change may be pending. The model turns a second one into a normal entry.
     if (server.pendingConfIndex > 0) server.log.push({ term: server.term });
     else {
       server.log.push({ term: server.term, conf });
@@ -337,7 +337,8 @@ export class Specification {
   #handleAppend(server: Server, message: ModelMessage): void {
     const { subtype, term, from, to, index, logTerm, commit, entries } = message;
     const answer = { kind: 'append-response', term: server.term, from: to, to: from } as const;
-    // The specification answers a snapshot by a subtype that no message has: traces with snapshots stop it there.
+    // The specification responds to a snapshot with a subtype that no real message has, so validation stops
+    // there.
     const reply = (
       success: boolean,
       index: number,
@@ -374,7 +375,7 @@ function isQuorum(voters: readonly string[], having: ReadonlySet<string>): boole
   return voters.filter((voter) => having.has(voter)).length * 2 > voters.length;
 }
 
-/** AdvanceCommitIndex: what a majority has, if it is of the leader's term. */
+/** AdvanceCommitIndex: returns the index that a majority has, if it is from the leader's term. */
 function advanced({ log, match, conf, term, commit }: Server): number {
   for (let index = log.length; index > commit; index--) {
     const having = new Set(conf.voters.filter((voter) => (match.get(voter) ?? 0) >= index));
@@ -383,7 +384,7 @@ function advanced({ log, match, conf, term, commit }: Server): number {
   return commit;
 }
 
-/** What trace validation compares of a message and a line. */
+/** Compares a model message with a traced one, on the fields that trace validation checks. */
 function isLike(message: ModelMessage, msg: SpecMessage): boolean {
   const [kind, subtype] = kinds[msg.type]!;
   const { term, from, to, success } = message;

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Message } from '../../src/raft/messages.ts';
 import { TestNetwork, generator, id } from './network.ts';
 
-/** Each message takes `delayTicks` to arrive. Returns the largest term after `ticks`. */
+/** Runs a cluster in which each message takes `delayTicks`. Returns the highest term after `ticks`. */
 function run(delayTicks: number, ticks: number, seed: number): number {
   const network = TestNetwork.of(3, { electionTicks: 10, randomInteger: generator(seed) });
   network.elect(1);

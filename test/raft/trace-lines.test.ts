@@ -23,7 +23,7 @@ const names = new Set([
   ),
 ]);
 
-/** What Traceetcdraft.tla reads of a message. */
+/** The message fields that Traceetcdraft.tla reads. */
 const messageFields = ['type', 'term', 'from', 'to', 'entries', 'logTerm', 'index', 'commit', 'reject'];
 
 function traced(lines: SpecLine[], options: MemberOptions): MemberOptions {
@@ -39,7 +39,7 @@ function traced(lines: SpecLine[], options: MemberOptions): MemberOptions {
   };
 }
 
-/** An election, a proposal, a member added, a second leader. */
+/** Records the trace of an election, a proposal, an added member and a second election. */
 function record(): readonly SpecLine[] {
   const lines: SpecLine[] = [];
   const options = traced(lines, { bootstrap: true, randomInteger: generator(1) });
@@ -138,7 +138,10 @@ describe('the trace for the TLA+ specification', () => {
   });
 });
 
-/** What the specification knows no step for (see `traceLine`); a trace is followed up to there. */
+/**
+ * Delivers a message and reports whether the specification cannot model its effect (see `traceLine`).
+ * Validation stops there.
+ */
 function isBeyondSpecification(member: TestMember, message: Message, deliver: () => void): boolean {
   const before = member.node.status();
   deliver();
@@ -156,14 +159,17 @@ function isBeyondSpecification(member: TestMember, message: Message, deliver: ()
     case 'MsgHeartbeatResp':
       return false;
     case 'MsgVote':
-      // Follows the leader of this term without having voted: the specification knows a vote only.
+      // The member follows this term's leader without having voted, but the specification tracks only votes.
       return before.term === message.term && before.vote === '0' && before.leader !== '0';
     default:
       return term !== before.term;
   }
 }
 
-/** Lost, late and reordered messages, crashes or membership changes. Returns the lines that were followed. */
+/**
+ * Validates a random run with lost, late and reordered messages, and crashes or conf changes. Returns the
+ * number of validated lines.
+ */
 function wander(seed: number): number {
   const random = generator(seed);
   const chance = (oneIn: number): boolean => random(oneIn) === 0;
@@ -198,8 +204,9 @@ function wander(seed: number): number {
     else if (dice < 97) member.node.transferLeader(id(1 + random(3)));
     else if (changing && member.node.role === 'leader') {
       const member4 = network.members.some((one) => one.id === id(4));
-      // Never a second time: the specification has the leader remember what a removed member had. And not before
-      // all have applied the last change: it would apply both at once.
+      // Never add a member twice, because the specification's leader remembers a removed member's progress.
+      // Also wait until all members have applied the last change, because the specification would apply both
+      // at once.
       const type = member.confState.voters.includes(id(4)) ? 'remove' : 'add-voter';
       const applied = network.members.every(({ confState }) => confState.voters.includes(id(4)));
       if (type === 'add-voter' ? member4 : !applied) continue;

@@ -9,12 +9,12 @@ import { Interaction } from './interaction.ts';
 import { runQuorum } from './quorum-command.ts';
 
 /**
- * `UPDATE=1 npx vitest run test/raft/transcripts.test.ts` rewrites the transcripts; commit a change only when you
- * understand what caused it.
+ * `UPDATE=1 npx vitest run test/raft/transcripts.test.ts` rewrites the transcripts. Commit a change only if
+ * you understand its cause.
  */
 const root = join(import.meta.dirname, 'transcripts');
 
-/** What runs a file's commands; one environment per file. */
+/** Runs the commands of one file. Each file gets a new environment. */
 type Environment = (command: Command) => readonly string[];
 
 function tell(title: string, folder: string, environment: () => Environment): void {
