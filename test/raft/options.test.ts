@@ -20,8 +20,8 @@ for (const asyncStorageWrites of [false, true]) {
   const options = { asyncStorageWrites };
 
   const how = asyncStorageWrites ? 'asynchronous' : 'synchronous';
-  describe(`Raft §6, thesis §4.3, joint consensus: any change at once, by both majorities (${how})`, () => {
-    it('several members change at once, and the joint membership is left by itself', () => {
+  describe(`Raft §6, thesis §4.3: joint consensus (${how})`, () => {
+    it('changes several members at once and leaves the joint configuration automatically', () => {
       const network = founded(3, options);
       network.elect(1);
       network.members.push(new TestMember(id(4), options));
@@ -37,7 +37,7 @@ for (const asyncStorageWrites of [false, true]) {
       expect(network.member(4).confState).toEqual({ voters: ids(2, 3, 4), learners: [] });
     });
 
-    it('an explicit joint membership stays, refuses other changes, and needs both majorities', () => {
+    it('an explicit joint configuration persists, drops other changes and needs both majorities', () => {
       const network = founded(3, options);
       network.elect(1);
       network.members.push(new TestMember(id(4), options), new TestMember(id(5), options));
@@ -71,7 +71,7 @@ for (const asyncStorageWrites of [false, true]) {
       expect(node.proposeConfChange({ transition: 'auto', changes: [] })).toBe('dropped');
     });
 
-    it('a leader elected in a joint membership leaves it, where its predecessor could not', () => {
+    it('a leader elected in a joint configuration leaves it if its predecessor could not', () => {
       const network = founded(3, options);
       network.elect(1);
       network.members.push(new TestMember(id(4), options));
@@ -96,7 +96,7 @@ for (const asyncStorageWrites of [false, true]) {
 }
 
 describe('stepDownOnRemoval', () => {
-  it('off: the removed leader leads on, but takes nothing new', () => {
+  it('off: a removed leader stays leader, but drops proposals', () => {
     const network = founded(3, { stepDownOnRemoval: false });
     network.elect(1);
     network.node(1).proposeConfChange({ type: 'remove', member: id(1) });
@@ -116,7 +116,7 @@ describe('stepDownOnRemoval', () => {
 });
 
 describe('limits', () => {
-  it('inflightBytesMax: the message that crosses the line is the last until an answer comes', () => {
+  it('inflightBytesMax: sending pauses after the message that crosses the limit', () => {
     const network = founded(3, { inflightBytesMax: 50, maxSizePerMessageBytes: 50 });
     network.elect(1);
     const sent = (): MsgApp[] => {
@@ -131,7 +131,7 @@ describe('limits', () => {
     expect(sent()).toHaveLength(0);
   });
 
-  it('uncommittedBytesMax: a leader drops what nobody commits', () => {
+  it('uncommittedBytesMax: a leader drops proposals above the limit', () => {
     const network = founded(3, { uncommittedBytesMax: 15 });
     network.elect(1);
     expect(network.member(1).propose('0123456789')).toBe('accepted');
@@ -162,7 +162,7 @@ describe('limits', () => {
 });
 
 describe('forgetLeader', () => {
-  it('lets a follower that would stick to its leader grant a vote at once', () => {
+  it('lets a follower grant a vote immediately despite leader stickiness', () => {
     const network = founded(3, { checkQuorum: true, preVote: true });
     network.elect(1);
     network.isolate(1);

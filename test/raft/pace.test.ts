@@ -34,26 +34,26 @@ function stepsDownAt(
 /** Increases the delay slowly, so that responses never pause for an election timeout. */
 const growingTo = (ticks: number) => (tick: number) => Math.min(tick, ticks);
 
-describe('thesis §6.2: a leader whose rounds of heartbeats take too long steps down', () => {
-  it('CheckQuorum alone keeps it, for answers come steadily', () => {
+describe('thesis §6.2: a leader with slow heartbeat rounds', () => {
+  it('stays leader under CheckQuorum alone, because responses keep arriving', () => {
     expect(stepsDownAt({}, [2, 3], growingTo(25))).toBeUndefined();
   });
 
-  it('after three late rounds in a row', () => {
+  it('steps down after three consecutive late rounds', () => {
     expect(stepsDownAt({ roundTicksMax }, [2, 3], growingTo(25))).toBe(40);
   });
 
-  it('not while a majority is in time', () => {
+  it('stays leader while a majority responds in time', () => {
     expect(stepsDownAt({ roundTicksMax }, [3], growingTo(25))).toBeUndefined();
     expect(stepsDownAt({ roundTicksMax }, [2, 3], growingTo(9))).toBeUndefined();
   });
 
-  it('not for late rounds now and then', () => {
+  it('stays leader if rounds are only occasionally late', () => {
     const waves = (tick: number): number => (tick % 40 === 20 ? 12 : 1);
     expect(stepsDownAt({ roundTicksMax, checkQuorum: false }, [2, 3], waves)).toBeUndefined();
   });
 
-  it('never the only voter', () => {
+  it('never steps down if it is the only voter', () => {
     const network = TestNetwork.of(1, { roundTicksMax });
     network.elect(1);
     network.tickAll(100);

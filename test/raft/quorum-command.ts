@@ -56,19 +56,21 @@ function holdCommitted(
 ): void {
   const halves = outgoing.length === 0 ? [incoming] : [incoming, outgoing];
   const valuesOf = (voters: readonly MemberId[]): number[] => voters.map((voter) => acks.get(voter) ?? 0);
-  expect(index, 'by definition').toBe(
+  expect(index, 'naive definition').toBe(
     Math.min(...halves.map((voters) => naiveMajorityValue(valuesOf(voters)))),
   );
   if (outgoing.length > 0) {
-    expect(committed(outgoing, incoming, acks), 'the other way round').toBe(index);
+    expect(committed(outgoing, incoming, acks), 'swapped halves').toBe(index);
     return;
   }
-  expect(majorityValue(valuesOf(incoming)), 'one majority').toBe(index);
+  expect(majorityValue(valuesOf(incoming)), 'single majority').toBe(index);
   expect(committed(incoming, incoming, acks), 'joint with itself').toBe(index);
   for (const [voter, acked] of acks) {
     if (acked >= index) continue;
     for (const less of [acked - 1, 0]) {
-      expect(committed(incoming, [], new Map([...acks, [voter, less]])), 'who lags may lag more').toBe(index);
+      expect(committed(incoming, [], new Map([...acks, [voter, less]])), 'lowering a lagging voter').toBe(
+        index,
+      );
     }
   }
 }
@@ -81,11 +83,11 @@ function vote(
   const votes = new Map([...given].map(([voter, value]) => [voter, value === 'y'] as const));
   const result = membershipOf(incoming, outgoing).voteResult(votes);
   if (outgoing.length === 0) {
-    expect(result, 'by definition').toBe(naiveVoteResult([incoming], votes));
-    expect(voteResult(incoming, votes), 'one majority').toBe(result);
+    expect(result, 'naive definition').toBe(naiveVoteResult([incoming], votes));
+    expect(voteResult(incoming, votes), 'single majority').toBe(result);
   } else {
-    expect(result, 'by definition').toBe(naiveVoteResult([incoming, outgoing], votes));
-    expect(membershipOf(outgoing, incoming).voteResult(votes), 'the other way round').toBe(result);
+    expect(result, 'naive definition').toBe(naiveVoteResult([incoming, outgoing], votes));
+    expect(membershipOf(outgoing, incoming).voteResult(votes), 'swapped halves').toBe(result);
   }
   return [resultNames[result]];
 }

@@ -29,7 +29,7 @@ describe('quorum', () => {
     );
   });
 
-  it('jointMajorityValue agrees with the definition, whichever half is the old one', () => {
+  it('jointMajorityValue agrees with its definition and is symmetric', () => {
     const values = array(nat(20), { minLength: 1, maxLength: 5 });
     assert(
       property(values, option(values, { nil: [] }), (incoming, outgoing) => {
@@ -54,7 +54,7 @@ describe('quorum', () => {
 });
 
 describe('Membership', () => {
-  it('names everybody once, in numeric order', () => {
+  it('lists each member once, in numeric order', () => {
     const confState = { voters: ids(16, 2), votersOutgoing: ids(2, 9), learners: ids(10) };
     const { members, voters } = new Membership(confState);
     expect(voters).toEqual(ids(2, 9, 16));

@@ -4,8 +4,8 @@ import { readsPendingMax } from '../../src/raft/read-only.ts';
 import { index, term } from '../../src/raft/types.ts';
 import { TestMember, TestNetwork, generator, id, ids } from './network.ts';
 
-describe('thesis §6.4, reads without the log: a majority confirms, after the read came, who leads', () => {
-  it('leader and follower get the commit index; a follower asks its leader', () => {
+describe('thesis §6.4: ReadIndex', () => {
+  it('returns the commit index on the leader and on a follower', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     expect(network.node(1).readIndex('at the leader')).toBe('accepted');
@@ -15,7 +15,7 @@ describe('thesis §6.4, reads without the log: a majority confirms, after the re
     expect(network.member(3).reads).toEqual([{ context: 'at a follower', index: 1 }]);
   });
 
-  it('the only voter answers itself, also a read that comes between a Ready and a tick', () => {
+  it('a sole voter serves reads itself, even one that arrives between a Ready and a tick', () => {
     const network = TestNetwork.of(1);
     network.elect(1);
     const { node, reads } = network.member(1);
@@ -28,11 +28,11 @@ describe('thesis §6.4, reads without the log: a majority confirms, after the re
     expect(reads).toEqual([]);
   });
 
-  it('without a leader it is dropped', () => {
+  it('drops a read if there is no leader', () => {
     expect(TestNetwork.of(3).node(1).readIndex('r')).toBe('dropped');
   });
 
-  it('a leader cut off from the majority gives no index', () => {
+  it('a leader that is isolated from the majority returns no index', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.isolate(1);
@@ -42,7 +42,7 @@ describe('thesis §6.4, reads without the log: a majority confirms, after the re
     expect(network.member(1).reads).toEqual([]);
   });
 
-  it('answers to a round that began before a read do not confirm it', () => {
+  it('responses to a round that started before a read do not confirm it', () => {
     const member = new TestMember(id(1), { voters: ids(1, 2, 3) });
     const { node } = member;
     node.campaign();
@@ -67,7 +67,7 @@ describe('thesis §6.4, reads without the log: a majority confirms, after the re
     expect(node.ready().readStates).toEqual([{ context: 'second', index: 1 }]);
   });
 
-  it('a learner may ask, but confirms nothing', () => {
+  it('a learner may request a read, but does not count toward confirming it', () => {
     const options = { voters: ids(1, 2), learners: ids(3) };
     const network = new TestNetwork(ids(1, 2, 3).map((member) => new TestMember(member, options)));
     network.elect(1);
@@ -83,7 +83,7 @@ describe('thesis §6.4, reads without the log: a majority confirms, after the re
     expect(network.member(3).reads).toEqual([{ context: 'r', index: 1 }]);
   });
 
-  it('one round serves all reads that wait for it', () => {
+  it('one round serves all pending reads', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     for (let i = 0; i < 100; i++) network.node(1).readIndex(`r${i}`);
@@ -102,7 +102,7 @@ describe('thesis §6.4, reads without the log: a majority confirms, after the re
     expect([...rounds]).toEqual(['1']);
   });
 
-  it('a lost round is repeated by the next heartbeat', () => {
+  it('the next heartbeat repeats a lost round', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.node(1).readIndex('r');
@@ -112,7 +112,7 @@ describe('thesis §6.4, reads without the log: a majority confirms, after the re
     expect(network.member(1).reads).toEqual([{ context: 'r', index: 1 }]);
   });
 
-  it('a new leader answers only after it committed in its own term, and no more than it can hold wait', () => {
+  it('a new leader postpones a bounded number of reads until it commits in its own term', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.node(2).campaign();
@@ -133,10 +133,10 @@ describe('thesis §6.4, reads without the log: a majority confirms, after the re
   });
 });
 
-describe('thesis §6.4.1, leases: clocks may take the place of the majority, where they can be trusted', () => {
+describe('thesis §6.4.1: lease-based reads', () => {
   const options = { readOnly: 'lease-based', checkQuorum: true } as const;
 
-  it('a leader answers at once, a follower by one message there and back', () => {
+  it('a leader responds immediately, and a follower after one round trip', () => {
     const network = TestNetwork.of(3, options);
     network.elect(1);
     network.node(1).readIndex('at the leader');
@@ -150,7 +150,7 @@ describe('thesis §6.4.1, leases: clocks may take the place of the majority, whe
     expect(network.member(2).reads).toEqual([{ context: 'at a follower', index: 1 }]);
   });
 
-  it('it too waits for its first own commit', () => {
+  it('a new leader still waits for its first commit', () => {
     const network = TestNetwork.of(3, options);
     network.node(1).campaign();
     while (network.node(1).role !== 'leader') {
@@ -163,14 +163,14 @@ describe('thesis §6.4.1, leases: clocks may take the place of the majority, whe
     expect(network.member(1).reads).toEqual([{ context: 'early', index: 1 }]);
   });
 
-  it('rests on followers that stick to their leader: they forget it for nobody', () => {
+  it('forgetLeader has no effect, because leases rely on leader stickiness', () => {
     const network = TestNetwork.of(3, options);
     network.elect(1);
     network.node(2).forgetLeader();
     expect(network.node(2).leader).toBe(id(1));
   });
 
-  it('ends with the majority, if late: within two election timeouts, as the leader looks back over one', () => {
+  it('the lease ends within two election timeouts after quorum is lost', () => {
     const network = TestNetwork.of(3, { ...options, randomInteger: generator(3) });
     network.elect(1);
     network.tickAll(10);

@@ -30,8 +30,8 @@ function accepted(from: number, at: number, matched: number): Message {
   return { type: 'MsgAppResp', from: id(from), to: id(1), term: term(at), index: index(matched), ...answer };
 }
 
-describe("Raft §5.3, log replication: followers take the leader's log, and what a majority has is committed", () => {
-  it('a leader sends a new entry to all, with the entry before it, and commits nothing yet', () => {
+describe('Raft §5.3: log replication', () => {
+  it('a leader broadcasts a new entry with the preceding position, without committing it', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.member(1).propose('some data');
@@ -73,11 +73,11 @@ describe("Raft §5.3, log replication: followers take the leader's log, and what
   });
 
   it.each([
-    ['nothing before it', []],
-    ['one of an earlier term', [2]],
-    ['two of earlier terms', [1, 2]],
-    ['one of its own last term', [1]],
-  ])('an entry commits those before it, whoever made them: %s', (_, terms) => {
+    ['no earlier entries', []],
+    ['one entry from term 2', [2]],
+    ['two entries from different terms', [1, 2]],
+    ['one entry from term 1', [1]],
+  ])('committing an entry also commits all earlier ones: %s', (_, terms) => {
     const network = TestNetwork.of(3);
     for (const member of network.members) member.seed(terms, { term: term(2) });
     network.elect(1);
@@ -88,7 +88,7 @@ describe("Raft §5.3, log replication: followers take the leader's log, and what
     for (const member of network.members) expect(member.applied).toEqual([...before, ...own]);
   });
 
-  it('a follower applies in log order what its leader says is committed, as far as it has it', () => {
+  it('a follower applies committed entries in order, up to the end of its log', () => {
     const member = new TestMember(id(1), { voters });
     member.node.step(append(1, [0, 0], [entry(1, 1, 'a'), entry(2, 1, 'b')], 1));
     member.handleReady();
@@ -99,12 +99,12 @@ describe("Raft §5.3, log replication: followers take the leader's log, and what
   });
 
   it.each([
-    ['matches what is committed', [1, 1], { index: 1, reject: false }],
-    ['matches what is not', [2, 2], { index: 2, reject: false }],
-    ['has another term there', [2, 3], { index: 2, reject: true, rejectHint: 2, logTerm: 2 }],
-    ['has an older term there', [2, 1], { index: 2, reject: true, rejectHint: 1, logTerm: 1 }],
-    ['ends before', [3, 3], { index: 3, reject: true, rejectHint: 2, logTerm: 2 }],
-  ] as const)('a follower whose log %s answers an append', (_, previous, answer) => {
+    ['matches at a committed entry', [1, 1], { index: 1, reject: false }],
+    ['matches at an uncommitted entry', [2, 2], { index: 2, reject: false }],
+    ['has a lower term at that index', [2, 3], { index: 2, reject: true, rejectHint: 2, logTerm: 2 }],
+    ['has a higher term at that index', [2, 1], { index: 2, reject: true, rejectHint: 1, logTerm: 1 }],
+    ['is too short', [3, 3], { index: 3, reject: true, rejectHint: 2, logTerm: 2 }],
+  ] as const)("the response to an append when the follower's log %s", (_, previous, answer) => {
     const member = new TestMember(id(1), { voters });
     member.seed([1, 2], { commit: index(1) });
     member.node.step(append(3, previous, []));
@@ -113,9 +113,9 @@ describe("Raft §5.3, log replication: followers take the leader's log, and what
 
   it.each([
     ['appends', [2, 2], [3], ['1/1', '2/2', '3/3']],
-    ['replaces what conflicts and all after it', [1, 1], [3, 4], ['1/1', '2/3', '3/4']],
-    ['keeps what is the same', [0, 0], [1], ['1/1', '2/2']],
-    ['replaces all', [0, 0], [3], ['1/3']],
+    ['replaces a conflicting entry and all later ones', [1, 1], [3, 4], ['1/1', '2/3', '3/4']],
+    ['keeps matching entries', [0, 0], [1], ['1/1', '2/2']],
+    ['replaces its whole log', [0, 0], [3], ['1/3']],
   ] as const)('a follower %s', (_, previous, terms, log) => {
     const member = new TestMember(id(1), { voters });
     member.seed([1, 2]);
@@ -125,7 +125,7 @@ describe("Raft §5.3, log replication: followers take the leader's log, and what
     expect(member.log()).toEqual(log);
   });
 
-  it('an answer that comes twice or late changes nothing', () => {
+  it('ignores duplicate and stale responses', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     const [, before] = network.node(1).status().progress;
@@ -136,7 +136,7 @@ describe("Raft §5.3, log replication: followers take the leader's log, and what
     expect(network.node(1).hasReady()).toBe(false);
   });
 
-  it('commits what a majority holds and tells the rest', () => {
+  it('commits what a majority has and broadcasts the commit index', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     expect(network.member(1).propose('a')).toBe('accepted');
@@ -170,7 +170,7 @@ describe("Raft §5.3, log replication: followers take the leader's log, and what
     ]);
   });
 
-  it('an old append does not cut off what a newer one brought', () => {
+  it('a stale append does not truncate entries from a newer one', () => {
     const member = new TestMember(id(1), { voters });
     const [a, b] = [entry(1, 1, 'a'), entry(2, 1, 'b')];
     member.node.step(append(1, [0, 0], [a, b]));
@@ -179,7 +179,7 @@ describe("Raft §5.3, log replication: followers take the leader's log, and what
     expect(member.log()).toEqual(['1/1 a', '2/1 b']);
   });
 
-  it('commits no further than what this append proves', () => {
+  it('a follower commits only up to the last entry that the append verified', () => {
     const member = new TestMember(id(1), { voters });
     member.seed([1, 1, 1]);
     member.node.step(append(2, [0, 0], [entry(1, 1)], 3));
@@ -188,12 +188,12 @@ describe("Raft §5.3, log replication: followers take the leader's log, and what
 
   // Figure 7: the leader for term 8 has the top log, and a follower may have any of these.
   it.each([
-    ['a: an entry missing', [1, 1, 1, 4, 4, 5, 5, 6, 6]],
-    ['b: many missing', [1, 1, 1, 4]],
-    ['c: one too many', [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6]],
-    ['d: a later term too many', [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7]],
-    ['e: missing and too many', [1, 1, 1, 4, 4, 4, 4]],
-    ['f: terms nobody else saw', [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3]],
+    ['a: one entry missing', [1, 1, 1, 4, 4, 5, 5, 6, 6]],
+    ['b: many entries missing', [1, 1, 1, 4]],
+    ['c: one extra entry', [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6]],
+    ['d: extra entries from a later term', [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7]],
+    ['e: missing and extra entries', [1, 1, 1, 4, 4, 4, 4]],
+    ['f: terms that no other member saw', [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3]],
   ])('repairs the log of figure 7 %s', (_, terms) => {
     const network = TestNetwork.of(3);
     const log = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
@@ -217,7 +217,7 @@ describe("Raft §5.3, log replication: followers take the leader's log, and what
     expect(network.member(3).log()).toEqual(network.member(1).log());
   });
 
-  it('a full window stops it, and a lost window is found out by a heartbeat', () => {
+  it('pauses when the window is full, and recovers lost messages through a heartbeat', () => {
     const network = TestNetwork.of(3, { inflightMessagesMax: 2 });
     network.elect(1);
     network.isolate(3);
@@ -231,7 +231,7 @@ describe("Raft §5.3, log replication: followers take the leader's log, and what
     expect(network.member(3).applied).toEqual(network.member(1).applied);
   });
 
-  it('unreachable: what was sent optimistically is sent again', () => {
+  it('resends optimistically sent entries after reportUnreachable', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.node(1).reportUnreachable(id(2));
@@ -272,14 +272,14 @@ function figure8(): TestNetwork {
   return network;
 }
 
-describe('Raft §5.4.2, entries of earlier terms: copies on a majority do not commit them', () => {
+describe('Raft §5.4.2: committing entries from previous terms', () => {
   it('figure 8 (c): entry 2 is on three of five members, and not committed', () => {
     const network = figure8();
     expect(network.members.map((member) => member.log()[1])).toEqual(['2/2', '2/2', '2/2', undefined, '2/3']);
     expect(network.node(1).status()).toMatchObject({ role: 'leader', term: 4, commit: 0 });
   });
 
-  it('figure 8 (d): it may still be replaced, by a leader whose last term is later', () => {
+  it('figure 8 (d): a leader with a higher last term may still replace it', () => {
     const network = figure8();
     network.heal();
     network.isolate(1);
@@ -291,7 +291,7 @@ describe('Raft §5.4.2, entries of earlier terms: copies on a majority do not co
     for (const member of network.members) expect(member.log().slice(0, 2)).toEqual(['1/1', '2/3']);
   });
 
-  it('figure 8 (e): but not once an entry of the current term is on a majority: then both are committed', () => {
+  it('figure 8 (e): it is committed once an entry from the current term reaches a majority', () => {
     const network = figure8();
     network.tickAll(2);
     expect(network.node(1).status().commit).toBe(3);
@@ -307,7 +307,7 @@ describe('Raft §5.4.2, entries of earlier terms: copies on a majority do not co
       expect(network.member(one).log().slice(0, 3)).toEqual(['1/1', '2/2', '3/4']);
   });
 
-  it('an old entry on a majority is committed only by one of the current term', () => {
+  it('an old entry on a majority is committed only together with one from the current term', () => {
     const member = new TestMember(id(1), { voters });
     member.seed([1, 2]);
     member.node.campaign();
@@ -328,8 +328,8 @@ describe('Raft §5.4.2, entries of earlier terms: copies on a majority do not co
   });
 });
 
-describe('thesis §10.2.1, writing to the disk in parallel: the leader sends while it writes', () => {
-  it("a leader's appends leave before its write, and its own copy counts only after it", () => {
+describe("thesis §10.2.1: writing to the leader's disk in parallel", () => {
+  it('a leader sends appends before its write, and counts its own copy only afterwards', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     const node = network.node(1);
@@ -345,7 +345,7 @@ describe('thesis §10.2.1, writing to the disk in parallel: the leader sends whi
     expect(node.status().commit).toBe(2);
   });
 
-  it('a follower answers only after its write', () => {
+  it('a follower responds only after its write', () => {
     const member = new TestMember(id(1), { voters });
     member.node.step(append(1, [0, 0], [entry(1, 1)]));
     const ready = member.node.ready();
@@ -353,7 +353,7 @@ describe('thesis §10.2.1, writing to the disk in parallel: the leader sends whi
     expect(ready.messages).toMatchObject([{ type: 'MsgAppResp', index: 1, reject: false }]);
   });
 
-  it('what another leader replaced during the write is written again', () => {
+  it('entries that another leader replaces during a write are written again', () => {
     const member = new TestMember(id(1), { voters });
     member.node.step(append(1, [0, 0], [entry(1, 1, 'old'), entry(2, 1, 'old')]));
     const ready = member.node.ready();
@@ -366,8 +366,8 @@ describe('thesis §10.2.1, writing to the disk in parallel: the leader sends whi
   });
 });
 
-describe('thesis §10.2.2, pipelining: appends go out ahead of their answers', () => {
-  it('as many as the window is wide; an answer moves it by all it covers', () => {
+describe('thesis §10.2.2: pipelining', () => {
+  it('sends appends up to the window size, and an ack frees all that it covers', () => {
     const network = TestNetwork.of(3, { inflightMessagesMax: 3 });
     network.elect(1);
     const sent = (text: string): number => {
@@ -381,14 +381,14 @@ describe('thesis §10.2.2, pipelining: appends go out ahead of their answers', (
       .member(1)
       .handleReady()
       .find(({ to }) => to === id(2));
-    expect(first, 'what waited goes in one').toMatchObject({ type: 'MsgApp', index: 4 });
+    expect(first, 'the waiting entries are sent in one message').toMatchObject({ type: 'MsgApp', index: 4 });
     expect((first as MsgApp).entries.map((one) => one.index)).toEqual([5, 6]);
     network.node(1).step(accepted(2, 1, 2));
-    expect(sent('f'), 'a late answer frees nothing').toBe(1);
+    expect(sent('f'), 'a stale ack frees nothing').toBe(1);
     expect(sent('g')).toBe(0);
   });
 
-  it('a full window is asked about by heartbeats: one empty append each', () => {
+  it('with a full window, each heartbeat response triggers one empty append', () => {
     const network = TestNetwork.of(3, { inflightMessagesMax: 1 });
     network.elect(1);
     network.member(1).propose('a');
@@ -411,7 +411,7 @@ describe('thesis §10.2.2, pipelining: appends go out ahead of their answers', (
     }
   });
 
-  it('a gap makes the follower refuse, and the leader go back to one probe at a time', () => {
+  it('a gap causes a rejection, which moves the follower to StateProbe', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.isolate(3);
@@ -435,8 +435,8 @@ describe('thesis §10.2.2, pipelining: appends go out ahead of their answers', (
   });
 });
 
-describe('a log that nobody commits is bounded', () => {
-  it('by uncommittedBytesMax, while a leader is cut off', () => {
+describe('the uncommitted log', () => {
+  it('is limited by uncommittedBytesMax while the leader is isolated', () => {
     const network = TestNetwork.of(3, { uncommittedBytesMax: 100 });
     network.elect(1);
     network.isolate(1);
@@ -451,7 +451,7 @@ describe('a log that nobody commits is bounded', () => {
     expect(network.node(1).status().commit).toBe(12);
   });
 
-  it('and an empty pipeline takes any proposal, however large', () => {
+  it('accepts a proposal of any size when it is empty', () => {
     const network = TestNetwork.of(3, { uncommittedBytesMax: 1 });
     network.elect(1);
     for (const text of ['too large', 'and again']) {
@@ -459,7 +459,7 @@ describe('a log that nobody commits is bounded', () => {
       expect(network.member(1).propose(text)).toBe('dropped');
       network.settle();
     }
-    expect(network.node(1).proposeAll([new Uint8Array(0)]), 'what has no bytes always fits').toBe('accepted');
+    expect(network.node(1).proposeAll([new Uint8Array(0)]), 'an empty proposal always fits').toBe('accepted');
   });
 });
 

@@ -43,8 +43,8 @@ describe('Raft figure 3 under faults', () => {
   }
 
   it.each([
-    [245, 'ends without a leader when refused votes do not tell what is committed'],
-    [348, 'elects a stranger when members campaign over changes they have not applied'],
+    [245, 'ends without a leader unless vote rejections carry the commit index'],
+    [348, 'elects a non-member if members campaign with unapplied conf changes'],
   ])('holds for seed %i, which %s', survive);
 
   it('was not vacuous', () => {
@@ -53,7 +53,7 @@ describe('Raft figure 3 under faults', () => {
   });
 
   it(
-    'holds for any story; one that fails is told in as few steps as it takes',
+    'holds for generated step sequences, and shrinks a failing one',
     () => {
       assert(
         property(anyNumber, array(anyNumber, { maxLength: 5000, size: 'max' }), (seed, story) => {

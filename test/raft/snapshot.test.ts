@@ -17,8 +17,8 @@ function behind(): TestNetwork {
   return network;
 }
 
-describe('Raft §7, log compaction: a snapshot takes the place of the log that is gone', () => {
-  it('brings back a member whose next entry is compacted, and replication goes on', () => {
+describe('Raft §7: log compaction', () => {
+  it('sends a snapshot to a member whose next entry is compacted, then resumes replication', () => {
     const network = behind();
     network.tickAll(2);
     network.member(1).propose('d');
@@ -28,7 +28,7 @@ describe('Raft §7, log compaction: a snapshot takes the place of the log that i
     expect(network.node(1).status().progress[2]).toMatchObject({ state: 'StateReplicate', match: 5 });
   });
 
-  it('sends nothing else to it until the outcome is known; a failure starts over', () => {
+  it("pauses replication until the snapshot's outcome is known, and retries after a failure", () => {
     const network = behind();
     let lost = 0;
     for (let i = 0; i < 8; i++) {
@@ -49,7 +49,7 @@ describe('Raft §7, log compaction: a snapshot takes the place of the log that i
     expect(network.member(3).applied).toEqual(network.member(1).applied);
   });
 
-  it('without any report it is tried again after ten election timeouts', () => {
+  it('retries an unreported snapshot after ten election timeouts', () => {
     const network = behind();
     let lost = 0;
     const tick = (): void => {
@@ -68,7 +68,7 @@ describe('Raft §7, log compaction: a snapshot takes the place of the log that i
     expect(network.member(3).applied).toEqual(network.member(1).applied);
   });
 
-  it('a snapshot that arrives while older entries are being applied does not change their membership', () => {
+  it('a snapshot that arrives while older entries are being applied does not affect their configuration', () => {
     const voters = ids(1, 2, 3);
     const member = new TestMember(id(1), { voters });
     const leads = { from: id(2), to: id(1), term: term(1) };
@@ -87,7 +87,7 @@ describe('Raft §7, log compaction: a snapshot takes the place of the log that i
     expect(member.node.status()).toMatchObject({ applied: 5, confState: { learners: ids(5) } });
   });
 
-  it('an old snapshot, or one of what the log holds, changes nothing but the commit index', () => {
+  it('a snapshot that is stale or already in the log changes only the commit index', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.member(1).propose('a');
@@ -105,8 +105,8 @@ describe('Raft §7, log compaction: a snapshot takes the place of the log that i
   });
 });
 
-describe('thesis §5.1, snapshots: they hold the last index and term, and the membership as of then', () => {
-  it('a member that starts from its snapshot has its membership, and goes on behind it', () => {
+describe('thesis §5.1: snapshots', () => {
+  it('a member that restarts from its snapshot recovers its configuration and continues', () => {
     const network = TestNetwork.of(3, { bootstrap: true });
     network.elect(1);
     network.node(1).proposeConfChange({ type: 'add-learner', member: id(9) });
@@ -125,7 +125,7 @@ describe('thesis §5.1, snapshots: they hold the last index and term, and the me
     expect(member.applied.at(-1)).toBe('4/1 a');
   });
 
-  it('a member learns the membership from a snapshot: joint, learners and all', () => {
+  it('a snapshot restores a joint configuration with learners', () => {
     const confState = {
       voters: ids(1, 2),
       votersOutgoing: ids(2, 3),
@@ -138,7 +138,7 @@ describe('thesis §5.1, snapshots: they hold the last index and term, and the me
     const snapshot = { metadata, data: encodeUtf8('[]') };
     member.node.step({ type: 'MsgSnap', from: id(2), to: id(1), term: term(2), snapshot });
     member.node.campaign();
-    expect(member.node.role, 'not before it is applied').toBe('follower');
+    expect(member.node.role, 'a member cannot campaign before its snapshot is applied').toBe('follower');
     const answers = member.handleReady();
     expect(answers).toMatchObject([{ type: 'MsgAppResp', index: 7, reject: false }]);
     expect(member.node.status()).toMatchObject({ commit: 7, applied: 7, lastIndex: 7, confState });
@@ -146,7 +146,7 @@ describe('thesis §5.1, snapshots: they hold the last index and term, and the me
     expect(member.node.role).toBe('candidate');
   });
 
-  it('entries that are kept behind it spare a follower that is a little late the snapshot', () => {
+  it('retained entries let a slightly lagging follower catch up without a snapshot', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.isolate(3);
@@ -159,7 +159,7 @@ describe('thesis §5.1, snapshots: they hold the last index and term, and the me
     expect(network.member(3).applied).toEqual(network.member(1).applied);
   });
 
-  it('goes only to a member that answers', () => {
+  it('sends a snapshot only to an active member', () => {
     const network = TestNetwork.of(3, { preVote: true, checkQuorum: true });
     network.elect(1);
     network.isolate(3);
@@ -177,7 +177,7 @@ describe('thesis §5.1, snapshots: they hold the last index and term, and the me
     expect(network.member(3).applied).toEqual(network.member(1).applied);
   });
 
-  it('two that arrive shortly after each other end in the newer one', () => {
+  it('the newer of two snapshots in quick succession wins', () => {
     const voters = ids(1, 2, 3);
     const member = new TestMember(id(1), { voters });
     const send = (at: number): void => {
@@ -197,7 +197,7 @@ describe('thesis §5.1, snapshots: they hold the last index and term, and the me
     expect(member.node.status()).toMatchObject({ applied: 8, commit: 8, confState: { learners: ids(8) } });
   });
 
-  it('one under way stops nothing but the log of its own member', () => {
+  it('a pending snapshot pauses replication only to its recipient', () => {
     const network = behind();
     for (let i = 0; i < 8; i++) {
       network.node(1).tick();
@@ -211,7 +211,7 @@ describe('thesis §5.1, snapshots: they hold the last index and term, and the me
     expect(network.node(1).status().commit).toBe(5);
     expect(network.node(1).status().progress[2]).toMatchObject({ state: 'StateSnapshot' });
     network.node(1).reportSnapshot(id(3), true);
-    expect(network.node(1).status().progress[2], 'it waits for the answer').toMatchObject({
+    expect(network.node(1).status().progress[2], 'the leader waits for the response').toMatchObject({
       state: 'StateProbe',
       next: 5,
       paused: true,

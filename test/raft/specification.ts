@@ -108,7 +108,7 @@ export class Specification {
     for (const a of servers) {
       for (const b of servers) {
         if (a === b) continue;
-        this.#check('one leader a term', !(a.role === b.role && isLeader(a) && a.term === b.term));
+        this.#check('at most one leader per term', !(a.role === b.role && isLeader(a) && a.term === b.term));
         const common = Math.min(a.commit, b.commit);
         this.#check(
           'committed logs agree',
@@ -138,7 +138,7 @@ export class Specification {
     const known = this.#servers.get(nid);
     if (known?.running === true) return false;
     if (!bootstrapNames.has(name)) {
-      this.#check('a server begins with its initial state', known !== undefined);
+      this.#check('a server starts with its initial state', known !== undefined);
       this.#server(nid).running = true;
       return false;
     }
@@ -172,7 +172,7 @@ export class Specification {
         server.durable = { ...server, log: server.log.length };
         return;
       case 'BecomeCandidate':
-        this.#check('a voter campaigns', server.conf.voters.includes(line.nid) && !isLeader(server));
+        this.#check('only a voter campaigns', server.conf.voters.includes(line.nid) && !isLeader(server));
         Object.assign(server, { role: 'StateCandidate', term: server.term + 1, vote: line.nid });
         server.votesGranted = new Set();
         return this.#checkState(server);
@@ -183,11 +183,11 @@ export class Specification {
         return this.#checkState(server);
       case 'BecomeFollower':
         if (this.#followsFromMessage(line)) return;
-        this.#check('it did not follow', server.role !== 'StateFollower');
+        this.#check('the server is not already a follower', server.role !== 'StateFollower');
         server.role = 'StateFollower';
         return this.#checkState(server);
       case 'Replicate':
-        this.#check('it leads', isLeader(server));
+        this.#check('the server is the leader', isLeader(server));
         server.log.push({ term: server.term });
         return;
       case 'ChangeConf':
@@ -195,7 +195,7 @@ export class Specification {
       case 'ApplyConfChange':
         return this.#applyConfChange(line, server);
       case 'Commit':
-        this.#check('it leads', isLeader(server));
+        this.#check('the server is the leader', isLeader(server));
         server.commit = advanced(server);
         return this.#checkState(server);
       default:
@@ -207,7 +207,10 @@ export class Specification {
     const { state, role: toldRole, log: length, conf: toldConf } = this.#line!;
     const told = { ...state, role: toldRole, log: length, voters: toldConf[0]! };
     const is = { term, vote, commit, role, log: log.length, voters: conf.voters };
-    this.#check(`the state, ${JSON.stringify(is)}`, isDeepStrictEqual(told, is) && toldConf[1]!.length === 0);
+    this.#check(
+      `expected state ${JSON.stringify(is)}`,
+      isDeepStrictEqual(told, is) && toldConf[1]!.length === 0,
+    );
   }
 
   #restart(server: Server): void {
@@ -239,13 +242,13 @@ export class Specification {
 
   #changeConf({ prop }: SpecLine, server: Server): void {
     const { changes = [] } = prop!.cc!;
-    this.#check('one change of a leader', isLeader(server) && changes.length === 1);
+    this.#check('a leader proposes a single change', isLeader(server) && changes.length === 1);
     const { nid, action } = changes[0]!;
     const { voters, learners } = server.conf;
     let conf = { voters: [...voters, nid].toSorted(), learners };
-    if (action === 'AddNewServer') this.#check('it did not vote', !voters.includes(nid));
+    if (action === 'AddNewServer') this.#check('the added server is not a voter', !voters.includes(nid));
     else if (action === 'AddLearner') {
-      this.#check('it was no member', !voters.includes(nid) && !learners.includes(nid));
+      this.#check('the added learner is not a member', !voters.includes(nid) && !learners.includes(nid));
       conf = { voters: [...voters], learners: [...learners, nid] };
     } else {
       const without = (members: readonly string[]): string[] => members.filter((member) => member !== nid);
@@ -261,9 +264,9 @@ export class Specification {
 
   #applyConfChange({ prop }: SpecLine, server: Server): void {
     const at = server.log.findLastIndex(({ conf }, i) => conf !== undefined && i < server.commit);
-    this.#check('a committed change', at >= 0);
+    this.#check('a committed change exists', at >= 0);
     server.conf = server.log[at]!.conf!;
-    this.#check('the new members', isDeepStrictEqual(server.conf.voters, prop!.cc!.newconf));
+    this.#check('the new voters match', isDeepStrictEqual(server.conf.voters, prop!.cc!.newconf));
     if (isLeader(server) && server.pendingConfIndex > at) server.pendingConfIndex = 0;
   }
 
@@ -271,23 +274,26 @@ export class Specification {
     const msg = line.msg!;
     const [kind, subtype] = kinds[msg.type]!;
     const { nid } = line;
-    this.#check('its own message', msg.from === nid);
+    this.#check('the server is the sender', msg.from === nid);
     if (kind.endsWith('response') && msg.to !== nid) return;
     const base = { kind, subtype, term: server.term, from: nid, to: msg.to, success: true };
     const nothing = { index: 0, logTerm: 0, commit: 0, entries: [] };
     let sent: ModelMessage;
     if (kind === 'vote' || kind === 'vote-response') {
-      this.#check('a candidate', server.role === 'StateCandidate' && isMember(server, msg.to));
+      this.#check(
+        'a candidate sends to a member',
+        server.role === 'StateCandidate' && isMember(server, msg.to),
+      );
       const last = { index: server.log.length, logTerm: server.log.at(-1)?.term ?? 0 };
       sent = { ...base, ...nothing, ...(kind === 'vote' && last) };
     } else if (kind === 'append-response') {
-      this.#check('a leader', isLeader(server));
+      this.#check('the server is the leader', isLeader(server));
       sent = { ...base, ...nothing, index: server.log.length };
     } else {
-      this.#check('a leader, to a member', isLeader(server) && isMember(server, msg.to));
+      this.#check('a leader sends to a member', isLeader(server) && isMember(server, msg.to));
       sent = { ...base, ...this.#appendOf(server, msg, subtype) };
     }
-    this.#check(`its message, ${JSON.stringify(sent)}`, isLike(sent, msg));
+    this.#check(`expected message ${JSON.stringify(sent)}`, isLike(sent, msg));
     server.pending.push(sent);
     this.#checkState(server);
   }
@@ -298,8 +304,8 @@ export class Specification {
       return { index: 0, logTerm: 0, entries: [], commit: Math.min(server.commit, match) };
     }
     const index = subtype === 'snapshot' ? 0 : msg.index;
-    this.#check('not below what matches', subtype === 'snapshot' || index >= match);
-    this.#check('a snapshot of what is committed', subtype !== 'snapshot' || msg.entries <= server.commit);
+    this.#check('the append is not below match', subtype === 'snapshot' || index >= match);
+    this.#check('the snapshot is committed', subtype !== 'snapshot' || msg.entries <= server.commit);
     const entries = server.log.slice(index, index + msg.entries);
     const commit = Math.min(server.commit, index + entries.length);
     return { index, logTerm: server.log[index - 1]?.term ?? 0, entries, commit };
@@ -308,7 +314,7 @@ export class Specification {
   #receive(line: SpecLine, server: Server): void {
     this.#checkState(server);
     const at = this.#messages.findIndex((message) => isLike(message, line.msg!));
-    this.#check('a message that was sent', at >= 0);
+    this.#check('the message was sent', at >= 0);
     const [message] = this.#messages.splice(at, 1);
     this.#handle(server, message!);
   }
@@ -349,7 +355,7 @@ export class Specification {
     if (term === server.term && server.role === 'StateCandidate') server.role = 'StateFollower';
     const logOk = index === 0 || server.log[index - 1]?.term === logTerm;
     if (term < server.term || !logOk) return reply(false, 0, 'app');
-    this.#check('one leader a term', server.role === 'StateFollower');
+    this.#check('at most one leader per term', server.role === 'StateFollower');
     if (index + 1 <= server.commit) {
       const index = subtype === 'heartbeat' ? 0 : server.commit;
       if (subtype === 'heartbeat') server.commit = Math.max(server.commit, commit);

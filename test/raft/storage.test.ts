@@ -25,17 +25,17 @@ function filled(): MemoryStorage {
 }
 
 describe('MemoryStorage', () => {
-  it('says what is compacted and what is not there', () => {
+  it('distinguishes compacted from unavailable entries', () => {
     const storage = filled();
     expect([storage.firstIndex(), storage.lastIndex()]).toEqual([3, 5]);
     expect(storage.term(index(1))).toEqual(err('compacted'));
-    expect(storage.term(index(2)), 'the entry before the first is still compared').toEqual(ok(1));
+    expect(storage.term(index(2)), 'the term before the first entry is retained').toEqual(ok(1));
     expect(storage.term(index(6))).toEqual(err('unavailable'));
     expect(storage.entries(index(2), index(4), Infinity)).toEqual(err('compacted'));
     expect(storage.entries(index(3), index(7), Infinity)).toEqual(err('unavailable'));
   });
 
-  it('cuts after maxBytes, never below one entry', () => {
+  it('limits entries to maxBytes, but returns at least one', () => {
     const count = (maxBytes: number): number => {
       const result = filled().entries(index(3), index(6), maxBytes);
       return result.ok ? result.value.length : 0;
@@ -43,7 +43,7 @@ describe('MemoryStorage', () => {
     expect([0, 16, 32, 47, 48].map(count)).toEqual([1, 1, 2, 2, 3]);
   });
 
-  it('append truncates, refuses a gap, and passes over what is compacted', () => {
+  it('append truncates, rejects a gap and skips compacted entries', () => {
     const storage = filled();
     storage.append(entries(4, [9]));
     expect([storage.lastIndex(), storage.term(index(4))]).toEqual([4, ok(9)]);
@@ -52,14 +52,14 @@ describe('MemoryStorage', () => {
     expect([storage.firstIndex(), storage.lastIndex(), storage.term(index(3))]).toEqual([3, 3, ok(8)]);
   });
 
-  it('does not change what it handed out', () => {
+  it('does not mutate entries that it returned', () => {
     const storage = filled();
     const before = storage.entries(index(3), index(6), Infinity);
     storage.append(entries(3, [9, 9, 9]));
     expect(before.ok && before.value.map((entry) => entry.term)).toEqual([2, 2, 3]);
   });
 
-  it('takes a snapshot of its own only at what it holds, and never an older one', () => {
+  it('creates a snapshot only at a stored index that is not older than the last snapshot', () => {
     const storage = filled();
     expect(storage.createSnapshot(index(5), emptyConfState, emptyBytes).metadata).toMatchObject({
       index: 5,
@@ -67,10 +67,10 @@ describe('MemoryStorage', () => {
     });
     expect(() => storage.createSnapshot(index(4), emptyConfState, emptyBytes)).toThrow('older');
     expect(() => storage.createSnapshot(index(6), emptyConfState, emptyBytes)).toThrow('no term');
-    expect([storage.firstIndex(), storage.lastIndex()], 'the log stays').toEqual([3, 5]);
+    expect([storage.firstIndex(), storage.lastIndex()], 'the log is unchanged').toEqual([3, 5]);
   });
 
-  it('compacts no further than its snapshot, and forgets nothing twice', () => {
+  it('compacts only up to its snapshot, and ignores an already compacted index', () => {
     const storage = filled();
     expect(() => storage.compact(index(4))).toThrow('not covered by a snapshot');
     storage.compact(index(1));
@@ -83,7 +83,7 @@ describe('MemoryStorage', () => {
     ]);
   });
 
-  it("replaces all by a leader's snapshot, unless it is not newer", () => {
+  it("replaces the log with a leader's snapshot only if it is newer", () => {
     const storage = filled();
     const at = (value: number, ofTerm: number): Snapshot => ({
       metadata: { index: index(value), term: term(ofTerm), confState: { voters: ids(1), learners: [] } },

@@ -17,16 +17,16 @@ function run(delayTicks: number, ticks: number, seed: number): number {
   return Math.max(...network.members.map(({ node }) => node.term));
 }
 
-describe('Raft §5.6, timing and availability: a broadcast must take much less than an election timeout', () => {
-  it.each([0, 1, 3, 5])('with messages that take %i of 10 ticks a leader stays for ever', (delay) => {
+describe('Raft §5.6: timing and availability', () => {
+  it.each([0, 1, 3, 5])('keeps its leader when messages take %i of 10 ticks', (delay) => {
     for (let seed = 1; seed <= 10; seed++) expect(run(delay, 500, seed)).toBe(1);
   });
 
-  it('with messages as slow as elections, leaders come and go, and terms pass', () => {
+  it('changes leaders repeatedly when messages are slower than the election timeout', () => {
     expect(run(15, 500, 1)).toBeGreaterThan(5);
   });
 
-  it('what is safe does not depend on it: entries of a slow leader are committed or replaced, never both', () => {
+  it("stays safe regardless of timing: a slow leader's entries are either committed or replaced", () => {
     const network = TestNetwork.of(3, { randomInteger: generator(3) });
     network.elect(1);
     network.member(1).propose('late');
@@ -43,7 +43,7 @@ describe('Raft §5.6, timing and availability: a broadcast must take much less t
     }
   });
 
-  it('a leader that sleeps for an election timeout finds another one in its place', () => {
+  it('replaces a leader that pauses for an election timeout', () => {
     const network = TestNetwork.of(3, { randomInteger: generator(1) });
     network.elect(1);
     for (let i = 0; i < 60; i++) {

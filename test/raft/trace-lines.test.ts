@@ -64,7 +64,7 @@ function follow(lines: readonly SpecLine[]): void {
 }
 
 describe('the trace for the TLA+ specification', () => {
-  it('has its names and fields', () => {
+  it("uses the specification's names and fields", () => {
     for (const event of record()) {
       expect(names).toContain(event.name);
       expect(event).toMatchObject({
@@ -80,7 +80,7 @@ describe('the trace for the TLA+ specification', () => {
     }
   });
 
-  it('is causal: what is received was sent before', () => {
+  it('is causal: every received message was sent earlier', () => {
     const sent = new Set<string>();
     let received = 0;
     for (const { name, msg } of record()) {
@@ -92,7 +92,7 @@ describe('the trace for the TLA+ specification', () => {
     expect(received).toBeGreaterThan(10);
   });
 
-  it('tells of a membership change when it is proposed, and when it is applied, with the one before it', () => {
+  it('reports a conf change when it is proposed, and again with the old configuration when it is applied', () => {
     const changes = record().filter(({ name }) => name.endsWith('ConfChange') || name === 'ChangeConf');
     expect(changes.map(({ name, nid }) => `${nid} ${name}`)).toEqual([
       '1 ChangeConf',
@@ -108,7 +108,7 @@ describe('the trace for the TLA+ specification', () => {
     });
   });
 
-  it("tells a leader's and a candidate's own consent as messages to themselves", () => {
+  it("reports a candidate's own vote and a leader's own ack as messages to themselves", () => {
     const own = record().filter(({ msg }) => msg !== undefined && msg.from === msg.to);
     expect(own.slice(0, 4).map(({ name, msg }) => `${name} ${msg!.index}`)).toEqual([
       'SendRequestVoteResponse 0',
@@ -122,7 +122,7 @@ describe('the trace for the TLA+ specification', () => {
     follow(record());
   });
 
-  it('is refused by the specification when a line is left out or changed', () => {
+  it('is rejected by the specification if a line is removed or changed', () => {
     const lines = record();
     const without = (name: string): readonly SpecLine[] => {
       const at = lines.findIndex((line) => line.name === name);
@@ -221,7 +221,7 @@ function wander(seed: number): number {
 }
 
 describe('traces of clusters under faults', () => {
-  it('are behaviours of the specification, up to what it does not know', () => {
+  it('are behaviours of the specification, as far as it models them', () => {
     let followed = 0;
     for (let seed = 1; seed <= 25; seed++) {
       try {
