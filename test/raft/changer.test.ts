@@ -28,13 +28,13 @@ import type { Change } from './naive-changer.ts';
 import { naiveVoteResult } from './naive-quorum.ts';
 import { id, ids } from './network.ts';
 
-const everybody = ids(1, 2, 3, 4, 5, 6);
+const allMembers = ids(1, 2, 3, 4, 5, 6);
 const step = record({
   type: constantFrom('add-voter' as const, 'add-learner' as const, 'remove' as const),
-  member: constantFrom(...everybody),
+  member: constantFrom(...allMembers),
 });
 const steps = array(step, { maxLength: 6 });
-const founders = subarray(everybody, { minLength: 1 });
+const initialVoters = subarray(allMembers, { minLength: 1 });
 
 const change = oneof(
   record({ kind: constant('simple' as const), steps }),
@@ -86,9 +86,9 @@ describe('Raft §6: joint consensus', () => {
   it('a decision needs both majorities', () => {
     const ballot = array(constantFrom(true, false, undefined), { minLength: 6, maxLength: 6 });
     assert(
-      property(founders, founders, ballot, (incoming, outgoing, ballot) => {
+      property(initialVoters, initialVoters, ballot, (incoming, outgoing, ballot) => {
         const votes = new Map<MemberId, boolean>();
-        for (const [i, vote] of ballot.entries()) if (vote !== undefined) votes.set(everybody[i]!, vote);
+        for (const [i, vote] of ballot.entries()) if (vote !== undefined) votes.set(allMembers[i]!, vote);
         expect(jointVoteResult(incoming, outgoing, votes)).toBe(naiveVoteResult([incoming, outgoing], votes));
       }),
     );
@@ -113,11 +113,11 @@ describe('Raft §6: joint consensus', () => {
 describe('thesis §4.1: single-voter changes', () => {
   it('the majorities before and after a simple change always overlap', () => {
     assert(
-      property(founders, steps, integer({ min: 0, max: 63 }), (voters, changes, mask) => {
+      property(initialVoters, steps, integer({ min: 0, max: 63 }), (voters, changes, mask) => {
         const changed = simple({ voters, learners: [] }, changes);
         if (!changed.ok) return;
         expect(isJoint(changed.value)).toBe(false);
-        const set = new Set(everybody.filter((_, i) => (mask >> i) & 1));
+        const set = new Set(allMembers.filter((_, i) => (mask >> i) & 1));
         const before = voters.filter((voter) => set.has(voter)).length * 2 > voters.length;
         const after = changed.value.voters.filter((voter) => !set.has(voter)).length * 2;
         expect(before && after > changed.value.voters.length).toBe(false);

@@ -70,7 +70,7 @@ describe('Raft §5.2: leader election', () => {
   it('a leader broadcasts a heartbeat every heartbeatTicks', () => {
     const network = TestNetwork.of(3, { heartbeatTicks: 2 });
     network.elect(1);
-    const heard = (): string[] => {
+    const tickAndCollect = (): string[] => {
       network.node(1).tick();
       if (!network.node(1).hasReady()) return [];
       return network
@@ -78,7 +78,7 @@ describe('Raft §5.2: leader election', () => {
         .handleReady()
         .map(({ type, to }) => `${type} ${to}`);
     };
-    expect([heard(), heard(), heard(), heard()]).toEqual([
+    expect([tickAndCollect(), tickAndCollect(), tickAndCollect(), tickAndCollect()]).toEqual([
       [],
       ['MsgHeartbeat 2', 'MsgHeartbeat 3'],
       [],
@@ -102,14 +102,14 @@ describe('Raft §5.2: leader election', () => {
     [7, [true, true, false, false, false, false], 'follower'],
   ] as const)(
     'a candidate among %i members that receives the votes %j becomes a %s',
-    (count, answers, role) => {
-      const everybody = ids(...Array.from({ length: count }, (_, i) => i + 1));
-      const { node } = new TestMember(id(1), { voters: everybody });
+    (count, responses, role) => {
+      const allVoters = ids(...Array.from({ length: count }, (_, i) => i + 1));
+      const { node } = new TestMember(id(1), { voters: allVoters });
       node.campaign();
-      for (const [i, granted] of answers.entries()) {
-        const nothing = { commit: index(0), commitTerm: term(0) };
+      for (const [i, granted] of responses.entries()) {
+        const noCommit = { commit: index(0), commitTerm: term(0) };
         const from = id(i + 2);
-        node.step({ type: 'MsgVoteResp', from, to: id(1), term: term(1), reject: !granted, ...nothing });
+        node.step({ type: 'MsgVoteResp', from, to: id(1), term: term(1), reject: !granted, ...noCommit });
       }
       expect(node.status()).toMatchObject({ role, term: 1 });
     },
@@ -191,25 +191,25 @@ describe('Raft §5.2: leader election', () => {
   it('becomes a follower when a majority rejects it', () => {
     const member = new TestMember(id(1), { voters });
     member.node.campaign();
-    const nothing = { commit: index(0), commitTerm: term(0) };
-    const refusal = { type: 'MsgVoteResp', to: id(1), term: term(1), reject: true, ...nothing } as const;
+    const noCommit = { commit: index(0), commitTerm: term(0) };
+    const rejection = { type: 'MsgVoteResp', to: id(1), term: term(1), reject: true, ...noCommit } as const;
     for (const from of ids(2, 3)) {
-      member.node.step({ ...refusal, from });
+      member.node.step({ ...rejection, from });
     }
     expect(member.node.status()).toMatchObject({ role: 'follower', term: 1 });
   });
 
   it('grants one vote per term to the first candidate, even across a crash', () => {
     const member = new TestMember(id(1), { voters });
-    const answer = (message: Message): unknown => {
+    const respond = (message: Message): unknown => {
       member.node.step(message);
       return member.handleReady();
     };
-    expect(answer(vote(2, 1, [0, 0]))).toMatchObject([{ type: 'MsgVoteResp', to: id(2), reject: false }]);
-    expect(answer(vote(3, 1, [0, 0]))).toMatchObject([{ type: 'MsgVoteResp', to: id(3), reject: true }]);
+    expect(respond(vote(2, 1, [0, 0]))).toMatchObject([{ type: 'MsgVoteResp', to: id(2), reject: false }]);
+    expect(respond(vote(3, 1, [0, 0]))).toMatchObject([{ type: 'MsgVoteResp', to: id(3), reject: true }]);
     member.restart();
-    expect(answer(vote(3, 1, [0, 0]))).toMatchObject([{ to: id(3), reject: true }]);
-    expect(answer(vote(2, 1, [0, 0]))).toMatchObject([{ to: id(2), reject: false }]);
+    expect(respond(vote(3, 1, [0, 0]))).toMatchObject([{ to: id(3), reject: true }]);
+    expect(respond(vote(2, 1, [0, 0]))).toMatchObject([{ to: id(2), reject: false }]);
   });
 
   it('a candidate becomes a follower on a message from the leader of its term', () => {
@@ -283,12 +283,12 @@ describe('thesis §9.6: pre-vote', () => {
       else if (role !== 'follower') member.node.campaign();
       while (member.node.hasReady()) member.handleReady();
       const { term: ours, vote: voted } = member.node.status();
-      const ask = { type: 'MsgPreVote', from: id(2), to: id(1), term: term(ours + 1) } as const;
-      member.node.step({ ...ask, index: index(9), logTerm: term(9) });
+      const request = { type: 'MsgPreVote', from: id(2), to: id(1), term: term(ours + 1) } as const;
+      member.node.step({ ...request, index: index(9), logTerm: term(9) });
       expect(member.node.status()).toMatchObject({ role, term: ours, vote: voted });
-      const answers = member.node.hasReady() ? member.handleReady() : [];
+      const responses = member.node.hasReady() ? member.handleReady() : [];
       // A leader is always within its own lease.
-      expect(answers.filter(({ type }) => type === 'MsgPreVoteResp')).toMatchObject(
+      expect(responses.filter(({ type }) => type === 'MsgPreVoteResp')).toMatchObject(
         role === 'leader' ? [] : [{ to: id(2), term: ours + 1, reject: false }],
       );
     },
@@ -297,9 +297,9 @@ describe('thesis §9.6: pre-vote', () => {
   it('a majority of rejections ends the campaign without changing the term', () => {
     const { node } = new TestMember(id(1), { voters, preVote: true });
     node.campaign();
-    const nothing = { commit: index(0), commitTerm: term(0) };
+    const noCommit = { commit: index(0), commitTerm: term(0) };
     for (const from of ids(2, 3)) {
-      node.step({ type: 'MsgPreVoteResp', from, to: id(1), term: term(0), reject: true, ...nothing });
+      node.step({ type: 'MsgPreVoteResp', from, to: id(1), term: term(0), reject: true, ...noCommit });
     }
     expect(node.status()).toMatchObject({ role: 'follower', term: 0 });
   });
@@ -307,8 +307,8 @@ describe('thesis §9.6: pre-vote', () => {
   it('adopts the higher term of a rejection', () => {
     const { node } = new TestMember(id(1), { voters, preVote: true });
     node.campaign();
-    const nothing = { commit: index(0), commitTerm: term(0) };
-    node.step({ type: 'MsgPreVoteResp', from: id(2), to: id(1), term: term(4), reject: true, ...nothing });
+    const noCommit = { commit: index(0), commitTerm: term(0) };
+    node.step({ type: 'MsgPreVoteResp', from: id(2), to: id(1), term: term(4), reject: true, ...noCommit });
     expect(node.status()).toMatchObject({ role: 'follower', term: 4 });
   });
 

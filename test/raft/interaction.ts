@@ -194,16 +194,16 @@ export class Interaction {
   #processAppend(member: InteractionNode): void {
     const append = member.appends.shift();
     if (append === undefined) this.#output.push('no append work to perform');
-    else this.#answer(append, () => member.write(append));
+    else this.#performWork(append, () => member.write(append));
   }
 
   #processApply(member: InteractionNode): void {
     const apply = member.applies.shift();
     if (apply === undefined) this.#output.push('no apply work to perform');
-    else this.#answer(apply, () => member.apply(apply));
+    else this.#performWork(apply, () => member.apply(apply));
   }
 
-  #answer(
+  #performWork(
     work: Extract<Traffic, { responses: unknown }>,
     perform: () => readonly Exclude<Traffic, { responses: unknown }>[],
   ): void {

@@ -5,13 +5,13 @@ import { index, term } from '../../src/raft/types.ts';
 import type { ConfState } from '../../src/raft/types.ts';
 import { TestMember, TestNetwork, generator, id, ids } from './network.ts';
 
-function founded(count: number): TestNetwork {
+function bootstrapped(count: number): TestNetwork {
   return TestNetwork.of(count, { bootstrap: true, randomInteger: generator(count) });
 }
 
 describe('thesis §4.1: safety of membership changes', () => {
   it("allows one pending change, and none before the leader's first commit", () => {
-    const network = founded(3);
+    const network = bootstrapped(3);
     network.node(1).campaign();
     const change = { type: 'add-learner', member: id(4) } as const;
     network.collect();
@@ -28,7 +28,7 @@ describe('thesis §4.1: safety of membership changes', () => {
   });
 
   it('a new leader accepts no change until it has applied its log, which may contain one', () => {
-    const network = founded(3);
+    const network = bootstrapped(3);
     network.elect(1);
     // Only member 2 receives the change, and then the leader is isolated.
     network.node(1).proposeConfChange({ type: 'add-learner', member: id(4) });
@@ -52,7 +52,7 @@ describe('thesis §4.1: safety of membership changes', () => {
   });
 
   it('a change that was never committed does not block its leader after re-election', () => {
-    const network = founded(3);
+    const network = bootstrapped(3);
     network.elect(1);
     network.isolate(1);
     network.node(1).proposeConfChange({ type: 'add-learner', member: id(4) });
@@ -66,7 +66,7 @@ describe('thesis §4.1: safety of membership changes', () => {
   });
 
   it('duplicate changes and changes that the driver rejects do not block the next one', () => {
-    const network = founded(1);
+    const network = bootstrapped(1);
     network.elect(1);
     const add = { type: 'add-learner', member: id(2) } as const;
     for (const change of [add, add, { type: 'add-learner', member: id(3) } as const]) {
@@ -85,7 +85,7 @@ describe('thesis §4.1: safety of membership changes', () => {
   });
 
   it('a member does not campaign while a committed conf change is unapplied', () => {
-    const network = founded(3);
+    const network = bootstrapped(3);
     network.elect(1);
     network.node(1).proposeConfChange({ type: 'remove', member: id(3) });
     network.settle();
@@ -105,7 +105,7 @@ describe('thesis §4.1: safety of membership changes', () => {
   });
 
   it('removing a voter commits the entries that the smaller quorum has', () => {
-    const network = founded(2);
+    const network = bootstrapped(2);
     network.elect(1);
     network.node(1).proposeConfChange({ type: 'remove', member: id(2) });
     network.member(1).propose('a');
@@ -135,7 +135,7 @@ describe('thesis §4.1: safety of membership changes', () => {
 
 describe('thesis §4.2.1: catching up new servers', () => {
   it('a joining member receives a snapshot and then counts toward the quorum', () => {
-    const network = founded(1);
+    const network = bootstrapped(1);
     network.elect(1);
     network.members.push(new TestMember(id(2)));
     expect(network.node(1).proposeConfChange({ type: 'add-voter', member: id(2) })).toBe('accepted');
@@ -152,7 +152,7 @@ describe('thesis §4.2.1: catching up new servers', () => {
   });
 
   it('a learner receives entries but does not count toward the quorum until it is promoted', () => {
-    const network = founded(1);
+    const network = bootstrapped(1);
     network.elect(1);
     network.members.push(new TestMember(id(2)));
     network.node(1).proposeConfChange({ type: 'add-learner', member: id(2) });
@@ -174,8 +174,8 @@ describe('thesis §4.2.1: catching up new servers', () => {
     const learner = new TestMember(id(2), { voters: ids(1), learners: ids(2) });
     for (let i = 0; i < 100; i++) learner.node.tick();
     expect(learner.node.role).toBe('follower');
-    const ask = { type: 'MsgVote', from: id(1), to: id(2), term: term(2), transfer: false } as const;
-    learner.node.step({ ...ask, index: index(11), logTerm: term(11) });
+    const request = { type: 'MsgVote', from: id(1), to: id(2), term: term(2), transfer: false } as const;
+    learner.node.step({ ...request, index: index(11), logTerm: term(11) });
     expect(learner.handleReady()).toMatchObject([{ type: 'MsgVoteResp', to: id(1), reject: false }]);
   });
 
@@ -201,7 +201,7 @@ describe('thesis §4.2.1: catching up new servers', () => {
   });
 
   it('a learner that was promoted can be elected', () => {
-    const network = founded(1);
+    const network = bootstrapped(1);
     network.elect(1);
     network.members.push(new TestMember(id(2)));
     for (const type of ['add-learner', 'add-voter'] as const) {
@@ -216,7 +216,7 @@ describe('thesis §4.2.1: catching up new servers', () => {
 
 describe('thesis §4.2.2: removing the current leader', () => {
   it('a removed leader steps down when the change is committed, and the others continue', () => {
-    const network = founded(3);
+    const network = bootstrapped(3);
     network.elect(1);
     network.node(1).proposeConfChange({ type: 'remove', member: id(1) });
     network.settle();
@@ -232,7 +232,7 @@ describe('thesis §4.2.2: removing the current leader', () => {
   });
 
   it("a candidate learns of a committed removal from the removed member's vote rejection", () => {
-    const network = founded(2);
+    const network = bootstrapped(2);
     network.elect(1);
     network.node(1).proposeConfChange({ type: 'remove', member: id(1) });
     network.member(1).propose('only member 1 has this');

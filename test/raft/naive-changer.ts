@@ -7,20 +7,20 @@ export type Change =
   | { readonly kind: 'enter-joint'; readonly steps: readonly ConfChangeStep[]; readonly autoLeave: boolean }
   | { readonly kind: 'leave-joint' };
 
-type Wish = 'voter' | 'learner' | 'nothing';
+type TargetRole = 'voter' | 'learner' | 'nothing';
 
-const wishes = { 'add-voter': 'voter', 'add-learner': 'learner', remove: 'nothing' } as const;
+const targetRoles = { 'add-voter': 'voter', 'add-learner': 'learner', remove: 'nothing' } as const;
 
 /** Returns the new configuration, or etcd's error message. */
 export function naiveChange(before: ConfState, change: Change): ConfState | string {
   const outgoingBefore = before.votersOutgoing ?? [];
   const joint = outgoingBefore.length > 0;
-  const wished = new Map<MemberId, Wish>();
-  for (const member of before.learners) wished.set(member, 'learner');
-  for (const member of before.learnersNext ?? []) wished.set(member, 'learner');
-  for (const member of before.voters) wished.set(member, 'voter');
+  const roles = new Map<MemberId, TargetRole>();
+  for (const member of before.learners) roles.set(member, 'learner');
+  for (const member of before.learnersNext ?? []) roles.set(member, 'learner');
+  for (const member of before.voters) roles.set(member, 'voter');
   if (change.kind === 'leave-joint')
-    return joint ? after(wished, [], false) : "can't leave a non-joint config";
+    return joint ? after(roles, [], false) : "can't leave a non-joint config";
   if (joint) {
     return change.kind === 'simple'
       ? "can't apply simple config change in joint config"
@@ -29,15 +29,15 @@ export function naiveChange(before: ConfState, change: Change): ConfState | stri
   if (change.kind === 'enter-joint' && before.voters.length === 0) {
     return "can't make a zero-voter config joint";
   }
-  for (const { type, member } of change.steps) wished.set(member, wishes[type]);
+  for (const { type, member } of change.steps) roles.set(member, targetRoles[type]);
   const next = after(
-    wished,
+    roles,
     change.kind === 'simple' ? [] : before.voters,
     change.kind === 'enter-joint' && change.autoLeave,
   );
   if (next.voters.length === 0) return 'removed all voters';
   if (change.kind === 'simple') {
-    const changed = [...wished.keys()].filter(
+    const changed = [...roles.keys()].filter(
       (member) => before.voters.includes(member) !== next.voters.includes(member),
     );
     if (changed.length > 1) return 'more than one voter changed without entering joint config';
@@ -46,12 +46,12 @@ export function naiveChange(before: ConfState, change: Change): ConfState | stri
 }
 
 function after(
-  wished: ReadonlyMap<MemberId, Wish>,
+  roles: ReadonlyMap<MemberId, TargetRole>,
   outgoing: readonly MemberId[],
   autoLeave: boolean,
 ): ConfState {
-  const having = (wish: Wish): MemberId[] =>
-    [...wished.keys()].filter((member) => wished.get(member) === wish).toSorted(compareMembers);
+  const having = (role: TargetRole): MemberId[] =>
+    [...roles.keys()].filter((member) => roles.get(member) === role).toSorted(compareMembers);
   const learnersNext = having('learner').filter((member) => outgoing.includes(member));
   return {
     voters: having('voter'),
