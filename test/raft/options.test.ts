@@ -7,7 +7,7 @@ import type { ConfChangeV2 } from '../../src/raft/types.ts';
 import { TestMember, TestNetwork, generator, id, ids } from './network.ts';
 import type { MemberOptions } from './network.ts';
 
-function founded(count: number, options: MemberOptions = {}): TestNetwork {
+function bootstrapped(count: number, options: MemberOptions = {}): TestNetwork {
   return TestNetwork.of(count, { bootstrap: true, randomInteger: generator(count), ...options });
 }
 
@@ -22,7 +22,7 @@ for (const asyncStorageWrites of [false, true]) {
   const how = asyncStorageWrites ? 'asynchronous' : 'synchronous';
   describe(`Raft §6, thesis §4.3: joint consensus (${how})`, () => {
     it('changes several members at once and leaves the joint configuration automatically', () => {
-      const network = founded(3, options);
+      const network = bootstrapped(3, options);
       network.elect(1);
       network.members.push(new TestMember(id(4), options));
       const { node } = network.member(1);
@@ -38,7 +38,7 @@ for (const asyncStorageWrites of [false, true]) {
     });
 
     it('an explicit joint configuration persists, drops other changes and needs both majorities', () => {
-      const network = founded(3, options);
+      const network = bootstrapped(3, options);
       network.elect(1);
       network.members.push(new TestMember(id(4), options), new TestMember(id(5), options));
       const { node } = network.member(1);
@@ -72,7 +72,7 @@ for (const asyncStorageWrites of [false, true]) {
     });
 
     it('a leader elected in a joint configuration leaves it if its predecessor could not', () => {
-      const network = founded(3, options);
+      const network = bootstrapped(3, options);
       network.elect(1);
       network.members.push(new TestMember(id(4), options));
       const changes = [
@@ -97,7 +97,7 @@ for (const asyncStorageWrites of [false, true]) {
 
 describe('stepDownOnRemoval', () => {
   it('off: a removed leader stays leader, but drops proposals', () => {
-    const network = founded(3, { stepDownOnRemoval: false });
+    const network = bootstrapped(3, { stepDownOnRemoval: false });
     network.elect(1);
     network.node(1).proposeConfChange({ type: 'remove', member: id(1) });
     network.settle();
@@ -106,7 +106,7 @@ describe('stepDownOnRemoval', () => {
   });
 
   it('on: a leader demoted to learner steps down', () => {
-    const network = founded(3);
+    const network = bootstrapped(3);
     network.elect(1);
     network.node(1).proposeConfChange({ type: 'add-learner', member: id(1) });
     network.settle();
@@ -117,7 +117,7 @@ describe('stepDownOnRemoval', () => {
 
 describe('limits', () => {
   it('inflightBytesMax: sending pauses after the message that crosses the limit', () => {
-    const network = founded(3, { inflightBytesMax: 50, maxSizePerMessageBytes: 50 });
+    const network = bootstrapped(3, { inflightBytesMax: 50, maxSizePerMessageBytes: 50 });
     network.elect(1);
     const sent = (): MsgApp[] => {
       network.member(1).propose('0123456789');
@@ -132,7 +132,7 @@ describe('limits', () => {
   });
 
   it('uncommittedBytesMax: a leader drops proposals above the limit', () => {
-    const network = founded(3, { uncommittedBytesMax: 15 });
+    const network = bootstrapped(3, { uncommittedBytesMax: 15 });
     network.elect(1);
     expect(network.member(1).propose('0123456789')).toBe('accepted');
     expect(network.member(1).propose('0123456789')).toBe('dropped');
@@ -141,7 +141,7 @@ describe('limits', () => {
   });
 
   it('proposeAll shares one MsgApp', () => {
-    const network = founded(3);
+    const network = bootstrapped(3);
     network.elect(1);
     expect(network.node(1).proposeAll(['a', 'b', 'c'].map(encodeUtf8))).toBe('accepted');
     const messages = network
@@ -155,7 +155,7 @@ describe('limits', () => {
   });
 
   it('disableProposalForwarding: a follower drops proposals', () => {
-    const network = founded(3, { disableProposalForwarding: true });
+    const network = bootstrapped(3, { disableProposalForwarding: true });
     network.elect(1);
     expect(network.member(2).propose('a')).toBe('dropped');
   });
@@ -163,7 +163,7 @@ describe('limits', () => {
 
 describe('forgetLeader', () => {
   it('lets a follower grant a vote immediately despite leader stickiness', () => {
-    const network = founded(3, { checkQuorum: true, preVote: true });
+    const network = bootstrapped(3, { checkQuorum: true, preVote: true });
     network.elect(1);
     network.isolate(1);
     network.node(2).campaign();

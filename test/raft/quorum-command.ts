@@ -35,7 +35,7 @@ export function runQuorum({ name, options }: Command): readonly string[] {
   if (name !== 'committed') throw new Error(`unknown command ${name}`);
   const acks = new Map([...given].map(([voter, value]) => [voter, Number(value)] as const));
   const index = committed(incoming, outgoing, acks);
-  holdCommitted(incoming, outgoing, acks, index);
+  checkCommitted(incoming, outgoing, acks, index);
   return [...describeAcks(voters.toSorted(compareMembers), acks), String(index)];
 }
 
@@ -48,7 +48,7 @@ function committed(incoming: readonly MemberId[], outgoing: readonly MemberId[],
   return jointMajorityValue(valuesOf(incoming), valuesOf(outgoing));
 }
 
-function holdCommitted(
+function checkCommitted(
   incoming: readonly MemberId[],
   outgoing: readonly MemberId[],
   acks: Acks,

@@ -46,24 +46,24 @@ describe('thesis §6.4: ReadIndex', () => {
     const member = new TestMember(id(1), { voters: ids(1, 2, 3) });
     const { node } = member;
     node.campaign();
-    const nothing = { commit: index(0), commitTerm: term(0) };
-    node.step({ type: 'MsgVoteResp', from: id(2), to: id(1), term: term(1), reject: false, ...nothing });
+    const noCommit = { commit: index(0), commitTerm: term(0) };
+    node.step({ type: 'MsgVoteResp', from: id(2), to: id(1), term: term(1), reject: false, ...noCommit });
     while (node.hasReady()) member.handleReady();
     const matched = { index: index(1), reject: false, rejectHint: index(0), logTerm: term(0) };
     node.step({ type: 'MsgAppResp', from: id(2), to: id(1), term: term(1), ...matched });
-    const answer = { type: 'MsgHeartbeatResp', from: id(2), to: id(1), term: term(1) } as const;
+    const response = { type: 'MsgHeartbeatResp', from: id(2), to: id(1), term: term(1) } as const;
     node.readIndex('first');
     member.handleReady();
     node.readIndex('second');
-    node.step({ ...answer, context: '1' });
+    node.step({ ...response, context: '1' });
     expect(node.ready()).toMatchObject({
       readStates: [{ context: 'first', index: 1 }],
       messagesBeforeSync: [{ context: '2' }, { context: '2' }],
     });
     node.advance();
-    node.step({ ...answer, context: '1' });
+    node.step({ ...response, context: '1' });
     expect(node.hasReady()).toBe(false);
-    node.step({ ...answer, context: '2' });
+    node.step({ ...response, context: '2' });
     expect(node.ready().readStates).toEqual([{ context: 'second', index: 1 }]);
   });
 

@@ -26,8 +26,15 @@ function append(at: number, previous: readonly [number, number], entries: Entry[
 }
 
 function accepted(from: number, at: number, matched: number): Message {
-  const answer = { reject: false, rejectHint: index(0), logTerm: term(0) };
-  return { type: 'MsgAppResp', from: id(from), to: id(1), term: term(at), index: index(matched), ...answer };
+  const response = { reject: false, rejectHint: index(0), logTerm: term(0) };
+  return {
+    type: 'MsgAppResp',
+    from: id(from),
+    to: id(1),
+    term: term(at),
+    index: index(matched),
+    ...response,
+  };
 }
 
 describe('Raft §5.3: log replication', () => {
@@ -104,11 +111,11 @@ describe('Raft §5.3: log replication', () => {
     ['has a lower term at that index', [2, 3], { index: 2, reject: true, rejectHint: 2, logTerm: 2 }],
     ['has a higher term at that index', [2, 1], { index: 2, reject: true, rejectHint: 1, logTerm: 1 }],
     ['is too short', [3, 3], { index: 3, reject: true, rejectHint: 2, logTerm: 2 }],
-  ] as const)("the response to an append when the follower's log %s", (_, previous, answer) => {
+  ] as const)("the response to an append when the follower's log %s", (_, previous, response) => {
     const member = new TestMember(id(1), { voters });
     member.seed([1, 2], { commit: index(1) });
     member.node.step(append(3, previous, []));
-    expect(member.handleReady()).toMatchObject([{ type: 'MsgAppResp', to: id(2), ...answer }]);
+    expect(member.handleReady()).toMatchObject([{ type: 'MsgAppResp', to: id(2), ...response }]);
   });
 
   it.each([
@@ -129,9 +136,9 @@ describe('Raft §5.3: log replication', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     const [, before] = network.node(1).status().progress;
-    const refusal = { reject: true, rejectHint: index(0), logTerm: term(0) };
+    const rejection = { reject: true, rejectHint: index(0), logTerm: term(0) };
     network.node(1).step(accepted(2, 1, 1));
-    network.node(1).step({ ...accepted(2, 1, 1), ...refusal } as Message);
+    network.node(1).step({ ...accepted(2, 1, 1), ...rejection } as Message);
     expect(network.node(1).status().progress[1]).toEqual(before);
     expect(network.node(1).hasReady()).toBe(false);
   });
@@ -311,14 +318,14 @@ describe('Raft §5.4.2: committing entries from previous terms', () => {
     const member = new TestMember(id(1), { voters });
     member.seed([1, 2]);
     member.node.campaign();
-    const nothing = { commit: index(0), commitTerm: term(0) };
+    const noCommit = { commit: index(0), commitTerm: term(0) };
     member.node.step({
       type: 'MsgVoteResp',
       from: id(2),
       to: id(1),
       term: term(3),
       reject: false,
-      ...nothing,
+      ...noCommit,
     });
     while (member.node.hasReady()) member.handleReady();
     member.node.step(accepted(2, 3, 2));
@@ -420,16 +427,16 @@ describe('thesis §10.2.2: pipelining', () => {
     network.heal();
     network.member(1).propose('next');
     network.collect();
-    const refused: string[] = [];
+    const statesAfterRejection: string[] = [];
     while (network.inFlight.length > 0) {
       for (const message of network.inFlight.splice(0)) {
         network.deliver(message);
         if (message.type !== 'MsgAppResp' || !message.reject) continue;
-        refused.push(network.node(1).status().progress[2]!.state);
+        statesAfterRejection.push(network.node(1).status().progress[2]!.state);
       }
       network.collect();
     }
-    expect(refused).toEqual(['StateProbe']);
+    expect(statesAfterRejection).toEqual(['StateProbe']);
     expect(network.member(3).applied).toEqual(network.member(1).applied);
     expect(network.node(1).status().progress[2]).toMatchObject({ state: 'StateReplicate', match: 3 });
   });

@@ -6,7 +6,7 @@ import { World } from './world.ts';
 
 /** Set `SEEDS=5000` to run that many seeds instead of 80. */
 const seeds = Number(process.env['SEEDS'] ?? 80);
-const stepsPerStory = 10_000;
+const stepsPerRun = 10_000;
 /** One run takes about 30 ms. */
 const timeoutMillis = 30_000 + seeds * 200;
 
@@ -16,12 +16,12 @@ describe('Raft figure 3 under faults', () => {
   let applied = 0;
   let readsServed = 0;
 
-  function survive(seed: number): void {
+  function runSeed(seed: number): void {
     const world = new World(seed);
     const random = generator(seed);
     let step = 0;
     try {
-      for (; step < stepsPerStory; step++) world.step(random(2 ** 31));
+      for (; step < stepsPerRun; step++) world.step(random(2 ** 31));
       world.calm();
     } catch (cause) {
       throw new Error(`seed ${seed}, step ${step}: ${String(cause)}`, { cause });
@@ -36,7 +36,7 @@ describe('Raft figure 3 under faults', () => {
     it(
       `holds for seeds ${first} to ${last}`,
       () => {
-        for (let seed = first; seed <= last; seed++) survive(seed);
+        for (let seed = first; seed <= last; seed++) runSeed(seed);
       },
       timeoutMillis,
     );
@@ -45,7 +45,7 @@ describe('Raft figure 3 under faults', () => {
   it.each([
     [245, 'ends without a leader unless vote rejections carry the commit index'],
     [348, 'elects a non-member if members campaign with unapplied conf changes'],
-  ])('holds for seed %i, which %s', survive);
+  ])('holds for seed %i, which %s', runSeed);
 
   it('was not vacuous', () => {
     expect(applied).toBeGreaterThan(20 * seeds);
@@ -56,9 +56,9 @@ describe('Raft figure 3 under faults', () => {
     'holds for generated step sequences, and shrinks a failing one',
     () => {
       assert(
-        property(anyNumber, array(anyNumber, { maxLength: 5000, size: 'max' }), (seed, story) => {
+        property(anyNumber, array(anyNumber, { maxLength: 5000, size: 'max' }), (seed, choices) => {
           const world = new World(seed);
-          for (const dice of story) world.step(dice);
+          for (const choice of choices) world.step(choice);
           world.calm();
         }),
         // Limit the time spent on shrinking.

@@ -139,8 +139,8 @@ describe('thesis §5.1: snapshots', () => {
     member.node.step({ type: 'MsgSnap', from: id(2), to: id(1), term: term(2), snapshot });
     member.node.campaign();
     expect(member.node.role, 'a member cannot campaign before its snapshot is applied').toBe('follower');
-    const answers = member.handleReady();
-    expect(answers).toMatchObject([{ type: 'MsgAppResp', index: 7, reject: false }]);
+    const responses = member.handleReady();
+    expect(responses).toMatchObject([{ type: 'MsgAppResp', index: 7, reject: false }]);
     expect(member.node.status()).toMatchObject({ commit: 7, applied: 7, lastIndex: 7, confState });
     member.node.campaign();
     expect(member.node.role).toBe('candidate');

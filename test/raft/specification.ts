@@ -71,7 +71,7 @@ interface Server {
   running: boolean;
 }
 
-const nobody = '0';
+const noVote = '0';
 const bootstrapNames = new Set(['InitState', 'BecomeFollower', 'ApplyConfChange']);
 
 const kinds: { readonly [type: string]: readonly [ModelMessage['kind'], string] } = {
@@ -96,7 +96,7 @@ export class Specification {
   #line: SpecLine | undefined;
   #previous = new Map<string, SpecLine>();
 
-  follow(line: SpecLine): void {
+  validate(line: SpecLine): void {
     this.#line = line;
     if (!this.#bootstrap(line)) this.#step(line, this.#server(line.nid));
     this.#previous.set(line.nid, line);
@@ -196,7 +196,7 @@ export class Specification {
         return this.#applyConfChange(line, server);
       case 'Commit':
         this.#check('the server is the leader', isLeader(server));
-        server.commit = advanced(server);
+        server.commit = advanceCommitIndex(server);
         return this.#checkState(server);
       default:
         throw new Error(`unknown event ${name}`);
@@ -204,12 +204,12 @@ export class Specification {
   }
 
   #checkState({ term, vote, role, log, commit, conf }: Server): void {
-    const { state, role: toldRole, log: length, conf: toldConf } = this.#line!;
-    const told = { ...state, role: toldRole, log: length, voters: toldConf[0]! };
+    const { state, role: tracedRole, log: length, conf: tracedConf } = this.#line!;
+    const traced = { ...state, role: tracedRole, log: length, voters: tracedConf[0]! };
     const is = { term, vote, commit, role, log: log.length, voters: conf.voters };
     this.#check(
       `expected state ${JSON.stringify(is)}`,
-      isDeepStrictEqual(told, is) && toldConf[1]!.length === 0,
+      isDeepStrictEqual(traced, is) && tracedConf[1]!.length === 0,
     );
   }
 
@@ -293,7 +293,7 @@ export class Specification {
       this.#check('a leader sends to a member', isLeader(server) && isMember(server, msg.to));
       sent = { ...base, ...this.#appendOf(server, msg, subtype) };
     }
-    this.#check(`expected message ${JSON.stringify(sent)}`, isLike(sent, msg));
+    this.#check(`expected message ${JSON.stringify(sent)}`, matchesTraced(sent, msg));
     server.pending.push(sent);
     this.#checkState(server);
   }
@@ -313,7 +313,7 @@ export class Specification {
 
   #receive(line: SpecLine, server: Server): void {
     this.#checkState(server);
-    const at = this.#messages.findIndex((message) => isLike(message, line.msg!));
+    const at = this.#messages.findIndex((message) => matchesTraced(message, line.msg!));
     this.#check('the message was sent', at >= 0);
     const [message] = this.#messages.splice(at, 1);
     this.#handle(server, message!);
@@ -321,7 +321,7 @@ export class Specification {
 
   #handle(server: Server, message: ModelMessage): void {
     const { kind, term, from } = message;
-    if (term > server.term) Object.assign(server, { term, role: 'StateFollower', vote: nobody });
+    if (term > server.term) Object.assign(server, { term, role: 'StateFollower', vote: noVote });
     if (kind === 'vote') return this.#handleVote(server, message);
     if (kind === 'append') return this.#handleAppend(server, message);
     if (term < server.term) return;
@@ -334,15 +334,15 @@ export class Specification {
   #handleVote(server: Server, { term, from, to, index, logTerm }: ModelMessage): void {
     const lastTerm = server.log.at(-1)?.term ?? 0;
     const logOk = logTerm > lastTerm || (logTerm === lastTerm && index >= server.log.length);
-    const success = term === server.term && logOk && (server.vote === nobody || server.vote === from);
+    const success = term === server.term && logOk && (server.vote === noVote || server.vote === from);
     if (success) server.vote = from;
-    const answer = { kind: 'vote-response', subtype: '', term: server.term, from: to, to: from } as const;
-    server.pending.push({ ...answer, index: 0, logTerm: 0, commit: 0, entries: [], success });
+    const response = { kind: 'vote-response', subtype: '', term: server.term, from: to, to: from } as const;
+    server.pending.push({ ...response, index: 0, logTerm: 0, commit: 0, entries: [], success });
   }
 
   #handleAppend(server: Server, message: ModelMessage): void {
     const { subtype, term, from, to, index, logTerm, commit, entries } = message;
-    const answer = { kind: 'append-response', term: server.term, from: to, to: from } as const;
+    const response = { kind: 'append-response', term: server.term, from: to, to: from } as const;
     // The specification responds to a snapshot with a subtype that no real message has, so validation stops
     // there.
     const reply = (
@@ -350,7 +350,7 @@ export class Specification {
       index: number,
       type = subtype === 'heartbeat' ? subtype : 'app',
     ): void => {
-      server.pending.push({ ...answer, subtype: type, success, index, logTerm: 0, commit: 0, entries: [] });
+      server.pending.push({ ...response, subtype: type, success, index, logTerm: 0, commit: 0, entries: [] });
     };
     if (term === server.term && server.role === 'StateCandidate') server.role = 'StateFollower';
     const logOk = index === 0 || server.log[index - 1]?.term === logTerm;
@@ -382,7 +382,7 @@ function isQuorum(voters: readonly string[], having: ReadonlySet<string>): boole
 }
 
 /** AdvanceCommitIndex: returns the index that a majority has, if it is from the leader's term. */
-function advanced({ log, match, conf, term, commit }: Server): number {
+function advanceCommitIndex({ log, match, conf, term, commit }: Server): number {
   for (let index = log.length; index > commit; index--) {
     const having = new Set(conf.voters.filter((voter) => (match.get(voter) ?? 0) >= index));
     if (isQuorum(conf.voters, having)) return log[index - 1]!.term === term ? index : commit;
@@ -391,7 +391,7 @@ function advanced({ log, match, conf, term, commit }: Server): number {
 }
 
 /** Compares a model message with a traced one, on the fields that trace validation checks. */
-function isLike(message: ModelMessage, msg: SpecMessage): boolean {
+function matchesTraced(message: ModelMessage, msg: SpecMessage): boolean {
   const [kind, subtype] = kinds[msg.type]!;
   const { term, from, to, success } = message;
   if (kind !== message.kind || subtype !== message.subtype) return false;

@@ -32,9 +32,9 @@ function traced(lines: SpecLine[], options: MemberOptions): MemberOptions {
     traceSpec: (state, event) => {
       const line = traceLine(state, event);
       if (line === undefined) return;
-      const { tag, event: told } = JSON.parse(line) as { readonly tag: string; readonly event: SpecLine };
+      const { tag, event: specLine } = JSON.parse(line) as { readonly tag: string; readonly event: SpecLine };
       expect(tag).toBe('trace');
-      lines.push(told);
+      lines.push(specLine);
     },
   };
 }
@@ -55,10 +55,10 @@ function record(): readonly SpecLine[] {
   return lines;
 }
 
-function follow(lines: readonly SpecLine[]): void {
+function validate(lines: readonly SpecLine[]): void {
   const specification = new Specification();
   for (const line of lines) {
-    specification.follow(line);
+    specification.validate(line);
     specification.checkInvariants();
   }
 }
@@ -119,7 +119,7 @@ describe('the trace for the TLA+ specification', () => {
   });
 
   it('is a behaviour of the specification', () => {
-    follow(record());
+    validate(record());
   });
 
   it('is rejected by the specification if a line is removed or changed', () => {
@@ -129,12 +129,12 @@ describe('the trace for the TLA+ specification', () => {
       return lines.toSpliced(at, 1);
     };
     for (const name of ['Ready', 'Replicate', 'Commit', 'BecomeLeader', 'ReceiveAppendEntriesRequest']) {
-      expect(() => follow(without(name)), name).toThrow('not a step');
+      expect(() => validate(without(name)), name).toThrow('not a step');
     }
     const voted = lines.map((line) =>
       line.name === 'BecomeLeader' ? { ...line, state: { ...line.state, vote: '3' } } : line,
     );
-    expect(() => follow(voted)).toThrow('not a step');
+    expect(() => validate(voted)).toThrow('not a step');
   });
 });
 
@@ -170,7 +170,7 @@ function isBeyondSpecification(member: TestMember, message: Message, deliver: ()
  * Validates a random run with lost, late and reordered messages, and crashes or conf changes. Returns the
  * number of validated lines.
  */
-function wander(seed: number): number {
+function validateRandomRun(seed: number): number {
   const random = generator(seed);
   const chance = (oneIn: number): boolean => random(oneIn) === 0;
   const lines: SpecLine[] = [];
@@ -184,9 +184,9 @@ function wander(seed: number): number {
   });
   const network = TestNetwork.of(3, options);
   const specification = new Specification();
-  let followed = 0;
+  let validated = 0;
   const catchUp = (): void => {
-    for (; followed < lines.length; followed++) specification.follow(lines[followed]!);
+    for (; validated < lines.length; validated++) specification.validate(lines[validated]!);
     specification.checkInvariants();
   };
   for (let i = 0; i < 1500; i++) {
@@ -217,19 +217,19 @@ function wander(seed: number): number {
     } else if (!changing && dice >= 99) member.restart();
     catchUp();
   }
-  return followed;
+  return validated;
 }
 
 describe('traces of clusters under faults', () => {
   it('are behaviours of the specification, as far as it models them', () => {
-    let followed = 0;
+    let validated = 0;
     for (let seed = 1; seed <= 25; seed++) {
       try {
-        followed += wander(seed);
+        validated += validateRandomRun(seed);
       } catch (cause) {
         throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
       }
     }
-    expect(followed).toBeGreaterThan(3_000);
+    expect(validated).toBeGreaterThan(3_000);
   });
 });

@@ -17,12 +17,12 @@ const root = join(import.meta.dirname, 'transcripts');
 /** Runs the commands of one file. Each file gets a new environment. */
 type Environment = (command: Command) => readonly string[];
 
-function tell(title: string, folder: string, environment: () => Environment): void {
+function describeTranscripts(title: string, directory: string, environment: () => Environment): void {
   describe(title, () => {
-    const names = readdirSync(folder).filter((name) => name.endsWith('.txt'));
+    const names = readdirSync(directory).filter((name) => name.endsWith('.txt'));
     for (const name of names.toSorted()) {
       it(name, () => {
-        const file = join(folder, name);
+        const file = join(directory, name);
         const recorded = readFileSync(file, 'utf8');
         const replayed = replay(recorded, environment());
         if (process.env['UPDATE'] === '1') writeFileSync(file, replayed);
@@ -32,14 +32,14 @@ function tell(title: string, folder: string, environment: () => Environment): vo
   });
 }
 
-tell('transcripts of clusters', root, () => {
+describeTranscripts('transcripts of clusters', root, () => {
   const interaction = new Interaction();
   return (command) => interaction.run(command);
 });
 
-tell('transcripts of quorums', join(root, 'quorum'), () => runQuorum);
+describeTranscripts('transcripts of quorums', join(root, 'quorum'), () => runQuorum);
 
-tell('transcripts of membership changes', join(root, 'confchange'), () => {
+describeTranscripts('transcripts of membership changes', join(root, 'confchange'), () => {
   const changes = new ConfChanges();
   return (command) => changes.run(command);
 });
