@@ -207,7 +207,7 @@ async function eventsPerSecond(events: number, awaits: boolean): Promise<number>
     const owner = {
       name: `host-${host}`,
       alive: true,
-      host: { index: host, pausedUntilMillis: 0, fuseEvents: 0, blow: () => {} },
+      host: { index: host, pausedUntilMillis: 0, crashCountdown: 0, onCrashCountdown: () => {} },
     };
     const next = (): void => void loop.schedule(owner, 1 + (host % 7), 'event', fire);
     const awaitNext = async (): Promise<void> => {
