@@ -43,7 +43,7 @@ describe("a scheduler's configuration file", () => {
     expect(extenders[0]?.tlsConfig?.caData).toBe('the authority');
     expect(kubeconfig).toBe('mine');
     expect(leaderElection).toMatchObject({
-      isWanted: false,
+      isEnabled: false,
       name: 'kube-scheduler',
       timing: { leaseDurationMillis: 30_000, renewDeadlineMillis: 10_000 },
     });

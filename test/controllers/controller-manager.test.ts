@@ -164,7 +164,7 @@ describe('the controllers together', () => {
 
   it.each([
     ['is removed', 'DeletionByPodGC'],
-    ['is said to be out of service', 'DeletionByTaintManager'],
+    ['is marked out of service', 'DeletionByTaintManager'],
   ])('mark a pod as Failed with a reason when its node %s', async (fate, reason) => {
     const { server, alive, addNode, pass, pods, nodeOf, end } = setup();
     addNode('n1');

@@ -36,7 +36,7 @@ describe('a KubeSchedulerConfiguration', () => {
     expect(all.profiles.get('default-scheduler')).toMatchObject({ tieBreak: 'kube', sampling: 'adaptive' });
     expect(all).toMatchObject({
       backoff: { initialMillis: 1000, maxMillis: 10_000 },
-      leaderElection: { isWanted: true, timing: { leaseDurationMillis: 15_000 } },
+      leaderElection: { isEnabled: true, timing: { leaseDurationMillis: 15_000 } },
       warnings: [],
     });
   });
@@ -77,7 +77,7 @@ profiles:
     expect(all.profiles.get('fragments')?.plugins.some(({ plugin }) => plugin.name.startsWith('F'))).toBe(
       true,
     );
-    expect(all.leaderElection).toMatchObject({ isWanted: false, timing: { leaseDurationMillis: 90_000 } });
+    expect(all.leaderElection).toMatchObject({ isEnabled: false, timing: { leaseDurationMillis: 90_000 } });
     expect(all.warnings).toEqual(['DynamicResources has no effect: the plugin is not implemented']);
   });
 
@@ -103,8 +103,16 @@ extenders: [{urlPrefix: "http://a", managedResources: [{name: example.com/fpga, 
     ['podInitialBackoffSeconds: 20', 'podMaxBackoffSeconds', 'must not be less'],
     ['leaderElection: {leaseDuration: soon}', 'leaderElection.leaseDuration', 'like 15s'],
     ['leaderElection: {renewDeadline: 20s}', 'leaderElection.leaseDuration', 'longer than renewDeadline'],
-    ['sampling: all\npercentageOfNodesToScore: 5', 'sampling', 'cannot be combined with percentageOfNodesToScore'],
-    ['profiles: [{schedulerName: a}, {schedulerName: a}]', 'profiles[1].schedulerName', 'there already'],
+    [
+      'sampling: all\npercentageOfNodesToScore: 5',
+      'sampling',
+      'cannot be combined with percentageOfNodesToScore',
+    ],
+    [
+      'profiles: [{schedulerName: a}, {schedulerName: a}]',
+      'profiles[1].schedulerName',
+      'duplicate profile a',
+    ],
     [
       'profiles: [{plugins: {score: {enabled: [{name: NodeResourceFit}]}}}]',
       'profiles[0].plugins.score.enabled[0].name',

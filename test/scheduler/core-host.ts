@@ -20,12 +20,12 @@ export class CoreHost {
     this.#core = new SchedulerCore({ profiles, seed: 1, ...options });
   }
 
-  hear(input: UntimedInput): void {
+  send(input: UntimedInput): void {
     for (const action of this.#core.step({ ...input, atMillis: this.now })) this.#note(action);
   }
 
   node(name: string, words: NodeOptions = {}): void {
-    this.hear({ type: 'node', node: node(name, words) });
+    this.send({ type: 'node', node: node(name, words) });
   }
 
   pod(
@@ -35,11 +35,11 @@ export class CoreHost {
     status: Pod['status'] = {},
   ): void {
     const made = pod(name, words);
-    this.hear({ type: 'pod', pod: { ...made, metadata: { ...made.metadata, ...more }, status } });
+    this.send({ type: 'pod', pod: { ...made, metadata: { ...made.metadata, ...more }, status } });
   }
 
   gone(name: string, words: PodWords = {}): void {
-    this.hear({ type: 'pod-gone', pod: pod(name, words) });
+    this.send({ type: 'pod-gone', pod: pod(name, words) });
   }
 
   /** Runs cycles until the core is idle, and returns the new actions. */

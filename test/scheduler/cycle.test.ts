@@ -127,7 +127,7 @@ describe('schedulePod', () => {
   });
 
   it.each(policies)(
-    'Starts extenders on ports 1, 2 and so on. Each responds by verb, and one without responses is down.',
+    '$name decides like the reference model for every pod, and never overcommits',
     (profile) => {
       fc.assert(
         fc.property(anyNodes, anyPods, fc.infiniteStream(fc.nat(9)), (nodes, pods, dice) => {

@@ -9,7 +9,7 @@ import { node, nodeInfo, pod, snapshotOf, view } from './objects.ts';
 
 type Answer = Readonly<Record<string, unknown>> | readonly unknown[];
 
-/** Extenders on ports 1, 2, …; each answers by verb, and one without answers is down. */
+/** Starts extenders on ports 1, 2 and so on. Each responds by verb, and one without responses is down. */
 function setup(
   ...extenders: readonly (ExtenderConfiguration & { answers?: Readonly<Record<string, Answer>> })[]
 ) {

@@ -10,7 +10,7 @@ import { plugins } from '../../src/scheduler/plugins/registry.ts';
 import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
 import { oracles, ratioShape, type Oracle, type World } from './kube.ts';
 import { normalizedScores } from './naive.ts';
-import { anyStory, type Story } from './worlds.ts';
+import { anyHistory, type History } from './worlds.ts';
 import type { NodeSnapshot } from '../../src/scheduler/state/node-snapshot.ts';
 
 /**
@@ -83,8 +83,8 @@ describe.each(settings)('kube-scheduler, computed a second time, %s', (_, chosen
   it('gives the same reasons, scores and best nodes', { timeout: 120_000 }, () => {
     const rounds = Math.ceil(cases / settings.length / podsMean);
     fc.assert(
-      fc.property(anyStory, (story) => {
-        runHistory(story, chosen, (asked) => compare(asked, chosen, expected));
+      fc.property(anyHistory, (history) => {
+        runHistory(history, chosen, (asked) => compare(asked, chosen, expected));
       }),
       { numRuns: rounds },
     );
@@ -100,7 +100,7 @@ interface Asked {
 }
 
 /** Evaluates each pod, and then moves pods as the generated history specifies. */
-function runHistory({ world, pods }: Story, chosen: Profile['plugins'], ask: (asked: Asked) => void): void {
+function runHistory({ world, pods }: History, chosen: Profile['plugins'], ask: (asked: Asked) => void): void {
   const cache = new SchedulerCache();
   const views = new PodViews();
   const profile: Profile = { name: 'p', plugins: chosen, tieBreak: 'first', seed: 0, sampling: 'all' };

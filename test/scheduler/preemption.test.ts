@@ -69,7 +69,7 @@ describe('preemption', () => {
     },
   ])('selects the node whose loss $why', ({ a, b }) => {
     const world = new CoreHost();
-    world.hear({ type: 'object', kind: 'disruptionBudgets', name: 'default/db', value: budget });
+    world.send({ type: 'object', kind: 'disruptionBudgets', name: 'default/db', value: budget });
     for (const [name, victims] of Object.entries({ a, b })) {
       world.node(name, { allocatable: { cpu: '2' } });
       for (const [

@@ -21,7 +21,7 @@ function world(): CoreHost {
 }
 
 function know(host: CoreHost, input: Omit<ObjectInput, 'type'>): void {
-  host.hear({ type: 'object', ...input } as ObjectInput);
+  host.send({ type: 'object', ...input } as ObjectInput);
 }
 
 function storageClass(host: CoreHost, name: string, more: Partial<StorageClass> = {}): void {
@@ -103,9 +103,9 @@ describe('a pod with volumes', () => {
   });
 
   it.each([
-    ['of a claim that is not there', () => {}, 'persistentvolumeclaim "data" not found'],
+    ['with a missing claim', () => {}, 'persistentvolumeclaim "data" not found'],
     [
-      'that somebody else must bind first',
+      'with an unbound immediate claim',
       (host: CoreHost) => claim(host, 'data'),
       'pod has unbound immediate PersistentVolumeClaims',
     ],

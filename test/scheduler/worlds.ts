@@ -241,12 +241,12 @@ export interface PodOutcome {
   readonly terminates: number;
 }
 
-export interface Story {
+export interface History {
   readonly world: Omit<World, 'placed'>;
   readonly pods: readonly { readonly pod: Pod; readonly fate: PodOutcome }[];
 }
 
-export const anyStory: fc.Arbitrary<Story> = fc
+export const anyHistory: fc.Arbitrary<History> = fc
   .record({
     nodes: fc.array(unnamedNode, { minLength: 1, maxLength: 6 }),
     serviceApp: some(app),

@@ -24,10 +24,11 @@ const targets = { Complete: 'SuccessCriteriaMet', Failed: 'FailureTarget' } as c
 /** Returns the outcome that the conditions already record. It is final. */
 function verdictIn(conditions: readonly Condition[]): Verdict | undefined {
   for (const type of ['Complete', 'Failed'] as const) {
-    const told = conditions.find(
+    const recorded = conditions.find(
       (condition) => condition.type === targets[type] && condition.status === 'True',
     );
-    if (told !== undefined) return { type, reason: told.reason ?? '', message: told.message ?? '' };
+    if (recorded !== undefined)
+      return { type, reason: recorded.reason ?? '', message: recorded.message ?? '' };
   }
   return undefined;
 }
@@ -97,13 +98,13 @@ export function conditionsAfter(
   const conditions = [...before];
   const existing = before.find(({ type }) => type === 'Suspended');
   if (isSuspended !== (existing?.status === 'True')) {
-    const told = isSuspended
+    const update = isSuspended
       ? { status: 'True' as const, reason: 'JobSuspended', message: 'Job suspended' }
       : { status: 'False' as const, reason: 'JobResumed', message: 'Job resumed' };
     const others = conditions.filter(({ type }) => type !== 'Suspended');
     conditions.splice(0, conditions.length, ...others, {
       type: 'Suspended',
-      ...told,
+      ...update,
       lastProbeTime: time,
       lastTransitionTime: time,
     });

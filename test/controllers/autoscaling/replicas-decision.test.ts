@@ -16,7 +16,7 @@ const ago = (seconds: number): string => new Date(nowMillis - seconds * 1000).to
 /** A pod's usage, or a keyword for a pod whose sample is missing or must be ignored. */
 type Use = number | 'silent' | 'pending' | 'starting' | 'going' | 'failed';
 
-function play(uses: readonly Use[], isCpu: boolean) {
+function scenarioOf(uses: readonly Use[], isCpu: boolean) {
   const pods: Pod[] = [];
   const samples = new Map<string, Sample>();
   for (const [index, use] of uses.entries()) {
@@ -52,16 +52,16 @@ describe('replica proposals from pod usage', () => {
     ['fewer, even if the silent one is busy', [100, 100, 100, 100, 'silent'], 3],
     ['more, as if who starts were idle', [1000, 1000, 'starting'], 4],
     ['more, as if who is pending were idle', [1000, 1000, 1000, 'pending'], 6],
-    ['fewer, whoever starts', [100, 100, 'starting'], 1],
-    ['more, whoever goes or has failed', [1000, 1000, 'going', 'failed'], 4],
+    ['fewer, ignoring starting pods', [100, 100, 'starting'], 1],
+    ['more, ignoring terminating and failed pods', [1000, 1000, 'going', 'failed'], 4],
   ])('%s: %j', (_what, uses, replicas) => {
-    const { pods, metric } = play(uses, true);
+    const { pods, metric } = scenarioOf(uses, true);
     const situation = { currentReplicas: pods.length, pods, tolerances, nowMillis };
     expect(replicasForPods({ ...metric, target: half }, situation)).toMatchObject({ replicas });
   });
 
   it('use the samples of starting pods for metrics other than CPU', () => {
-    const { pods, metric } = play([1000, 'starting'], false);
+    const { pods, metric } = scenarioOf([1000, 'starting'], false);
     const situation = { currentReplicas: 2, pods, tolerances, nowMillis };
     expect(replicasForPods({ ...metric, target: { averageValue: 500 } }, situation)).toEqual({
       replicas: 4,
@@ -73,14 +73,14 @@ describe('replica proposals from pod usage', () => {
     [[], /^no pods/],
     [['silent', 'pending'], /^did not receive metrics/],
   ])('return an error for %j', (uses, why) => {
-    const { pods, metric } = play(uses, true);
+    const { pods, metric } = scenarioOf(uses, true);
     const situation = { currentReplicas: 2, pods, tolerances, nowMillis };
     expect(replicasForPods({ ...metric, target: half }, situation)).toMatch(why);
   });
 });
 
 it('a total value scales by ready pods, and an average value by the per-pod target', () => {
-  const { pods } = play([0, 0, 'starting'], false);
+  const { pods } = scenarioOf([0, 0, 'starting'], false);
   const situation = { currentReplicas: 3, pods, tolerances, nowMillis };
   expect(replicasForValue(30_000, 10_000, situation)).toBe(6);
   expect(replicasForValue(10_500, 10_000, situation)).toBe(3);

@@ -160,8 +160,8 @@ describe('certificate signing requests', () => {
   });
 
   it.each([
-    ['of kube-proxy, by somebody who is no node', { ...ofProxy, groups: ['system:authenticated'] }],
-    ['of somebody else, by a node', { ...ofProxy, request: nodeRequest }],
+    ['for kube-proxy, from a user that is not a node', { ...ofProxy, groups: ['system:authenticated'] }],
+    ['for another identity, from a node', { ...ofProxy, request: nodeRequest }],
   ])('%s, wait for manual approval', async (_what, more) => {
     lab = new Lab(certificateApproving);
     lab.server.intercept = ({ method, path }) =>

@@ -20,8 +20,13 @@ const node = (name: string, address: string): Node =>
 
 it.each([
   [requested, 'system:node:n1', [node('n1', '10.0.0.1'), node('n2', '10.0.0.2')], undefined],
-  [requested, 'system:node:n2', [], /it is for system:node:n1, and system:node:n2 asks/],
-  [{ ...requested, dnsNames: ['n1', 'kubernetes'] }, 'system:node:n1', [], /kubernetes is not the node's name/],
+  [requested, 'system:node:n2', [], /system:node:n2 requested a certificate for system:node:n1/],
+  [
+    { ...requested, dnsNames: ['n1', 'kubernetes'] },
+    'system:node:n1',
+    [],
+    /kubernetes is not the node's name/,
+  ],
   [requested, 'system:node:n1', [node('n2', '10.0.0.1')], /10.0.0.1 is the address of n2/],
   [
     { ...requested, commonName: 'system:node:kubernetes.default.svc', dnsNames: ['kubernetes.default.svc'] },

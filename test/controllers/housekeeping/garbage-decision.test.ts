@@ -18,15 +18,15 @@ describe('decideDependant', () => {
     });
 
   it.each<[string, OwnerState[], string]>([
-    ['keeps what has no owner', [], 'keep'],
-    ['keeps what has its owner', ['present'], 'keep'],
-    ['deletes what has lost its owner', ['absent'], 'delete'],
-    ['deletes what has lost all owners', ['absent', 'absent'], 'delete'],
-    ['deletes what its owner waits for', ['waiting'], 'delete'],
-    ['keeps what one owner still holds, without the other', ['absent', 'present'], 'setOwners'],
-    ['keeps what only one owner waits for', ['waiting', 'present'], 'setOwners'],
-    ['holds an unknown kind against nobody', ['unknown'], 'keep'],
-    ['nor deletes beside one', ['absent', 'unknown'], 'setOwners'],
+    ['keeps an object without owners', [], 'keep'],
+    ['keeps an object whose owner exists', ['present'], 'keep'],
+    ['deletes an object whose owner is gone', ['absent'], 'delete'],
+    ['deletes an object whose owners are all gone', ['absent', 'absent'], 'delete'],
+    ['deletes an object whose owner is waiting for it', ['waiting'], 'delete'],
+    ['removes only the reference to an absent owner', ['absent', 'present'], 'setOwners'],
+    ['keeps an object if only one of its owners is waiting', ['waiting', 'present'], 'setOwners'],
+    ['keeps an object whose owner kind is unknown', ['unknown'], 'keep'],
+    ['does not delete an object that also has an unknown owner', ['absent', 'unknown'], 'setOwners'],
   ])('%s', (_name, states, action) => {
     const object = owned(states);
     const decision = decideDependent(object, states, []);

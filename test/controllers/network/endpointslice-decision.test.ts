@@ -100,7 +100,7 @@ describe('reconcileSlices', () => {
   it.each<[string, number | string | undefined, unknown]>([
     ['by number', 9090, [{ name: '', port: 9090, protocol: 'TCP' }]],
     ['by the name in the pod', 'http', [{ name: '', port: 8080, protocol: 'TCP' }]],
-    ['as the service port when not said', undefined, [{ name: '', port: 80, protocol: 'TCP' }]],
+    ['as the Service port by default', undefined, [{ name: '', port: 80, protocol: 'TCP' }]],
     ['not at all when the pod lacks the name', 'metrics', []],
   ])('resolves a target port %s', (_name, targetPort, expected) => {
     const ports = [{ port: 80, ...(targetPort === undefined ? {} : { targetPort }) }];

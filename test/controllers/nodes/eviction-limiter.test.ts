@@ -31,8 +31,13 @@ it.each<readonly [string, readonly Node[], seconds: number, evicted: number]>([
   ['two of three: too few to blame the network', zone('a', 3, 2), 10, 2],
   ['none where more than half of a small zone is down', zone('a', 10, 6), 600, 0],
   ['one every hundred seconds where it is a large one', zone('a', 60, 40), 210, 3],
-  ['as usual where a zone is lost, and others are there', [...zone('a', 5, 5), ...zone('b', 5, 0)], 25, 3],
-  ['none when all are down: it is we who are cut off', [...zone('a', 5, 5), ...zone('b', 5, 5)], 600, 0],
+  ['at the normal rate when one of several zones is down', [...zone('a', 5, 5), ...zone('b', 5, 0)], 25, 3],
+  [
+    'none when all are down, because the controller is probably partitioned',
+    [...zone('a', 5, 5), ...zone('b', 5, 5)],
+    600,
+    0,
+  ],
 ])('evicts from unhealthy nodes: %s', (_what, nodes, seconds, count) => {
   expect(evicted(nodes, seconds)).toBe(count);
 });

@@ -29,8 +29,8 @@ describe('observeHeartbeat', () => {
 
   it("counts a status report as a heartbeat, but not the controller's own update", () => {
     const first = observeHeartbeat(undefined, node('n1'), undefined, 1_000);
-    const judged = node('n1', 'Unknown', { status: { conditions: silentConditions(node('n1'), now)! } });
-    expect(observeHeartbeat(first, judged, undefined, 9_000)).toBe(first);
+    const updated = node('n1', 'Unknown', { status: { conditions: silentConditions(node('n1'), now)! } });
+    expect(observeHeartbeat(first, updated, undefined, 9_000)).toBe(first);
     const reported = node('n1', 'True', {
       status: { conditions: [{ type: 'Ready', status: 'True', lastHeartbeatTime: now }] },
     });
@@ -49,7 +49,7 @@ describe('isSilent', () => {
     ['not within the grace period', node('n1'), 50_000, false],
     ['after it', node('n1'), 50_001, true],
     ['later for a node that never reported', { ...node('n1'), status: {} }, 60_000, false],
-    ['but then too', { ...node('n1'), status: {} }, 60_001, true],
+    ['after the startup grace period', { ...node('n1'), status: {} }, 60_001, true],
   ])('%s', (_name, each, silenceMillis, expected) => {
     const heartbeat = observeHeartbeat(undefined, each, undefined, 0);
     expect(isSilent(each, heartbeat, silenceMillis, limits)).toBe(expected);

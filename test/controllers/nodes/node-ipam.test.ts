@@ -49,7 +49,7 @@ describe('nodes', () => {
     lab.server.intercept = ({ method }) => {
       if (method !== 'PATCH' || lost > 2) return undefined;
       lost++;
-      return failure(504, 'Timeout', 'nobody knows whether it was written');
+      return failure(504, 'Timeout', 'the outcome of the write is unknown');
     };
     lab.server.put('/api/v1/nodes', node('n1'));
     lab.server.put('/api/v1/nodes', node('n2', 'True', { spec: { podCIDR: '10.244.1.0/24' } }));

@@ -17,10 +17,10 @@ describe('tolerates', () => {
   it.each<[string, Toleration, Taint, boolean]>([
     ['equal key and value', { key: 'dedicated', value: 'db' }, dedicated, true],
     ['another value', { key: 'dedicated', value: 'web' }, dedicated, false],
-    ['exists asks for no value', { key: 'dedicated', operator: 'Exists' }, dedicated, true],
+    ['Exists ignores the value', { key: 'dedicated', operator: 'Exists' }, dedicated, true],
     ['another key', { key: 'other', operator: 'Exists' }, dedicated, false],
-    ['no key and exists is for all', { operator: 'Exists' }, dedicated, true],
-    ['no key and equal is for none', { value: 'db' }, dedicated, false],
+    ['Exists without a key matches all', { operator: 'Exists' }, dedicated, true],
+    ['Equal without a key matches none', { value: 'db' }, dedicated, false],
     ['another effect', { key: 'dedicated', value: 'db', effect: 'NoSchedule' }, dedicated, false],
   ])('%s', (_name, toleration, taint, expected) => {
     expect(tolerates(toleration, taint)).toBe(expected);
@@ -29,16 +29,21 @@ describe('tolerates', () => {
 
 describe('stayMillis', () => {
   it.each<[string, Toleration[], Taint[], number | undefined]>([
-    ['without taints for ever', [], [], undefined],
-    ['beside a NoSchedule taint for ever', [], [{ ...dedicated, effect: 'NoSchedule' }], undefined],
-    ['beside a taint it does not tolerate not at all', [given], [dedicated], 0],
+    ['indefinitely without taints', [], [], undefined],
+    ['indefinitely with a NoSchedule taint', [], [{ ...dedicated, effect: 'NoSchedule' }], undefined],
+    ['not at all with an untolerated taint', [given], [dedicated], 0],
     ['one of two taints is not tolerated: not at all', [given], [unreachable, dedicated], 0],
-    ['tolerated without a time: for ever', [{ operator: 'Exists' }], [unreachable, dedicated], undefined],
-    ['the default toleration is worth what the profile says', [given], [unreachable], 2_000],
-    ['so is having none for a node that fell silent', [], [unreachable], 2_000],
-    ['any other time is taken as written', [{ ...given, tolerationSeconds: 30 }], [unreachable], 30_000],
-    ['a negative time is none', [{ ...given, tolerationSeconds: -1 }], [unreachable], 0],
-    ['the shortest counts', [given, { ...given, tolerationSeconds: 1 }], [unreachable], 1_000],
+    ['indefinitely without tolerationSeconds', [{ operator: 'Exists' }], [unreachable, dedicated], undefined],
+    ['for the profile time with the default toleration', [given], [unreachable], 2_000],
+    ['for the profile time without a toleration of an unreachable node', [], [unreachable], 2_000],
+    [
+      'for any other tolerationSeconds as written',
+      [{ ...given, tolerationSeconds: 30 }],
+      [unreachable],
+      30_000,
+    ],
+    ['not at all with negative tolerationSeconds', [{ ...given, tolerationSeconds: -1 }], [unreachable], 0],
+    ['for the shortest toleration', [given, { ...given, tolerationSeconds: 1 }], [unreachable], 1_000],
   ])('%s', (_name, tolerations, taints, expected) => {
     expect(stayMillis(tolerations, taints, 2_000)).toBe(expected);
   });

@@ -85,7 +85,7 @@ describe('a job', () => {
   it.each([
     ['Ignore', 0, []],
     ['FailJob', 1, ['FailureTarget', 'Failed']],
-  ] as const)('applies the failure policy for an exit code: %s', async (action, failed, told) => {
+  ] as const)('applies the failure policy for an exit code: %s', async (action, failed, expected) => {
     lab = new Lab(job);
     lab.endOf = () => 'Failed';
     apply({
@@ -93,7 +93,7 @@ describe('a job', () => {
       podFailurePolicy: { rules: [{ action, onExitCodes: { operator: 'In', values: [1] } }] },
     });
     await lab.pass(60);
-    expect([shown().status?.failed, conditions()]).toEqual([failed, told]);
+    expect([shown().status?.failed, conditions()]).toEqual([failed, expected]);
   });
 
   it('counts container restarts with restartPolicy OnFailure', async () => {

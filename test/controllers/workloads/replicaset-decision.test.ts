@@ -56,9 +56,9 @@ describe('claims of active pods', () => {
 
 describe('scale', () => {
   it.each([
-    ['creates what is missing', 3, 1, 2, 0],
+    ['creates missing pods', 3, 1, 2, 0],
     ['does nothing when the number is right', 3, 3, 0, 0],
-    ['deletes what is too much', 1, 3, 0, 2],
+    ['deletes excess pods', 1, 3, 0, 2],
     ['deletes all at zero replicas', 0, 2, 0, 2],
     ['creates a burst at most', 2000, 0, burstReplicas, 0],
     ['deletes a burst at most', 0, 700, 0, burstReplicas],
@@ -92,7 +92,7 @@ describe('scale', () => {
     ['unknown before running', { node: 'n1', phase: 'Unknown' }, { node: 'n1' }],
     ['not ready before ready', { node: 'n1' }, ready],
     ['lower deletion cost first', cost('-10'), cost('5')],
-    ['a cost that is no number is none', cost('cheap'), cost('1')],
+    ['a non-numeric cost counts as zero', cost('cheap'), cost('1')],
     ['shorter ready first', { ...ready, readySince: '2026-11-23T00:59:00Z' }, ready],
     ['more restarts first', { ...ready, restarts: 3 }, { ...ready, restarts: 1 }],
     [
