@@ -156,9 +156,7 @@ describe('a kubelet whose port is closed to the API server', () => {
       { node: 'n1', isNeeded: false },
     ]);
     const other = nodeAt('n2', { host: closedHost, port: kubelet.address.port });
-    await expect(client.requestExpecting(other, get('/pods'), 200)).rejects.toThrow(
-      /nothing listens there|refused/,
-    );
+    await expect(client.requestExpecting(other, get('/pods'), 200)).rejects.toThrow(/refused/);
   });
 
   it('reconnects when the server returns', async () => {
