@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { index, term } from '../../src/raft/types.ts';
 import { TestMember, TestNetwork, id, ids } from './network.ts';
 
-/** A leader that wants to hand over to member 3, which does not hear it. */
+/** Returns a cluster whose leader is transferring leadership to the isolated member 3. */
 function transferring(): TestNetwork {
   const network = TestNetwork.of(3);
   network.elect(1);

@@ -23,7 +23,7 @@ function snapshot(at: number, ofTerm: number): Snapshot {
   };
 }
 
-/** Behind five stable entries. */
+/** Returns an unstable log that starts at index 5. */
 function unstable(terms: readonly number[]): Unstable {
   const unstable = new Unstable(index(5));
   unstable.truncateAndAppend(entries(5, terms));

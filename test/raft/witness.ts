@@ -6,17 +6,20 @@ import type { ConfState, Entry, Index, MemberId, Term } from '../../src/raft/typ
 import { describeEntry } from './network.ts';
 import type { TestMember } from './network.ts';
 
-/** What Raft's figure 3 promises, and what a driver relies on, watched from outside over the whole history. */
+/**
+ * Checks the safety properties of Raft's figure 3, and the guarantees that a driver relies on, over a whole
+ * run.
+ */
 export class Witness {
   readonly #members: readonly TestMember[];
   readonly #leaders = new Map<Term, MemberId>();
   readonly #entries = new Map<string, string>();
-  /** Every entry that any member applied, by index: committed for good. */
+  /** Every entry that any member has applied, by index. */
   readonly #committed = new Map<Index, string>();
   readonly #commits = new Map<MemberId, { readonly commit: Index; readonly leads: Term | undefined }>();
   readonly #reads = new Map<string, Index>();
   appliedMax = index(0);
-  /** The highest that any member ever took for committed. */
+  /** The highest commit index that any member has reached. */
   commitMax = index(0);
   readsServed = 0;
 
@@ -24,7 +27,7 @@ export class Witness {
     this.#members = members;
   }
 
-  /** After every step of `member`. */
+  /** Checks a member after each of its steps. */
   look(member: TestMember): void {
     member.node.checkInvariants();
     const { role, term, commit, confState } = member.node.status();
@@ -47,7 +50,10 @@ export class Witness {
     this.#leaders.set(term, member.id);
   }
 
-  /** What a leader commits is durable on a majority (of both, while joint). */
+  /**
+   * Checks that what a leader commits is durable on a majority, or on both majorities of a joint
+   * configuration.
+   */
   #holdsMajority(commit: Index, term: Term, { voters, votersOutgoing }: ConfState): void {
     const holds = (voter: MemberId): boolean => {
       const { storage } = this.#members.find(({ id }) => id === voter)!;
@@ -64,7 +70,7 @@ export class Witness {
     }
   }
 
-  /** A crash: what was durable of the commit index stays. */
+  /** Checks that the durable commit index survived a crash. */
   restarts(member: TestMember): void {
     const { commit } = member.storage.initialState().hardState;
     const now = member.node.status().commit;
@@ -73,8 +79,8 @@ export class Witness {
   }
 
   /**
-   * Log matching, inductively: (index, term) names one entry and one predecessor term. The ready's entries go
-   * behind what `member` stores.
+   * Checks log matching by induction: an (index, term) identifies one entry and the term of its predecessor.
+   * Call it before the Ready's entries are stored.
    */
   appends(member: TestMember, ready: Pick<Ready, 'snapshot' | 'entries'>): void {
     let previous: Term | undefined;
@@ -95,7 +101,7 @@ export class Witness {
     }
   }
 
-  /** State-machine safety: one entry per index is ever applied. */
+  /** Checks state machine safety: only one entry is ever applied at each index. */
   applies(member: TestMember, entries: readonly Entry[]): void {
     for (const entry of entries) {
       const value = describeEntry(entry);
@@ -106,7 +112,7 @@ export class Witness {
     }
   }
 
-  /** Leader completeness: what earlier terms committed is in a leader's log. */
+  /** Checks leader completeness: a leader's log contains the entries committed in earlier terms. */
   completes(leader: TestMember): void {
     const { role, term } = leader.node.status();
     if (role !== 'leader') return;
@@ -124,7 +130,7 @@ export class Witness {
     }
   }
 
-  /** One membership change at a time: behind what is committed no log holds two (thesis §4.1). */
+  /** Checks that no log has two uncommitted conf changes (thesis §4.1). */
   changesOneByOne(member: TestMember): void {
     const { storage } = member;
     const from = index(Math.max(this.commitMax + 1, storage.firstIndex()));
@@ -139,7 +145,10 @@ export class Witness {
     this.#reads.set(context, this.commitMax);
   }
 
-  /** Linearizable reads: an index that covers all that was committed when the read was asked for (thesis §6.4). */
+  /**
+   * Checks linearizable reads: a read index covers everything committed before the read was requested (thesis
+   * §6.4).
+   */
   serves({ readStates }: Pick<Ready, 'readStates'>): void {
     for (const { context, index } of readStates) {
       const needed = this.#reads.get(context)!;

@@ -6,7 +6,10 @@ import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { TestMember, generator, ids } from './network.ts';
 import { Witness } from './witness.ts';
 
-/** In either majority: a leader that an explicit joint change removes leads until that is left. */
+/**
+ * Reports whether a member votes in either majority. A leader that an explicit joint change removes stays
+ * leader until the joint configuration is left.
+ */
 function isVoter({ voters, votersOutgoing = [] }: ConfState, member: MemberId): boolean {
   return voters.includes(member) || votersOutgoing.includes(member);
 }
@@ -17,7 +20,7 @@ function queueOf<T>(queues: Map<MemberId, T[]>, member: MemberId): T[] {
   return queue;
 }
 
-/** How often each move is made, of a thousand. */
+/** The weight of each move, out of 1000. */
 const moves = [
   ['deliver', 400],
   ['beginWrite', 150],
@@ -50,30 +53,30 @@ function moveOf(dice: number): Move {
 }
 
 /**
- * A hostile world: slow disks, lossy, doubling, reordering links, messages that come back after ages, crashes with
- * writes half done, partitions, membership changes. Each step draws from a number of its own, so that a story stays
- * much the same when steps are left out.
+ * A cluster under random faults: slow disks, links that drop, duplicate and reorder, very late messages,
+ * crashes during writes, partitions and conf changes. Each step has its own seed, so that a run stays similar
+ * when shrinking removes steps.
  */
 export class World {
   #random: (bound: number) => number;
   readonly witness: Witness;
   readonly #members: TestMember[];
-  /** Readys whose disk write is under way. */
+  /** The Readys whose disk write is in progress. */
   readonly #writing = new Map<MemberId, Ready>();
-  /** With asynchronous storage writes: what the two threads of each member have before them. */
+  /** The queues of each member's append and apply threads, with asynchronous storage writes. */
   readonly #appends = new Map<MemberId, MsgStorageAppend[]>();
   readonly #applies = new Map<MemberId, MsgStorageApply[]>();
   readonly #async: boolean;
   #inFlight: Message[] = [];
-  /** Forgotten in some queue; they arrive when nobody expects them any more. */
+  /** Messages that are held back and delivered much later. */
   readonly #aside: Message[] = [];
   #isolated: MemberId | undefined;
   #count = 0;
-  /** What kind of world it is: how slow its disks are, how fast its time, how often members come and go. */
+  /** The run's parameters: disk speed, clock speed, and whether conf changes are frequent. */
   readonly #stepsPerWrite: number;
   readonly #ticksPerTick: number;
   readonly #restless: boolean;
-  /** Became leader, and what that rests on is still being written. */
+  /** New leaders whose writes are still in progress. */
   readonly #leading = new Set<MemberId>();
 
   constructor(seed: number) {
@@ -185,7 +188,7 @@ export class World {
   #deliverOne(): void {
     const [message] = this.#inFlight.length > 0 ? this.#takeOne() : [];
     if (message === undefined) return;
-    // One in ten is delivered and stays in flight: it will come again, later.
+    // Duplicate one message in ten by leaving it in flight.
     if (this.#chance(10)) this.#inFlight.push(message);
     if (this.#chance(10) || message.from === this.#isolated || message.to === this.#isolated) return;
     this.#deliver(message);
@@ -212,11 +215,11 @@ export class World {
     this.#writing.set(member.id, ready);
   }
 
-  /** One of the two threads gets on, whichever. */
+  /** Runs one step of either storage thread. */
   #advanceThread(member: TestMember): void {
     const appends = queueOf(this.#appends, member.id);
     const applies = queueOf(this.#applies, member.id);
-    // A snapshot replaces the state machine: nothing older may be applied to it afterwards.
+    // A snapshot replaces the state machine, so older entries must be applied before it.
     const applyFirst = appends[0]?.snapshot !== undefined || this.#chance(2);
     if (applies.length > 0 && (applyFirst || appends.length === 0)) {
       const apply = applies.shift()!;
@@ -262,7 +265,10 @@ export class World {
     member.node.proposeConfChange(this.#chance(3) ? leaveJointChange : { transition, changes });
   }
 
-  /** What was being written is lost, or the first of it is durable and nobody was told. */
+  /**
+   * Crashes a member. Pending writes are lost, except that the first may be durable without being
+   * acknowledged.
+   */
   #crash(member: TestMember): void {
     const { id } = member;
     const write = this.#async ? queueOf(this.#appends, id)[0] : this.#writing.get(id);
@@ -281,14 +287,14 @@ export class World {
     this.witness.restarts(member);
   }
 
-  /** The storm is over: a leader must be found, and all its members must catch up. */
+  /** Clears all faults, and requires a leader to emerge and all its members to catch up. */
   calm(): void {
     this.#isolated = undefined;
     this.#aside.length = 0;
     for (let round = 0; round < 2000; round++) {
       this.#random = generator(round);
       for (const member of this.#members) {
-        // Its operator stops a leader that was removed and leads on (`stepDownOnRemoval`).
+        // Act as the operator, who stops a removed leader that has not stepped down (`stepDownOnRemoval`).
         if (member.node.role === 'leader' && !isVoter(member.confState, member.id)) this.#crash(member);
         member.node.tick();
         this.#endWrite(member);
@@ -305,7 +311,7 @@ export class World {
   }
 
   #converged(): boolean {
-    // A removed member that has not heard of it may campaign for ever; it has no say.
+    // Ignore removed members, which may campaign forever if they missed their removal.
     const leader = this.#members
       .filter((member) => member.node.role === 'leader' && isVoter(member.confState, member.id))
       .toSorted((a, b) => b.node.term - a.node.term)[0];
