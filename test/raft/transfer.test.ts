@@ -13,8 +13,8 @@ function transferring(): TestNetwork {
   return network;
 }
 
-describe('thesis §3.10, leadership transfer: a leader hands over to whom it chose, without a timeout', () => {
-  it('hands over at once to a member that is up to date, past pre-vote and stickiness', () => {
+describe('thesis §3.10: leadership transfer', () => {
+  it('transfers immediately to an up-to-date member, bypassing pre-vote and leader stickiness', () => {
     const network = TestNetwork.of(3, { preVote: true, checkQuorum: true });
     network.elect(1);
     network.node(1).transferLeader(id(3));
@@ -22,7 +22,7 @@ describe('thesis §3.10, leadership transfer: a leader hands over to whom it cho
     expect(network.members.map((member) => member.node.leader)).toEqual(ids(3, 3, 3));
   });
 
-  it('a follower passes the wish on; one that is behind catches up first', () => {
+  it('a follower forwards the request, and a lagging target catches up first', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.isolate(3);
@@ -36,7 +36,7 @@ describe('thesis §3.10, leadership transfer: a leader hands over to whom it cho
     expect(network.member(3).applied).toContain('2/1 a');
   });
 
-  it('drops proposals meanwhile, and gives up after an election timeout', () => {
+  it('drops proposals during a transfer, and aborts it after an election timeout', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.isolate(3);
@@ -47,14 +47,14 @@ describe('thesis §3.10, leadership transfer: a leader hands over to whom it cho
     expect(network.member(1).propose('a')).toBe('accepted');
   });
 
-  it('ignores learners, strangers and the leader itself', () => {
+  it('ignores a transfer to an unknown member or to the leader itself', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     for (const to of ids(1, 9)) network.node(1).transferLeader(to);
     expect(network.member(1).propose('a')).toBe('accepted');
   });
 
-  it('and back again', () => {
+  it('transfers leadership away and back', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     for (const to of [3, 1]) {
@@ -66,7 +66,7 @@ describe('thesis §3.10, leadership transfer: a leader hands over to whom it cho
     }
   });
 
-  it('a member that needs a snapshot first gets it', () => {
+  it('sends a snapshot first if the target needs one', () => {
     const network = TestNetwork.of(3);
     network.elect(1);
     network.isolate(3);
@@ -80,7 +80,7 @@ describe('thesis §3.10, leadership transfer: a leader hands over to whom it cho
     expect(network.member(3).applied.slice(0, 4)).toEqual(['1/1', '2/1 a', '3/1 b', '4/1 c']);
   });
 
-  it('the same wish again does not give it more time', () => {
+  it('repeating the request does not extend the timeout', () => {
     const network = transferring();
     for (let i = 0; i < 9; i++) network.node(1).tick();
     network.node(1).transferLeader(id(3));
@@ -88,20 +88,20 @@ describe('thesis §3.10, leadership transfer: a leader hands over to whom it cho
     expect(network.member(1).propose('a')).toBe('accepted');
   });
 
-  it('another wish replaces it', () => {
+  it('a request for another target replaces the pending transfer', () => {
     const network = transferring();
     network.node(1).transferLeader(id(2));
     network.settle();
     expect(network.node(2).role).toBe('leader');
   });
 
-  it('a wish for the leader itself changes nothing of one under way', () => {
+  it('a request for the leader itself does not affect a pending transfer', () => {
     const network = transferring();
     network.node(1).transferLeader(id(1));
     expect(network.member(1).propose('a')).toBe('dropped');
   });
 
-  it('ends when its target is removed or demoted', () => {
+  it('aborts the transfer when its target is removed or demoted', () => {
     for (const type of ['remove', 'add-learner'] as const) {
       const network = TestNetwork.of(3, { bootstrap: true });
       network.elect(1);
@@ -114,7 +114,7 @@ describe('thesis §3.10, leadership transfer: a leader hands over to whom it cho
     }
   });
 
-  it('ends when another is elected meanwhile', () => {
+  it('aborts the transfer when another member starts a new term', () => {
     const network = transferring();
     const ask = { type: 'MsgVote', from: id(2), to: id(1), term: term(2), transfer: false } as const;
     network.node(1).step({ ...ask, index: index(1), logTerm: term(1) });
@@ -123,15 +123,15 @@ describe('thesis §3.10, leadership transfer: a leader hands over to whom it cho
     expect(network.member(1).propose('a')).toBe('accepted');
   });
 
-  it('only a voter with its log in order campaigns when it is told to', () => {
+  it('only a follower that is a voter campaigns on MsgTimeoutNow', () => {
     const now = { type: 'MsgTimeoutNow', from: id(1), to: id(2), term: term(1) } as const;
     const learner = new TestMember(id(2), { voters: ids(1), learners: ids(2) });
     learner.node.step(now);
     expect(learner.node.role).toBe('follower');
     const voter = new TestMember(id(2), { voters: ids(1, 2), preVote: true });
     voter.node.step(now);
-    expect(voter.node.status(), 'without a pre-vote').toMatchObject({ role: 'candidate', term: 2 });
+    expect(voter.node.status(), 'skips the pre-vote').toMatchObject({ role: 'candidate', term: 2 });
     voter.node.step({ ...now, term: term(2) });
-    expect(voter.node.term, 'a candidate campaigns already').toBe(2);
+    expect(voter.node.term, 'a candidate is already campaigning').toBe(2);
   });
 });

@@ -33,8 +33,8 @@ function unstable(terms: readonly number[]): Unstable {
 const handedOut = (unstable: Unstable): (readonly [number, number])[] =>
   unstable.nextEntries().map(({ index, term }) => [index, term]);
 
-describe('what is not durable yet', () => {
-  it('hands out each entry once, and again when it was replaced meanwhile', () => {
+describe('Unstable', () => {
+  it('returns each entry once, and again if it was replaced', () => {
     const log = unstable([1, 1]);
     expect(handedOut(log)).toEqual([
       [5, 1],
@@ -50,18 +50,18 @@ describe('what is not durable yet', () => {
     expect(log.length).toBe(2);
   });
 
-  it('begins anew below what it held, when that was stable and is replaced', () => {
+  it('moves its offset back when stable entries are replaced', () => {
     const log = unstable([1, 1]);
     log.truncateAndAppend(entries(3, [2]));
     expect([log.offset, log.length]).toEqual([3, 1]);
     expect(handedOut(log)).toEqual([[3, 2]]);
   });
 
-  it('refuses a gap', () => {
+  it('rejects a gap', () => {
     expect(() => unstable([1]).truncateAndAppend(entries(7, [1]))).toThrow('gap');
   });
 
-  it('forgets what was written, unless another leader replaced it meanwhile', () => {
+  it('drops written entries, unless another leader has replaced them', () => {
     const log = unstable([1, 1, 1]);
     log.acceptInProgress();
     log.stableTo(index(4), term(1));
@@ -72,7 +72,7 @@ describe('what is not durable yet', () => {
     expect([log.offset, log.length, log.hasNext]).toEqual([7, 1, false]);
   });
 
-  it('restores a snapshot in the place of all entries, hands it out once, and keeps it until it is stable', () => {
+  it('replaces all entries with a snapshot, returns it once and retains it until it is stable', () => {
     const log = unstable([1, 1]);
     log.restore(snapshot(8, 2));
     expect([log.offset, log.length, log.term(index(8))]).toEqual([9, 0, 2]);
@@ -80,22 +80,22 @@ describe('what is not durable yet', () => {
     log.acceptInProgress();
     expect([log.hasNext, log.nextSnapshot(), log.snapshot]).toEqual([false, undefined, snapshot(8, 2)]);
     log.restore(snapshot(10, 2));
-    expect(log.nextSnapshot(), 'a newer one is written too').toEqual(snapshot(10, 2));
+    expect(log.nextSnapshot(), 'a newer snapshot is written too').toEqual(snapshot(10, 2));
     log.acceptInProgress();
     log.stableSnapshotTo(index(8));
-    expect(log.snapshot, 'an older one is stable').toEqual(snapshot(10, 2));
+    expect(log.snapshot, 'only an older snapshot is stable').toEqual(snapshot(10, 2));
     log.stableSnapshotTo(index(10));
     expect(log.snapshot).toBeUndefined();
   });
 
-  it('takes entries behind a snapshot that is not stable', () => {
+  it('accepts entries after an unstable snapshot', () => {
     const log = new Unstable(index(1));
     log.restore(snapshot(8, 2));
     log.truncateAndAppend(entries(9, [2, 3]));
     expect([log.term(index(8)), log.term(index(10)), log.term(index(11))]).toEqual([2, 3, undefined]);
   });
 
-  it('behaves as a list of entries, each waiting, being written or gone', () => {
+  it('matches a model in which each entry is waiting, in progress or stable', () => {
     const command = oneof(
       record({ name: constant('append' as const), back: nat(4), terms: array(integer({ min: 1, max: 3 })) }),
       record({ name: constant('accept' as const) }),

@@ -34,7 +34,10 @@ export class Witness {
     if (role === 'leader') this.#leads(member, term);
     const before = this.#commits.get(member.id);
     if (before !== undefined) {
-      assert(commit >= before.commit, () => `${member.id} fell from commit ${before.commit} to ${commit}`);
+      assert(
+        commit >= before.commit,
+        () => `${member.id} lowered its commit index from ${before.commit} to ${commit}`,
+      );
       if (commit > before.commit && role === 'leader' && before.leads === term) {
         this.#holdsMajority(commit, term, confState);
       }
@@ -90,7 +93,7 @@ export class Witness {
         const stored = member.storage.term(before);
         previous = ready.snapshot?.metadata.index === before ? ready.snapshot.metadata.term : undefined;
         previous ??= stored.ok ? stored.value : undefined;
-        assert(previous !== undefined, () => `${member.id} appends ${entry.index} behind a gap`);
+        assert(previous !== undefined, () => `${member.id} appends ${entry.index} after a gap`);
       }
       const key = `${entry.index}/${entry.term}`;
       const value = `after ${previous}: ${decodeUtf8(entry.data)}`;
@@ -106,7 +109,10 @@ export class Witness {
     for (const entry of entries) {
       const value = describeEntry(entry);
       const known = this.#committed.get(entry.index) ?? value;
-      assert(known === value, () => `${member.id} applied '${value}' where '${known}' was`);
+      assert(
+        known === value,
+        () => `${member.id} applied '${value}' where another member applied '${known}'`,
+      );
       this.#committed.set(entry.index, value);
       this.appliedMax = index(Math.max(this.appliedMax, entry.index));
     }
@@ -125,7 +131,7 @@ export class Witness {
       assert(stored.ok, () => `leader ${leader.id} of term ${term} lacks committed entry ${at}`);
       assert(
         stored.value === committedTerm,
-        () => `leader ${leader.id} of term ${term} has another entry ${at}`,
+        () => `leader ${leader.id} of term ${term} has a different entry at ${at}`,
       );
     }
   }
@@ -136,7 +142,7 @@ export class Witness {
     const from = index(Math.max(this.commitMax + 1, storage.firstIndex()));
     if (from > storage.lastIndex()) return;
     const stored = storage.entries(from, index(storage.lastIndex() + 1), Infinity);
-    assert(stored.ok, 'the tail of the log is there');
+    assert(stored.ok, 'the tail of the log must be available');
     const changes = stored.value.filter(({ type }) => type === 'conf-change').length;
     assert(changes <= 1, () => `${member.id} has ${changes} membership changes in flight`);
   }

@@ -49,7 +49,7 @@ function moveOf(dice: number): Move {
     if (left < weight) return move;
     left -= weight;
   }
-  throw new Error('the moves are a thousand');
+  throw new Error('move weights must sum to 1000');
 }
 
 /**
