@@ -2,7 +2,7 @@ import { array, assert, integer, property } from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { generator } from './network.ts';
-import { World } from './world.ts';
+import { World } from './faulty-cluster.ts';
 
 /** Set `SEEDS=5000` to run that many seeds instead of 80. */
 const seeds = Number(process.env['SEEDS'] ?? 80);

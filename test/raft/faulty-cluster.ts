@@ -4,7 +4,7 @@ import type { Ready } from '../../src/raft/ready.ts';
 import type { ConfChange, ConfChangeV2, ConfState, MemberId } from '../../src/raft/types.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { TestMember, generator, ids } from './network.ts';
-import { Witness } from './witness.ts';
+import { Witness } from './safety-checker.ts';
 
 /**
  * Reports whether a member votes in either majority. A leader that an explicit joint change removes stays
