@@ -41,7 +41,7 @@ it('certifies whom the request names, as long and for what it is told', async ()
   expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.1']);
   expect(certificate.validFrom).toBe('Jan  1 00:00:00 2026 GMT');
   expect(expiryMillis(btoa(pem))).toBe(Date.parse('2026-03-01'));
-  // None outlives its authority.
+  // A certificate never outlives its CA.
   const long = await sign(bytes, { ...terms, notAfterMillis: Date.parse('2090-01-01') });
   expect(expiryMillis(btoa(long))).toBe(authority.certificate.notAfter.getTime());
 });

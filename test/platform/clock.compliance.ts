@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { ClockWorld } from './worlds.ts';
 
-/** What every Clock and Random must do. */
+/** The contract of every Clock and Random implementation. */
 export function clockCompliance(name: string, make: () => Promise<ClockWorld>): void {
   describe(`clock and random: ${name}`, () => {
     const inWorld = async (work: (world: ClockWorld) => Promise<void>): Promise<void> => {

@@ -29,7 +29,7 @@ async function readFile(disk: Disk, path: string): Promise<string> {
   return text;
 }
 
-/** What every Disk must do. */
+/** The contract of every Disk implementation. */
 export function diskCompliance(name: string, make: () => Promise<DiskWorld>): void {
   describe(`disk: ${name}`, () => {
     const inWorld = async (work: (world: DiskWorld) => Promise<void>): Promise<void> => {

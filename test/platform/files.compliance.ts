@@ -17,7 +17,7 @@ async function readFile(disk: Disk, path: string): Promise<string> {
   return text;
 }
 
-/** What every Files must do. */
+/** The contract of every Files implementation. */
 export function filesCompliance(name: string, make: () => Promise<DiskWorld>): void {
   describe(`files: ${name}`, () => {
     const inWorld = async (work: (world: DiskWorld) => Promise<void>): Promise<void> => {

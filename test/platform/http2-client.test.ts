@@ -43,7 +43,7 @@ afterAll(() => rm(folder, { recursive: true, force: true }));
 
 interface Listening {
   readonly address: Address;
-  /** All that it has accepted. */
+  /** All sockets that the server has accepted. */
   readonly sockets: readonly Socket[];
 }
 
@@ -66,7 +66,10 @@ function serve(handle: Handler, options: SecureServerOptions = {}): Promise<List
   );
 }
 
-/** `/for-ever` begins an answer and `/never` does not; others are told who they are. */
+/**
+ * `/for-ever` starts a response that never ends, `/never` does not respond, and other paths return the
+ * client's CN.
+ */
 const usual: Handler = ({ url, socket }, response) => {
   if (url === '/for-ever') response.write('begun');
   else if (url !== '/never') response.end(String((socket as TLSSocket).getPeerCertificate().subject?.CN));
@@ -247,7 +250,7 @@ describe('requests that share a connection', () => {
     const host = newHost();
     expect(await read(host, way.address, '/')).toBe('first');
     way.sockets[0]!.unpipe().pause();
-    // The second for certain: the first may still have heard of what was before.
+    // The first attempt may still see earlier traffic, but the second certainly does not.
     for (let asked = 0; asked < 2; asked++)
       await expect(open(host, way.address, '/never', { timeoutMillis: 50 })).rejects.toMatchObject({
         code: 'ETIMEDOUT',

@@ -35,7 +35,7 @@ function text(body: string): HttpResponse {
   return { status: 200, headers: { 'content-type': 'text/plain' }, body: encodeUtf8(body) };
 }
 
-/** Receives a link's messages, and lets a case wait for them and for its end. */
+/** Collects a link's messages, and lets a test wait for them or for the close. */
 class Inbox implements LinkEvents {
   readonly messages: unknown[] = [];
   readonly #closed = deferred<string>();
@@ -70,11 +70,11 @@ class Inbox implements LinkEvents {
   }
 }
 
-/** Receives a stream, and lets a case wait for its text and its end. */
+/** Collects a stream's data, and lets a test wait for its end. */
 class Received implements StreamEvents {
   text = '';
   bytes = 0;
-  /** Of the bytes of each 16 KiB. */
+  /** The byte sum of each 16 KiB block. */
   readonly sums: number[] = [];
   hasEnded = false;
   hasClosed = false;
@@ -116,7 +116,7 @@ class Received implements StreamEvents {
   }
 }
 
-/** What every Network must do. */
+/** The contract of every Network implementation. */
 export function networkCompliance(name: string, make: () => Promise<NetworkWorld>): void {
   describe(`network: ${name}`, () => {
     const inWorld = async (work: (world: NetworkWorld) => Promise<void>): Promise<void> => {
@@ -128,7 +128,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
       }
     };
 
-    /** An address of host B at which nothing listens. */
+    /** Returns an address of host B on which nothing listens. */
     const deadAddress = async ({ b, hostB }: NetworkWorld): Promise<Address> => {
       const listener = await b.network.streams.listen({ host: hostB, port: 0 }, () => new Received());
       await listener.close();
@@ -328,7 +328,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
                 return new Received();
               },
             });
-            /** The name that the server knows, or that it does not want the client. */
+            /** Returns the user that the server sees, or that the client was rejected. */
             const attempt = async (tls: 'mutual' | TlsMaterial): Promise<string> => {
               const before = accepted.length;
               const received = new Received();
@@ -340,7 +340,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
                 return 'turned away';
               }
               stream.write(encodeUtf8('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'));
-              // In TLS 1.3 a client hears only afterwards that its certificate was wanted.
+              // In TLS 1.3, a client learns only after the handshake that a certificate was required.
               while (received.text === '' && !received.hasEnded && !received.hasClosed)
                 await a.clock.sleep(5);
               stream.destroy();
@@ -551,7 +551,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
     });
 
     describe('links', () => {
-      /** A link from A to B, with both ends' inboxes. */
+      /** Returns a link from A to B with the inboxes of both ends. */
       const connected = async ({ a, b, hostB }: NetworkWorld) => {
         const accepted = deferred<Link>();
         const inboxB = new Inbox();
@@ -682,7 +682,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           streamB.pause();
           const chunk = new Uint8Array(64 * 1024);
           let written = 0;
-          // 64 MiB is more than any socket buffer of a default host.
+          // 64 MiB exceeds any default socket buffer.
           while (written < 1024) {
             written++;
             if (!streamA.write(chunk)) {

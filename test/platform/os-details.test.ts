@@ -96,7 +96,7 @@ describe('HTTP over mutual TLS', () => {
 
   afterAll(() => listener.close());
 
-  /** Asks with raw TLS, to show a certificate that the server should not believe, or none. */
+  /** Sends a request over raw TLS, with an untrusted certificate or none. */
   const askAs = (credentials: { cert?: string; key?: string; maxVersion?: 'TLSv1.2' }): Promise<string> =>
     new Promise((resolve, reject) => {
       const socket = tlsConnect({ ...listener.address, ca: material.ca, ...credentials }, () => {
@@ -184,7 +184,7 @@ describe('HTTP over mutual TLS', () => {
 });
 
 describe('plain HTTP', () => {
-  /** All that is answered to `text` until the connection ends. */
+  /** Sends `text` and returns everything received until the connection closes. */
   async function exchange(text: string, handle: HttpHandler): Promise<string> {
     const { http } = platformWith(material).network;
     const listener = await http.serve(here, handle, { tls: 'none', upgrades: true });
@@ -280,7 +280,7 @@ describe('links', () => {
   it('break within the bound when the other side falls silent', { timeout: 15_000 }, async () => {
     const { links, streams } = platformWith(material).network;
     const listener = await links.listen(here, () => silence);
-    // A relay that can hold back everything: what a host that lost its power looks like.
+    // A relay that can drop all traffic, like a host that lost power.
     let isHolding = false;
     const relay = await streams.listen(here, (client) => {
       const server = createConnection(listener.address);

@@ -15,7 +15,7 @@ import { networkCompliance } from './network.compliance.ts';
 import { processesCompliance } from './processes.compliance.ts';
 import type { Program, World } from './worlds.ts';
 
-/** The real world runs by itself. */
+/** The real world needs no driver. */
 const real: World = { run: (work) => work(), close: async () => {} };
 
 async function temporaryFolder(): Promise<World & { readonly directory: string }> {
@@ -35,7 +35,7 @@ async function makeHosts(): Promise<Hosts> {
   const folder = await temporaryFolder();
   try {
     const authority = await createAuthority(folder.directory);
-    // Of the same name: only the keys tell them apart.
+    // This CA has the same name, so only the keys distinguish the two.
     const other = await createAuthority(join(folder.directory, 'other'));
     const issue = (commonName: string, by = authority): Promise<TlsMaterial> =>
       issueCertificate(by, {
@@ -65,7 +65,7 @@ function shellScript(program: Program): string {
     case 'exit':
       return `printf %s '${program.stdout ?? ''}'; printf %s '${program.stderr ?? ''}' >&2; exit ${program.code}`;
     case 'run':
-      // A child of the shell does the waiting: a signal must reach the whole group.
+      // Wait in a child of the shell, so that a signal must reach the whole group.
       return 'echo started; sleep 60; exit 0';
     case 'ignore-sigterm':
       return "trap '' TERM; echo started; sleep 60 & while :; do wait; sleep 1; done";

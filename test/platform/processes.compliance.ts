@@ -31,13 +31,13 @@ function specOf(world: ProcessesWorld, program: Program): ProcessSpec {
   };
 }
 
-/** Waits until the program said that it runs, so that a signal meets the program and not its start. */
+/** Waits until the program has printed `started`, so that a signal does not arrive during startup. */
 async function untilStarted(world: ProcessesWorld, { text }: Started): Promise<void> {
   for (let i = 0; i < 1000 && text.stdout !== 'started\n'; i++) await world.clock.sleep(5);
   expect(text.stdout).toBe('started\n');
 }
 
-/** What every Processes must do. */
+/** The contract of every Processes implementation. */
 export function processesCompliance(name: string, make: () => Promise<ProcessesWorld>): void {
   describe(`processes: ${name}`, () => {
     const inWorld = async (work: (world: ProcessesWorld) => Promise<void>): Promise<void> => {
