@@ -14,7 +14,7 @@ import { certificateRequest } from '../controllers/certificates/requests.ts';
 const directory = mkdtempSync(join(tmpdir(), 'drydock-signer-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-it('certifies whom the request names, as long and for what it is told', async () => {
+it('issues a certificate for the requested subject with the given validity and usages', async () => {
   const authority = await createAuthority(directory);
   const request = await certificateRequest('CN=system:node:n1, O=system:nodes', [
     { type: 'dns', value: 'n1' },
@@ -46,7 +46,7 @@ it('certifies whom the request names, as long and for what it is told', async ()
   expect(expiryMillis(btoa(long))).toBe(authority.certificate.notAfter.getTime());
 });
 
-it('signs with an RSA authority, as kubeadm makes them', async () => {
+it('signs with an RSA CA such as kubeadm creates', async () => {
   const { X509CertificateGenerator } = await import('@peculiar/x509');
   const algorithm = {
     name: 'RSASSA-PKCS1-v1_5',

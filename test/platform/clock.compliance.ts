@@ -14,7 +14,7 @@ export function clockCompliance(name: string, make: () => Promise<ClockWorld>): 
       }
     };
 
-    it('never fires before the delay has passed, and never inside the call', () =>
+    it('never fires before the delay has passed, and never synchronously', () =>
       inWorld(async ({ clock }) => {
         for (const delayMillis of [0, 0.5, 1, 1.9, 5, 20]) {
           const start = clock.monotonicMillis();
@@ -36,7 +36,7 @@ export function clockCompliance(name: string, make: () => Promise<ClockWorld>): 
         expect(fired).toEqual(Array.from({ length: 20 }, (_, i) => i));
       }));
 
-    it('does not fire a cancelled timer; cancelling again, or too late, does nothing', () =>
+    it('does not fire a cancelled timer, and ignores repeated or late cancellation', () =>
       inWorld(async ({ clock }) => {
         let fired = 0;
         const cancelled = clock.setTimer(2, () => fired++);
@@ -58,7 +58,7 @@ export function clockCompliance(name: string, make: () => Promise<ClockWorld>): 
         expect(fired).toBe(false);
       }));
 
-    it('sleeps to the end, or until the signal aborts', () =>
+    it('sleeps for the whole delay, or until the signal aborts', () =>
       inWorld(async ({ clock }) => {
         expect(await clock.sleep(1)).toBe(true);
         const start = clock.monotonicMillis();
@@ -69,7 +69,7 @@ export function clockCompliance(name: string, make: () => Promise<ClockWorld>): 
         expect(clock.monotonicMillis() - start).toBeLessThan(30_000);
       }));
 
-    it('has a monotonic clock that advances and a wall clock that tells a plausible time', () =>
+    it('has a monotonic clock that advances and a plausible wall clock', () =>
       inWorld(async ({ clock }) => {
         const before = clock.monotonicMillis();
         await clock.sleep(3);
@@ -78,7 +78,7 @@ export function clockCompliance(name: string, make: () => Promise<ClockWorld>): 
         expect(clock.wallMillis()).toBeLessThan(Date.UTC(2200, 0));
       }));
 
-    it('draws integers, floats and bytes from their whole ranges', () =>
+    it('generates integers, floats and bytes across their whole ranges', () =>
       inWorld(async ({ random }) => {
         const seen = new Set<number>();
         for (let i = 0; i < 400; i++) seen.add(random.integer(5));

@@ -41,7 +41,7 @@ export function diskCompliance(name: string, make: () => Promise<DiskWorld>): vo
       }
     };
 
-    it('reads back what was written, short only at the end', () =>
+    it('reads back what was written, with short reads only at the end', () =>
       inWorld(async ({ disk, directory }) => {
         const file = await disk.open(`${directory}/f`, 'create');
         expect(file.path).toBe(`${directory}/f`);
@@ -55,7 +55,7 @@ export function diskCompliance(name: string, make: () => Promise<DiskWorld>): vo
         await file.close();
       }));
 
-    it('does not keep the bytes it was given: the writer may reuse its buffer once the write resolved', () =>
+    it('lets the writer reuse its buffer once the write has resolved', () =>
       inWorld(async ({ disk, directory }) => {
         const file = await disk.open(`${directory}/f`, 'create');
         const buffer = encodeUtf8('first');
@@ -96,7 +96,7 @@ export function diskCompliance(name: string, make: () => Promise<DiskWorld>): vo
         expect(await readFile(disk, path)).toBe('one!');
       }));
 
-    it('says in the error what was tried on which path', () =>
+    it('names the path in its errors', () =>
       inWorld(async ({ disk, directory }) => {
         const path = `${directory}/missing`;
         await expect(disk.open(path, 'read')).rejects.toMatchObject({
@@ -107,7 +107,7 @@ export function diskCompliance(name: string, make: () => Promise<DiskWorld>): vo
         await expect(disk.open(path, 'read')).rejects.toThrow(path);
       }));
 
-    it('lists names in code-unit order, folders too', () =>
+    it('lists files and directories in code-unit order', () =>
       inWorld(async ({ disk, directory }) => {
         for (const name of ['b', 'a', 'B', '10', '9']) await writeFile(disk, `${directory}/${name}`, '');
         await disk.makeDirectory(`${directory}/deep/er`);
@@ -117,7 +117,7 @@ export function diskCompliance(name: string, make: () => Promise<DiskWorld>): vo
         expect(await codeOf(disk.list(`${directory}/none`))).toBe('ENOENT');
       }));
 
-    it('makes a folder that is there already without a word', () =>
+    it('leaves an existing directory unchanged when asked to create it', () =>
       inWorld(async ({ disk, directory }) => {
         await disk.makeDirectory(`${directory}/d`);
         await writeFile(disk, `${directory}/d/f`, 'kept');
@@ -125,7 +125,7 @@ export function diskCompliance(name: string, make: () => Promise<DiskWorld>): vo
         expect(await readFile(disk, `${directory}/d/f`)).toBe('kept');
       }));
 
-    it('renames over an existing file; open files follow', () =>
+    it('renames over an existing file, and open handles follow the rename', () =>
       inWorld(async ({ disk, directory }) => {
         await writeFile(disk, `${directory}/old`, 'old');
         const file = await disk.open(`${directory}/new`, 'create');
@@ -150,7 +150,7 @@ export function diskCompliance(name: string, make: () => Promise<DiskWorld>): vo
         expect(await disk.list(directory)).toEqual([]);
       }));
 
-    it('locks a folder for one holder at a time', () =>
+    it('locks a directory for one holder at a time', () =>
       inWorld(async ({ disk, directory }) => {
         const lock = await disk.lock(directory);
         expect(await codeOf(disk.lock(directory))).toBe('ELOCKED');
@@ -161,7 +161,7 @@ export function diskCompliance(name: string, make: () => Promise<DiskWorld>): vo
         await again.release();
       }));
 
-    it('resolves nothing inside the call', () =>
+    it('never resolves synchronously', () =>
       inWorld(async ({ disk, directory }) => {
         const order: string[] = [];
         const listed = disk.list(directory).then(() => order.push('listed'));
@@ -170,7 +170,7 @@ export function diskCompliance(name: string, make: () => Promise<DiskWorld>): vo
         expect(order).toEqual(['returned', 'listed']);
       }));
 
-    it('keeps over a power loss what was synced: contents by sync, names by syncDirectory', () =>
+    it('preserves synced contents and synced directory entries across a power loss', () =>
       inWorld(async ({ disk, directory, powerLoss }) => {
         await writeFile(disk, `${directory}/kept`, 'synced');
         await writeFile(disk, `${directory}/before`, 'renamed');
@@ -185,7 +185,7 @@ export function diskCompliance(name: string, make: () => Promise<DiskWorld>): vo
         expect(await readFile(next, `${directory}/after`)).toBe('renamed');
       }));
 
-    it('gives the lock of a dead holder to the next life', () =>
+    it('lets a restarted process take the lock of a dead holder', () =>
       inWorld(async ({ disk, directory, powerLoss }) => {
         const lock = await disk.lock(directory);
         if (powerLoss === undefined) await lock.release();

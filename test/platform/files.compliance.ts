@@ -29,7 +29,7 @@ export function filesCompliance(name: string, make: () => Promise<DiskWorld>): v
       }
     };
 
-    it('tells what is there', () =>
+    it('returns the type and mode of a path', () =>
       inWorld(async ({ disk, files, directory }) => {
         await writeFile(disk, `${directory}/f`, 'x');
         expect(await files.describe(`${directory}/f`)).toMatchObject({ type: 'file', mode: 0o640 });
@@ -37,7 +37,7 @@ export function filesCompliance(name: string, make: () => Promise<DiskWorld>): v
         expect(await files.describe(`${directory}/none`)).toBeUndefined();
       }));
 
-    it('swaps a link to a folder in one step', () =>
+    it('atomically replaces a link to a directory', () =>
       inWorld(async ({ disk, files, directory }) => {
         for (const each of ['one', 'two']) {
           await disk.makeDirectory(`${directory}/${each}`);
@@ -59,7 +59,7 @@ export function filesCompliance(name: string, make: () => Promise<DiskWorld>): v
         await expect(files.resolve(`${directory}/f`)).rejects.toMatchObject({ code: 'ENOENT' });
       }));
 
-    it('removes a link and not what it leads to', () =>
+    it('removes a link without removing its target', () =>
       inWorld(async ({ disk, files, directory }) => {
         await disk.makeDirectory(`${directory}/kept`);
         await writeFile(disk, `${directory}/kept/f`, 'x');
@@ -69,7 +69,7 @@ export function filesCompliance(name: string, make: () => Promise<DiskWorld>): v
         expect(await disk.list(`${directory}/kept`)).toEqual(['f']);
       }));
 
-    it('removes a folder only when nothing is in it', () =>
+    it('removes a directory only if it is empty', () =>
       inWorld(async ({ disk, files, directory }) => {
         await disk.makeDirectory(`${directory}/d/e`);
         await expect(files.removeDirectory(`${directory}/d`)).rejects.toMatchObject({ name: 'DiskError' });
@@ -89,7 +89,7 @@ export function filesCompliance(name: string, make: () => Promise<DiskWorld>): v
         expect(await files.describe(`${directory}/f`)).toMatchObject({ mode: 0o2755, group });
       }));
 
-    it('measures folders, and the room there is', () =>
+    it('reports directory usage and file system space', () =>
       inWorld(async ({ disk, files, directory }) => {
         await disk.makeDirectory(`${directory}/d`);
         const before = await files.usage(directory);

@@ -92,7 +92,7 @@ async function read(...given: Parameters<typeof open>): Promise<string> {
 }
 
 describe('requests that share a connection', () => {
-  it('are those of an API client, however many come at once', async () => {
+  it('are used by an API client, however many are concurrent', async () => {
     const { address, sockets } = await serve(({ url }, response) => response.end(JSON.stringify(url)));
     const client = createApiClient(newHost(), { servers: [address], tls: 'mutual', userAgent: 'test' });
     const paths = Array.from({ length: 80 }, (_, index) => `/${index}`);
@@ -117,7 +117,7 @@ describe('requests that share a connection', () => {
     expect(decodeUtf8(await readAll(response)) === body).toBe(true);
   });
 
-  it('hear why our own server does not read a body to its end', async () => {
+  it('receive the error when our server rejects a body before reading all of it', async () => {
     const { http } = withHttp2(newHost()).network;
     const answer = { status: 200, headers: {}, body: emptyBytes };
     const listener = await http.serve({ host: '127.0.0.1', port: 0 }, () => Promise.resolve(answer), {
@@ -137,7 +137,7 @@ describe('requests that share a connection', () => {
     expect((await open(host, listener.address, '/')).status).toBe(200);
   });
 
-  it('get another one when watches have filled it', async () => {
+  it('open another connection when watches have filled the first', async () => {
     const { address, sockets } = await serve(usual, { settings: { maxConcurrentStreams: 2 } });
     const host = newHost();
     for (let watches = 0; watches < 4; watches++) await open(host, address, '/for-ever');
@@ -145,7 +145,7 @@ describe('requests that share a connection', () => {
     expect(sockets).toHaveLength(3);
   });
 
-  it('show the certificate of now, and none when they are unnamed', async () => {
+  it('present the current certificate, or none with tls: unnamed', async () => {
     const { address } = await serve(usual);
     const host = newHost();
     expect(await read(host, address, '/')).toBe('first');
@@ -154,15 +154,12 @@ describe('requests that share a connection', () => {
     expect(await read(host, address, '/')).toBe('second');
   });
 
-  it.each(['mutual', 'unnamed'] as const)(
-    'are not fooled by a server of another authority: %s',
-    async (tls) => {
-      const { address } = await serve(usual, foreign);
-      await expect(open(newHost(), address, '/', { tls })).rejects.toMatchObject({ code: 'EUNTRUSTED' });
-    },
-  );
+  it.each(['mutual', 'unnamed'] as const)('reject a server from another CA: %s', async (tls) => {
+    const { address } = await serve(usual, foreign);
+    await expect(open(newHost(), address, '/', { tls })).rejects.toMatchObject({ code: 'EUNTRUSTED' });
+  });
 
-  it('go by HTTP/1.1 to a server that knows no other, which is asked once', async () => {
+  it('fall back to HTTP/1.1 after probing a server without HTTP/2 once', async () => {
     const { address, sockets } = await listen(
       createHttp1Server(first, ({ httpVersion }, response) => response.end(httpVersion)),
     );
@@ -171,13 +168,13 @@ describe('requests that share a connection', () => {
     expect(sockets).toHaveLength(2);
   });
 
-  it('are refused where nobody listens, so that another server may be tried', async () => {
+  it('fail with ECONNREFUSED if nothing listens, so that another server can be tried', async () => {
     await expect(open(newHost(), { host: '127.0.0.1', port: 1 }, '/')).rejects.toMatchObject({
       code: 'ECONNREFUSED',
     });
   });
 
-  it('fail alone for a header that cannot be', async () => {
+  it('fail individually on an invalid header', async () => {
     const { address } = await serve(usual);
     const host = newHost();
     const request = { method: 'GET', path: '/', headers: { connection: 'close' }, body: emptyBytes };
@@ -186,7 +183,7 @@ describe('requests that share a connection', () => {
     expect(await read(host, address, '/')).toBe('first');
   });
 
-  it('go by themselves when their head is long, and leave the others alone', async () => {
+  it('use their own connection if their head is large, without affecting the others', async () => {
     const { address } = await serve(usual, { allowHTTP1: true });
     const host = newHost();
     await open(host, address, '/for-ever');
@@ -194,7 +191,7 @@ describe('requests that share a connection', () => {
     expect(await read(host, address, '/')).toBe('first');
   });
 
-  it('are given up alone, and the server hears of it', async () => {
+  it('are cancelled individually, and the server is notified', async () => {
     const left = deferred<number>();
     const { address, sockets } = await serve((request, response) => {
       if (request.url === '/for-ever')
@@ -212,9 +209,9 @@ describe('requests that share a connection', () => {
   });
 
   it.each([
-    ['its connection is closed', ({ sockets }: Listening) => sockets[0]!.destroy()],
-    ['its connection is reset', ({ sockets }: Listening) => sockets[0]!.resetAndDestroy()],
-  ])('take no answer for whole when %s, and connect again', async (_, cut) => {
+    ['the connection is closed', ({ sockets }: Listening) => sockets[0]!.destroy()],
+    ['the connection is reset', ({ sockets }: Listening) => sockets[0]!.resetAndDestroy()],
+  ])('fail instead of returning a truncated response when %s, and reconnect', async (_, cut) => {
     const server = await serve(usual);
     const host = newHost();
     const unanswered = open(host, server.address, '/never');
@@ -225,7 +222,7 @@ describe('requests that share a connection', () => {
     expect(await read(host, server.address, '/')).toBe('first');
   });
 
-  it('end on a connection that the server sends away, while new ones get another', async () => {
+  it('finish on a connection that received GOAWAY, while new ones use another', async () => {
     const begun = deferred<Http2ServerResponse>();
     const { address, sockets } = await serve((request, response) => {
       if (request.url === '/for-ever') {
@@ -242,7 +239,7 @@ describe('requests that share a connection', () => {
     expect(sockets).toHaveLength(2);
   });
 
-  it('leave a connection that has fallen silent', async () => {
+  it('abandon a connection that has gone silent', async () => {
     const server = await serve(usual);
     const way = await listen(
       createServer((socket) => socket.pipe(connect(server.address).on('error', () => {})).pipe(socket)),
@@ -258,7 +255,7 @@ describe('requests that share a connection', () => {
     expect(await read(host, way.address, '/')).toBe('first');
   });
 
-  it('keep a process alive until they are answered, and no longer', () => {
+  it('keep the process alive only until they are answered', () => {
     const script = `
       import { createSecureServer } from 'node:http2';
       import { createOsPlatform } from './src/platform/os/os-platform.ts';

@@ -136,7 +136,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
     };
 
     describe('http', () => {
-      it('goes on in another protocol when both sides agree', () =>
+      it('upgrades to another protocol when both sides agree', () =>
         inWorld(async ({ a, b, hostB }) => {
           const listener = await b.network.http.serve(
             { host: hostB, port: 0 },
@@ -220,7 +220,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
         }),
       );
 
-      it('answers many requests at once, each its own', () =>
+      it('returns the right response to each of many concurrent requests', () =>
         inWorld(async ({ a, b, hostB }) => {
           const listener = await b.network.http.serve(
             { host: hostB, port: 0 },
@@ -242,7 +242,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           await listener.close();
         }));
 
-      it('streams a body chunk by chunk while the handler still makes it', () =>
+      it('streams a body while the handler is still producing it', () =>
         inWorld(async ({ a, b, hostB }) => {
           const goOn = deferred<void>();
           async function* body(): AsyncGenerator<Uint8Array> {
@@ -265,7 +265,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           await listener.close();
         }));
 
-      it('slows the maker of a body down to the speed of its reader', () =>
+      it("applies backpressure to a body's producer", () =>
         inWorld(async ({ a, b, hostB }) => {
           let made = 0;
           async function* body(): AsyncGenerator<Uint8Array> {
@@ -285,7 +285,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           await listener.close();
         }));
 
-      it('tells the body when the client leaves, also while it has nothing to say', () =>
+      it("closes the body's iterator when the client disconnects, even while it is idle", () =>
         inWorld(async ({ a, b, hostB }) => {
           const left = deferred<void>();
           const silent: AsyncIterable<Uint8Array> = {
@@ -316,7 +316,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
         }));
 
       it.each(['none', 'asked', 'required'] as const)(
-        'knows and lets in whom a listener with certificates of its own wants: clients’ are %s',
+        'authenticates clients on a listener with its own certificates (client certificates: %s)',
         (clientCertificates) =>
           inWorld(async ({ a, b, hostB, tlsB }) => {
             const accepted: ByteStream[] = [];
@@ -337,26 +337,26 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
                 stream = await a.network.streams.connect(listener.address, received, { tls, protocol: 'h2' });
               } catch (error) {
                 expect(error).toBeInstanceOf(NetworkError);
-                return 'turned away';
+                return 'rejected';
               }
               stream.write(encodeUtf8('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'));
               // In TLS 1.3, a client learns only after the handshake that a certificate was required.
               while (received.text === '' && !received.hasEnded && !received.hasClosed)
                 await a.clock.sleep(5);
               stream.destroy();
-              if (received.text === '') return 'turned away';
+              if (received.text === '') return 'rejected';
               return accepted[before]!.identity?.user ?? 'nobody';
             };
             const wanted = clientCertificates !== 'none';
             expect(await attempt('mutual')).toBe(wanted ? 'a' : 'nobody');
             const nameless = await attempt({ ca: tlsB.ca, cert: '', key: '' });
-            expect(nameless).toBe(clientCertificates === 'required' ? 'turned away' : 'nobody');
+            expect(nameless).toBe(clientCertificates === 'required' ? 'rejected' : 'nobody');
             expect(accepted).toHaveLength(clientCertificates === 'required' ? 1 : 2);
             await listener.close();
           }),
       );
 
-      it('says which authority vouches for a client, where it believes several', () =>
+      it("reports which of several trusted CAs signed a client's certificate", () =>
         inWorld(async ({ a, stranger, b, hostB, tlsB, strangersCa }) => {
           const seen: (Identity | undefined)[] = [];
           const ask = async (otherAuthorities?: ServerTls['otherAuthorities']): Promise<void> => {
@@ -387,7 +387,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           ]);
         }));
 
-      describe.each(['none', 'mutual'] as const)('with HTTP/2 beside HTTP/1.1, TLS %s', (tls) => {
+      describe.each(['none', 'mutual'] as const)('with HTTP/2 alongside HTTP/1.1, TLS %s', (tls) => {
         const serveBoth = async ({ b, hostB }: NetworkWorld) => {
           const accepted = deferred<ByteStream>();
           const atB = new Received();
@@ -407,7 +407,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
         const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
         const protocol = 'h2';
 
-        it('hands a connection that begins with the preface over whole, and answers others', () =>
+        it('diverts a connection that starts with the preface, and serves the others', () =>
           inWorld(async (world) => {
             const { a } = world;
             const { accepted, atB, listener } = await serveBoth(world);
@@ -430,7 +430,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
             await listener.close();
           }));
 
-        it('knows the preface in pieces, and gives none of it twice', () =>
+        it('detects a preface that arrives in pieces, without duplicating any bytes', () =>
           inWorld(async (world) => {
             const { a } = world;
             const { accepted, atB, listener } = await serveBoth(world);
@@ -450,7 +450,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
             await listener.close();
           }));
 
-        it('breaks these connections too when the listener closes', () =>
+        it('closes diverted connections when the listener closes', () =>
           inWorld(async (world) => {
             const { a } = world;
             const { accepted, atB, listener } = await serveBoth(world);
@@ -463,7 +463,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           }));
       });
 
-      it('tells the handler when the client leaves before it has its answer, and not when it has it', () =>
+      it('notifies the handler only if the client disconnects before the response is complete', () =>
         inWorld(async ({ a, b, hostB }) => {
           const asked = deferred<AbortSignal>();
           const left = deferred<void>();
@@ -492,7 +492,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           await listener.close();
         }));
 
-      it('breaks the body at the reader when the server goes away', () =>
+      it("fails the reader's body when the server goes away", () =>
         inWorld(async ({ a, b, hostB }) => {
           async function* body(): AsyncGenerator<Uint8Array> {
             yield encodeUtf8('one');
@@ -509,7 +509,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           expect(await reading).toBe('ECONNRESET');
         }));
 
-      it('fails with the right code: nobody there, no answer in time, aborted', () =>
+      it('reports the right code for a refused connection, a timeout and an abort', () =>
         inWorld(async (world) => {
           const { a, b, hostB } = world;
           const dead = await deadAddress(world);
@@ -534,7 +534,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           await listener.close();
         }));
 
-      it('refuses an address that is taken, and frees it on close', () =>
+      it('rejects an address that is in use, and frees it on close', () =>
         inWorld(async ({ a, hostA }) => {
           const { http } = a.network;
           const handle = async (): Promise<HttpResponse> => text('');
@@ -564,7 +564,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
         return { linkA, inboxA, linkB: await accepted.promise, inboxB, listener };
       };
 
-      it('knows who is at the other end', () =>
+      it('reports the identity of each peer', () =>
         inWorld(async (world) => {
           const { linkA, linkB, listener } = await connected(world);
           expect(linkB.identity).toEqual({ user: 'a', groups: ['drydock:hosts'] });
@@ -598,7 +598,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           await listener.close();
         }));
 
-      it('keeps the order both ways, with messages from the first turn on', () =>
+      it('preserves order in both directions, including messages sent immediately', () =>
         inWorld(async ({ a, b, hostB }) => {
           const inboxB = new Inbox();
           const listener = await b.network.links.listen({ host: hostB, port: 0 }, (link) => {
@@ -617,7 +617,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           await listener.close();
         }));
 
-      it('tells both ends of a close, once, and never inside the call', () =>
+      it('reports a close to both ends exactly once, and never synchronously', () =>
         inWorld(async (world) => {
           const { linkA, inboxA, inboxB, listener } = await connected(world);
           linkA.close();
@@ -638,7 +638,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           await inboxB.whenClosed();
         }));
 
-      it('is refused where nobody listens', () =>
+      it('fails with ECONNREFUSED if nothing listens', () =>
         inWorld(async (world) => {
           const dead = await deadAddress(world);
           expect(await codeOf(world.a.network.links.connect(dead, new Inbox()))).toBe('ECONNREFUSED');
@@ -676,7 +676,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           await listener.close();
         }));
 
-      it('asks a fast writer to wait for a paused reader, and delivers all after it resumes', () =>
+      it('applies backpressure while the reader is paused, and delivers everything after it resumes', () =>
         inWorld(async (world) => {
           const { streamA, streamB, atB, listener } = await connected(world);
           streamB.pause();
@@ -698,7 +698,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           await listener.close();
         }));
 
-      it('has no more use for an array when it says so', () =>
+      it('lets the writer reuse an array once isWrittenOut is true', () =>
         inWorld(async (world) => {
           const { streamA, streamB, atB, listener } = await connected(world);
           streamB.pause();
@@ -719,7 +719,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           await listener.close();
         }));
 
-      it('tells both ends when one breaks it', () =>
+      it('notifies both ends when one destroys the stream', () =>
         inWorld(async (world) => {
           const { streamA, atA, atB, listener } = await connected(world);
           streamA.destroy();
@@ -730,7 +730,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           await listener.close();
         }));
 
-      it('is refused where nobody listens', () =>
+      it('fails with ECONNREFUSED if nothing listens', () =>
         inWorld(async (world) => {
           const dead = await deadAddress(world);
           expect(await codeOf(world.a.network.streams.connect(dead, new Received()))).toBe('ECONNREFUSED');

@@ -55,7 +55,7 @@ const platformWith = (tls: TlsMaterial) => createOsPlatform({ hostname: 'test', 
 const silence: LinkEvents = { message() {}, closed() {} };
 
 describe('certificates', () => {
-  it('are made, kept readable by their user alone, and loaded again', async () => {
+  it('are issued, saved with owner-only keys and loaded again', async () => {
     const loaded = await loadAuthority(`${folder}/ca`);
     const again = await issueCertificate(loaded, host);
     await saveTlsMaterial(`${folder}/pki`, again);
@@ -67,7 +67,7 @@ describe('certificates', () => {
     expect(await readdir(`${folder}/pki`)).toEqual(['ca.crt', 'host.crt', 'host.key']);
   });
 
-  it('come from one authority per folder', async () => {
+  it('come from exactly one CA per directory', async () => {
     await expect(createAuthority(`${folder}/ca`)).rejects.toMatchObject({
       name: 'DiskError',
       code: 'EEXIST',
@@ -108,13 +108,13 @@ describe('HTTP over mutual TLS', () => {
       socket.once('close', () => resolve(answer));
     });
 
-  it('takes CN as the user and O as the groups', async () => {
+  it('uses the CN as the user and O as the groups', async () => {
     const client = platformWith(await issueCertificate(authority, { ...host, commonName: 'kim', hosts: [] }));
     await client.network.http.request(listener.address, get, { tls: 'mutual' });
     expect(seen!.identity).toEqual({ user: 'kim', groups: ['drydock:hosts', 'more'] });
   });
 
-  it('still knows the client when a later connection resumes its TLS session', async () => {
+  it('still identifies the client when a later connection resumes its TLS session', async () => {
     const users: (string | undefined)[] = [];
     const closing = await platformWith(material).network.http.serve(
       here,
@@ -133,17 +133,17 @@ describe('HTTP over mutual TLS', () => {
     await closing.close();
   });
 
-  it('serves a client without a certificate, who is then nobody', async () => {
+  it('serves a client without a certificate, which has no identity', async () => {
     expect(await askAs({})).toContain('200 OK');
     expect(seen!.identity).toBeUndefined();
   });
 
-  it('does not believe a certificate of another authority', async () => {
+  it('does not trust a certificate from another CA', async () => {
     expect(await askAs({ cert: foreign.cert, key: foreign.key })).toContain('200 OK');
     expect(seen!.identity).toBeUndefined();
   });
 
-  it('says of an authority that is there twice that both vouch', async () => {
+  it('reports both names of a CA that is configured twice', async () => {
     const twice = await platformWith(material).network.http.serve(
       here,
       async (request) => {
@@ -157,15 +157,15 @@ describe('HTTP over mutual TLS', () => {
     await twice.close();
   });
 
-  it('speaks TLS 1.3 only', async () => {
+  it('accepts only TLS 1.3', async () => {
     await expect(askAs({ maxVersion: 'TLSv1.2' })).rejects.toThrow('protocol version');
   });
 
-  it('is not fooled by a server of another authority', async () => {
+  it('rejects a server from another CA', async () => {
     const impostor = await platformWith(foreign).network.http.serve(
       here,
       async () => {
-        throw new Error('must not be asked');
+        throw new Error('must not be called');
       },
       { tls: 'mutual' },
     );
@@ -174,7 +174,7 @@ describe('HTTP over mutual TLS', () => {
     await impostor.close();
   });
 
-  it('says what is missing on a host without a certificate', async () => {
+  it('fails with EUNTRUSTED on a host without a certificate', async () => {
     const { http, links } = createOsPlatform({ hostname: 'bare' }).network;
     const missing = { name: 'NetworkError', code: 'EUNTRUSTED' };
     await expect(http.request(listener.address, get, { tls: 'mutual' })).rejects.toMatchObject(missing);
@@ -197,13 +197,13 @@ describe('plain HTTP', () => {
     return answer;
   }
 
-  it('hangs up on who wants another protocol while an answer is still due', async () => {
+  it('closes the connection on an upgrade request while an earlier response is pending', async () => {
     const head = 'GET / HTTP/1.1\r\nhost: a\r\n';
     const text = `${head}\r\n${head}connection: upgrade\r\nupgrade: websocket\r\n\r\n`;
     expect(await exchange(text, () => new Promise(() => {}))).toBe('');
   });
 
-  it('takes headers that are called like what every object has', async () => {
+  it('accepts headers that are named like Object properties', async () => {
     const text = 'GET / HTTP/1.0\r\n__proto__: a\r\nconstructor: b\r\nConstructor: c\r\n\r\n';
     const answer = await exchange(text, async ({ repeated }) => ({
       status: 200,
@@ -213,7 +213,7 @@ describe('plain HTTP', () => {
     expect(answer).toContain('repeated: {"constructor":["b","c"]}');
   });
 
-  it('answers 413 to a body above the limit, and takes one at the limit', async () => {
+  it('responds with 413 to a body above the limit, and accepts one at the limit', async () => {
     const { http } = platformWith(material).network;
     const listener = await http.serve(
       here,
@@ -237,8 +237,8 @@ describe('plain HTTP', () => {
   });
 });
 
-describe('a body that fails under way', () => {
-  it('breaks at the client too, without stopping the server', async () => {
+describe('a body that fails while streaming', () => {
+  it('also fails at the client, without stopping the server', async () => {
     const { http } = platformWith(material).network;
     async function* body(): AsyncGenerator<Uint8Array> {
       yield new Uint8Array(3);
@@ -257,7 +257,7 @@ describe('a body that fails under way', () => {
 });
 
 describe('links', () => {
-  it('refuse whoever has no certificate of our authority', async () => {
+  it('reject a peer without a certificate from our CA', async () => {
     const listener = await platformWith(material).network.links.listen(here, () => {
       throw new Error('must not be accepted');
     });
@@ -277,7 +277,7 @@ describe('links', () => {
     await listener.close();
   });
 
-  it('break within the bound when the other side falls silent', { timeout: 15_000 }, async () => {
+  it('close within the limit when the peer goes silent', { timeout: 15_000 }, async () => {
     const { links, streams } = platformWith(material).network;
     const listener = await links.listen(here, () => silence);
     // A relay that can drop all traffic, like a host that lost power.
@@ -305,7 +305,7 @@ describe('links', () => {
 });
 
 describe('links between threads', () => {
-  it('carry messages in order, count what is not taken yet, and close both ends', async () => {
+  it('carry messages in order, count unread bytes and close both ends', async () => {
     const { port1, port2 } = new MessageChannel();
     const received: unknown[] = [];
     const all = deferred<void>();
@@ -344,7 +344,7 @@ describe('locks', () => {
     expect(await readdir(directory)).toEqual(['LOCK.2']);
   });
 
-  it('go to one of many who ask at once', async () => {
+  it('are granted to exactly one of many concurrent callers', async () => {
     const directory = await mkdtemp(`${folder}/lock-`);
     await writeFile(`${directory}/LOCK.11`, `${process.pid} 123\n`);
     const results = await Promise.allSettled(Array.from({ length: 8 }, () => disk.lock(directory)));
@@ -355,7 +355,7 @@ describe('locks', () => {
     expect(await readdir(directory)).toEqual(['LOCK.12']);
   });
 
-  it('of a dead process are taken over, also when its pid lives on as another process', async () => {
+  it('of a dead process are taken over, even if its PID was reused', async () => {
     const directory = await mkdtemp(`${folder}/lock-`);
     const child = spawn('true');
     await new Promise((resolve) => child.once('close', resolve));
@@ -370,7 +370,7 @@ describe('locks', () => {
     await lock.release();
   });
 
-  it('that are not ours are left alone', async () => {
+  it('in an unknown format are left unchanged', async () => {
     const directory = await mkdtemp(`${folder}/lock-`);
     await writeFile(`${directory}/LOCK.1`, 'something else\n');
     await expect(disk.lock(directory)).rejects.toMatchObject({ code: 'ELOCKED' });
@@ -388,7 +388,7 @@ describe('processes', () => {
       output: (_stream, bytes) => output(decodeUtf8(bytes)),
     });
 
-  it('end even if a grandchild keeps their output open', async () => {
+  it('exit even if a grandchild keeps their output open', async () => {
     const started = performance.now();
     const child = await spawnShell('sleep 20 & exit 4');
     expect(await child.exited).toEqual({ exitCode: 4 });
@@ -396,7 +396,7 @@ describe('processes', () => {
     process.kill(-child.pid, 'SIGKILL');
   });
 
-  it('take their whole group with them', async () => {
+  it('are killed together with their whole process group', async () => {
     let text = '';
     const said = deferred<void>();
     const child = await spawnShell('sleep 30 & echo $!; wait', (more) => {
@@ -413,7 +413,7 @@ describe('processes', () => {
     expect(await processes.isAlive(grandchild, '')).toBe(false);
   });
 
-  it('are looked up on the PATH they are given, not on ours', async () => {
+  it('are looked up on the given PATH, not on ours', async () => {
     const spec = { environment: { PATH: folder }, workingDirectory: folder, output() {} };
     await expect(processes.spawn({ ...spec, command: ['true'] })).rejects.toThrow(
       `no such program on PATH "${folder}"`,
@@ -422,7 +422,7 @@ describe('processes', () => {
     expect(await (await processes.spawn({ ...spec, command: ['mine'] })).exited).toEqual({ exitCode: 7 });
   });
 
-  it('need an existing folder and an executable program', async () => {
+  it('require an existing working directory and an executable program', async () => {
     await writeFile(`${folder}/plain`, 'text', { mode: 0o644 });
     const spec = { environment: { PATH: '/usr/bin:/bin' }, workingDirectory: folder, output() {} };
     await expect(processes.spawn({ ...spec, command: [`${folder}/plain`] })).rejects.toMatchObject({
@@ -435,7 +435,7 @@ describe('processes', () => {
 });
 
 describe('the console logger', () => {
-  it('writes lines or JSON, with fields, from its level up', () => {
+  it('writes text or JSON lines with fields, at or above its level', () => {
     const lines: string[] = [];
     const write = (line: string): void => void lines.push(line);
     const text = new ConsoleLogger({ write }).with({ host: 'a', none: undefined });

@@ -79,7 +79,7 @@ export function processesCompliance(name: string, make: () => Promise<ProcessesW
         expect(child.text).toBe('ahoy\n');
       }));
 
-    it('signals it, and reports the signal as a shell does', () =>
+    it('signals the program, and reports the signal as a shell does', () =>
       inWorld(async (world) => {
         const started = await start(world, { does: 'run' });
         await untilStarted(world, started);
@@ -90,7 +90,7 @@ export function processesCompliance(name: string, make: () => Promise<ProcessesW
         expect(await world.processes.isAlive(started.child.pid, started.child.startId)).toBe(false);
       }));
 
-    it('kills what ignores SIGTERM', () =>
+    it('kills a program that ignores SIGTERM', () =>
       inWorld(async (world) => {
         const started = await start(world, { does: 'ignore-sigterm' });
         await untilStarted(world, started);
@@ -114,7 +114,7 @@ export function processesCompliance(name: string, make: () => Promise<ProcessesW
         await world.processes.signal(pid, startId, 'SIGKILL');
       }));
 
-    it('tells what a group uses, while there is one', () =>
+    it("reports a process group's resource usage while it exists", () =>
       inWorld(async (world) => {
         const started = await start(world, { does: 'run' });
         await untilStarted(world, started);
@@ -127,7 +127,7 @@ export function processesCompliance(name: string, make: () => Promise<ProcessesW
         expect((await world.processes.usage([pid])).size).toBe(0);
       }));
 
-    it('refuses a program that does not exist', () =>
+    it('rejects a program that does not exist', () =>
       inWorld(async (world) => {
         const spec = { ...specOf(world, { does: 'run' }), command: ['no-such-program'] as const };
         const failure = await world.processes.spawn(spec).catch((error: unknown) => error);
@@ -136,7 +136,7 @@ export function processesCompliance(name: string, make: () => Promise<ProcessesW
         expect((failure as ProcessError).message).toContain('no-such-program');
       }));
 
-    it('keeps what a launched program says, and how it ends, for whoever comes later', () =>
+    it("stores a launched program's output and exit code for a later reader", () =>
       inWorld(async (world) => {
         const { processes } = world;
         const spec = specOf(world, { does: 'exit', code: 3, stdout: 'out\n', stderr: 'err' });
@@ -153,7 +153,7 @@ export function processesCompliance(name: string, make: () => Promise<ProcessesW
         found.release();
       }));
 
-    it('tells of output, and how a signal ended a launched program', () =>
+    it("reports a launched program's output and its termination by a signal", () =>
       inWorld(async (world) => {
         const { processes } = world;
         const launched = await processes.launch({
@@ -173,7 +173,7 @@ export function processesCompliance(name: string, make: () => Promise<ProcessesW
         launched.release();
       }));
 
-    it('finds nothing where nothing was launched, and launches no program that does not exist', () =>
+    it('finds nothing if nothing was launched, and does not launch a missing program', () =>
       inWorld(async (world) => {
         const { processes, directory } = world;
         const spec = { ...specOf(world, { does: 'run' }), folder: directory };
