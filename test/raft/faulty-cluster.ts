@@ -4,7 +4,7 @@ import type { Ready } from '../../src/raft/ready.ts';
 import type { ConfChange, ConfChangeV2, ConfState, MemberId } from '../../src/raft/types.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { TestMember, generator, ids } from './network.ts';
-import { Witness } from './safety-checker.ts';
+import { SafetyChecker } from './safety-checker.ts';
 
 /**
  * Reports whether a member votes in either majority. A leader that an explicit joint change removes stays
@@ -43,8 +43,8 @@ const moves = [
 
 type Move = (typeof moves)[number][0];
 
-function moveOf(dice: number): Move {
-  let left = dice;
+function moveOf(roll: number): Move {
+  let left = roll;
   for (const [move, weight] of moves) {
     if (left < weight) return move;
     left -= weight;
@@ -57,9 +57,9 @@ function moveOf(dice: number): Move {
  * crashes during writes, partitions and conf changes. Each step has its own seed, so that a run stays similar
  * when shrinking removes steps.
  */
-export class World {
+export class FaultyCluster {
   #random: (bound: number) => number;
-  readonly witness: Witness;
+  readonly checker: SafetyChecker;
   readonly #members: TestMember[];
   /** The Readys whose disk write is in progress. */
   readonly #writing = new Map<MemberId, Ready>();
@@ -69,13 +69,13 @@ export class World {
   readonly #async: boolean;
   #inFlight: Message[] = [];
   /** Messages that are held back and delivered much later. */
-  readonly #aside: Message[] = [];
+  readonly #delayed: Message[] = [];
   #isolated: MemberId | undefined;
   #count = 0;
   /** The run's parameters: disk speed, clock speed, and whether conf changes are frequent. */
   readonly #stepsPerWrite: number;
   readonly #ticksPerTick: number;
-  readonly #restless: boolean;
+  readonly #hasFrequentConfChanges: boolean;
   /** New leaders whose writes are still in progress. */
   readonly #leading = new Set<MemberId>();
 
@@ -84,14 +84,14 @@ export class World {
     this.#async = this.#chance(2);
     this.#stepsPerWrite = this.#pick([1, 1, 4, 10]);
     this.#ticksPerTick = this.#pick([1, 1, 2, 5]);
-    this.#restless = this.#chance(3);
-    const founders = ids(...this.#pick([[1], [1, 2], [1, 2, 3], [1, 2, 3], [1, 2, 3, 4, 5]]));
+    this.#hasFrequentConfChanges = this.#chance(3);
+    const initialVoters = ids(...this.#pick([[1], [1, 2], [1, 2, 3], [1, 2, 3], [1, 2, 3, 4, 5]]));
     const maxSize = this.#chance(2) ? 60 : 1 << 20;
     const options = {
       electionTicks: 5,
       preVote: this.#chance(2),
       checkQuorum: this.#chance(2),
-      ...(founders.length === 5 && { roundTicksMax: 5 }),
+      ...(initialVoters.length === 5 && { roundTicksMax: 5 }),
       maxSizePerMessageBytes: maxSize,
       inflightMessagesMax: this.#chance(2) ? 2 : 64,
       ...(this.#chance(3) && { inflightBytesMax: maxSize + 40 }),
@@ -103,11 +103,11 @@ export class World {
       randomInteger: generator(seed + 1),
     };
     this.#members = ids(1, 2, 3, 4, 5, 6).map((member) =>
-      founders.includes(member)
-        ? new TestMember(member, { ...options, voters: founders, bootstrap: true })
+      initialVoters.includes(member)
+        ? new TestMember(member, { ...options, voters: initialVoters, bootstrap: true })
         : new TestMember(member, options),
     );
-    this.witness = new Witness(this.#members);
+    this.checker = new SafetyChecker(this.#members);
   }
 
   #chance(oneIn: number): boolean {
@@ -118,12 +118,12 @@ export class World {
     return values[this.#random(values.length)]!;
   }
 
-  step(dice: number): void {
-    this.#random = generator(dice);
+  step(roll: number): void {
+    this.#random = generator(roll);
     this.#count++;
     const member = this.#pick(this.#members);
     this.#move(moveOf(this.#random(1000)), member);
-    this.witness.look(member);
+    this.checker.checkMember(member);
   }
 
   #move(move: Move, member: TestMember): void {
@@ -140,19 +140,19 @@ export class World {
         for (let i = 0; i < this.#ticksPerTick; i++) node.tick();
         return;
       case 'propose':
-        if (this.#restless && this.#chance(4)) this.#proposeConfChange(member);
+        if (this.#hasFrequentConfChanges && this.#chance(4)) this.#proposeConfChange(member);
         if (this.#chance(8)) node.proposeAll([encodeUtf8(`p${this.#count}`), encodeUtf8('and another')]);
         else member.propose(`p${this.#count}`);
         return;
       case 'read':
-        this.witness.reads(`r${this.#count}`);
+        this.checker.recordRead(`r${this.#count}`);
         node.readIndex(`r${this.#count}`);
         return;
       case 'setAside':
-        if (this.#inFlight.length > 0) this.#aside.push(...this.#takeOne());
+        if (this.#inFlight.length > 0) this.#delayed.push(...this.#takeOne());
         return;
       case 'bringBack':
-        if (this.#aside.length > 0) this.#inFlight.unshift(this.#pick(this.#aside));
+        if (this.#delayed.length > 0) this.#inFlight.unshift(this.#pick(this.#delayed));
         return;
       case 'proposeConfChange':
         return this.#proposeConfChange(member);
@@ -198,7 +198,7 @@ export class World {
     const member = this.#members.find(({ id }) => id === message.to);
     if (member === undefined) return;
     member.node.step(message);
-    this.witness.look(member);
+    this.checker.checkMember(member);
   }
 
   #beginWrite(member: TestMember): void {
@@ -209,7 +209,7 @@ export class World {
       if (ready.append !== undefined) queueOf(this.#appends, member.id).push(ready.append);
       if (ready.apply !== undefined) queueOf(this.#applies, member.id).push(ready.apply);
       if (ready.softState?.role === 'leader') this.#leading.add(member.id);
-      this.witness.serves(ready);
+      this.checker.checkReads(ready);
       return;
     }
     this.#writing.set(member.id, ready);
@@ -223,33 +223,33 @@ export class World {
     const applyFirst = appends[0]?.snapshot !== undefined || this.#chance(2);
     if (applies.length > 0 && (applyFirst || appends.length === 0)) {
       const apply = applies.shift()!;
-      this.witness.applies(member, apply.entries);
+      this.checker.checkApply(member, apply.entries);
       member.applyAsync(apply);
       return;
     }
     const append = appends.shift();
     if (append === undefined) return;
-    this.witness.appends(member, append);
+    this.checker.checkAppend(member, append);
     this.#inFlight.push(...member.write(append));
-    this.witness.changesOneByOne(member);
-    if (appends.length === 0 && this.#leading.delete(member.id)) this.witness.completes(member);
+    this.checker.checkSingleConfChange(member);
+    if (appends.length === 0 && this.#leading.delete(member.id)) this.checker.checkLeaderCompleteness(member);
   }
 
   #endWrite(member: TestMember): void {
-    this.witness.look(member);
+    this.checker.checkMember(member);
     if (this.#async) return this.#advanceThread(member);
     const ready = this.#writing.get(member.id);
     if (ready === undefined) return;
     this.#writing.delete(member.id);
-    this.witness.appends(member, ready);
+    this.checker.checkAppend(member, ready);
     member.persist(ready);
-    this.witness.changesOneByOne(member);
-    if (ready.softState?.role === 'leader') this.witness.completes(member);
+    this.checker.checkSingleConfChange(member);
+    if (ready.softState?.role === 'leader') this.checker.checkLeaderCompleteness(member);
     this.#inFlight.push(...ready.messages);
-    this.witness.applies(member, ready.committedEntries);
+    this.checker.checkApply(member, ready.committedEntries);
     member.apply(ready);
     member.node.advance();
-    this.witness.serves(ready);
+    this.checker.checkReads(ready);
   }
 
   #proposeConfChange(member: TestMember): void {
@@ -274,7 +274,7 @@ export class World {
     const write = this.#async ? queueOf(this.#appends, id)[0] : this.#writing.get(id);
     const written = write !== undefined && this.#chance(2);
     if (written) {
-      this.witness.appends(member, write);
+      this.checker.checkAppend(member, write);
       member.persist(write);
     }
     this.#writing.delete(id);
@@ -284,13 +284,13 @@ export class World {
     const replaced = written && write.snapshot !== undefined;
     if (!replaced && this.#chance(2)) member.restart();
     else member.restartFromSnapshot();
-    this.witness.restarts(member);
+    this.checker.checkRestart(member);
   }
 
   /** Clears all faults, and requires a leader to emerge and all its members to catch up. */
-  calm(): void {
+  healAndConverge(): void {
     this.#isolated = undefined;
-    this.#aside.length = 0;
+    this.#delayed.length = 0;
     for (let round = 0; round < 2000; round++) {
       this.#random = generator(round);
       for (const member of this.#members) {
@@ -302,7 +302,7 @@ export class World {
           this.#beginWrite(member);
           for (let j = 0; j < (this.#async ? 4 : 1); j++) this.#endWrite(member);
         }
-        this.witness.look(member);
+        this.checker.checkMember(member);
       }
       for (const message of this.#inFlight.splice(0)) this.#deliver(message);
       if (this.#converged()) return;

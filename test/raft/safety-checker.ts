@@ -10,7 +10,7 @@ import type { TestMember } from './network.ts';
  * Checks the safety properties of Raft's figure 3, and the guarantees that a driver relies on, over a whole
  * run.
  */
-export class Witness {
+export class SafetyChecker {
   readonly #members: readonly TestMember[];
   readonly #leaders = new Map<Term, MemberId>();
   readonly #entries = new Map<string, string>();
@@ -28,10 +28,10 @@ export class Witness {
   }
 
   /** Checks a member after each of its steps. */
-  look(member: TestMember): void {
+  checkMember(member: TestMember): void {
     member.node.checkInvariants();
     const { role, term, commit, confState } = member.node.status();
-    if (role === 'leader') this.#leads(member, term);
+    if (role === 'leader') this.#checkElectionSafety(member, term);
     const before = this.#commits.get(member.id);
     if (before !== undefined) {
       assert(
@@ -39,7 +39,7 @@ export class Witness {
         () => `${member.id} lowered its commit index from ${before.commit} to ${commit}`,
       );
       if (commit > before.commit && role === 'leader' && before.leads === term) {
-        this.#holdsMajority(commit, term, confState);
+        this.#checkDurableOnQuorum(commit, term, confState);
       }
     }
     this.#commits.set(member.id, { commit, leads: role === 'leader' ? term : undefined });
@@ -47,7 +47,7 @@ export class Witness {
   }
 
   /** Election safety: at most one leader per term. */
-  #leads(member: TestMember, term: Term): void {
+  #checkElectionSafety(member: TestMember, term: Term): void {
     const other = this.#leaders.get(term) ?? member.id;
     assert(other === member.id, () => `term ${term} has leaders ${other} and ${member.id}`);
     this.#leaders.set(term, member.id);
@@ -57,7 +57,7 @@ export class Witness {
    * Checks that what a leader commits is durable on a majority, or on both majorities of a joint
    * configuration.
    */
-  #holdsMajority(commit: Index, term: Term, { voters, votersOutgoing }: ConfState): void {
+  #checkDurableOnQuorum(commit: Index, term: Term, { voters, votersOutgoing }: ConfState): void {
     const holds = (voter: MemberId): boolean => {
       const { storage } = this.#members.find(({ id }) => id === voter)!;
       if (storage.firstIndex() > commit) return true;
@@ -74,7 +74,7 @@ export class Witness {
   }
 
   /** Checks that the durable commit index survived a crash. */
-  restarts(member: TestMember): void {
+  checkRestart(member: TestMember): void {
     const { commit } = member.storage.initialState().hardState;
     const now = member.node.status().commit;
     assert(now >= commit, () => `${member.id} restarted with commit ${now}, ${commit} was durable`);
@@ -85,7 +85,7 @@ export class Witness {
    * Checks log matching by induction: an (index, term) identifies one entry and the term of its predecessor.
    * Call it before the Ready's entries are stored.
    */
-  appends(member: TestMember, ready: Pick<Ready, 'snapshot' | 'entries'>): void {
+  checkAppend(member: TestMember, ready: Pick<Ready, 'snapshot' | 'entries'>): void {
     let previous: Term | undefined;
     for (const entry of ready.entries) {
       if (previous === undefined) {
@@ -105,7 +105,7 @@ export class Witness {
   }
 
   /** Checks state machine safety: only one entry is ever applied at each index. */
-  applies(member: TestMember, entries: readonly Entry[]): void {
+  checkApply(member: TestMember, entries: readonly Entry[]): void {
     for (const entry of entries) {
       const value = describeEntry(entry);
       const known = this.#committed.get(entry.index) ?? value;
@@ -119,7 +119,7 @@ export class Witness {
   }
 
   /** Checks leader completeness: a leader's log contains the entries committed in earlier terms. */
-  completes(leader: TestMember): void {
+  checkLeaderCompleteness(leader: TestMember): void {
     const { role, term } = leader.node.status();
     if (role !== 'leader') return;
     for (let at = leader.storage.firstIndex(); at <= this.appliedMax; at = index(at + 1)) {
@@ -137,7 +137,7 @@ export class Witness {
   }
 
   /** Checks that no log has two uncommitted conf changes (thesis §4.1). */
-  changesOneByOne(member: TestMember): void {
+  checkSingleConfChange(member: TestMember): void {
     const { storage } = member;
     const from = index(Math.max(this.commitMax + 1, storage.firstIndex()));
     if (from > storage.lastIndex()) return;
@@ -147,7 +147,7 @@ export class Witness {
     assert(changes <= 1, () => `${member.id} has ${changes} membership changes in flight`);
   }
 
-  reads(context: string): void {
+  recordRead(context: string): void {
     this.#reads.set(context, this.commitMax);
   }
 
@@ -155,7 +155,7 @@ export class Witness {
    * Checks linearizable reads: a read index covers everything committed before the read was requested (thesis
    * §6.4).
    */
-  serves({ readStates }: Pick<Ready, 'readStates'>): void {
+  checkReads({ readStates }: Pick<Ready, 'readStates'>): void {
     for (const { context, index } of readStates) {
       const needed = this.#reads.get(context)!;
       assert(index >= needed, () => `read ${context} got ${index}, but ${needed} was committed before it`);

@@ -2,7 +2,7 @@ import { array, assert, integer, property } from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { generator } from './network.ts';
-import { World } from './faulty-cluster.ts';
+import { FaultyCluster } from './faulty-cluster.ts';
 
 /** Set `SEEDS=5000` to run that many seeds instead of 80. */
 const seeds = Number(process.env['SEEDS'] ?? 80);
@@ -17,17 +17,17 @@ describe('Raft figure 3 under faults', () => {
   let readsServed = 0;
 
   function runSeed(seed: number): void {
-    const world = new World(seed);
+    const world = new FaultyCluster(seed);
     const random = generator(seed);
     let step = 0;
     try {
       for (; step < stepsPerRun; step++) world.step(random(2 ** 31));
-      world.calm();
+      world.healAndConverge();
     } catch (cause) {
       throw new Error(`seed ${seed}, step ${step}: ${String(cause)}`, { cause });
     }
-    applied += world.witness.appliedMax;
-    readsServed += world.witness.readsServed;
+    applied += world.checker.appliedMax;
+    readsServed += world.checker.readsServed;
   }
 
   for (let part = 0; part < 8; part++) {
@@ -57,9 +57,9 @@ describe('Raft figure 3 under faults', () => {
     () => {
       assert(
         property(anyNumber, array(anyNumber, { maxLength: 5000, size: 'max' }), (seed, choices) => {
-          const world = new World(seed);
+          const world = new FaultyCluster(seed);
           for (const choice of choices) world.step(choice);
-          world.calm();
+          world.healAndConverge();
         }),
         // Limit the time spent on shrinking.
         { numRuns: Math.max(50, seeds / 10), interruptAfterTimeLimit: timeoutMillis / 2 },

@@ -116,8 +116,8 @@ describe('thesis §3.10: leadership transfer', () => {
 
   it('aborts the transfer when another member starts a new term', () => {
     const network = transferring();
-    const ask = { type: 'MsgVote', from: id(2), to: id(1), term: term(2), transfer: false } as const;
-    network.node(1).step({ ...ask, index: index(1), logTerm: term(1) });
+    const request = { type: 'MsgVote', from: id(2), to: id(1), term: term(2), transfer: false } as const;
+    network.node(1).step({ ...request, index: index(1), logTerm: term(1) });
     expect(network.node(1).status()).toMatchObject({ role: 'follower', term: 2 });
     network.elect(1);
     expect(network.member(1).propose('a')).toBe('accepted');
