@@ -17,7 +17,7 @@ import type { Authority } from '../../src/platform/os/crypto/pki.ts';
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 
-/** An authority that `by` signed, or that vouches for itself. */
+/** Creates a CA that is signed by `by`, or self-signed. */
 async function authorityBy(name: string, by?: Authority): Promise<Authority> {
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
   const certificate = await X509CertificateGenerator.create({
@@ -64,7 +64,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-/** Who the server takes the client for on three connections in a row. */
+/** Returns the identities that the server sees on three consecutive connections. */
 async function askThrice(cert: string, key: string): Promise<readonly (Identity | undefined)[]> {
   seen.length = 0;
   const { http } = createOsPlatform({ hostname: 'client', tls: { ca: server.ca, cert, key } }).network;

@@ -12,15 +12,15 @@ import { networkCompliance } from './network.compliance.ts';
 import { processesCompliance } from './processes.compliance.ts';
 import type { DiskWorld, Program, World } from './worlds.ts';
 
-/** What stops a case that waits for something that never happens. */
+/** Stops a test that waits for something that never happens. */
 const caseMillisMax = 600_000;
 
 function newWorld(): SimulatedWorld {
-  // The cases themselves touch what simulated code may not.
+  // Disable the traps, because the tests themselves use APIs that simulated code may not.
   return new SimulatedWorld({ seed: 1, engine, loop: { traps: false } });
 }
 
-/** Turns the loop until the case settles. The case itself belongs to no host, so it outlives their crashes. */
+/** Runs the event loop until the test settles. The test belongs to no host, so it survives their crashes. */
 function driver(world: SimulatedWorld): World {
   return {
     run: async <T>(work: () => Promise<T>): Promise<T> => {

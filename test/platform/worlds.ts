@@ -7,17 +7,16 @@ import type { Processes } from '../../src/platform/processes.ts';
 import type { Random } from '../../src/platform/random.ts';
 
 /**
- * What the compliance suites need of a world, so that the same cases run against real hosts and
- * simulated ones. A case does everything that touches the world inside `run`, and lets time pass only
- * by the world's own clock.
+ * The environment of a compliance suite, which lets the same tests run against real and simulated hosts. A
+ * test does all its I/O inside `run`, and waits only on the world's clock.
  */
 export interface World {
   /**
-   * Runs `work` to its end. The real world just calls it; the simulated one turns its event loop until
-   * the promise settles, and rejects when nothing is left to do and it has not.
+   * Runs `work` to completion. The real world simply calls it. The simulated one runs its event loop until
+   * the promise settles, and rejects if it runs out of events first.
    */
   run<T>(work: () => Promise<T>): Promise<T>;
-  /** Gives back what the world holds: folders, listeners, children. */
+  /** Releases the world's directories, listeners and child processes. */
   close(): Promise<void>;
 }
 
@@ -29,46 +28,49 @@ export interface ClockWorld extends World {
 export interface DiskWorld extends World {
   readonly disk: Disk;
   readonly files: Files;
-  /** An existing, empty folder for the case. Its name is durable. */
+  /** An existing, empty and durable directory for the test. */
   readonly directory: string;
   /**
-   * Where the world can: power is lost at once and comes back. Returns the disk as the next life of
-   * the host sees it. What was not synced is lost, as far as this world can lose it.
+   * Simulates a power loss, if the world supports it, and returns the disk of the restarted host. Unsynced
+   * data may be lost.
    */
   readonly powerLoss?: () => Promise<Disk>;
 }
 
-/** Two hosts that reach each other, with certificates of one cluster: CN `a` resp. `b`, O `drydock:hosts`. */
+/**
+ * Two connected hosts with certificates from one cluster CA. Their CNs are `a` and `b`, and their O is
+ * `drydock:hosts`.
+ */
 export interface NetworkWorld extends World {
   readonly a: Platform;
   readonly b: Platform;
-  /** Names or addresses under which the hosts listen and are reached. */
+  /** The names or addresses on which the hosts listen. */
   readonly hostA: string;
   readonly hostB: string;
-  /** Of host B; in a world that encrypts nothing, any text. */
+  /** Host B's TLS material. It is arbitrary text in a world without encryption. */
   readonly tlsB: TlsMaterial;
-  /** A host whose certificate another authority signed, and that authority. */
+  /** A host whose certificate comes from another CA, and that CA. */
   readonly stranger: Platform;
   readonly strangersCa: string;
 }
 
-/** What a test program does, in words that both worlds can turn into a command. */
+/** The behaviour of a test program, which each world translates to a command. */
 export type Program =
-  /** Writes the texts, then ends with the code. */
+  /** Writes the output and exits with the code. */
   | { readonly does: 'exit'; readonly code: number; readonly stdout?: string; readonly stderr?: string }
-  /** Writes `started\n`, then runs until a signal ends it. */
+  /** Writes `started\n`, then runs until a signal kills it. */
   | { readonly does: 'run' }
-  /** As `run`, but SIGTERM does not end it. */
+  /** Like `run`, but ignores SIGTERM. */
   | { readonly does: 'ignore-sigterm' }
-  /** Writes the value of an environment variable and a newline, then ends with 0. */
+  /** Writes the value of an environment variable and a newline, then exits with 0. */
   | { readonly does: 'print-environment'; readonly variable: string };
 
 export interface ProcessesWorld extends World {
   readonly processes: Processes;
   readonly clock: Clock;
-  /** An existing folder to run programs in. */
+  /** An existing directory to run programs in. */
   readonly directory: string;
-  /** The environment programs need to be found. */
+  /** The environment that is needed to find the programs. */
   readonly environment: Readonly<Record<string, string>>;
   command(program: Program): readonly [string, ...string[]];
 }
