@@ -76,20 +76,20 @@ async function askThrice(cert: string, key: string): Promise<readonly (Identity 
   return [...seen];
 }
 
-it('are found behind a certificate between, also when a session is resumed', async () => {
+it('finds the CA through an intermediate certificate, even when a session is resumed', async () => {
   const { cert, key } = await issueCertificate(middle, user);
   const kim = { user: 'kim', groups: [], signedBy: ['proxies'] };
   expect(await askThrice(cert + middle.certificatePem, key)).toMatchObject([kim, kim, kim]);
 });
 
-it('are not those of certificates that a client sends along for nothing', async () => {
+it('ignores unrelated intermediates that a client sends', async () => {
   const { cert, key } = server;
   const fingerprint = new X509Certificate(cert).fingerprint256.replaceAll(':', '').toLowerCase();
   const kim = { user: 'kim', groups: [], fingerprint };
   expect(await askThrice(cert + middle.certificatePem, key)).toEqual([kim, kim, kim]);
 });
 
-it('are none for a certificate of somebody else', async () => {
+it('reports no signers for a certificate from an unknown CA', async () => {
   const { cert, key } = await issueCertificate(await authorityBy('elsewhere'), user);
   const stranger = { user: '', groups: [], signedBy: [] };
   expect(await askThrice(cert, key)).toMatchObject([stranger, stranger, stranger]);
