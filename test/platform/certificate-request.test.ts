@@ -26,11 +26,11 @@ describe('a certificate request', () => {
     [{ name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }, 'x509: ECDSA verification failure'],
     [{ name: 'ECDSA', namedCurve: 'P-384', hash: 'SHA-384' }, 'x509: ECDSA verification failure'],
     [{ name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256', ...rsa }, 'crypto/rsa: verification error'],
-  ])('is valid only with a signature from its own key: %j', async (algorithm, refusal) => {
+  ])('is valid only with a signature from its own key: %j', async (algorithm, message) => {
     const request = await requestFor(algorithm);
     expect(checkCertificateRequest(request)).toBeUndefined();
     const at = Buffer.from(request).indexOf('kim');
-    expect(checkCertificateRequest(request.with(at, 'j'.charCodeAt(0)))).toBe(refusal);
+    expect(checkCertificateRequest(request.with(at, 'j'.charCodeAt(0)))).toBe(message);
   });
 
   it('is malformed when truncated', async () => {

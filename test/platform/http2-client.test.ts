@@ -22,24 +22,24 @@ import type { Address, TlsMaterial } from '../../src/platform/network.ts';
 import { createOsPlatform, type OsPlatform } from '../../src/platform/os/os-platform.ts';
 import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 
-let folder = '';
+let directory = '';
 let first: TlsMaterial;
 let second: TlsMaterial;
 let foreign: TlsMaterial;
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'drydock-test-'));
+  directory = await mkdtemp(join(tmpdir(), 'drydock-test-'));
   const subject = { organizations: [], hosts: ['127.0.0.1'] };
-  const authority = await createAuthority(`${folder}/ca`);
+  const authority = await createAuthority(`${directory}/ca`);
   first = await issueCertificate(authority, { ...subject, commonName: 'first' });
   second = await issueCertificate(authority, { ...subject, commonName: 'second' });
-  foreign = await issueCertificate(await createAuthority(`${folder}/other`), {
+  foreign = await issueCertificate(await createAuthority(`${directory}/other`), {
     ...subject,
     commonName: 'other',
   });
 });
 
-afterAll(() => rm(folder, { recursive: true, force: true }));
+afterAll(() => rm(directory, { recursive: true, force: true }));
 
 interface Listening {
   readonly address: Address;
@@ -70,7 +70,7 @@ function serve(handle: Handler, options: SecureServerOptions = {}): Promise<List
  * `/for-ever` starts a response that never ends, `/never` does not respond, and other paths return the
  * client's CN.
  */
-const usual: Handler = ({ url, socket }, response) => {
+const defaultHandler: Handler = ({ url, socket }, response) => {
   if (url === '/for-ever') response.write('begun');
   else if (url !== '/never') response.end(String((socket as TLSSocket).getPeerCertificate().subject?.CN));
 };
@@ -119,8 +119,8 @@ describe('requests that share a connection', () => {
 
   it('receive the error when our server rejects a body before reading all of it', async () => {
     const { http } = withHttp2(newHost()).network;
-    const answer = { status: 200, headers: {}, body: emptyBytes };
-    const listener = await http.serve({ host: '127.0.0.1', port: 0 }, () => Promise.resolve(answer), {
+    const okResponse = { status: 200, headers: {}, body: emptyBytes };
+    const listener = await http.serve({ host: '127.0.0.1', port: 0 }, () => Promise.resolve(okResponse), {
       tls: 'mutual',
     });
     onTestFinished(() => listener.close());
@@ -138,7 +138,7 @@ describe('requests that share a connection', () => {
   });
 
   it('open another connection when watches have filled the first', async () => {
-    const { address, sockets } = await serve(usual, { settings: { maxConcurrentStreams: 2 } });
+    const { address, sockets } = await serve(defaultHandler, { settings: { maxConcurrentStreams: 2 } });
     const host = newHost();
     for (let watches = 0; watches < 4; watches++) await open(host, address, '/for-ever');
     expect(await read(host, address, '/')).toBe('first');
@@ -146,7 +146,7 @@ describe('requests that share a connection', () => {
   });
 
   it('present the current certificate, or none with tls: unnamed', async () => {
-    const { address } = await serve(usual);
+    const { address } = await serve(defaultHandler);
     const host = newHost();
     expect(await read(host, address, '/')).toBe('first');
     expect(await read(host, address, '/', { tls: 'unnamed' })).toBe('undefined');
@@ -155,7 +155,7 @@ describe('requests that share a connection', () => {
   });
 
   it.each(['mutual', 'unnamed'] as const)('reject a server from another CA: %s', async (tls) => {
-    const { address } = await serve(usual, foreign);
+    const { address } = await serve(defaultHandler, foreign);
     await expect(open(newHost(), address, '/', { tls })).rejects.toMatchObject({ code: 'EUNTRUSTED' });
   });
 
@@ -164,7 +164,7 @@ describe('requests that share a connection', () => {
       createHttp1Server(first, ({ httpVersion }, response) => response.end(httpVersion)),
     );
     const host = newHost();
-    for (let asked = 0; asked < 3; asked++) expect(await read(host, address, '/')).toBe('1.1');
+    for (let attempt = 0; attempt < 3; attempt++) expect(await read(host, address, '/')).toBe('1.1');
     expect(sockets).toHaveLength(2);
   });
 
@@ -175,7 +175,7 @@ describe('requests that share a connection', () => {
   });
 
   it('fail individually on an invalid header', async () => {
-    const { address } = await serve(usual);
+    const { address } = await serve(defaultHandler);
     const host = newHost();
     const request = { method: 'GET', path: '/', headers: { connection: 'close' }, body: emptyBytes };
     const sent = host.network.http.request(address, request, { tls: 'mutual', isShared: true });
@@ -184,7 +184,7 @@ describe('requests that share a connection', () => {
   });
 
   it('use their own connection if their head is large, without affecting the others', async () => {
-    const { address } = await serve(usual, { allowHTTP1: true });
+    const { address } = await serve(defaultHandler, { allowHTTP1: true });
     const host = newHost();
     await open(host, address, '/for-ever');
     expect((await open(host, address, `/${'x'.repeat(140_000)}`)).status).toBe(431);
@@ -192,18 +192,18 @@ describe('requests that share a connection', () => {
   });
 
   it('are cancelled individually, and the server is notified', async () => {
-    const left = deferred<number>();
+    const cancelled = deferred<number>();
     const { address, sockets } = await serve((request, response) => {
       if (request.url === '/for-ever')
-        request.stream.once('close', () => left.resolve(request.stream.rstCode));
-      usual(request, response);
+        request.stream.once('close', () => cancelled.resolve(request.stream.rstCode));
+      defaultHandler(request, response);
     });
     const host = newHost();
     const abort = new AbortController();
     const reading = readAll(await open(host, address, '/for-ever', { signal: abort.signal }));
     abort.abort();
     await expect(reading).rejects.toMatchObject({ code: 'ABORTED' });
-    expect(await left.promise).toBe(constants.NGHTTP2_CANCEL);
+    expect(await cancelled.promise).toBe(constants.NGHTTP2_CANCEL);
     expect(await read(host, address, '/')).toBe('first');
     expect(sockets).toHaveLength(1);
   });
@@ -212,7 +212,7 @@ describe('requests that share a connection', () => {
     ['the connection is closed', ({ sockets }: Listening) => sockets[0]!.destroy()],
     ['the connection is reset', ({ sockets }: Listening) => sockets[0]!.resetAndDestroy()],
   ])('fail instead of returning a truncated response when %s, and reconnect', async (_, cut) => {
-    const server = await serve(usual);
+    const server = await serve(defaultHandler);
     const host = newHost();
     const unanswered = open(host, server.address, '/never');
     const halfRead = readAll(await open(host, server.address, '/for-ever'));
@@ -223,36 +223,36 @@ describe('requests that share a connection', () => {
   });
 
   it('finish on a connection that received GOAWAY, while new ones use another', async () => {
-    const begun = deferred<Http2ServerResponse>();
+    const started = deferred<Http2ServerResponse>();
     const { address, sockets } = await serve((request, response) => {
       if (request.url === '/for-ever') {
         request.stream.session!.goaway();
-        begun.resolve(response);
+        started.resolve(response);
       }
-      usual(request, response);
+      defaultHandler(request, response);
     });
     const host = newHost();
     const reading = readAll(await open(host, address, '/for-ever'));
     expect(await read(host, address, '/')).toBe('first');
-    (await begun.promise).end(' and ended');
+    (await started.promise).end(' and ended');
     expect(decodeUtf8(await reading)).toBe('begun and ended');
     expect(sockets).toHaveLength(2);
   });
 
   it('abandon a connection that has gone silent', async () => {
-    const server = await serve(usual);
-    const way = await listen(
+    const server = await serve(defaultHandler);
+    const relay = await listen(
       createServer((socket) => socket.pipe(connect(server.address).on('error', () => {})).pipe(socket)),
     );
     const host = newHost();
-    expect(await read(host, way.address, '/')).toBe('first');
-    way.sockets[0]!.unpipe().pause();
+    expect(await read(host, relay.address, '/')).toBe('first');
+    relay.sockets[0]!.unpipe().pause();
     // The first attempt may still see earlier traffic, but the second certainly does not.
-    for (let asked = 0; asked < 2; asked++)
-      await expect(open(host, way.address, '/never', { timeoutMillis: 50 })).rejects.toMatchObject({
+    for (let attempt = 0; attempt < 2; attempt++)
+      await expect(open(host, relay.address, '/never', { timeoutMillis: 50 })).rejects.toMatchObject({
         code: 'ETIMEDOUT',
       });
-    expect(await read(host, way.address, '/')).toBe('first');
+    expect(await read(host, relay.address, '/')).toBe('first');
   });
 
   it('keep the process alive only until they are answered', () => {

@@ -82,13 +82,13 @@ class Received implements StreamEvents {
   readonly #ended = deferred<void>();
 
   data(bytes: Uint8Array): void {
-    for (let at = 0, place = this.bytes; at < bytes.length;) {
-      const end = Math.min(bytes.length, at + (16_384 - (place % 16_384)));
-      const i = Math.floor(place / 16_384);
+    for (let at = 0, offset = this.bytes; at < bytes.length;) {
+      const end = Math.min(bytes.length, at + (16_384 - (offset % 16_384)));
+      const i = Math.floor(offset / 16_384);
       let sum = 0;
       for (let j = at; j < end; j++) sum += bytes[j]!;
       this.sums[i] = (this.sums[i] ?? 0) + sum;
-      place += end - at;
+      offset += end - at;
       at = end;
     }
     this.bytes += bytes.length;
@@ -156,7 +156,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
                   },
             { tls: 'none', upgrades: true },
           );
-          const ask = (path: string) => {
+          const send = (path: string) => {
             const received = new Received();
             let stream: ByteStream | undefined;
             const request = {
@@ -171,9 +171,9 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
             });
             return { answer, received, stream: () => stream! };
           };
-          const refused = await ask('/no').answer;
+          const refused = await send('/no').answer;
           expect([refused.status, decodeUtf8(await bytesOf(refused))]).toEqual([403, 'not with me']);
-          const agreed = ask('/yes');
+          const agreed = send('/yes');
           expect((await agreed.answer).status).toBe(101);
           agreed.stream().write(encodeUtf8('hello'));
           agreed.stream().end();
@@ -244,10 +244,10 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
 
       it('streams a body while the handler is still producing it', () =>
         inWorld(async ({ a, b, hostB }) => {
-          const goOn = deferred<void>();
+          const resume = deferred<void>();
           async function* body(): AsyncGenerator<Uint8Array> {
             yield encodeUtf8('one');
-            await goOn.promise;
+            await resume.promise;
             yield encodeUtf8('two');
           }
           const listener = await b.network.http.serve(
@@ -259,7 +259,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           let received = '';
           for await (const chunk of response.body as AsyncIterable<Uint8Array>) {
             received += decodeUtf8(chunk);
-            if (received === 'one') goOn.resolve();
+            if (received === 'one') resume.resolve();
           }
           expect(received).toBe('onetwo');
           await listener.close();
@@ -267,9 +267,9 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
 
       it("applies backpressure to a body's producer", () =>
         inWorld(async ({ a, b, hostB }) => {
-          let made = 0;
+          let produced = 0;
           async function* body(): AsyncGenerator<Uint8Array> {
-            for (; made < 1000; made++) yield new Uint8Array(256 * 1024);
+            for (; produced < 1000; produced++) yield new Uint8Array(256 * 1024);
           }
           const listener = await b.network.http.serve(
             { host: hostB, port: 0 },
@@ -280,19 +280,19 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           const options = { tls: 'none', signal: controller.signal } as const;
           await a.network.http.request(listener.address, get('/'), options);
           await a.clock.sleep(200);
-          expect(made).toBeLessThan(200);
+          expect(produced).toBeLessThan(200);
           controller.abort();
           await listener.close();
         }));
 
       it("closes the body's iterator when the client disconnects, even while it is idle", () =>
         inWorld(async ({ a, b, hostB }) => {
-          const left = deferred<void>();
+          const disconnected = deferred<void>();
           const silent: AsyncIterable<Uint8Array> = {
             [Symbol.asyncIterator]: () => ({
               next: () => new Promise(() => {}),
               return: async () => {
-                left.resolve();
+                disconnected.resolve();
                 return { done: true, value: undefined };
               },
             }),
@@ -310,7 +310,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           expect(response.status).toBe(200);
           const reading = codeOf(bytesOf(response));
           controller.abort();
-          await left.promise;
+          await disconnected.promise;
           expect(await reading).toBe('ABORTED');
           await listener.close();
         }));
@@ -349,8 +349,8 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
             };
             const wanted = clientCertificates !== 'none';
             expect(await attempt('mutual')).toBe(wanted ? 'a' : 'nobody');
-            const nameless = await attempt({ ca: tlsB.ca, cert: '', key: '' });
-            expect(nameless).toBe(clientCertificates === 'required' ? 'rejected' : 'nobody');
+            const anonymous = await attempt({ ca: tlsB.ca, cert: '', key: '' });
+            expect(anonymous).toBe(clientCertificates === 'required' ? 'rejected' : 'nobody');
             expect(accepted).toHaveLength(clientCertificates === 'required' ? 1 : 2);
             await listener.close();
           }),
@@ -359,7 +359,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
       it("reports which of several trusted CAs signed a client's certificate", () =>
         inWorld(async ({ a, stranger, b, hostB, tlsB, strangersCa }) => {
           const seen: (Identity | undefined)[] = [];
-          const ask = async (otherAuthorities?: ServerTls['otherAuthorities']): Promise<void> => {
+          const send = async (otherAuthorities?: ServerTls['otherAuthorities']): Promise<void> => {
             const listener = await b.network.http.serve(
               { host: hostB, port: 0 },
               async ({ identity }) => {
@@ -375,8 +375,8 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
             }
             await listener.close();
           };
-          await ask();
-          await ask({ strangers: strangersCa });
+          await send();
+          await send({ strangers: strangersCa });
           const groups = ['drydock:hosts'];
           const known = { user: 'a', groups };
           expect(seen).toEqual([
@@ -465,16 +465,16 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
 
       it('notifies the handler only if the client disconnects before the response is complete', () =>
         inWorld(async ({ a, b, hostB }) => {
-          const asked = deferred<AbortSignal>();
-          const left = deferred<void>();
+          const requested = deferred<AbortSignal>();
+          const disconnected = deferred<void>();
           const signals: AbortSignal[] = [];
           const listener = await b.network.http.serve(
             { host: hostB, port: 0 },
             async (request) => {
               signals.push(request.disconnectSignal!());
               if (request.path === '/quick') return text('there');
-              request.disconnectSignal!().addEventListener('abort', () => left.resolve());
-              asked.resolve(request.disconnectSignal!());
+              request.disconnectSignal!().addEventListener('abort', () => disconnected.resolve());
+              requested.resolve(request.disconnectSignal!());
               return new Promise(() => {});
             },
             { tls: 'none' },
@@ -484,10 +484,10 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
           const controller = new AbortController();
           const options = { tls: 'none', signal: controller.signal } as const;
           const waiting = codeOf(a.network.http.request(listener.address, get('/slow'), options));
-          expect((await asked.promise).aborted).toBe(false);
+          expect((await requested.promise).aborted).toBe(false);
           controller.abort();
           expect(await waiting).toBe('ABORTED');
-          await left.promise;
+          await disconnected.promise;
           expect(signals.map(({ aborted }) => aborted)).toEqual([false, true]);
           await listener.close();
         }));

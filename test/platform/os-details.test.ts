@@ -28,7 +28,7 @@ import { linkOverPort } from '../../src/platform/os/net/port-links.ts';
 import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
 import type { TlsMaterial } from '../../src/platform/os/net/tls.ts';
 
-let folder = '';
+let root = '';
 let authority: Authority;
 let material: TlsMaterial;
 let foreign: TlsMaterial;
@@ -40,39 +40,39 @@ const host = {
 };
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'drydock-test-'));
-  authority = await createAuthority(`${folder}/ca`);
+  root = await mkdtemp(join(tmpdir(), 'drydock-test-'));
+  authority = await createAuthority(`${root}/ca`);
   material = await issueCertificate(authority, host);
-  foreign = await issueCertificate(await createAuthority(`${folder}/other-ca`), host);
+  foreign = await issueCertificate(await createAuthority(`${root}/other-ca`), host);
 });
 
-afterAll(() => rm(folder, { recursive: true, force: true }));
+afterAll(() => rm(root, { recursive: true, force: true }));
 
 const get: HttpRequest = { method: 'GET', path: '/', headers: {}, body: emptyBytes };
-const here = { host: '127.0.0.1', port: 0 };
+const loopback = { host: '127.0.0.1', port: 0 };
 const platformWith = (tls: TlsMaterial) => createOsPlatform({ hostname: 'test', tls });
 
-const silence: LinkEvents = { message() {}, closed() {} };
+const ignoredEvents: LinkEvents = { message() {}, closed() {} };
 
 describe('certificates', () => {
   it('are issued, saved with owner-only keys and loaded again', async () => {
-    const loaded = await loadAuthority(`${folder}/ca`);
+    const loaded = await loadAuthority(`${root}/ca`);
     const again = await issueCertificate(loaded, host);
-    await saveTlsMaterial(`${folder}/pki`, again);
-    expect(await loadTlsMaterial(`${folder}/pki`)).toEqual(again);
+    await saveTlsMaterial(`${root}/pki`, again);
+    expect(await loadTlsMaterial(`${root}/pki`)).toEqual(again);
     expect(again.ca).toBe(material.ca);
     for (const path of ['ca/ca.key', 'pki/host.key']) {
-      expect((await stat(`${folder}/${path}`)).mode & 0o777).toBe(0o600);
+      expect((await stat(`${root}/${path}`)).mode & 0o777).toBe(0o600);
     }
-    expect(await readdir(`${folder}/pki`)).toEqual(['ca.crt', 'host.crt', 'host.key']);
+    expect(await readdir(`${root}/pki`)).toEqual(['ca.crt', 'host.crt', 'host.key']);
   });
 
   it('come from exactly one CA per directory', async () => {
-    await expect(createAuthority(`${folder}/ca`)).rejects.toMatchObject({
+    await expect(createAuthority(`${root}/ca`)).rejects.toMatchObject({
       name: 'DiskError',
       code: 'EEXIST',
     });
-    await expect(loadAuthority(`${folder}/none`)).rejects.toMatchObject({
+    await expect(loadAuthority(`${root}/none`)).rejects.toMatchObject({
       name: 'DiskError',
       code: 'ENOENT',
     });
@@ -85,7 +85,7 @@ describe('HTTP over mutual TLS', () => {
 
   beforeAll(async () => {
     listener = await platformWith(material).network.http.serve(
-      here,
+      loopback,
       async (request) => {
         seen = request;
         return { status: 200, headers: {}, body: emptyBytes };
@@ -97,15 +97,15 @@ describe('HTTP over mutual TLS', () => {
   afterAll(() => listener.close());
 
   /** Sends a request over raw TLS, with an untrusted certificate or none. */
-  const askAs = (credentials: { cert?: string; key?: string; maxVersion?: 'TLSv1.2' }): Promise<string> =>
+  const requestAs = (credentials: { cert?: string; key?: string; maxVersion?: 'TLSv1.2' }): Promise<string> =>
     new Promise((resolve, reject) => {
       const socket = tlsConnect({ ...listener.address, ca: material.ca, ...credentials }, () => {
         socket.write('GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n');
       });
-      let answer = '';
-      socket.on('data', (bytes: Buffer) => (answer += bytes.toString()));
+      let response = '';
+      socket.on('data', (bytes: Buffer) => (response += bytes.toString()));
       socket.once('error', reject);
-      socket.once('close', () => resolve(answer));
+      socket.once('close', () => resolve(response));
     });
 
   it('uses the CN as the user and O as the groups', async () => {
@@ -117,7 +117,7 @@ describe('HTTP over mutual TLS', () => {
   it('still identifies the client when a later connection resumes its TLS session', async () => {
     const users: (string | undefined)[] = [];
     const closing = await platformWith(material).network.http.serve(
-      here,
+      loopback,
       async (request) => {
         users.push(request.identity?.user);
         return { status: 200, headers: { connection: 'close' }, body: emptyBytes };
@@ -134,18 +134,18 @@ describe('HTTP over mutual TLS', () => {
   });
 
   it('serves a client without a certificate, which has no identity', async () => {
-    expect(await askAs({})).toContain('200 OK');
+    expect(await requestAs({})).toContain('200 OK');
     expect(seen!.identity).toBeUndefined();
   });
 
   it('does not trust a certificate from another CA', async () => {
-    expect(await askAs({ cert: foreign.cert, key: foreign.key })).toContain('200 OK');
+    expect(await requestAs({ cert: foreign.cert, key: foreign.key })).toContain('200 OK');
     expect(seen!.identity).toBeUndefined();
   });
 
   it('reports both names of a CA that is configured twice', async () => {
     const twice = await platformWith(material).network.http.serve(
-      here,
+      loopback,
       async (request) => {
         seen = request;
         return { status: 200, headers: {}, body: emptyBytes };
@@ -158,19 +158,19 @@ describe('HTTP over mutual TLS', () => {
   });
 
   it('accepts only TLS 1.3', async () => {
-    await expect(askAs({ maxVersion: 'TLSv1.2' })).rejects.toThrow('protocol version');
+    await expect(requestAs({ maxVersion: 'TLSv1.2' })).rejects.toThrow('protocol version');
   });
 
   it('rejects a server from another CA', async () => {
     const impostor = await platformWith(foreign).network.http.serve(
-      here,
+      loopback,
       async () => {
         throw new Error('must not be called');
       },
       { tls: 'mutual' },
     );
-    const asked = platformWith(material).network.http.request(impostor.address, get, { tls: 'mutual' });
-    await expect(asked).rejects.toMatchObject({ name: 'NetworkError', code: 'EUNTRUSTED' });
+    const pending = platformWith(material).network.http.request(impostor.address, get, { tls: 'mutual' });
+    await expect(pending).rejects.toMatchObject({ name: 'NetworkError', code: 'EUNTRUSTED' });
     await impostor.close();
   });
 
@@ -178,8 +178,8 @@ describe('HTTP over mutual TLS', () => {
     const { http, links } = createOsPlatform({ hostname: 'bare' }).network;
     const missing = { name: 'NetworkError', code: 'EUNTRUSTED' };
     await expect(http.request(listener.address, get, { tls: 'mutual' })).rejects.toMatchObject(missing);
-    await expect(links.connect(listener.address, silence)).rejects.toMatchObject(missing);
-    await expect(links.listen(here, () => silence)).rejects.toMatchObject(missing);
+    await expect(links.connect(listener.address, ignoredEvents)).rejects.toMatchObject(missing);
+    await expect(links.listen(loopback, () => ignoredEvents)).rejects.toMatchObject(missing);
   });
 });
 
@@ -187,14 +187,14 @@ describe('plain HTTP', () => {
   /** Sends `text` and returns everything received until the connection closes. */
   async function exchange(text: string, handle: HttpHandler): Promise<string> {
     const { http } = platformWith(material).network;
-    const listener = await http.serve(here, handle, { tls: 'none', upgrades: true });
+    const listener = await http.serve(loopback, handle, { tls: 'none', upgrades: true });
     const socket = createConnection(listener.address);
-    let answer = '';
-    socket.on('data', (bytes) => (answer += bytes.toString())).on('error', () => {});
+    let response = '';
+    socket.on('data', (bytes) => (response += bytes.toString())).on('error', () => {});
     socket.write(text);
     await new Promise((resolve) => socket.once('close', resolve));
     await listener.close();
-    return answer;
+    return response;
   }
 
   it('closes the connection on an upgrade request while an earlier response is pending', async () => {
@@ -205,18 +205,18 @@ describe('plain HTTP', () => {
 
   it('accepts headers that are named like Object properties', async () => {
     const text = 'GET / HTTP/1.0\r\n__proto__: a\r\nconstructor: b\r\nConstructor: c\r\n\r\n';
-    const answer = await exchange(text, async ({ repeated }) => ({
+    const response = await exchange(text, async ({ repeated }) => ({
       status: 200,
       headers: { repeated: JSON.stringify(repeated) },
       body: emptyBytes,
     }));
-    expect(answer).toContain('repeated: {"constructor":["b","c"]}');
+    expect(response).toContain('repeated: {"constructor":["b","c"]}');
   });
 
   it('responds with 413 to a body above the limit, and accepts one at the limit', async () => {
     const { http } = platformWith(material).network;
     const listener = await http.serve(
-      here,
+      loopback,
       async (request) => ({
         status: 200,
         headers: { 'x-length': String(request.body.length) },
@@ -244,7 +244,7 @@ describe('a body that fails while streaming', () => {
       yield new Uint8Array(3);
       throw new NetworkError('ECONNRESET', 'the kubelet behind went away');
     }
-    const listener = await http.serve(here, async () => ({ status: 200, headers: {}, body: body() }), {
+    const listener = await http.serve(loopback, async () => ({ status: 200, headers: {}, body: body() }), {
       tls: 'none',
     });
     const response = await http.request(listener.address, get, { tls: 'none' });
@@ -258,11 +258,11 @@ describe('a body that fails while streaming', () => {
 
 describe('links', () => {
   it('reject a peer without a certificate from our CA', async () => {
-    const listener = await platformWith(material).network.links.listen(here, () => {
+    const listener = await platformWith(material).network.links.listen(loopback, () => {
       throw new Error('must not be accepted');
     });
     const stranger = platformWith({ ...foreign, ca: material.ca });
-    await expect(stranger.network.links.connect(listener.address, silence)).rejects.toMatchObject({
+    await expect(stranger.network.links.connect(listener.address, ignoredEvents)).rejects.toMatchObject({
       name: 'NetworkError',
     });
     const noCertificate = new Promise<string>((resolve) => {
@@ -279,10 +279,10 @@ describe('links', () => {
 
   it('close within the limit when the peer goes silent', { timeout: 15_000 }, async () => {
     const { links, streams } = platformWith(material).network;
-    const listener = await links.listen(here, () => silence);
+    const listener = await links.listen(loopback, () => ignoredEvents);
     // A relay that can drop all traffic, like a host that lost power.
     let isHolding = false;
-    const relay = await streams.listen(here, (client) => {
+    const relay = await streams.listen(loopback, (client) => {
       const server = createConnection(listener.address);
       server.on('data', (bytes) => isHolding || client.write(bytes));
       server.on('error', () => {});
@@ -336,7 +336,7 @@ describe('locks', () => {
   const { disk } = createOsPlatform({ hostname: 'test' });
 
   it('name the process that holds them', async () => {
-    const directory = await mkdtemp(`${folder}/lock-`);
+    const directory = await mkdtemp(`${root}/lock-`);
     const lock = await disk.lock(directory);
     await expect(disk.lock(directory)).rejects.toThrow(`${directory} is in use by process ${process.pid}`);
     await lock.release();
@@ -345,7 +345,7 @@ describe('locks', () => {
   });
 
   it('are granted to exactly one of many concurrent callers', async () => {
-    const directory = await mkdtemp(`${folder}/lock-`);
+    const directory = await mkdtemp(`${root}/lock-`);
     await writeFile(`${directory}/LOCK.11`, `${process.pid} 123\n`);
     const results = await Promise.allSettled(Array.from({ length: 8 }, () => disk.lock(directory)));
     expect(results.filter(({ status }) => status === 'fulfilled')).toHaveLength(1);
@@ -356,7 +356,7 @@ describe('locks', () => {
   });
 
   it('of a dead process are taken over, even if its PID was reused', async () => {
-    const directory = await mkdtemp(`${folder}/lock-`);
+    const directory = await mkdtemp(`${root}/lock-`);
     const child = spawn('true');
     await new Promise((resolve) => child.once('close', resolve));
     await writeFile(`${directory}/LOCK.9`, `${child.pid} 123\n`);
@@ -371,7 +371,7 @@ describe('locks', () => {
   });
 
   it('in an unknown format are left unchanged', async () => {
-    const directory = await mkdtemp(`${folder}/lock-`);
+    const directory = await mkdtemp(`${root}/lock-`);
     await writeFile(`${directory}/LOCK.1`, 'something else\n');
     await expect(disk.lock(directory)).rejects.toMatchObject({ code: 'ELOCKED' });
     expect(await readFile(`${directory}/LOCK.1`, 'utf8')).toBe('something else\n');
@@ -384,7 +384,7 @@ describe('processes', () => {
     processes.spawn({
       command: ['sh', '-c', script],
       environment: { PATH: '/usr/bin:/bin' },
-      workingDirectory: folder,
+      workingDirectory: root,
       output: (_stream, bytes) => output(decodeUtf8(bytes)),
     });
 
@@ -398,12 +398,12 @@ describe('processes', () => {
 
   it('are killed together with their whole process group', async () => {
     let text = '';
-    const said = deferred<void>();
+    const printed = deferred<void>();
     const child = await spawnShell('sleep 30 & echo $!; wait', (more) => {
       text += more;
-      if (text.endsWith('\n')) said.resolve();
+      if (text.endsWith('\n')) printed.resolve();
     });
-    await said.promise;
+    await printed.promise;
     const grandchild = Number(text);
     expect(await processes.isAlive(grandchild, '')).toBe(true);
     child.signal('SIGKILL');
@@ -414,23 +414,23 @@ describe('processes', () => {
   });
 
   it('are looked up on the given PATH, not on ours', async () => {
-    const spec = { environment: { PATH: folder }, workingDirectory: folder, output() {} };
+    const spec = { environment: { PATH: root }, workingDirectory: root, output() {} };
     await expect(processes.spawn({ ...spec, command: ['true'] })).rejects.toThrow(
-      `no such program on PATH "${folder}"`,
+      `no such program on PATH "${root}"`,
     );
-    await writeFile(`${folder}/mine`, '#!/bin/sh\nexit 7\n', { mode: 0o755 });
+    await writeFile(`${root}/mine`, '#!/bin/sh\nexit 7\n', { mode: 0o755 });
     expect(await (await processes.spawn({ ...spec, command: ['mine'] })).exited).toEqual({ exitCode: 7 });
   });
 
   it('require an existing working directory and an executable program', async () => {
-    await writeFile(`${folder}/plain`, 'text', { mode: 0o644 });
-    const spec = { environment: { PATH: '/usr/bin:/bin' }, workingDirectory: folder, output() {} };
-    await expect(processes.spawn({ ...spec, command: [`${folder}/plain`] })).rejects.toMatchObject({
+    await writeFile(`${root}/plain`, 'text', { mode: 0o644 });
+    const spec = { environment: { PATH: '/usr/bin:/bin' }, workingDirectory: root, output() {} };
+    await expect(processes.spawn({ ...spec, command: [`${root}/plain`] })).rejects.toMatchObject({
       name: 'ProcessError',
       code: 'EACCES',
     });
-    const elsewhere = processes.spawn({ ...spec, command: ['true'], workingDirectory: `${folder}/none` });
-    await expect(elsewhere).rejects.toThrow(`working directory ${folder}/none does not exist`);
+    const elsewhere = processes.spawn({ ...spec, command: ['true'], workingDirectory: `${root}/none` });
+    await expect(elsewhere).rejects.toThrow(`working directory ${root}/none does not exist`);
   });
 });
 

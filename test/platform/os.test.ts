@@ -18,7 +18,7 @@ import type { Program, World } from './worlds.ts';
 /** The real world needs no driver. */
 const real: World = { run: (work) => work(), close: async () => {} };
 
-async function temporaryFolder(): Promise<World & { readonly directory: string }> {
+async function temporaryDirectory(): Promise<World & { readonly directory: string }> {
   const directory = await mkdtemp(join(tmpdir(), 'drydock-test-'));
   return { ...real, directory, close: () => rm(directory, { recursive: true, force: true }) };
 }
@@ -32,11 +32,11 @@ interface Hosts {
 }
 
 async function makeHosts(): Promise<Hosts> {
-  const folder = await temporaryFolder();
+  const temporary = await temporaryDirectory();
   try {
-    const authority = await createAuthority(folder.directory);
+    const authority = await createAuthority(temporary.directory);
     // This CA has the same name, so only the keys distinguish the two.
-    const other = await createAuthority(join(folder.directory, 'other'));
+    const other = await createAuthority(join(temporary.directory, 'other'));
     const issue = (commonName: string, by = authority): Promise<TlsMaterial> =>
       issueCertificate(by, {
         commonName,
@@ -54,7 +54,7 @@ async function makeHosts(): Promise<Hosts> {
       strangersCa: other.certificatePem,
     };
   } finally {
-    await folder.close();
+    await temporary.close();
   }
 }
 
@@ -80,11 +80,11 @@ clockCompliance('browser', async () => ({ ...real, clock: new BrowserClock(), ra
 clockCompliance('os', async () => ({ ...real, clock: platform.clock, random: platform.random }));
 for (const compliance of [diskCompliance, filesCompliance]) {
   const { disk, files } = platform;
-  compliance('os', async () => ({ ...(await temporaryFolder()), disk, files }));
+  compliance('os', async () => ({ ...(await temporaryDirectory()), disk, files }));
 }
 networkCompliance('os', async () => ({ ...real, ...(await hosts), hostA: '127.0.0.1', hostB: '127.0.0.1' }));
 processesCompliance('os', async () => ({
-  ...(await temporaryFolder()),
+  ...(await temporaryDirectory()),
   processes: platform.processes,
   clock: platform.clock,
   environment: { PATH: '/usr/bin:/bin' },

@@ -161,12 +161,12 @@ export function processesCompliance(name: string, make: () => Promise<ProcessesW
           folder: world.directory,
         });
         await new Promise<void>((resolve) => {
-          const look = async (): Promise<void> => {
+          const check = async (): Promise<void> => {
             const { bytes } = await launched.read('stdout', { segment: 0, offset: 0 });
             if (decodeUtf8(bytes) === 'started\n') resolve();
           };
-          launched.onOutput(() => void look());
-          void look();
+          launched.onOutput(() => void check());
+          void check();
         });
         await processes.signal(launched.pid, launched.startId, 'SIGTERM');
         expect(await launched.exited).toMatchObject({ exitCode: 143 });
