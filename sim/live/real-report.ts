@@ -1,7 +1,7 @@
 import { ScenarioError } from '../actions/action.ts';
 import type { CheckerName } from '../checkers/registry.ts';
 import type { Violation } from '../cluster/observations.ts';
-import type { SimulationReport } from '../scenario/simulation.ts';
+import type { SimulationReport } from '../scenario/report.ts';
 import { AssertionError } from '../../src/base/assert.ts';
 import { ActorError } from './real-actors.ts';
 

@@ -6,17 +6,9 @@ import type { FaultHits } from '../core/fault-hits.ts';
 import type { Incarnation, IncarnationResource } from '../core/incarnation.ts';
 import type { RandomStreams } from '../core/random-streams.ts';
 import { ConnectionEnd, type EndEvents } from './connection.ts';
+import type { NetworkHost } from './network-host.ts';
 import type { PacketTap } from './packet-tap.ts';
 import { Path, type NetworkOptions } from './path.ts';
-
-/** The network's view of a host. */
-export interface NetworkHost {
-  readonly name: string;
-  /** The identity that the host presents in mutual TLS. */
-  readonly identity: Identity | undefined;
-  /** A host without power does not respond at all, not even to refuse a connection. */
-  readonly hasPower: boolean;
-}
 
 /** The protocols that a port can serve. A connection with a different protocol is reset. */
 export type Protocol = 'http' | 'links' | 'streams';

@@ -1,6 +1,6 @@
 import type { FaultHits } from '../core/fault-hits.ts';
 import type { RandomStream } from '../core/random-streams.ts';
-import type { NetworkHost } from './fabric.ts';
+import type { NetworkHost } from './network-host.ts';
 import type { PacketTap } from './packet-tap.ts';
 import { estimateBytes } from './plain-data.ts';
 

@@ -14,7 +14,8 @@ import type { ByteStream, StreamEvents } from '../../src/platform/streams.ts';
 import { Fifo } from '../core/fifo.ts';
 import type { Incarnation } from '../core/incarnation.ts';
 import type { ConnectionEnd, EndEvents } from './connection.ts';
-import type { Caller, Fabric, NetworkHost, Protocol } from './fabric.ts';
+import type { Caller, Fabric, Protocol } from './fabric.ts';
+import type { NetworkHost } from './network-host.ts';
 import { acceptStream, SimulatedStream } from './simulated-streams.ts';
 
 interface Hello {

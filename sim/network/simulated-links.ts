@@ -3,7 +3,8 @@ import type { Link, LinkEvents, Links } from '../../src/platform/links.ts';
 import type { Address, Identity, Listener } from '../../src/platform/network.ts';
 import type { Incarnation } from '../core/incarnation.ts';
 import type { ConnectionEnd, EndEvents } from './connection.ts';
-import type { Fabric, NetworkHost } from './fabric.ts';
+import type { Fabric } from './fabric.ts';
+import type { NetworkHost } from './network-host.ts';
 import { sealMessage } from './plain-data.ts';
 
 /** The server's first item, which confirms the link and carries the server's identity. */

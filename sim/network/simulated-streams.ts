@@ -4,7 +4,8 @@ import type { ByteStream, StreamConnectOptions, StreamEvents, Streams } from '..
 import { Fifo } from '../core/fifo.ts';
 import type { Incarnation } from '../core/incarnation.ts';
 import type { ConnectionEnd, EndEvents } from './connection.ts';
-import type { Caller, Fabric, NetworkHost } from './fabric.ts';
+import type { Caller, Fabric } from './fabric.ts';
+import type { NetworkHost } from './network-host.ts';
 
 type Item =
   | { readonly type: 'accepted'; readonly remoteHost: string }

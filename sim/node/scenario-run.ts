@@ -1,10 +1,6 @@
 import type { Scenario } from '../scenario/scenario.ts';
-import {
-  simulate,
-  simulateTwice,
-  type SimulationOptions,
-  type SimulationReport,
-} from '../scenario/simulation.ts';
+import { simulate, simulateTwice, type SimulationOptions } from '../scenario/simulation.ts';
+import type { SimulationReport } from '../scenario/report.ts';
 import { nodeEngine } from './node-engine.ts';
 
 /** A report with the wall-clock duration of the run. The seed determines all other fields. */

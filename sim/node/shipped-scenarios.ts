@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { parse as parseYaml } from 'yaml';
 
 import { packageDirectory } from '../../src/host/program.ts';
-import type { RawScenario } from '../scenario/parse-scenario.ts';
+import type { RawScenario } from '../scenario/raw-scenario.ts';
 
 const directory = join(packageDirectory, 'scenarios');
 

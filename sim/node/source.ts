@@ -3,7 +3,8 @@ import { dirname, isAbsolute, relative, resolve } from 'node:path';
 
 import { parse as parseYaml } from 'yaml';
 
-import { formatErrors, parseScenario, type RawScenario } from '../scenario/parse-scenario.ts';
+import { formatErrors, parseScenario } from '../scenario/parse-scenario.ts';
+import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { drawScenario, scenarioText } from '../swarm/generate-scenario.ts';
 import { UserError } from '../../src/base/user-error.ts';

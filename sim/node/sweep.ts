@@ -2,7 +2,7 @@ import { SingleBar } from 'cli-progress';
 
 import { faultKinds } from '../core/fault-hits.ts';
 import { probes } from '../probes/registry.ts';
-import type { Counts } from '../scenario/simulation.ts';
+import type { Counts } from '../scenario/report.ts';
 import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
 import { SimulationThread } from './simulation-thread.ts';
 import type { TimedReport } from './scenario-run.ts';

@@ -4,7 +4,7 @@ import type { Host } from '../core/host.ts';
 import type { KvOperation, KvOutcome } from '../history/kv-history.ts';
 import type { PacketListener } from '../network/packet-tap.ts';
 import type { Checker, Observation } from '../cluster/observations.ts';
-import type { SimulationReport } from '../scenario/simulation.ts';
+import type { SimulationReport } from '../scenario/report.ts';
 import type { StoreHosts } from '../cluster/store-hosts.ts';
 import type { World } from '../core/world.ts';
 import { messageText } from './message-text.ts';

@@ -1,5 +1,5 @@
 import type { Violation } from '../cluster/observations.ts';
-import type { SimulationReport } from '../scenario/simulation.ts';
+import type { SimulationReport } from '../scenario/report.ts';
 
 /**
  * A recorded run as plain JSON data, in time order. Times are virtual milliseconds. Hosts are indexes into

@@ -27,6 +27,7 @@ import { needsGrpc } from '../workloads/registry.ts';
 import type { StoreConnection } from '../workloads/workload.ts';
 import { World } from '../core/world.ts';
 import { firstElectionGate } from './first-election.ts';
+import type { SimulationReport } from './report.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -52,30 +53,6 @@ export interface SimulationOptions {
   readonly raftTrace?: (line: string) => void;
   /** Called with each scheduling decision and its reasons. */
   readonly onDecision?: (record: DecisionRecord) => void;
-}
-
-/** Occurrence counts by name. */
-export type Counts = Readonly<Record<string, number>>;
-
-/** The result of a run. The scenario and the seed determine all of it. */
-export interface SimulationReport {
-  readonly scenario: string;
-  readonly seed: number;
-  readonly verdict: 'passed' | 'failed';
-  /** The violations, in order of virtual time. */
-  readonly violations: readonly Violation[];
-  readonly simulatedMillis: number;
-  readonly events: number;
-  readonly traceHash: string;
-  /** Completed timeline steps, by action. */
-  readonly steps: Counts;
-  /** Faults that took effect, by kind (sim/core/fault-hits.ts). */
-  readonly faults: Counts;
-  /** Crash points reached, and rare branches taken (src/platform/fault-points.ts). */
-  readonly points: Counts;
-  readonly branches: Counts;
-  /** Hit counts of the coverage probes (sim/probes). */
-  readonly probes: Counts;
 }
 
 /**

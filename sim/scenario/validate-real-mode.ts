@@ -1,5 +1,5 @@
 import type { RealDeployment } from '../actions/action.ts';
-import type { RawScenario } from './parse-scenario.ts';
+import type { RawScenario } from './raw-scenario.ts';
 import type { Report } from './read-timeline.ts';
 import type { Step } from './scenario.ts';
 

@@ -1,4 +1,4 @@
-import type { RawScenario } from '../scenario/parse-scenario.ts';
+import type { RawScenario } from '../scenario/raw-scenario.ts';
 import { simplifications } from './simplifications.ts';
 
 /** Reports whether a candidate scenario still has the failure being shrunk. */

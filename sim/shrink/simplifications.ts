@@ -1,5 +1,5 @@
 import { durationMillis } from '../actions/action.ts';
-import type { RawScenario } from '../scenario/parse-scenario.ts';
+import type { RawScenario } from '../scenario/raw-scenario.ts';
 import { formatMillis } from '../swarm/fault.ts';
 
 /** Returns a slightly simpler scenario, or undefined if this simplification no longer applies. */

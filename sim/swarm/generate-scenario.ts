@@ -3,7 +3,7 @@ import { Document, visit } from 'yaml';
 import { storeCheckers } from '../checkers/registry.ts';
 import type { Workloads } from '../workloads/registry.ts';
 import { RandomStreams, type RandomStream } from '../core/random-streams.ts';
-import type { RawScenario } from '../scenario/parse-scenario.ts';
+import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { RawStep } from '../scenario/read-timeline.ts';
 import { formatMillis, type SwarmFault } from './fault.ts';
 import { swarmFaults } from './registry.ts';

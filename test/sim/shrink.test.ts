@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { RawScenario } from '../../sim/scenario/parse-scenario.ts';
+import type { RawScenario } from '../../sim/scenario/raw-scenario.ts';
 import { shrink } from '../../sim/shrink/shrink.ts';
 import { drawScenario } from '../../sim/swarm/generate-scenario.ts';
 

@@ -1,5 +1,5 @@
 import { storeCheckers, type CheckerName } from '../../../sim/checkers/registry.ts';
-import type { RawScenario } from '../../../sim/scenario/parse-scenario.ts';
+import type { RawScenario } from '../../../sim/scenario/raw-scenario.ts';
 import type { RawObject } from '../../../sim/scenario/read-objects.ts';
 
 /** Checkers for the cluster layers above the store. */

@@ -1,5 +1,5 @@
 import { RandomStreams, type RandomStream } from '../../core/random-streams.ts';
-import type { RawScenario } from '../../scenario/parse-scenario.ts';
+import type { RawScenario } from '../../scenario/raw-scenario.ts';
 import type { RawStep } from '../../scenario/read-timeline.ts';
 
 const servers = ['server-1', 'server-2', 'server-3'];
