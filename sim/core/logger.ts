@@ -1,9 +1,5 @@
-import type { LogFields, Logger } from '../../src/platform/logger.ts';
+import { isLevelEnabled, SinkLogger, type LogFields, type LogLevel } from '../../src/platform/logger.ts';
 import type { Incarnation } from './incarnation.ts';
-
-export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
-
-const severity: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3 };
 
 export interface LogLine {
   readonly atMillis: number;
@@ -35,7 +31,7 @@ export class LogBuffer {
   }
 
   isEnabled(level: LogLevel): boolean {
-    return severity[level] >= severity[this.#level];
+    return isLevelEnabled(level, this.#level);
   }
 
   add(line: LogLine): void {
@@ -52,46 +48,13 @@ export class LogBuffer {
   }
 }
 
-export class SimulatedLogger implements Logger {
-  readonly #incarnation: Incarnation;
-  readonly #buffer: LogBuffer;
-  readonly #fields: LogFields;
-
-  constructor(incarnation: Incarnation, buffer: LogBuffer, fields: LogFields = {}) {
-    this.#incarnation = incarnation;
-    this.#buffer = buffer;
-    this.#fields = fields;
-  }
-
-  debug(message: string, fields?: LogFields): void {
-    this.#log('debug', message, fields);
-  }
-
-  info(message: string, fields?: LogFields): void {
-    this.#log('info', message, fields);
-  }
-
-  warn(message: string, fields?: LogFields): void {
-    this.#log('warn', message, fields);
-  }
-
-  error(message: string, fields?: LogFields): void {
-    this.#log('error', message, fields);
-  }
-
-  with(fields: LogFields): Logger {
-    return new SimulatedLogger(this.#incarnation, this.#buffer, { ...this.#fields, ...fields });
-  }
-
-  #log(level: LogLevel, message: string, fields: LogFields | undefined): void {
-    if (!this.#incarnation.alive || !this.#buffer.isEnabled(level)) return;
-    const atMillis = this.#incarnation.loop.nowMillis;
-    this.#buffer.add({
-      atMillis,
-      host: this.#incarnation.name,
-      level,
-      message,
-      fields: { ...this.#fields, ...fields },
+/** The Logger of one incarnation. It drops lines that are logged after the incarnation has ended. */
+export class SimulatedLogger extends SinkLogger {
+  constructor(incarnation: Incarnation, buffer: LogBuffer) {
+    super({
+      isEnabled: (level) => incarnation.alive && buffer.isEnabled(level),
+      write: (level, message, fields) =>
+        buffer.add({ atMillis: incarnation.loop.nowMillis, host: incarnation.name, level, message, fields }),
     });
   }
 }

@@ -34,7 +34,8 @@ import {
 import { FaultAtlas } from './fault-atlas.ts';
 import { FaultHits } from './fault-hits.ts';
 import { Host } from './host.ts';
-import { LogBuffer, type LogLevel } from './logger.ts';
+import { LogBuffer } from './logger.ts';
+import type { LogLevel } from '../../src/platform/logger.ts';
 import { Fabric } from '../network/fabric.ts';
 import { defaultNetworkOptions, type NetworkOptions, type Path } from '../network/path.ts';
 import { defaultPrograms, type Program } from '../cluster/programs.ts';

@@ -1,6 +1,4 @@
-import type { LogFields, Logger } from '../logger.ts';
-
-export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
+import { isLevelEnabled, SinkLogger, type LogFields, type LogLevel } from '../logger.ts';
 
 export interface ConsoleLoggerOptions {
   /** The minimum level to log. Defaults to `info`. */
@@ -14,49 +12,28 @@ export interface ConsoleLoggerOptions {
   readonly write?: (line: string) => void;
 }
 
-const rank: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3 };
-
 /** A logger that writes one line per entry, by default to standard error. */
-export class ConsoleLogger implements Logger {
-  readonly #options: Required<ConsoleLoggerOptions>;
-  readonly #fields: LogFields;
-
+export class ConsoleLogger extends SinkLogger {
   constructor(options: ConsoleLoggerOptions = {}, fields: LogFields = {}) {
-    this.#options = { level: 'info', format: 'text', write: writeToStandardError, ...options };
-    this.#fields = fields;
+    const { level: minLevel = 'info', format = 'text', write = writeToStandardError } = options;
+    const formatLine = format === 'json' ? formatJson : formatText;
+    super(
+      {
+        isEnabled: (level) => isLevelEnabled(level, minLevel),
+        write: (level, message, all) =>
+          write(`${formatLine(new Date().toISOString(), level, message, all)}\n`),
+      },
+      fields,
+    );
   }
+}
 
-  debug(message: string, fields?: LogFields): void {
-    this.#log('debug', message, fields);
-  }
+function formatJson(time: string, level: LogLevel, message: string, fields: LogFields): string {
+  return JSON.stringify({ time, level, message, ...fields });
+}
 
-  info(message: string, fields?: LogFields): void {
-    this.#log('info', message, fields);
-  }
-
-  warn(message: string, fields?: LogFields): void {
-    this.#log('warn', message, fields);
-  }
-
-  error(message: string, fields?: LogFields): void {
-    this.#log('error', message, fields);
-  }
-
-  with(fields: LogFields): Logger {
-    return new ConsoleLogger(this.#options, { ...this.#fields, ...fields });
-  }
-
-  #log(level: LogLevel, message: string, fields: LogFields = {}): void {
-    const { level: minLevel, format, write } = this.#options;
-    if (rank[level] < rank[minLevel]) return;
-    const time = new Date().toISOString();
-    const all = { ...this.#fields, ...fields };
-    if (format === 'json') {
-      write(`${JSON.stringify({ time, level, message, ...all })}\n`);
-    } else {
-      write(`${time} ${level.padEnd(5)} ${message}${formatFields(all)}\n`);
-    }
-  }
+function formatText(time: string, level: LogLevel, message: string, fields: LogFields): string {
+  return `${time} ${level.padEnd(5)} ${message}${formatFields(fields)}`;
 }
 
 function writeToStandardError(line: string): void {

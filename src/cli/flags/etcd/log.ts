@@ -1,6 +1,7 @@
 import { openSync, writeSync } from 'node:fs';
 
-import { ConsoleLogger, type LogLevel } from '../../../platform/os/console-logger.ts';
+import { ConsoleLogger } from '../../../platform/os/console-logger.ts';
+import type { LogLevel } from '../../../platform/logger.ts';
 import type { Logger } from '../../../platform/logger.ts';
 import { UserError } from '../../../base/user-error.ts';
 import type { EtcdFlags } from './flags.ts';
