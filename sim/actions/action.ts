@@ -115,6 +115,11 @@ export class ScenarioError extends Error {
   override readonly name = 'ScenarioError';
 }
 
+/** Returns the schema of an object that has only the given properties. */
+export function objectSchema(properties: Schema, required: readonly string[] = []): Schema {
+  return { type: 'object', properties, required, additionalProperties: false };
+}
+
 export const roleSchema: Schema = {
   type: 'string',
   description:

@@ -1,4 +1,4 @@
-import { durationSchema, either, type Schema } from '../actions/action.ts';
+import { durationSchema, either, objectSchema, type Schema } from '../actions/action.ts';
 import { actions } from '../actions/registry.ts';
 import { bounds } from '../checkers/bounds.ts';
 import { checkers } from '../checkers/registry.ts';
@@ -11,16 +11,15 @@ const count: Schema = { type: 'integer', minimum: 0 };
 
 const releaseSchema: Schema = { enum: Object.keys(releases), description: '`older` or `newer`' };
 
-function strict(properties: Schema, required: readonly string[] = []): Schema {
-  return { type: 'object', properties, required, additionalProperties: false };
-}
-
-const podsRunning = strict({ count, labels: { type: 'object', additionalProperties: { type: 'string' } } });
+const podsRunning = objectSchema({
+  count,
+  labels: { type: 'object', additionalProperties: { type: 'string' } },
+});
 
 const finalExpectation = {
-  ...strict({
+  ...objectSchema({
     'pods-running': podsRunning,
-    'processes-running': strict({ count }, ['count']),
+    'processes-running': objectSchema({ count }, ['count']),
     converged: { const: true },
     release: releaseSchema,
   }),
@@ -37,14 +36,14 @@ const name: Schema = {
 };
 
 const step = {
-  ...strict({
+  ...objectSchema({
     at: {
       type: 'string',
       pattern: '^\\+?[0-9]+(\\.[0-9]+)?(ms|s|m)$',
       description: 'a time such as 10s, or +2s after the previous step',
     },
     when: {
-      ...strict({ leader: { const: 'present' }, 'pods-running': podsRunning }),
+      ...objectSchema({ leader: { const: 'present' }, 'pods-running': podsRunning }),
       minProperties: 1,
       maxProperties: 1,
       description: '`leader: present` or `pods-running: {count: 3}`',
@@ -58,7 +57,7 @@ const step = {
 };
 
 /** The JSON Schema (draft 7) of a scenario file. */
-export const scenarioSchema: Schema = strict(
+export const scenarioSchema: Schema = objectSchema(
   {
     name,
     about: { type: 'string' },
@@ -69,7 +68,7 @@ export const scenarioSchema: Schema = strict(
       uniqueItems: true,
       description: '[sim], or [sim, real] if it can also run on real processes',
     },
-    cluster: strict({
+    cluster: objectSchema({
       store: members,
       servers: members,
       spares: { type: 'integer', minimum: 0, maximum: 9 },
@@ -93,7 +92,9 @@ export const scenarioSchema: Schema = strict(
       type: 'array',
       items: either(
         { type: 'object', required: ['file'] },
-        strict({ file: { type: 'string', minLength: 1, description: 'the path of a manifest' } }, ['file']),
+        objectSchema({ file: { type: 'string', minLength: 1, description: 'the path of a manifest' } }, [
+          'file',
+        ]),
         {
           type: 'object',
           description: '`file: manifests/hello.yaml`, or an object with apiVersion, kind and metadata',
@@ -102,10 +103,10 @@ export const scenarioSchema: Schema = strict(
     },
     workload: workloadsSchema,
     timeline: { type: 'array', items: step },
-    expect: strict(
+    expect: objectSchema(
       {
         always: { type: 'array', items: { enum: Object.keys(checkers) } },
-        bounds: strict(
+        bounds: objectSchema(
           Object.fromEntries(Object.entries(bounds).map(([word, { schema }]) => [word, schema])),
         ),
         liveness: durationSchema,

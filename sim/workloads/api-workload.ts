@@ -5,7 +5,7 @@ import type { ResourceClient } from '../../src/client/api-client.ts';
 import { configMaps } from '../../src/client/resources.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { durationMillis, durationSchema } from '../actions/action.ts';
+import { durationMillis, durationSchema, objectSchema } from '../actions/action.ts';
 import { actorsNamed, type Workload, type WorkloadContext } from './workload.ts';
 
 /**
@@ -27,16 +27,14 @@ const watchMillisMax = 5000;
 
 export const apiWorkload: Workload = {
   name: 'api',
-  schema: {
-    type: 'object',
-    properties: {
+  schema: objectSchema(
+    {
       writers: { type: 'integer', minimum: 1, maximum: 100 },
       readers: { type: 'integer', minimum: 0, maximum: 100 },
       pause: durationSchema,
     },
-    required: ['writers'],
-    additionalProperties: false,
-  },
+    ['writers'],
+  ),
   actors: (value) => {
     const { writers, readers = 0, pause = '200ms' } = value as ApiWorkload;
     const pauseMillis = durationMillis(pause);

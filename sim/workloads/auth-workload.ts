@@ -5,6 +5,7 @@ import * as pb from '../../src/etcd/proto/rpc.ts';
 import { permissionTypes } from '../../src/mvcc/auth/auth-types.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
+import { objectSchema } from '../actions/action.ts';
 import { callMember, isTransient } from './grpc-call.ts';
 import { actorsNamed, Session, type Workload, type WorkloadContext } from './workload.ts';
 
@@ -35,12 +36,7 @@ const tokenErrors: ReadonlySet<string> = new Set([
 
 export const authWorkload: Workload = {
   name: 'auth',
-  schema: {
-    type: 'object',
-    properties: { users: { type: 'integer', minimum: 1, maximum: 20 } },
-    required: ['users'],
-    additionalProperties: false,
-  },
+  schema: objectSchema({ users: { type: 'integer', minimum: 1, maximum: 20 } }, ['users']),
   actors: (value) => {
     const { users } = value as AuthWorkload;
     return [

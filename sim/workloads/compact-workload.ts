@@ -1,5 +1,5 @@
 import type { Platform } from '../../src/platform/platform.ts';
-import { durationMillis, durationSchema } from '../actions/action.ts';
+import { durationMillis, durationSchema, objectSchema } from '../actions/action.ts';
 import { callMember } from './grpc-call.ts';
 import { DefragmentRequest } from '../../src/etcd/proto/rpc.ts';
 import { Session, type Workload, type WorkloadContext } from './workload.ts';
@@ -17,16 +17,14 @@ const keepDefault = 20;
 
 export const compactWorkload: Workload = {
   name: 'compact',
-  schema: {
-    type: 'object',
-    properties: {
+  schema: objectSchema(
+    {
       every: durationSchema,
       keep: { type: 'integer', minimum: 0 },
       defragment: { type: 'boolean' },
     },
-    required: ['every'],
-    additionalProperties: false,
-  },
+    ['every'],
+  ),
   actors: (value) => [
     { name: 'compactor', run: (platform, context) => compact(platform, context, value as CompactWorkload) },
   ],

@@ -1,7 +1,7 @@
 import type { LeaseId } from '../../src/etcd/client/client.ts';
 import { prefixEnd } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { durationMillis, durationSchema, type Schema } from '../actions/action.ts';
+import { durationMillis, durationSchema, objectSchema, type Schema } from '../actions/action.ts';
 import type { KvOperation, KvStep } from '../history/kv-history.ts';
 import { LeaseHolder } from './leases.ts';
 import { watchRepeatedly } from './watch-loop.ts';
@@ -61,24 +61,17 @@ const count: Schema = { type: 'integer', minimum: 0 };
 
 export const kvWorkload: Workload = {
   name: 'kv',
-  schema: {
-    type: 'object',
-    properties: {
+  schema: objectSchema(
+    {
       clients: { type: 'integer', minimum: 1, maximum: 100 },
       keys: { type: 'integer', minimum: 1 },
       watchers: count,
-      mix: {
-        type: 'object',
-        properties: Object.fromEntries(Object.keys(mixDefault).map((kind) => [kind, count])),
-        required: [],
-        additionalProperties: false,
-      },
+      mix: objectSchema(Object.fromEntries(Object.keys(mixDefault).map((kind) => [kind, count]))),
       pause: durationSchema,
       client: clientSchema,
     },
-    required: ['clients', 'keys'],
-    additionalProperties: false,
-  },
+    ['clients', 'keys'],
+  ),
   check: (value) => {
     const { mix } = value as KvWorkload;
     if (mix === undefined || Object.values(mixOf(mix)).some((share) => share > 0)) return undefined;

@@ -1,4 +1,5 @@
 import type { Platform } from '../../src/platform/platform.ts';
+import { objectSchema } from '../actions/action.ts';
 import { LeaseHolder } from './leases.ts';
 import {
   actorsNamed,
@@ -29,16 +30,14 @@ const afterMillis = 3000;
 
 export const leaseWorkload: Workload = {
   name: 'lease',
-  schema: {
-    type: 'object',
-    properties: {
+  schema: objectSchema(
+    {
       holders: { type: 'integer', minimum: 1, maximum: 100 },
       keys: { type: 'integer', minimum: 1, maximum: 10 },
       client: clientSchema,
     },
-    required: ['holders'],
-    additionalProperties: false,
-  },
+    ['holders'],
+  ),
   actors: (value) => {
     const workload = value as LeaseWorkload;
     return actorsNamed('holder', workload.holders, (platform, context) => hold(platform, context, workload));

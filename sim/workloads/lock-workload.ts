@@ -2,6 +2,7 @@ import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { prefixEnd, type LeaseId } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { guardedPrefix, lockPrefix } from '../checkers/mutual-exclusion.ts';
+import { objectSchema } from '../actions/action.ts';
 import { LeaseHolder } from './leases.ts';
 import {
   actorsNamed,
@@ -32,16 +33,14 @@ const writesPerHoldMax = 4;
 
 export const lockWorkload: Workload = {
   name: 'lock',
-  schema: {
-    type: 'object',
-    properties: {
+  schema: objectSchema(
+    {
       holders: { type: 'integer', minimum: 1, maximum: 100 },
       locks: { type: 'integer', minimum: 1 },
       client: clientSchema,
     },
-    required: ['holders'],
-    additionalProperties: false,
-  },
+    ['holders'],
+  ),
   actors: (value) => {
     const workload = value as LockWorkload;
     return actorsNamed('locker', workload.holders, (platform, context) =>

@@ -8,7 +8,7 @@ import {
   MemberRemoveRequest,
 } from '../../src/etcd/proto/rpc.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { durationMillis, durationSchema } from '../actions/action.ts';
+import { durationMillis, durationSchema, objectSchema } from '../actions/action.ts';
 import { callMember, isTransient } from './grpc-call.ts';
 import type { MembershipControl, Workload, WorkloadContext } from './workload.ts';
 
@@ -25,12 +25,7 @@ const promoteAttemptsMax = 40;
 
 export const membershipWorkload: Workload = {
   name: 'membership',
-  schema: {
-    type: 'object',
-    properties: { every: durationSchema },
-    required: ['every'],
-    additionalProperties: false,
-  },
+  schema: objectSchema({ every: durationSchema }, ['every']),
   actors: (value) => [
     {
       name: 'personnel',

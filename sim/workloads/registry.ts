@@ -1,4 +1,4 @@
-import type { Schema } from '../actions/action.ts';
+import { objectSchema, type Schema } from '../actions/action.ts';
 import { apiWorkload, type ApiWorkload } from './api-workload.ts';
 import { authWorkload, type AuthWorkload } from './auth-workload.ts';
 import { compactWorkload, type CompactWorkload } from './compact-workload.ts';
@@ -37,12 +37,9 @@ export const workloads: readonly Workload[] = [
 ];
 
 /** Schema of a scenario's `workload` section. */
-export const workloadsSchema: Schema = {
-  type: 'object',
-  properties: Object.fromEntries(workloads.map(({ name, schema }) => [name, schema])),
-  required: [],
-  additionalProperties: false,
-};
+export const workloadsSchema: Schema = objectSchema(
+  Object.fromEntries(workloads.map(({ name, schema }) => [name, schema])),
+);
 
 /**
  * Validates workloads beyond their schemas. Each error has a path under `workload` and a message that

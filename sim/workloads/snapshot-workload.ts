@@ -5,7 +5,7 @@ import { hashBytes, restoreSnapshotFile } from '../../src/etcd/storage/snapshot-
 import { MemoryBackend } from '../../src/mvcc/memory-backend.ts';
 import { Store } from '../../src/mvcc/store.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { durationMillis, durationSchema } from '../actions/action.ts';
+import { durationMillis, durationSchema, objectSchema } from '../actions/action.ts';
 import { readStream } from './grpc-call.ts';
 import type { Workload, WorkloadContext } from './workload.ts';
 
@@ -19,12 +19,7 @@ export interface SnapshotWorkload {
 
 export const snapshotWorkload: Workload = {
   name: 'snapshot',
-  schema: {
-    type: 'object',
-    properties: { every: durationSchema },
-    required: ['every'],
-    additionalProperties: false,
-  },
+  schema: objectSchema({ every: durationSchema }, ['every']),
   actors: (value) => [
     {
       name: 'archivist',

@@ -1,5 +1,6 @@
 import { prefixEnd } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
+import { objectSchema } from '../actions/action.ts';
 import { kvPrefix } from './kv-workload.ts';
 import { watchRepeatedly, type WatchPlan } from './watch-loop.ts';
 import { actorsNamed, clientSchema, type ClientKind, type Workload } from './workload.ts';
@@ -24,16 +25,14 @@ const progressIntervalMillis = 300;
 
 export const watchWorkload: Workload = {
   name: 'watch',
-  schema: {
-    type: 'object',
-    properties: {
+  schema: objectSchema(
+    {
       watchers: { type: 'integer', minimum: 1, maximum: 100 },
       keys: { type: 'integer', minimum: 1 },
       client: clientSchema,
     },
-    required: ['watchers'],
-    additionalProperties: false,
-  },
+    ['watchers'],
+  ),
   actors: (value) => {
     const { watchers, keys = keysDefault, client = 'link' } = value as WatchWorkload;
     return actorsNamed('observer', watchers, (platform, context) =>
