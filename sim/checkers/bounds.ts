@@ -6,27 +6,29 @@ import { WriteGap } from './write-gap.ts';
 
 interface Bound {
   readonly schema: Schema;
-  judge(value: unknown): Checker;
+  createChecker(value: unknown): Checker;
 }
 
 /** Numeric limits that a scenario can set: `expect: {bounds: {leader-changes: 2, write-gap: 5s}}`. */
 export const bounds = {
   'leader-changes': {
     schema: { type: 'integer', minimum: 0 },
-    judge: (value) => new LeaderChanges(value as number),
+    createChecker: (value) => new LeaderChanges(value as number),
   },
   'store-lists': {
     schema: { type: 'integer', minimum: 0 },
-    judge: (value) => new StoreLists(value as number),
+    createChecker: (value) => new StoreLists(value as number),
   },
   'write-gap': {
     schema: durationSchema,
-    judge: (value) => new WriteGap(durationMillis(value as string)),
+    createChecker: (value) => new WriteGap(durationMillis(value as string)),
   },
 } satisfies Readonly<Record<string, Bound>>;
 
 export type Bounds = Readonly<Partial<Record<keyof typeof bounds, unknown>>>;
 
 export function boundCheckers(chosen: Bounds): readonly Checker[] {
-  return Object.entries(chosen).map(([name, value]) => bounds[name as keyof typeof bounds].judge(value));
+  return Object.entries(chosen).map(([name, value]) =>
+    bounds[name as keyof typeof bounds].createChecker(value),
+  );
 }

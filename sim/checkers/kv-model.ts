@@ -153,8 +153,7 @@ function checkRange(
   withRevisions: boolean,
 ): string | undefined {
   if (got.count !== expected.count) return `it counted ${got.count} keys instead of ${expected.count}`;
-  if (got.more !== expected.more)
-    return `it said that there ${got.more ? 'is more' : 'is no more'}, which is wrong`;
+  if (got.more !== expected.more) return `it returned more=${got.more} instead of more=${expected.more}`;
   for (let i = 0; i < Math.max(got.pairs.length, expected.pairs.length); i++) {
     const actualPair = got.pairs[i];
     const expectedPair = expected.pairs[i];

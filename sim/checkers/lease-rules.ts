@@ -44,10 +44,10 @@ export class LeaseRules implements Checker {
   readonly #leases = new Map<LeaseId, Lease>();
   readonly #calls = new Map<string, Call>();
   readonly #leaseOfKey = new Map<string, LeaseId>();
-  readonly #ends: 'seen' | 'told';
+  readonly #ends: 'observed' | 'reported';
 
-  constructor(options: { readonly ends?: 'seen' | 'told' } = {}) {
-    this.#ends = options.ends ?? 'seen';
+  constructor(options: { readonly ends?: 'observed' | 'reported' } = {}) {
+    this.#ends = options.ends ?? 'observed';
   }
 
   observe(observation: Observation): Violation | undefined {
@@ -79,7 +79,7 @@ export class LeaseRules implements Checker {
   }
 
   finish(atMillis: number): Violation | undefined {
-    if (this.#ends === 'seen') return undefined;
+    if (this.#ends === 'observed') return undefined;
     for (const { id, endedAt, keys } of this.#leases.values()) {
       const [left] = keys;
       if (endedAt === undefined || left === undefined) continue;
@@ -112,7 +112,7 @@ export class LeaseRules implements Checker {
     const lease = this.#lease(called.lease);
     if (outcome.ttlSeconds === 0) {
       if (lease.endedAt !== undefined || lease.revoking) return undefined;
-      if (this.#ends === 'told') return this.#reportedGone(lease, client, atMillis);
+      if (this.#ends === 'reported') return this.#reportedGone(lease, client, atMillis);
       return `lease ${lease.id} was reported gone to ${client} at ${atMillis.toFixed(0)} ms, but no revocation was applied`;
     }
     if (lease.endedAt !== undefined && lease.endedAt < called.atMillis) {
@@ -152,7 +152,7 @@ export class LeaseRules implements Checker {
       if (type === 'delete' || kv.lease === 0n) continue;
       const lease = this.#lease(kv.lease);
       // If expiry is only reported by clients, its order relative to this revision is unknown.
-      if (lease.endedAt !== undefined && this.#ends === 'seen') {
+      if (lease.endedAt !== undefined && this.#ends === 'observed') {
         return `${kv.key} was put with lease ${kv.lease} at revision ${kv.modRevision}, but the lease had ended at ${lease.endedAt.toFixed(0)} ms`;
       }
       lease.keys.add(kv.key);

@@ -6,7 +6,7 @@ import { parse as parseYaml } from 'yaml';
 import { formatErrors, parseScenario } from '../scenario/parse-scenario.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { drawScenario, scenarioText } from '../swarm/generate-scenario.ts';
+import { generateSwarmScenario, scenarioText } from '../swarm/generate-scenario.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
 import { shippedScenarioPath } from './shipped-scenarios.ts';
@@ -37,7 +37,7 @@ export function sourceText(source: ScenarioSource): string {
 /** @throws UserError (exit code 2) that lists the first validation errors with their line numbers */
 export function loadScenario(source: ScenarioSource, seed: number): Scenario {
   if (source.type === 'swarm') {
-    return readScenario(scenarioText(drawScenario(seed)), `swarm-${seed}.yaml`, process.cwd());
+    return readScenario(scenarioText(generateSwarmScenario(seed)), `swarm-${seed}.yaml`, process.cwd());
   }
   const { path, isShipped } = locateScenario(source.file);
   return readScenario(readText(path), isShipped ? source.file : relative(process.cwd(), path), dirname(path));
@@ -45,7 +45,7 @@ export function loadScenario(source: ScenarioSource, seed: number): Scenario {
 
 /** Returns the validated scenario as plain data, for printing and shrinking. @throws UserError */
 export function loadRawScenario(source: ScenarioSource, seed: number): RawScenario {
-  if (source.type === 'swarm') return drawScenario(seed);
+  if (source.type === 'swarm') return generateSwarmScenario(seed);
   loadScenario(source, seed);
   return parseYaml(readText(locateScenario(source.file).path)) as RawScenario;
 }

@@ -63,9 +63,9 @@ function readAction(raw: RawStep, path: YamlPath, scope: ScenarioScope, report: 
   const named = actions.filter(({ name }) => name in raw);
   const [action] = named;
   if (action === undefined || named.length > 1) {
-    const found = named.length === 0 ? 'none' : named.map(({ name }) => name).join(' and ');
+    const found = named.length === 0 ? 'no action' : named.map(({ name }) => name).join(' and ');
     const choice = actions.map(({ name }) => name).join(', ');
-    report(path, ` has ${found}, but a step does exactly one thing; choose of ${choice}`);
+    report(path, ` has ${found}, but a step needs exactly one action; choose from ${choice}`);
     return undefined;
   }
   const value = raw[action.name];

@@ -87,7 +87,7 @@ function describeSchema(schema: Schema): string {
   switch (type) {
     case 'integer':
     case 'number':
-      return `a ${type === 'integer' ? 'whole ' : ''}number${rangeText(minimum, maximum)}`;
+      return `${type === 'integer' ? 'an integer' : 'a number'}${rangeText(minimum, maximum)}`;
     case 'boolean':
       return 'true or false';
     case 'array':
@@ -97,7 +97,7 @@ function describeSchema(schema: Schema): string {
       return keys.length === 0 ? 'a map' : `a map with the keys ${keys.join(', ')}`;
     }
     default:
-      return 'text';
+      return 'a string';
   }
 }
 

@@ -25,7 +25,7 @@ const shippedTimingShare = 0.25;
  * exposes bugs that other kinds would mask. The result is plain data, so it can be saved as a file and
  * shrunk.
  */
-export function drawScenario(seed: number): RawScenario {
+export function generateSwarmScenario(seed: number): RawScenario {
   const streams = new RandomStreams(seed);
   const shape = streams.stream('swarm/shape');
   const members = shape.pick([1, 3, 3, 3, 5, 5]);

@@ -23,7 +23,7 @@ export const snapshotWorkload: Workload = {
   actors: (value) => [
     {
       name: 'archivist',
-      run: (platform, stage) => takeSnapshots(platform, stage, value as SnapshotWorkload),
+      run: (platform, context) => takeSnapshots(platform, context, value as SnapshotWorkload),
     },
   ],
 };

@@ -143,7 +143,7 @@ describe('judges for real', () => {
     const renewed = [call('keep-alive'), returns({ type: 'renewed', ttlSeconds: 6 })] as const;
 
     function judged(...story: readonly (Fact | number)[]): string | undefined {
-      const judge = new LeaseRules({ ends: 'told' });
+      const judge = new LeaseRules({ ends: 'reported' });
       let atMillis = 0;
       for (const one of story) {
         if (typeof one === 'number') atMillis += one;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { RawScenario } from '../../sim/scenario/raw-scenario.ts';
 import { shrink } from '../../sim/shrink/shrink.ts';
-import { drawScenario } from '../../sim/swarm/generate-scenario.ts';
+import { generateSwarmScenario } from '../../sim/swarm/generate-scenario.ts';
 
 /** A failure that needs these steps, in any number of runs. */
 function needs(...names: readonly string[]): (scenario: RawScenario) => Promise<boolean> {
@@ -11,7 +11,7 @@ function needs(...names: readonly string[]): (scenario: RawScenario) => Promise<
 
 function withSteps(seedFrom: number, ...names: readonly string[]): RawScenario {
   for (let seed = seedFrom; ; seed++) {
-    const drawn = drawScenario(seed);
+    const drawn = generateSwarmScenario(seed);
     if (names.every((name) => drawn.timeline!.some((step) => name in step))) return drawn;
   }
 }
@@ -37,7 +37,11 @@ describe('shrinking', () => {
   });
 
   it('keeps members that steps speak of', async () => {
-    const five = { ...drawScenario(1), cluster: { store: 5 }, timeline: [{ at: '1s', crash: 'server-5' }] };
+    const five = {
+      ...generateSwarmScenario(1),
+      cluster: { store: 5 },
+      timeline: [{ at: '1s', crash: 'server-5' }],
+    };
     const { scenario } = await shrink(five, needs('crash'), { runsMax: 100 });
     expect(scenario.cluster.store).toBe(5);
   });

@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import type { Scenario } from '../../sim/scenario/scenario.ts';
 import { simulate, simulateTwice } from '../../sim/scenario/simulation.ts';
-import { drawScenario, scenarioText } from '../../sim/swarm/generate-scenario.ts';
+import { generateSwarmScenario, scenarioText } from '../../sim/swarm/generate-scenario.ts';
 import { engine } from './engine.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
 
 function scenarioOf(seed: number): Scenario {
-  const parsed = parseScenario(scenarioText(drawScenario(seed)), `swarm-${seed}.yaml`, () => {
+  const parsed = parseScenario(scenarioText(generateSwarmScenario(seed)), `swarm-${seed}.yaml`, () => {
     throw new Error('a drawn scenario reads no files');
   });
   if (!parsed.ok) throw new Error(parsed.error.join('\n'));
@@ -18,13 +18,13 @@ function scenarioOf(seed: number): Scenario {
 describe('the swarm', () => {
   it('draws scenarios that a file may hold, the same for the same seed', () => {
     for (let seed = 1; seed <= 300; seed++) {
-      expect(scenarioOf(seed).timeline.length).toBe(drawScenario(seed).timeline!.length);
-      expect(scenarioText(drawScenario(seed))).toBe(scenarioText(drawScenario(seed)));
+      expect(scenarioOf(seed).timeline.length).toBe(generateSwarmScenario(seed).timeline!.length);
+      expect(scenarioText(generateSwarmScenario(seed))).toBe(scenarioText(generateSwarmScenario(seed)));
     }
   });
 
   it('draws clusters of all sizes, and some of everything', () => {
-    const drawn = Array.from({ length: 100 }, (_, i) => drawScenario(i + 1));
+    const drawn = Array.from({ length: 100 }, (_, i) => generateSwarmScenario(i + 1));
     expect([...new Set(drawn.map(({ cluster }) => cluster.store))].toSorted()).toEqual([1, 3, 5]);
     const counts = drawn.map(({ timeline }) => timeline!.length);
     expect(Math.min(...counts)).toBeLessThan(10);

@@ -7,7 +7,7 @@ import type { RawScenario } from '../../../sim/scenario/raw-scenario.ts';
 import type { Scenario } from '../../../sim/scenario/scenario.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 import type { SimulationReport } from '../../../sim/scenario/report.ts';
-import { drawScenario, scenarioText } from '../../../sim/swarm/generate-scenario.ts';
+import { generateSwarmScenario, scenarioText } from '../../../sim/swarm/generate-scenario.ts';
 import { Trace } from '../../../sim/core/trace.ts';
 import { CpuTime } from './cpu-time.ts';
 import { fullStack, largeCluster, storeOnly } from './scenarios.ts';
@@ -88,7 +88,7 @@ export const cases: readonly BenchCase[] = [
     async measure(quick) {
       const half = quick ? 5 : 100;
       const generateScenario = (seed: number): Scenario =>
-        readText(scenarioText(drawScenario(seed)), `swarm-${seed}`);
+        readText(scenarioText(generateSwarmScenario(seed)), `swarm-${seed}`);
       const first = await runSeeds(half, generateScenario, { mayFail: true });
       const before = residentMegabytes();
       const second = await runSeeds(half, generateScenario, { mayFail: true, after: half });

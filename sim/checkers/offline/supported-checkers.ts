@@ -24,7 +24,7 @@ const clientVisible: ReadonlySet<CheckerName> = new Set<CheckerName>([
 ]);
 
 function createChecker(name: CheckerName): Checker | undefined {
-  if (name === 'lease-rules') return new LeaseRules({ ends: 'told' });
+  if (name === 'lease-rules') return new LeaseRules({ ends: 'reported' });
   return clientVisible.has(name) ? checkers[name]() : undefined;
 }
 
