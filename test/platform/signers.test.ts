@@ -33,19 +33,19 @@ async function authorityBy(name: string, by?: Authority): Promise<Authority> {
   return { certificate, certificatePem: `${certificate.toString('pem')}\n`, key: keys.privateKey };
 }
 
-let folder: string;
+let directory: string;
 let listener: Listener;
 let server: TlsMaterial;
-let middle: Authority;
+let intermediate: Authority;
 const seen: (Identity | undefined)[] = [];
 const user = { commonName: 'kim', organizations: [], hosts: [] };
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'drydock-signers-'));
-  const users = await createAuthority(folder);
+  directory = await mkdtemp(join(tmpdir(), 'drydock-signers-'));
+  const users = await createAuthority(directory);
   server = await issueCertificate(users, { ...user, hosts: ['127.0.0.1'] });
   const root = await authorityBy('proxies');
-  middle = await authorityBy('middle', root);
+  intermediate = await authorityBy('middle', root);
   listener = await createOsPlatform({ hostname: 'server', tls: server }).network.http.serve(
     { host: '127.0.0.1', port: 0 },
     async ({ identity }) => {
@@ -61,11 +61,11 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await listener.close();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 });
 
 /** Returns the identities that the server sees on three consecutive connections. */
-async function askThrice(cert: string, key: string): Promise<readonly (Identity | undefined)[]> {
+async function requestThreeTimes(cert: string, key: string): Promise<readonly (Identity | undefined)[]> {
   seen.length = 0;
   const { http } = createOsPlatform({ hostname: 'client', tls: { ca: server.ca, cert, key } }).network;
   for (let i = 0; i < 3; i++) {
@@ -77,20 +77,20 @@ async function askThrice(cert: string, key: string): Promise<readonly (Identity 
 }
 
 it('finds the CA through an intermediate certificate, even when a session is resumed', async () => {
-  const { cert, key } = await issueCertificate(middle, user);
+  const { cert, key } = await issueCertificate(intermediate, user);
   const kim = { user: 'kim', groups: [], signedBy: ['proxies'] };
-  expect(await askThrice(cert + middle.certificatePem, key)).toMatchObject([kim, kim, kim]);
+  expect(await requestThreeTimes(cert + intermediate.certificatePem, key)).toMatchObject([kim, kim, kim]);
 });
 
 it('ignores unrelated intermediates that a client sends', async () => {
   const { cert, key } = server;
   const fingerprint = new X509Certificate(cert).fingerprint256.replaceAll(':', '').toLowerCase();
   const kim = { user: 'kim', groups: [], fingerprint };
-  expect(await askThrice(cert + middle.certificatePem, key)).toEqual([kim, kim, kim]);
+  expect(await requestThreeTimes(cert + intermediate.certificatePem, key)).toEqual([kim, kim, kim]);
 });
 
 it('reports no signers for a certificate from an unknown CA', async () => {
   const { cert, key } = await issueCertificate(await authorityBy('elsewhere'), user);
   const stranger = { user: '', groups: [], signedBy: [] };
-  expect(await askThrice(cert, key)).toMatchObject([stranger, stranger, stranger]);
+  expect(await requestThreeTimes(cert, key)).toMatchObject([stranger, stranger, stranger]);
 });
