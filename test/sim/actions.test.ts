@@ -16,7 +16,10 @@ import { RandomStream } from '../../sim/core/random-streams.ts';
 import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
-/** Booted hosts `a`, `b`, … each its own role; `servers` are all of them but the last, which is a client. */
+/**
+ * Boots hosts `a`, `b`, …, each of which is its own role. `servers` is all but the last, which acts as a
+ * client.
+ */
 function stage(count = 4, seed = 1) {
   const world = new World({ seed, engine });
   const names = Array.from({ length: count }, (_, i) => String.fromCodePoint(97 + i));
@@ -38,7 +41,7 @@ function perform(name: string, value: unknown, on: SimulationContext): readonly 
   return actions.find((one) => one.name === name)!.perform(value, on) as readonly Host[];
 }
 
-/** The ways of which something holds: `ab` is from a to b. */
+/** Lists the paths that match a predicate. `ab` is the path from a to b. */
 function ways(world: World, holds: (from: Host, to: Host) => boolean): string {
   const found = world.hosts.flatMap((from) =>
     world.hosts.filter((to) => to !== from && holds(from, to)).map((to) => `${from.name}${to.name}`),

@@ -14,22 +14,25 @@ import { engine } from './engine.ts';
 
 const stride = 47;
 const startMillis = 5000;
-/** In which controllers, scheduler, kubelet and proxy look at an object. */
+/** Time for the controllers, scheduler, kubelet and proxy to process an object. */
 const lifeMillis = 300;
 
 const template = {
   metadata: { labels: { app: 'a' } },
   spec: { containers: [{ name: 'a', image: 'host', command: ['pause'] }] },
 };
-/** Unlike the pod among the specimens it finds a node. */
+/** Unlike the pod among the specimens, this one can be scheduled. */
 const plainPod = specimenOf({ apiVersion: 'v1', kind: 'Pod', ...template }, 'plain-pod');
-/** What specimens select or name, and what selects them. */
+/** Objects that the specimens select or reference, or that select them. */
 const neighbours = [
   { apiVersion: 'apps/v1', kind: 'Deployment', spec: { selector: { matchLabels: { app: 'a' } }, template } },
   { apiVersion: 'v1', kind: 'Service', spec: { selector: { app: 'a' }, ports: [{ port: 80 }] } },
 ].map((object) => specimenOf(object, 'a'));
 
-/** Whatever the API server takes, every part has to live with: one that ends for it would end again at each start. */
+/**
+ * Every component must tolerate any object that the API server accepts, or it would crash again after each
+ * restart.
+ */
 describe('no part of a cluster ends for a mutation of', () => {
   it.each([...specimens, plainPod])('$name', { timeout: 600_000 }, async (specimen) => {
     const world = new World({ seed: 1, engine });
@@ -66,7 +69,7 @@ describe('no part of a cluster ends for a mutation of', () => {
   });
 });
 
-/** Thousands of pods are no other case than one, and take long. */
+/** Excludes large replica counts, which are slow and cover nothing new. */
 function isModest({ path, value }: Mutation): boolean {
   return !(/^spec.*(replicas|parallelism)$/i.test(path.join()) && Number(value) > 1);
 }
@@ -75,14 +78,17 @@ function doorOf(client: ApiClient, { resource }: Specimen): ResourceClient<ApiOb
   return client.resource(resource);
 }
 
-/** The one before may not be gone yet. Names with dots say what their object is, and stay. */
+/**
+ * Gives the object a unique name, because the previous one may still exist. Names with dots are significant
+ * and are kept.
+ */
 function renamed({ name, object }: Specimen, index: number): object {
   return name.includes('.')
     ? object
     : { ...object, metadata: { ...mapOf(object['metadata']), name: `${name}-${index}` } };
 }
 
-/** Makes the mutated object, leaves it to the cluster for a while, and deletes it. */
+/** Creates the mutated object, lets the cluster process it, and deletes it. */
 async function live(
   door: ResourceClient<ApiObject>,
   object: object,

@@ -117,13 +117,13 @@ describe('no-zombie-writes', () => {
     const sentence =
       'the create of pods/p13 by a_1 took effect at revision 13, but b_1 leads manager since revision 10 and had written at revision 12: create of pods/p12';
     expect(judge(...story, wrote('b', 12), wrote('a', 13))).toBe(sentence);
-    // The answer to the old leader comes first.
+    // The old leader's response arrives first.
     expect(judge(...story, wrote('a', 13), wrote('b', 12))).toBe(sentence);
   });
 
   it('a write belongs to the turn in which it was sent, whatever revision it is answered with', () => {
     const again = [...story, wrote('b', 12), held('a_2', 20)];
-    // It changed nothing, so the object is as b has left it.
+    // The write was a no-op, so it returns the revision of b's write.
     expect(judge(...again, wrote('a', 12, 20))).toBeUndefined();
     expect(judge(...again, wrote('a', 12, 2))).toContain('by a_1 took effect at revision 12');
     expect(judge(...again, wrote('a', 21, 2))).toContain('by a_1 took effect at revision 21');
@@ -209,7 +209,7 @@ describe('the eyes in a client of the API', () => {
   });
 });
 
-/** A config map as the store has it from revision `at` on. */
+/** Returns a ConfigMap change at revision `at`. */
 function map(
   name: string,
   at: number,

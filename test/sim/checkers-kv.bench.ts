@@ -4,7 +4,7 @@ import { searchKv } from '../../sim/checkers/kv-search.ts';
 import { checkRevisions } from '../../sim/checkers/revision-order.ts';
 import type { KvCall, KvOperation, KvOutcome } from '../../sim/history/kv-history.ts';
 
-/** How long the judges of histories take: `npx vitest bench --run test/sim/checkers-kv`. */
+/** Benchmarks the linearizability checkers: `npx vitest bench --run test/sim/checkers-kv`. */
 const once = { iterations: 1, warmupIterations: 0, time: 0, warmupTime: 0 };
 
 const sizes = [
@@ -37,7 +37,10 @@ for (const { calls, clients, keys, search } of sizes) {
   });
 }
 
-/** Overlapping gets, puts, swaps and deletes; each takes effect at a moment between its call and its return. */
+/**
+ * Generates overlapping gets, puts, swaps and deletes, each of which takes effect between its call and its
+ * return.
+ */
 function playHistory(count: number, clients: number, keys: number): KvCall[] {
   let seed = 1;
   const random = (bound: number): number => {

@@ -14,7 +14,10 @@ import { applied, put, verdict, type Fact } from './checkers-stories.ts';
 
 const stepsMax = 100_000;
 
-/** Calls on key k, one after the other unless times are given: [operation, outcome, call, return]. */
+/**
+ * Builds a history from [operation, outcome, call time, return time]. Calls are sequential unless times are
+ * given.
+ */
 function history(...calls: [KvOperation, KvOutcome, number?, number?][]): KvCall[] {
   return calls.map(([operation, outcome, callTime, returnTime], i) => ({
     client: `c${i}`,
@@ -105,7 +108,7 @@ const bad: Readonly<Record<string, KvCall[]>> = {
   ),
 };
 
-/** Pairs, counts and whether there is more. */
+/** Returns the outcome of a range request. */
 const listed = (
   at: number,
   pairs: [string, string, number][],
@@ -130,7 +133,7 @@ const putOf = (key: string, value: string, lease?: bigint): KvOperation => ({
   value,
   ...(lease === undefined ? {} : { lease }),
 });
-/** Moves a value from k1 to k2, if k1 holds it. */
+/** Returns a transaction that moves a value from k1 to k2, if k1 has it. */
 const move = (value: string, to: string): KvOperation => ({
   type: 'txn',
   compare: [{ key: 'k1', value }],
@@ -200,7 +203,7 @@ describe('linearizability', () => {
   for (const [name, calls] of [...Object.entries(good), ...Object.entries(goodOfMany)]) {
     it(`accepts: ${name}`, () => {
       expect(searchKv(calls, stepsMax)).toBeUndefined();
-      // Without the store's history nobody can know when a lease ended.
+      // Without the store's history, the revision at which a lease ended is unknown.
       if (!name.includes('lease')) expect(checkRevisions(calls)).toBeUndefined();
     });
   }
@@ -295,7 +298,7 @@ describe('linearizability', () => {
   });
 
   it('needs both judges: revisions may lie consistently', () => {
-    // The store pretends that the second write came before the first, though it began after the first returned.
+    // The store claims that the second write preceded the first, although it began after the first returned.
     const liar = new Linearizable();
     const facts: Fact[] = [
       { type: 'client-call', client: 'c', operation: write('1') },
@@ -335,11 +338,11 @@ describe('linearizability', () => {
 function corrupted(outcome: KvOutcome): KvOutcome {
   if (outcome.type === 'got') return { ...outcome, value: 'corrupt' };
   if (outcome.type !== 'ranged') return outcome;
-  // More keys than there are: one more could be the work of a call that never returned.
+  // Add more keys than exist, because a single extra key could come from a call that never returned.
   return { ...outcome, count: outcome.count + 3 };
 }
 
-/** An operation on three keys. */
+/** Returns an operation on one of three keys. */
 function operationOf(draw: number, value: string): KvOperation {
   const key = `k${draw % 3}`;
   const other = `k${(draw + 1) % 3}`;
@@ -373,7 +376,10 @@ function operationOf(draw: number, value: string): KvOperation {
   }
 }
 
-/** Four clients with overlapping calls on a store that serves each at a random moment of it. */
+/**
+ * Runs four clients with overlapping calls against a store that executes each at a random time during the
+ * call.
+ */
 async function play(
   schedule: readonly { readonly client: number; readonly draw: number }[],
 ): Promise<KvCall[]> {
@@ -406,7 +412,7 @@ async function play(
   return calls;
 }
 
-/** A store alone, as its clients see it. */
+/** Wraps a bare MVCC store as an EtcdClient. */
 function clientOf(store: Store): EtcdClient {
   const answer = <T>(result: { ok: true; value: T } | { ok: false }): T & { header: ResponseHeader } => {
     if (!result.ok) throw new Error('refused');

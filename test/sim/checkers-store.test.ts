@@ -63,7 +63,7 @@ describe('lease-rules', () => {
     expect(judge(...told, applied(4, ...gone), ends(...gone), applied(5, put('k1', 'y', 5, id)))).toContain(
       'k1 was put with lease 7 at revision 5, but the lease had ended at 9000 ms',
     );
-    // A key that was put again without the lease stays.
+    // A key that was overwritten without the lease survives.
     expect(
       judge(...told, applied(4, put('k2', 'y', 4)), applied(5, remove('k1', 5)), ends(remove('k1', 5))),
     ).toBeUndefined();
@@ -90,7 +90,7 @@ describe('auth-rules', () => {
   const rules = (request: AuthRequest, auth?: RequestAuth): Fact => does({ type: 'auth', request }, [], auth);
   const root = { username: 'root', authRevision: 9 };
   const permission = { key: 'k', rangeEnd: 'l', type: permissionTypes.readWrite };
-  /** Raises the revision to 7: six changes. */
+  /** Six changes, which raise the auth revision to 7. */
   const set = [
     rules({ type: 'user-add', name: 'root', passwordHash: '', noPassword: false }),
     rules({ type: 'user-grant-role', name: 'root', role: 'root' }),
@@ -119,10 +119,10 @@ describe('auth-rules', () => {
       root,
     );
     expect(judge(takenAway, writes('k1', 2, { ...user, authRevision: 8 }))).toContain('may not write k1');
-    // What nobody but root may ask for changes nothing when another one asks.
+    // A root-only request from another user changes nothing.
     const wish = rules({ type: 'user-grant-role', name: 'u', role: 'root' }, user);
     expect(judge(wish, writes('z', 2, user))).toContain('may not write z');
-    // A refused request changes nothing, and is none of its business.
+    // A rejected request has no events, so the checker ignores it.
     expect(
       judge(does({ type: 'put', request: { key: 'z', value: encodeUtf8('x') } }, [], user)),
     ).toBeUndefined();
@@ -159,7 +159,7 @@ describe('mutual-exclusion', () => {
     expect(judge(stands('a', 2), acquired('a', 2), stands('b', 3), acquired('b', 3))).toBe(
       'b was told that it holds /lock/0/ with /lock/0/b of revision 3, but /lock/0/a of revision 2 comes before it and still stands',
     );
-    // Who hears late is an old holder by then; its fence keeps it from harm.
+    // A delayed response makes a client a stale holder, which its fencing token renders harmless.
     expect(judge(...turns, acquired('c', 2))).toBeUndefined();
   });
 

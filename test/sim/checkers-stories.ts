@@ -27,7 +27,9 @@ export function applied(at: number, ...events: Event[]): Fact {
   return { type: 'revision-applied', member: a, revision: at, events };
 }
 
-/** What a checker says about a story. A number in it is a moment, in milliseconds. */
+/**
+ * Feeds facts to a checker and returns its first violation message. A number sets the time in milliseconds.
+ */
 export function verdict(checker: Checker, facts: readonly (Fact | number)[]): string | undefined {
   let now = 0;
   const bus = new ObservationBus(() => now, [checker]);

@@ -12,7 +12,7 @@ const truth = [
   applied(5, { ...remove('k', 5), prevKv: again(put('k', '2', 4), 2).kv }),
 ];
 
-/** The event as it is for a key that was created before. */
+/** Rewrites an event as an update of a key that was created earlier. */
 function again(event: Event, createdAt: number, before?: Event): Event {
   const kv = { ...event.kv, createRevision: revision(createdAt), version: 2 };
   return { ...event, kv, ...(before === undefined ? {} : { prevKv: before.kv }) };

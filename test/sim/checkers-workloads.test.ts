@@ -9,7 +9,7 @@ import type { StoreConnection } from '../../sim/workloads/workload.ts';
 import type { EtcdClient } from '../../src/etcd/client/client.ts';
 import { engine } from './engine.ts';
 
-/** Everything at once, judged by everybody. */
+/** Returns a scenario that combines the store workloads and enables all checkers. */
 function scenarioText(client: 'link' | 'grpc'): string {
   return `
 name: everything
@@ -52,7 +52,7 @@ function run(text: string, options: Partial<SimulationOptions> = {}): Promise<Si
   return simulate(parsed.value, { seed: 1, engine, ...options });
 }
 
-/** What a run came to: types of facts, and of what clients were told. */
+/** Collects the fact types and client outcomes that occur in a run. */
 class Sights implements Checker {
   readonly name = 'sights';
   readonly seen = new Set<string>();
@@ -139,7 +139,7 @@ describe('a client that lies to its user', () => {
   });
 });
 
-/** `etcd` with some methods replaced. */
+/** Returns `etcd` with some methods replaced. */
 function changed(etcd: StoreConnection, changes: Partial<EtcdClient>): StoreConnection {
   return new Proxy(etcd, {
     get: (target, name) => {
@@ -151,7 +151,7 @@ function changed(etcd: StoreConnection, changes: Partial<EtcdClient>): StoreConn
   });
 }
 
-/** The fifth serializable read of a connection says that it is ten revisions older than it is. */
+/** Makes the fifth serializable read of a connection report a revision that is ten too low. */
 function everOlder(etcd: StoreConnection): StoreConnection {
   let reads = 0;
   return changed(etcd, {

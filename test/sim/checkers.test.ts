@@ -160,7 +160,7 @@ describe('raft checkers', () => {
     expect(
       verdict(new LeaderCompleteness(), [...story, applies(a, entry(2, 1)), installed, leads(b, 2)]),
     ).toBeUndefined();
-    // Died in the middle of a write: its disk has more than it told, and that counts.
+    // The member crashed during a write, so its disk has more entries than were observed. They count.
     const opened: Fact = { type: 'log-opened', member: b, snapshot: metadata, entries: [entry(3, 1)] };
     const onDisk = [...story, applies(a, entry(2, 1)), applies(a, entry(3, 1)), opened, leads(b, 2)];
     expect(verdict(new LeaderCompleteness(), onDisk)).toBeUndefined();
@@ -168,7 +168,7 @@ describe('raft checkers', () => {
     expect(verdict(new LeaderCompleteness(), [...story, truncated, leads(b, 3)])).toContain(
       'an entry of term 2',
     );
-    // Elected before, and held up by its disk: it need not have what later terms committed.
+    // A leader that is observed late because of its slow disk need not have the entries of later terms.
     const late = [leads(a, 3), ...story, applies(a, entry(2, 1)), leads(b, 2)];
     expect(verdict(new LeaderCompleteness(), late)).toBeUndefined();
   });
@@ -245,7 +245,7 @@ describe('durability', () => {
     expect(judge(...two, applies(c, entry(1, 1)))).toBe(
       'c applied entry 1 of term 1, and answers for it, but its own disk has nothing there',
     );
-    // A change of members: who had a say before may still have said it.
+    // After a membership change, a majority of the previous configuration also counts.
     const alone = { voters: [a], learners: [] };
     const change: Entry = { ...entry(2, 1), type: 'conf-change' };
     const left: Fact = { type: 'entry-applied', member: a, entry: change, revision: 1, confState: alone };

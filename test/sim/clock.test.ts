@@ -17,7 +17,7 @@ describe('the clock of a host', () => {
     const wallStart = clock.wallMillis();
     await world.run({ forMillis: 10_000 });
     host.clock.rate = 2;
-    // Nobody looked for ten seconds: the new rate counts from now on.
+    // The new rate applies only from now on, although the clock was not read for ten seconds.
     expect(clock.monotonicMillis()).toBeCloseTo(10_000, 6);
     await world.run({ forMillis: 1000 });
     expect(clock.monotonicMillis()).toBeCloseTo(12_000, 6);
