@@ -55,7 +55,7 @@ const clogs = (world: World): string => ways(world, (from, to) => world.path(fro
 describe('ranges', () => {
   const random = new RandomStream('ranges');
 
-  it('draw between their ends, and single values draw nothing', () => {
+  it('are sampled between their bounds, and single values consume no randomness', () => {
     const draws: number[] = [];
     const counting = new RandomStream('x', (value) => draws.push(value));
     expect([
@@ -76,7 +76,7 @@ describe('ranges', () => {
     expect([...counts].toSorted()).toEqual([1, 2, 3]);
   });
 
-  it('are drawn from streams of their own: a step that is gone changes no other', () => {
+  it('use a separate stream per step, so removing a step does not change the others', () => {
     const rateAfter = (values: readonly object[]): number => {
       const { world, on } = stage();
       for (const value of values) perform('clock', value, on);
@@ -98,7 +98,7 @@ describe('partition', () => {
     return { cut: cuts(world).split(' ').filter(Boolean), first, client: world.hosts.at(-1)!.name, world };
   };
 
-  it('cuts as many ways as its kind says, both ways, and none of clients', () => {
+  it('cuts the expected number of paths for each kind, in both directions, and none of clients', () => {
     const sizes: readonly (readonly [
       kind: string,
       servers: number,
@@ -132,14 +132,14 @@ describe('partition', () => {
     }
   });
 
-  it('lets the bridge see everyone, and ring neighbours two', () => {
+  it('keeps the bridge connected to all hosts, and each ring host to two neighbours', () => {
     const bridged = partitioned('bridge', 5, 1);
     expect(bridged.cut.join('')).not.toContain(bridged.first[0]!.name);
     const ring = partitioned('ring', 5, 1).cut;
     for (const name of 'abcde') expect(ring.filter((way) => way.startsWith(name))).toHaveLength(2);
   });
 
-  it('may cut one direction of each pair', () => {
+  it('can cut one direction of each pair', () => {
     const { cut } = partitioned('halves', 5, 1, { 'one-way': true });
     expect(cut).toHaveLength(6);
     for (const way of cut) expect(cut).not.toContain([...way].toReversed().join(''));
@@ -147,7 +147,7 @@ describe('partition', () => {
 });
 
 describe('ways', () => {
-  it('are all of a host, both between two, one, or all that lead from or to one', () => {
+  it('select all paths of a host, both between two hosts, one path, or all from or to a host', () => {
     const clogged = (value: object): string => {
       const { world, on } = stage(3);
       perform('clog', value, on);
@@ -162,8 +162,8 @@ describe('ways', () => {
   });
 });
 
-describe('the network', () => {
-  it('is spoilt and healed', async () => {
+describe('network actions', () => {
+  it('set path faults, which heal clears', async () => {
     const { world, on } = stage(3);
     const value = { from: 'a', to: 'b', loss: '10%', latency: '5ms..2s', bandwidth: '1Mbit', slow: 10 };
     perform('network', value, on);
@@ -183,7 +183,7 @@ describe('the network', () => {
     });
   });
 
-  it('is clogged for a time', async () => {
+  it('clog a path for the given time', async () => {
     const { world, on } = stage(3);
     perform('clog', { from: 'a', to: 'b', for: '2s' }, on);
     await world.run({ forMillis: 1999 });
@@ -192,7 +192,7 @@ describe('the network', () => {
     expect(clogs(world)).toBe('');
   });
 
-  it('is swizzled: some hosts clog one after another, and unclog in another order', async () => {
+  it('swizzle: clog hosts one by one and unclog them in a different order', async () => {
     const orders = new Set<string>();
     for (let seed = 0; seed < 20; seed++) {
       const { world, on } = stage(5, seed);
@@ -213,7 +213,7 @@ describe('the network', () => {
     expect(orders.size).toBeGreaterThan(10);
   });
 
-  it('flaps, and is whole at the end or when it is healed', async () => {
+  it('flap a path until the duration ends or the path is healed', async () => {
     const { world, on } = stage(3);
     perform('flap', { between: ['a', 'b'], every: '100ms', for: '1s' }, on);
     const seen: string[] = [];
@@ -233,7 +233,7 @@ describe('the network', () => {
 });
 
 describe('hosts', () => {
-  it('crash silently, after some events, or at a point, and may come back', async () => {
+  it('crash silently, after some events or at a crash point, and can restart', async () => {
     const { world, on } = stage(4);
     const [a, b, c] = world.hosts as [Host, Host, Host];
     perform('crash', { host: 'a', silently: true }, on);
@@ -251,7 +251,7 @@ describe('hosts', () => {
     expect([c.isUp, c.epoch]).toEqual([true, 2]);
   });
 
-  it('are mended', () => {
+  it('have all their faults cleared by mend', () => {
     const { world, on } = stage(3);
     const [a] = world.hosts as [Host];
     const before = { faults: { ...a.disk.faults }, rate: a.clock.rate };
@@ -270,7 +270,7 @@ describe('hosts', () => {
 });
 
 describe('disks', () => {
-  it('are slowed down, fail and fill up', () => {
+  it('can be made slow, failing and full', () => {
     const { world, on } = stage(3);
     const { disk } = world.host('a');
     const value = {
@@ -291,7 +291,7 @@ describe('disks', () => {
     });
   });
 
-  it('rot and misdirect on a minority only, unless the atlas is off', async () => {
+  it('are corrupted only on a minority, unless the atlas is off', async () => {
     const { world, servers, on } = stage(4);
     for (const { platform } of servers) {
       platform.clock.setTimer(0, () => {
@@ -316,14 +316,14 @@ describe('disks', () => {
     expect([rotten(), b.isUp, world.hits.count('disk-wiped')]).toEqual([4, false, 1]);
   });
 
-  it('are copied, taken back and swapped', async () => {
+  it('can be copied, restored and swapped', async () => {
     const { world, on } = stage(4);
     perform('atlas', 'off', on);
-    expect(() => perform('old-disk', 'a', on)).toThrow('put `copy-disk: a` before');
+    expect(() => perform('old-disk', 'a', on)).toThrow('add `copy-disk: a` in an earlier step');
     perform('copy-disk', 'a', on);
     perform('old-disk', 'a', on);
     perform('swap-disks', ['a', 'b'], on);
     expect([world.hits.count('disk-restored'), world.hits.count('disk-swapped')]).toEqual([1, 1]);
-    expect(() => perform('swap-disks', ['b', 'b'], on)).toThrow('name two hosts');
+    expect(() => perform('swap-disks', ['b', 'b'], on)).toThrow('specify two different hosts');
   });
 });

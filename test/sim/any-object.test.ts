@@ -33,7 +33,7 @@ const neighbours = [
  * Every component must tolerate any object that the API server accepts, or it would crash again after each
  * restart.
  */
-describe('no part of a cluster ends for a mutation of', () => {
+describe('no component crashes on a mutation of', () => {
   it.each([...specimens, plainPod])('$name', { timeout: 600_000 }, async (specimen) => {
     const world = new World({ seed: 1, engine });
     const cluster = new Cluster(world, {
@@ -64,7 +64,7 @@ describe('no part of a cluster ends for a mutation of', () => {
     });
     const { failure, reason } = await world.run({ until: () => isDone, forMillis: 3_600_000 });
     if (failure !== undefined)
-      throw new Error(`${failure.host} ended at ${JSON.stringify(latest)}`, { cause: failure.error });
+      throw new Error(`${failure.host} crashed on ${JSON.stringify(latest)}`, { cause: failure.error });
     expect(reason).toBe('until');
   });
 });

@@ -48,16 +48,16 @@ describe('no-overcommit', () => {
   const judge = (...facts: Fact[]): string | undefined =>
     verdict(new NoOvercommit(), [changed(node), ...facts]);
 
-  it('what is bound to a node fits on it', () => {
+  it('reports pods whose requests exceed their node', () => {
     expect(judge(changed(pod('a', '500m', 'n')), changed(pod('b', '500m', 'n')))).toBeUndefined();
     expect(
       judge(changed(pod('a', '500m', 'n')), changed(pod('b', '501m')), changed(pod('b', '501m', 'n'))),
-    ).toBe('default/b was bound to n, whose 2 pods then ask for 1.001 of cpu, but it has 1');
+    ).toBe('default/b was bound to n, whose 2 pods then request 1.001 of cpu, but only 1 is allocatable');
     const four = ['a', 'b', 'c', 'd'].map((name) => changed(pod(name, '1m', 'n')));
-    expect(judge(...four)).toContain('whose 4 pods then ask for 4 of pods, but it has 3');
+    expect(judge(...four)).toContain('whose 4 pods then request 4 of pods, but only 3 is allocatable');
   });
 
-  it('what is over or gone asks for nothing', () => {
+  it('ignores terminal and deleted pods', () => {
     const big = pod('a', '1', 'n');
     expect(
       judge(changed(big), changed(pod('a', '1', 'n', 'Succeeded')), changed(pod('b', '1', 'n'))),
@@ -75,7 +75,7 @@ describe('at-most-one-running', () => {
     change,
   });
 
-  it('no identity runs on two nodes at a time', () => {
+  it('reports a pod that runs on two nodes at once', () => {
     const moved = [
       process('started', 'n1'),
       process('started', 'n1', 2),
@@ -84,7 +84,7 @@ describe('at-most-one-running', () => {
     ];
     expect(verdict(new AtMostOneRunning(), [...moved, process('started', 'n2')])).toBeUndefined();
     expect(verdict(new AtMostOneRunning(), [5, process('started', 'n1'), 70, process('started', 'n2')])).toBe(
-      'db-0 began to run on n2 at 70 ms, but it runs on n1 since 5 ms, too: there are two of one identity',
+      'db-0 started on n2 at 70 ms while still running on n1 (since 5 ms)',
     );
   });
 });
@@ -110,18 +110,18 @@ describe('no-zombie-writes', () => {
   const judge = (...facts: Fact[]): string | undefined => verdict(new NoZombieWrites(), facts);
   const story = [held('a_1', 2), wrote('a', 3), held('b_1', 10)];
 
-  it('behind the first write of a successor none of an earlier leader takes effect', () => {
+  it('reports a write of an old leader after the first write of its successor', () => {
     expect(
       judge(...story, wrote('a', 11), wrote('b', 12), held('a_2', 20), wrote('a', 21, 20)),
     ).toBeUndefined();
     const sentence =
-      'the create of pods/p13 by a_1 took effect at revision 13, but b_1 leads manager since revision 10 and had written at revision 12: create of pods/p12';
+      'the create of pods/p13 by a_1 took effect at revision 13, but b_1 has led manager since revision 10 and had written at revision 12: create of pods/p12';
     expect(judge(...story, wrote('b', 12), wrote('a', 13))).toBe(sentence);
     // The old leader's response arrives first.
     expect(judge(...story, wrote('a', 13), wrote('b', 12))).toBe(sentence);
   });
 
-  it('a write belongs to the turn in which it was sent, whatever revision it is answered with', () => {
+  it('attributes a write to the term in which it was sent, regardless of its revision', () => {
     const again = [...story, wrote('b', 12), held('a_2', 20)];
     // The write was a no-op, so it returns the revision of b's write.
     expect(judge(...again, wrote('a', 12, 20))).toBeUndefined();
@@ -138,17 +138,17 @@ describe('caches-forward', () => {
     relisted,
   });
 
-  it('a cache goes back in time only with a new list', () => {
+  it('allows a cache to go back in time only with a relist', () => {
     expect(
       verdict(new CachesForward(), [moved(5, true), moved(6), moved(6), moved(3, true), moved(4)]),
     ).toBeUndefined();
     expect(verdict(new CachesForward(), [moved(5, true), 20, moved(6), moved(4)])).toBe(
-      'the cache of agent-1 pods was told of version 4, though it was at 6 since 20 ms and did not list anew: it went back in time',
+      'the cache of agent-1 pods went back in time without a relist: it received version 4, but had been at 6 since 20 ms',
     );
   });
 });
 
-describe('the eyes in a client of the API', () => {
+describe('observeApiClient', () => {
   const written = (version: string): Pod => ({ ...pod('p', '1'), metadata: metadata('p', version) });
   async function* events(): AsyncGenerator<{ type: 'MODIFIED'; object: Pod }> {
     for (const version of ['8', '9']) {
@@ -164,7 +164,7 @@ describe('the eyes in a client of the API', () => {
   };
   const client = { resource: () => resource } as unknown as ApiClient;
 
-  it('tell what feeds caches and what controllers write, and pass everything on', async () => {
+  it('reports cache updates and controller writes, and passes results through', async () => {
     const seen: Fact[] = [];
     const all: Checker = {
       name: 'all',
@@ -243,7 +243,7 @@ describe('api-consistent', () => {
   const judge = (...facts: Fact[]): string | undefined =>
     verdict(new ApiConsistent(), [...history, ...facts]);
 
-  it('shows what the store had, all of it and nothing else', () => {
+  it('requires lists and watches to match the store exactly', () => {
     expect(judge(asked(), seen('list', 6, { a: 5, b: 6 }), seen('watch', 8, { b: 8 }))).toBeUndefined();
     expect(judge(asked(), seen('list', 8, { b: 6 }))).toBe(
       'the list of reader at revision 8 shows version 6 of b, where the store had version 8',
@@ -251,32 +251,32 @@ describe('api-consistent', () => {
     expect(judge(seen('watch', 7, { a: 5, b: 6 }))).toContain(
       'shows version 5 of a, where the store had nothing',
     );
-    expect(judge(seen('list', 8, { b: 8, c: 1 }))).toContain('shows what was never written');
+    expect(judge(seen('list', 8, { b: 8, c: 1 }))).toContain('contains an object that was never written');
   });
 
-  it('is as new as was asked for', () => {
+  it('requires a list to be as new as requested', () => {
     const old = seen('list', 6, { a: 5, b: 6 });
-    expect(judge(wrote(8), asked(), old)).toContain('is older than revision 8, which it had to show');
+    expect(judge(wrote(8), asked(), old)).toContain('is older than the required revision 8');
     expect(judge(asked(), wrote(8), old)).toBeUndefined();
     expect(judge(wrote(8), asked(6), old)).toBeUndefined();
-    expect(judge(asked(7), old)).toContain('is older than revision 7');
+    expect(judge(asked(7), old)).toContain('is older than the required revision 7');
   });
 });
 
 describe('no-lost-update', () => {
-  it('counts by one', () => {
+  it('requires each update to increment the counter by one', () => {
     const judge = (...facts: Fact[]): string | undefined => verdict(new NoLostUpdate(), facts);
     expect(
       judge(map('c', 1, '1'), map('c', 2, '2'), map('c', 3, '2', 'DELETED'), map('c', 4, '1')),
     ).toBeUndefined();
     expect(judge(map('c', 1, '1'), map('c', 2, '2'), map('c', 3, '2'))).toContain(
-      'went from 2 to 2 in revision 3',
+      'went from 2 to 2 at revision 3',
     );
   });
 });
 
 describe('quota-kept', () => {
-  it('lets nothing in beyond a quota, once all have heard of it', () => {
+  it('reports an exceeded quota once the quota has had time to propagate', () => {
     const spec = { hard: { 'count/configmaps': '1' } };
     const quota = changed({
       apiVersion: 'v1',
@@ -287,7 +287,7 @@ describe('quota-kept', () => {
     const two = [map('a', 2), map('b', 3)];
     expect(verdict(new QuotaKept(), [quota, ...two])).toBeUndefined();
     expect(verdict(new QuotaKept(), [quota, 6000, ...two])).toBe(
-      'ConfigMap default/b came in revision 3 and makes count/configmaps 2, where the quota q allows 1',
+      'ConfigMap default/b at revision 3 raises count/configmaps to 2, but quota q allows 1',
     );
   });
 });
@@ -303,16 +303,18 @@ describe('claims-kept', () => {
     ({ kind: 'PersistentVolume', metadata: metadata(name), spec: {} }) as unknown as ApiObject;
   const judge = (...facts: Fact[]): string | undefined => verdict(new ClaimsKept(), facts);
 
-  it('a volume goes after its claim, and to nobody else before', () => {
+  it('reports a volume that is deleted, scrubbed or rebound while its claim exists', () => {
     const had = [changed(claim('a')), changed(claim('a', 'v'))];
     expect(
       judge(...had, changed(claim('a'), 1, 'DELETED'), changed(volume('v'), 1, 'DELETED')),
     ).toBeUndefined();
-    expect(judge(...had, changed(volume('v'), 1, 'DELETED'))).toBe('v was deleted, but default/a has it');
+    expect(judge(...had, changed(volume('v'), 1, 'DELETED'))).toBe('v was deleted while bound to default/a');
     const ownerReferences = [{ apiVersion: 'v1', kind: 'PersistentVolume', name: 'v', uid: 'v' }];
     const cleaner = { ...pod('rm', '1'), metadata: { ...metadata('rm'), ownerReferences } };
-    expect(judge(...had, changed(cleaner))).toBe('v is emptied by rm, but default/a has it');
-    expect(judge(...had, changed(claim('b', 'v')))).toBe('default/b was given v, which default/a has');
-    expect(judge(...had, changed(claim('a', 'w')))).toBe('default/a had v, and has w now');
+    expect(judge(...had, changed(cleaner))).toBe('v is being scrubbed by rm while bound to default/a');
+    expect(judge(...had, changed(claim('b', 'v')))).toBe(
+      'default/b was bound to v, which is already bound to default/a',
+    );
+    expect(judge(...had, changed(claim('a', 'w')))).toBe('default/a was bound to v and is now bound to w');
   });
 });

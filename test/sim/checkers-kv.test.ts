@@ -95,7 +95,7 @@ const bad: Readonly<Record<string, KvCall[]>> = {
     [read, got('2', 3), 11, 12],
     [read, got('1', 2, 2), 13, 14],
   ),
-  'a value from nowhere': history([write('1'), wrote(2)], [read, got('7', 2)]),
+  'a value that was never written': history([write('1'), wrote(2)], [read, got('7', 2)]),
   'two swaps from one value': history(
     [write('1'), wrote(2)],
     [cas('1', '2'), swapped(true, 3), 10, 20],
@@ -163,7 +163,7 @@ const goodOfMany: Readonly<Record<string, KvCall[]>> = {
     [move('a', 'b'), moved('b', 3)],
     [list(), listed(3, [['k2', 'b', 3]])],
   ),
-  'keys that went with their lease': history(
+  'keys deleted with their lease': history(
     [putOf('k1', 'a', 7n), wrote(2)],
     [putOf('k2', 'b', 7n), wrote(3)],
     [list(), listed(4, [])],
@@ -182,13 +182,13 @@ const badOfMany: Readonly<Record<string, KvCall[]>> = {
       ]),
     ],
   ),
-  'a range that forgets a key': history(
+  'a range that omits a key': history(
     [putOf('k1', 'a'), wrote(2)],
     [putOf('k2', 'b'), wrote(3)],
     [list(), listed(3, [['k2', 'b', 3]])],
   ),
   'a wrong count': history([putOf('k1', 'a'), wrote(2)], [list({ countOnly: true }), listed(2, [], 2)]),
-  'a limit that hides nothing': history(
+  'a wrong more flag': history(
     [putOf('k1', 'a'), wrote(2)],
     [list({ limit: 1 }), listed(2, [['k1', 'a', 2]], 1, true)],
   ),
@@ -208,46 +208,46 @@ describe('linearizability', () => {
     });
   }
   for (const [name, calls] of [...Object.entries(bad), ...Object.entries(badOfMany)]) {
-    it(`refuses: ${name}`, () => {
+    it(`rejects: ${name}`, () => {
       expect(searchKv(calls, stepsMax)).toContain(`no order of the ${calls.length} calls on k`);
       expect(checkRevisions(calls)).toBeTypeOf('string');
     });
   }
 
-  it('names what contradicts: by revision', () => {
+  it('explains a violation found by revision', () => {
     expect(checkRevisions(bad['a stale read']!)).toBe(
-      'the get of k by c2 at 2.000 ms has revision 2, though the put of k by c1 at 1.000 ms had returned with revision 3 before it began',
+      'the get of k by c2 at 2.000 ms has revision 2, although the put of k by c1 at 1.000 ms had returned with revision 3 before it began',
     );
     expect(checkRevisions(bad['a lost write']!)).toBe(
-      'the get of k by c1 at 1.000 ms is of revision 2, but it returned nothing where the value is "1" of revision 2',
+      'the get of k by c1 at 1.000 ms read revision 2, but it returned nothing instead of "1" of revision 2',
     );
-    expect(checkRevisions(badOfMany['a range that forgets a key']!)).toBe(
-      'the range of [k, l) by c2 at 2.000 ms is of revision 3, but it counted 1 keys where there are 2',
+    expect(checkRevisions(badOfMany['a range that omits a key']!)).toBe(
+      'the range of [k, l) by c2 at 2.000 ms read revision 3, but it counted 1 keys instead of 2',
     );
     const twice = history([write('1'), wrote(2), 0, 9], [write('2'), wrote(2), 1, 8]);
     expect(checkRevisions(twice)).toBe(
-      'the put of k by c0 at 0.000 ms and the put of k by c1 at 1.000 ms are both revision 2',
+      'the put of k by c0 at 0.000 ms and the put of k by c1 at 1.000 ms both created revision 2',
     );
   });
 
-  it('names what contradicts: by the longest order that there is', () => {
+  it('explains a violation found by search with the longest valid order', () => {
     expect(searchKv(bad['a stale read']!, stepsMax)).toBe(
-      'no order of the 3 calls on k explains their outcomes: the longest order has 2, the last of them ' +
-        'the put of k by c0 at 0.000 ms ("1"), then the put of k by c1 at 1.000 ms ("2"); behind it k = "2", ' +
-        'but the get of k by c2 at 2.000 ms returned "1" and fits neither there nor before',
+      'no order of the 3 calls on k explains their outcomes: the longest order has 2, ending with ' +
+        'the put of k by c0 at 0.000 ms ("1"), then the put of k by c1 at 1.000 ms ("2"); after it k = "2", ' +
+        'but the get of k by c2 at 2.000 ms returned "1" and cannot be placed there or earlier',
     );
   });
 
-  it('compares with what the store did: an acknowledged write that another one took the place of', () => {
+  it('detects an acknowledged write that is missing from the store history', () => {
     const calls = history([write('1'), wrote(2)]);
     const truth = new Map([[2, [{ key: 'k', value: '0' }]]]);
     expect(checkRevisions(calls, truth)).toBe(
-      'the put of k by c0 at 0.000 ms was told revision 2, which holds "0" in k in place of "1" in k',
+      'the put of k by c0 at 0.000 ms returned revision 2, which has "0" in k instead of "1" in k',
     );
     expect(checkRevisions(calls, new Map())).toContain('changed none of the clients’ keys');
   });
 
-  it('lets serializable reads be stale, and no read lie about its revision', () => {
+  it('allows stale serializable reads, but requires every read to match its revision', () => {
     const stale: KvOperation = { type: 'get', key: 'k', serializable: true };
     const late = history([write('1'), wrote(2)], [write('2'), wrote(3)], [stale, got('1', 2, 2)]);
     expect(checkRevisions(late)).toBeUndefined();
@@ -262,7 +262,7 @@ describe('linearizability', () => {
     expect(checkRevisions(wrong)).toContain('at revision 2');
   });
 
-  it('no-time-travel: a connection never shows an older revision than before', () => {
+  it('no-time-travel: revisions never decrease on one connection', () => {
     const serializable: KvOperation = { type: 'get', key: 'k', serializable: true };
     const asks = (connection: string, at: number): Fact[] => [
       { type: 'client-call', client: 'c', operation: serializable, node: 'server-1', connection },
@@ -270,12 +270,12 @@ describe('linearizability', () => {
     ];
     expect(verdict(new NoTimeTravel(), [...asks('1', 5), ...asks('1', 5), ...asks('2', 3)])).toBeUndefined();
     expect(verdict(new NoTimeTravel(), [...asks('1', 5), ...asks('1', 3)])).toBe(
-      'the serializable get of k by c through server-1 at 0.000 ms shows revision 3, though the serializable get of k ' +
-        'by c through server-1 at 0.000 ms had shown revision 5 on the same connection',
+      'the serializable get of k by c through server-1 at 0.000 ms returned revision 3, although the serializable get of k ' +
+        'by c through server-1 at 0.000 ms had returned revision 5 on the same connection',
     );
   });
 
-  it('gives up on a history that is too hard, instead of judging it', () => {
+  it('reports no violation if the search reaches its step limit', () => {
     const calls = history(
       ...Array.from({ length: 24 }, (_, i): [KvOperation, KvOutcome, number, number] => [
         write(String(i)),
@@ -288,7 +288,7 @@ describe('linearizability', () => {
     expect(searchKv(calls, 1000)).toBeUndefined();
   });
 
-  it('is done when all that returned has its place, however many calls never did', () => {
+  it('finishes once all returned calls are linearized, regardless of unknown ones', () => {
     const lost = Array.from({ length: 300 }, (_, i): [KvOperation, KvOutcome] => [
       write(`lost ${i}`),
       unknown,
@@ -297,7 +297,7 @@ describe('linearizability', () => {
     expect(searchKv(calls, 2000)).toBeUndefined();
   });
 
-  it('needs both judges: revisions may lie consistently', () => {
+  it('needs the search, because revisions can be wrong in a consistent way', () => {
     // The store claims that the second write preceded the first, although it began after the first returned.
     const liar = new Linearizable();
     const facts: Fact[] = [
@@ -314,7 +314,7 @@ describe('linearizability', () => {
     expect(verdict(liar, facts)).toContain('no order of the 3 calls');
   });
 
-  it('agrees with a real store under overlapping calls of all kinds, and finds what is changed in any answer', () =>
+  it('accepts overlapping calls of all kinds on a real store, and detects any corrupted response', () =>
     fc.assert(
       fc.asyncProperty(
         fc.array(fc.record({ client: fc.nat(3), draw: fc.nat(1_000_000) }), { minLength: 4, maxLength: 80 }),

@@ -41,10 +41,10 @@ describe('lease-rules', () => {
   const judge = (...facts: (Fact | number)[]): string | undefined =>
     verdict(new LeaseRules(), [...granted, ...facts]);
 
-  it('no lease ends before the time that its owner was promised', () => {
+  it('reports a lease that expires before its acknowledged TTL', () => {
     expect(judge(5000, ends())).toBeUndefined();
     expect(judge(4900, ends())).toBe(
-      'lease 7 ended at 4900 ms though nobody revoked it, but it was granted to c at 0 ms for 6 s: it may not end before 5000 ms',
+      'lease 7 expired at 4900 ms, but it was granted to c at 0 ms for 6 s and must not expire before 5000 ms',
     );
     expect(judge(4000, call('keep-alive'), 4100, renewed(6), 6000, ends())).toContain(
       'renewed by c at 4000 ms for 6 s',
@@ -53,12 +53,12 @@ describe('lease-rules', () => {
     expect(judge(1000, call('revoke'), ends())).toBeUndefined();
   });
 
-  it('with the end of a lease all its keys go, at once and for good', () => {
+  it('requires all keys of a lease to be deleted with it, atomically and permanently', () => {
     const told = [applied(2, hung[0]), applied(3, hung[1]), 9000];
     const gone = [remove('k1', 4), remove('k2', 4)];
     expect(judge(...told, applied(4, ...gone), ends(...gone))).toBeUndefined();
     expect(judge(...told, applied(4, remove('k1', 4)), ends(remove('k1', 4)))).toBe(
-      'lease 7 ended at revision 4, which deletes 1 keys, but k2, which hangs on it, is still there',
+      'lease 7 ended at revision 4, which deletes 1 keys, but its key k2 still exists',
     );
     expect(judge(...told, applied(4, ...gone), ends(...gone), applied(5, put('k1', 'y', 5, id)))).toContain(
       'k1 was put with lease 7 at revision 5, but the lease had ended at 9000 ms',
@@ -69,19 +69,19 @@ describe('lease-rules', () => {
     ).toBeUndefined();
   });
 
-  it('a lease may be over before its owner hears that it was granted', () => {
+  it('allows a lease to end before its owner receives the grant', () => {
     const late = [call('grant'), 7000, ends(), 8000, returns({ type: 'granted', lease: id, ttlSeconds: 6 })];
     expect(verdict(new LeaseRules(), [...late, call('keep-alive'), renewed(0)])).toBeUndefined();
   });
 
-  it('no renewal brings a lease back, and none fails while it stands', () => {
+  it('requires renewals to succeed exactly while the lease exists', () => {
     expect(judge(6000, ends(), 6100, call('keep-alive'), renewed(0))).toBeUndefined();
     expect(judge(5900, call('keep-alive'), 6000, ends(), 6100, renewed(6))).toBeUndefined();
     expect(judge(6000, ends(), 6100, call('keep-alive'), renewed(6))).toBe(
-      'c renewed lease 7 at 6100 ms, but it had ended at 6000 ms: an ended lease does not come back',
+      'c renewed lease 7 at 6100 ms, but it had already ended at 6000 ms',
     );
     expect(judge(1000, call('keep-alive'), renewed(0))).toBe(
-      'c was told at 1000 ms that lease 7 is gone, but it stands: no end of it was applied',
+      'lease 7 was reported gone to c at 1000 ms, but no revocation was applied',
     );
   });
 });
@@ -105,38 +105,40 @@ describe('auth-rules', () => {
   const judge = (...facts: Fact[]): string | undefined => verdict(new AuthRules(), [...set, ...facts]);
   const user = { username: 'u', authRevision: 7 };
 
-  it('a write by a user without permission is never applied', () => {
+  it('reports a write by a user without permission', () => {
     expect(judge(writes('k1', 2, user), writes('z', 3, { ...root, authRevision: 7 }))).toBeUndefined();
     expect(judge(writes('z', 2, user))).toBe(
-      'the put that made revision 2 was applied for u, who may not write z: their roles are writer',
+      'the put that created revision 2 was applied for u, who has no write permission for z (roles: writer)',
     );
     expect(judge(writes('k1', 2))).toBe(
-      'the put that made revision 2 was applied, but nobody said who asks for it',
+      'the put that created revision 2 was applied without an authenticated user',
     );
     expect(verdict(new AuthRules(), [...set.slice(0, 6), writes('z', 2)])).toBeUndefined();
     const takenAway = rules(
       { type: 'role-revoke-permission', name: 'writer', key: 'k', rangeEnd: 'l' },
       root,
     );
-    expect(judge(takenAway, writes('k1', 2, { ...user, authRevision: 8 }))).toContain('may not write k1');
+    expect(judge(takenAway, writes('k1', 2, { ...user, authRevision: 8 }))).toContain(
+      'has no write permission for k1',
+    );
     // A root-only request from another user changes nothing.
     const wish = rules({ type: 'user-grant-role', name: 'u', role: 'root' }, user);
-    expect(judge(wish, writes('z', 2, user))).toContain('may not write z');
+    expect(judge(wish, writes('z', 2, user))).toContain('has no write permission for z');
     // A rejected request has no events, so the checker ignores it.
     expect(
       judge(does({ type: 'put', request: { key: 'z', value: encodeUtf8('x') } }, [], user)),
     ).toBeUndefined();
   });
 
-  it('who was let in by older rules is refused', () => {
+  it('reports a write that was authorized at an outdated auth revision', () => {
     const change = rules({ type: 'role-add', name: 'other' }, root);
     expect(judge(change, writes('k1', 2, { ...user, authRevision: 8 }))).toBeUndefined();
     expect(judge(change, writes('k1', 2, user))).toBe(
-      'the put that made revision 2 was applied for u, who was let in by the rules of auth revision 7, but they are at 8',
+      'the put that created revision 2 was applied for u, who was authorized at auth revision 7, but the current auth revision is 8',
     );
   });
 
-  it('leases end by themselves, whoever holds them', () => {
+  it('allows lease expiry without a user', () => {
     expect(judge(does({ type: 'lease-revoke', id: 1n as LeaseId }, [remove('z', 2)]))).toBeUndefined();
   });
 });
@@ -153,21 +155,21 @@ describe('mutual-exclusion', () => {
   const leaves = (holder: string, at: number): Fact => applied(at, remove(`/lock/0/${holder}`, at));
   const judge = (...facts: Fact[]): string | undefined => verdict(new MutualExclusion(), facts);
 
-  it('nobody holds a lock while an older key stands', () => {
+  it('reports a lock acquired while an older key exists', () => {
     const turns = [stands('a', 2), acquired('a', 2), stands('b', 3), leaves('a', 4), acquired('b', 3)];
     expect(judge(...turns)).toBeUndefined();
     expect(judge(stands('a', 2), acquired('a', 2), stands('b', 3), acquired('b', 3))).toBe(
-      'b was told that it holds /lock/0/ with /lock/0/b of revision 3, but /lock/0/a of revision 2 comes before it and still stands',
+      'b acquired /lock/0/ with /lock/0/b of revision 3, but the older key /lock/0/a of revision 2 still exists',
     );
     // A delayed response makes a client a stale holder, which its fencing token renders harmless.
     expect(judge(...turns, acquired('c', 2))).toBeUndefined();
   });
 
-  it('no write of an older turn takes effect behind one of a newer', () => {
+  it('reports a write with an older fencing token after one with a newer token', () => {
     const writes = (value: string, at: number): Fact => applied(at, put('/guarded/0', value, at));
     expect(judge(writes('2 x', 4), writes('2 y', 5), writes('3 x', 6))).toBeUndefined();
     expect(judge(writes('3 x', 4), writes('2 y', 5))).toBe(
-      '"2 y" was written to /guarded/0 at revision 5 with fence 2, but "3 x" of fence 3 was there since revision 4: the older holder had lost the lock',
+      '"2 y" was written to /guarded/0 at revision 5 with fencing token 2, after "3 x" with token 3 at revision 4: the writer had lost the lock',
     );
   });
 });
@@ -182,7 +184,7 @@ describe('snapshots-true', () => {
   });
   const judge = (fact: Fact): string | undefined => verdict(new SnapshotsTrue(), [...truth, fact]);
 
-  it('a snapshot is the whole store at its revision, and nothing else', () => {
+  it('requires a snapshot to equal the store at its revision', () => {
     expect(
       judge(
         taken(3, [
@@ -199,11 +201,9 @@ describe('snapshots-true', () => {
           ['x', '1', 3],
         ]),
       ),
-    ).toBe(
-      'the snapshot of revision 4 that c took holds "1" of revision 2 in k, where the store had nothing',
-    );
+    ).toBe('the snapshot of revision 4 that c took has "1" of revision 2 in k, where the store had nothing');
     expect(judge(taken(3, [['x', '1', 3]]))).toContain(
-      'holds nothing in k, where the store had "1" of revision 2',
+      'has nothing in k, where the store had "1" of revision 2',
     );
     expect(
       judge(
@@ -212,7 +212,7 @@ describe('snapshots-true', () => {
           ['y', '1', 3],
         ]),
       ),
-    ).toContain('holds y, which was never written');
+    ).toContain('contains y, which was never written');
   });
 });
 
@@ -228,25 +228,27 @@ describe('version-rules', () => {
   const mixed = [starts(a, '3.6.0'), starts(b, '3.5.21'), version('3.5.0')];
   const judge = (...facts: Fact[]): string | undefined => verdict(new VersionRules(), facts);
 
-  it('the cluster goes on when its last member has been upgraded, not before', () => {
+  it('allows a new cluster version only after the last member is upgraded', () => {
     expect(judge(...mixed, version('3.6.0'))).toContain(
-      `takes the cluster to version 3.6.0, which ${b} of release 3.5.21 does not understand`,
+      `sets the cluster version to 3.6.0, which ${b} of release 3.5.21 does not support`,
     );
     expect(judge(...mixed, starts(b, '3.6.0'), version('3.6.0'))).toBeUndefined();
   });
 
-  it('it goes back only when that was asked for', () => {
+  it('allows a lower cluster version only after a downgrade request', () => {
     const asks = does({ type: 'downgrade', downgrade: { enabled: true, targetVersion: '3.5.0' } });
-    expect(judge(starts(a, '3.6.0'), version('3.6.0'), version('3.5.0'))).toContain('which nobody asked for');
+    expect(judge(starts(a, '3.6.0'), version('3.6.0'), version('3.5.0'))).toContain(
+      'without a downgrade request',
+    );
     expect(judge(starts(a, '3.6.0'), version('3.6.0'), asks, version('3.5.0'))).toBeUndefined();
   });
 
-  it('nobody uses what an older member lacks', () => {
+  it('reports a feature that the cluster version does not support', () => {
     const tells = does({
       type: 'lease-checkpoint',
       checkpoints: [{ id: 7n as LeaseId, remainingTtlSeconds: 5 }],
     });
-    expect(judge(...mixed, tells)).toContain('which a cluster of version 3.5.0 does not do');
+    expect(judge(...mixed, tells)).toContain('which cluster version 3.5.0 does not support');
     expect(judge(...mixed, starts(b, '3.6.0'), version('3.6.0'), tells)).toBeUndefined();
   });
 });

@@ -43,7 +43,7 @@ function judge(first: Fact, ...facts: Fact[]): string | undefined {
 }
 
 describe('watch-guarantees', () => {
-  it('is content with every change, once, in order, whole, one delivery or many', () => {
+  it('accepts every change delivered once, in order and atomically, in any batching', () => {
     expect(
       judge(started(), got(2, put('k', '1', 2)), got(4, two, three), got(5, remove('k', 5))),
     ).toBeUndefined();
@@ -52,9 +52,9 @@ describe('watch-guarantees', () => {
     expect(judge(started({ afterRevision: 4 }), got(5, remove('k', 5)), progress(9))).toBeUndefined();
   });
 
-  it('filter: nothing that was not asked for', () => {
+  it('filter: reports events that the watch did not request', () => {
     const other =
-      'watch w delivered the put of x at 3, but it watches k to l; filter: a watch delivers only what it asked for';
+      'watch w delivered the put of x at 3, but it watches k to l; filter: a watch delivers only changes that match its range and filters';
     expect(judge(started(), got(2, put('k', '1', 2)), got(3, put('x', '1', 3)))).toBe(other);
     const noDelete = started({ filters: ['no-delete'] });
     expect(judge(noDelete, got(4, put('k', '1', 2), two, three), progress(5))).toBeUndefined();
@@ -62,70 +62,70 @@ describe('watch-guarantees', () => {
       'no-delete; filter',
     );
     expect(judge(started(), got(2, put('k', 'never', 2)))).toBe(
-      'watch w delivered the put of k at 2 as "never", but revision 2 is the put of k at 2 as "1"; filter: a watch delivers only what it asked for',
+      'watch w delivered the put of k at 2 as "never", but revision 2 contains the put of k at 2 as "1"; filter: a watch delivers only changes that match its range and filters',
     );
-    expect(judge(started(), got(9, put('k', '9', 9)))).toContain('which nobody has applied');
+    expect(judge(started(), got(9, put('k', '9', 9)))).toContain('which no member has applied');
   });
 
-  it('ordered: by revision', () => {
+  it('ordered: reports events out of revision order', () => {
     expect(judge(started(), got(5, put('k', '1', 2), remove('k', 5), two, three))).toBe(
-      'watch w delivered the delete of k at 5, but the put of k at 4 comes before it and was delivered behind it; ordered: a watch delivers changes in the order of their revisions',
+      'watch w delivered the delete of k at 5, but the put of k at 4 precedes it and was delivered after it; ordered: a watch delivers changes in revision order',
     );
     expect(judge(started(), got(4, put('k', '1', 2), three, two))).toContain('ordered');
     expect(judge(started(), got(4, put('k', '1', 2), two, three, put('k', '1', 2)))).toContain('unique');
   });
 
-  it('unique: nothing twice', () => {
+  it('unique: reports a repeated event', () => {
     expect(judge(started(), got(2, put('k', '1', 2)), got(2, put('k', '1', 2)))).toBe(
-      'watch w delivered the put of k at 2, but it had delivered everything up to 2 before; unique: a watch delivers no change twice',
+      'watch w delivered the put of k at 2, but it had already delivered all changes up to 2; unique: a watch delivers no change twice',
     );
   });
 
-  it('atomic: all of a revision in one piece', () => {
+  it('atomic: reports a partly delivered revision', () => {
     expect(judge(started(), got(2, put('k', '1', 2)), got(4, two))).toBe(
-      'watch w, which stood at revision 2, went on, but the put of k2 at 4 was not delivered; atomic: a watch delivers all changes of a revision in one piece',
+      'watch w advanced past revision 2, but the put of k2 at 4 was not delivered; atomic: a watch delivers all changes of a revision in one response',
     );
   });
 
-  it('bookmarkable: progress says that all is delivered', () => {
+  it('bookmarkable: reports progress past an undelivered change', () => {
     expect(judge(started(), progress(4))).toBe(
-      'watch w says that it is at revision 4, but the put of k at 2 was not delivered; bookmarkable: a watch that tells of progress has delivered everything up to there',
+      'watch w reported progress to revision 4, but the put of k at 2 was not delivered; bookmarkable: a progress notification follows all changes up to its revision',
     );
     expect(judge(started(), got(2, put('k', '1', 2)), progress(3), got(3, put('k', '1', 2)))).toContain(
       'bookmarkable',
     );
   });
 
-  it('resumable: begins right behind where it was asked to', () => {
+  it('resumable: reports a watch that misses its first change', () => {
     expect(judge(started(), got(4, two, three))).toBe(
-      'watch w, which stood at revision 1, went on, but the put of k at 2 was not delivered; resumable: a watch begins with the first change behind the revision that it starts after',
+      'watch w advanced past revision 1, but the put of k at 2 was not delivered; resumable: a watch starts with the first change at or after its start revision',
     );
     expect(judge(started({ afterRevision: 2 }), got(4, two, three))).toBeUndefined();
   });
 
-  it('reliable: leaves nothing out', () => {
+  it('reliable: reports a skipped change', () => {
     expect(judge(started(), got(2, put('k', '1', 2)), got(5, remove('k', 5)))).toBe(
-      'watch w, which stood at revision 2, went on, but the put of k at 4 was not delivered; reliable: a watch leaves no change out',
+      'watch w advanced past revision 2, but the put of k at 4 was not delivered; reliable: a watch skips no change',
     );
   });
 
-  it('isCreate: tells rightly what created a key', () => {
+  it('isCreate: reports an update that is delivered as a creation', () => {
     const first = got(2, put('k', '1', 2));
     expect(judge(started(), first, got(4, put('k', '2', 4), three))).toBe(
-      'watch w delivered the put of k at 4 as version 1 of a key created at 4, but it is version 2 of one created at 2; isCreate: a change tells rightly whether it created its key',
+      'watch w delivered the put of k at 4 as version 1 of a key created at 4, but it is version 2 of one created at 2; isCreate: an event correctly reports whether it created its key',
     );
   });
 
-  it('prevKv: tells what was there before, if that is not compacted', () => {
+  it('prevKv: requires the previous value unless it was compacted', () => {
     const withPrevious = started({ prevKv: true });
     const first = got(2, put('k', '1', 2));
     const right = got(4, { ...two, prevKv: put('k', '1', 2).kv }, three);
     expect(judge(withPrevious, first, right)).toBeUndefined();
     expect(judge(withPrevious, first, got(4, two, three))).toContain(
-      'with nothing before it, but that was "1" of revision 2; prevKv',
+      'with the previous value nothing, but it was "1" of revision 2; prevKv',
     );
     expect(judge(withPrevious, first, got(4, { ...two, prevKv: put('k', '0', 2).kv }, three))).toContain(
-      'with "0" of revision 2 before it',
+      'with the previous value "0" of revision 2',
     );
     const compacted: Fact = {
       type: 'request-applied',
@@ -139,9 +139,9 @@ describe('watch-guarantees', () => {
     expect(judge(withPrevious, first, compacted, got(4, two, three))).toBeUndefined();
   });
 
-  it('says nothing after its end', () => {
+  it('reports a response after the watch ended', () => {
     expect(judge(started(), { type: 'watch-ended', watch: 'w' }, got(2, put('k', '1', 2)))).toContain(
-      'watch w speaks after its end',
+      'watch w delivered a response after it ended',
     );
   });
 });

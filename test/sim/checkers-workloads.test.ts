@@ -72,7 +72,7 @@ class Sights implements Checker {
   }
 }
 
-describe('people who use the store in every way', () => {
+describe('all store workloads together', () => {
   const common = [
     ['client-return', 'got', 'put', 'cas', 'deleted', 'ranged', 'txn', 'refused'],
     ['lease-return', 'granted', 'renewed', 'revoked', 'lease-revoke changes'],
@@ -86,7 +86,7 @@ describe('people who use the store in every way', () => {
   ] as const;
 
   for (const { client, also } of ways) {
-    it(`by ${client}: every judge is content, and has seen what it judges`, { timeout: 60_000 }, async () => {
+    it(`over ${client}: every checker passes and observes its facts`, { timeout: 60_000 }, async () => {
       const sights = new Sights();
       const report = await run(scenarioText(client), { recorders: [sights] });
       expect(report).toMatchObject({ verdict: 'passed', violations: [] });
@@ -95,7 +95,7 @@ describe('people who use the store in every way', () => {
     });
   }
 
-  it('users and their administrator', { timeout: 60_000 }, async () => {
+  it('auth: users and an administrator', { timeout: 60_000 }, async () => {
     const sights = new Sights();
     const report = await run(authText, { recorders: [sights] });
     expect(report).toMatchObject({ verdict: 'passed', violations: [] });
@@ -110,23 +110,23 @@ describe('people who use the store in every way', () => {
   });
 });
 
-describe('a client that lies to its user', () => {
+describe('a faulty client is detected when it misreports', () => {
   const find = async (storeClient: SimulationOptions['storeClient'] & {}): Promise<string> => {
     const { violations } = await run(scenarioText('link'), { storeClient });
     return `${violations[0]?.checker}: ${violations[0]?.message}`;
   };
 
-  it('about renewals', { timeout: 60_000 }, async () => {
+  it('lease renewals', { timeout: 60_000 }, async () => {
     expect(await find((etcd) => changed(etcd, { leaseKeepAlive: () => Promise.resolve(9) }))).toMatch(
       /^lease-rules: .*(an ended lease does not come back|may not end before)/,
     );
   });
 
-  it('about stale reads, which get older', { timeout: 60_000 }, async () => {
+  it('the revision of a serializable read', { timeout: 60_000 }, async () => {
     expect(await find(everOlder)).toMatch(/^no-time-travel: .*on the same connection$/);
   });
 
-  it('about who holds a lock', { timeout: 60_000 }, async () => {
+  it('the holder of a lock', { timeout: 60_000 }, async () => {
     const alone = (etcd: StoreConnection): StoreConnection =>
       changed(etcd, {
         range: async (request) => {

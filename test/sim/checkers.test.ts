@@ -48,22 +48,22 @@ describe('bounds', () => {
   const judge = (bound: Bounds, ...facts: (Fact | number)[]): string | undefined =>
     verdict(boundCheckers(bound)[0]!, facts);
 
-  it('store-lists: within ten seconds', () => {
+  it('store-lists: limits the lists within ten seconds', () => {
     const lists: Fact = { type: 'store-listed', server: 'server-1' };
     expect(judge({ 'store-lists': 2 }, { ...lists }, { ...lists }, 10_001, { ...lists })).toBeUndefined();
     expect(judge({ 'store-lists': 2 }, { ...lists }, { ...lists }, 9_999, { ...lists })).toBe(
-      'API servers listed 3 times from the store within 10 s; there may be 2 lists',
+      'API servers listed from the store 3 times within 10 s; the limit is 2',
     );
   });
 
-  it('leader-changes: after the first leader', () => {
+  it('leader-changes: limits the elections after the first', () => {
     expect(judge({ 'leader-changes': 1 }, leads(a, 1), leads(b, 2))).toBeUndefined();
     expect(judge({ 'leader-changes': 1 }, leads(a, 1), leads(b, 2), leads(a, 3))).toContain(
       'leader change 2',
     );
   });
 
-  it('write-gap: from one acknowledged write to the next', () => {
+  it('write-gap: limits the time between acknowledged writes', () => {
     const wrote = (): Fact => ({ type: 'client-return', client: 'c', outcome: { type: 'put', revision: 2 } });
     expect(judge({ 'write-gap': '1s' }, 5000, wrote(), 5900, wrote(), 6800, wrote())).toBeUndefined();
     expect(judge({ 'write-gap': '1s' }, 5000, wrote(), 6001, wrote())).toContain(
@@ -78,14 +78,14 @@ describe('raft checkers', () => {
     expect(verdict(new ElectionSafety(), [leads(a, 1), leads(b, 1)])).toBe('term 1 has two leaders: a and b');
   });
 
-  it('log-matching: same index and term, same log before it', () => {
+  it('log-matching: entries with the same index and term have the same prefix', () => {
     const same = [saves(a, entry(1, 1), entry(2, 1)), saves(b, entry(1, 1)), saves(b, entry(2, 1))];
     expect(verdict(new LogMatching(), same)).toBeUndefined();
     expect(verdict(new LogMatching(), [saves(a, entry(1, 1, 'x')), saves(b, entry(1, 1, 'y'))])).toContain(
       'differs',
     );
     const conflict = [saves(a, entry(1, 1), entry(2, 2)), saves(b, entry(1, 2)), saves(b, entry(2, 2))];
-    expect(verdict(new LogMatching(), conflict)).toContain('before it terms 1 and 2');
+    expect(verdict(new LogMatching(), conflict)).toContain('the preceding entries have terms 1 and 2');
     const overwritten = [
       saves(b, entry(1, 1), entry(2, 1)),
       saves(a, entry(1, 1), entry(2, 2)),
@@ -110,7 +110,7 @@ describe('raft checkers', () => {
     );
     expect(judge(hashes(a, 16, 'x'), hashes(b, 16, 'x'))).toBeUndefined();
     expect(judge(hashes(a, 16, 'x'), hashes(b, 16, 'y'))).toBe(
-      'a and b hold different things after the same 16 entries: x of revision 16 and y of revision 16',
+      'a and b have different state after the same 16 entries: x of revision 16 and y of revision 16',
     );
     const snapshot = (hash: string, at = 1): Fact => ({
       type: 'snapshot-installed',
@@ -119,24 +119,22 @@ describe('raft checkers', () => {
       hash,
       revision: at,
     });
-    expect(judge(applies(a, entry(1, 1)), snapshot('x', 2))).toContain(
-      'revision 2, where a was at revision 1',
-    );
-    expect(judge(hashes(a, 1, 'x'), snapshot('y'))).toContain('different things');
+    expect(judge(applies(a, entry(1, 1)), snapshot('x', 2))).toContain('revision 2, but a was at revision 1');
+    expect(judge(hashes(a, 1, 'x'), snapshot('y'))).toContain('different state');
   });
 
-  it('state-machine-safety: every entry once, in order, in each life', () => {
+  it('state-machine-safety: each incarnation applies entries once and in order', () => {
     const judge = (...facts: Fact[]): string | undefined => verdict(new StateMachineSafety(), facts);
     const three = [1, 2, 3].map((at) => applies(a, entry(at, 1)));
-    const skipped = 'b applied entry 3 right after entry 1: each entry is applied once, in order';
+    const skipped = 'b applied entry 3 directly after entry 1; entries must be applied once, in order';
     expect(judge(...three, applies(b, entry(1, 1)), applies(b, entry(3, 1)))).toBe(skipped);
-    expect(judge(...three, applies(a, entry(3, 1)))).toContain('entry 3 right after entry 3');
+    expect(judge(...three, applies(a, entry(3, 1)))).toContain('entry 3 directly after entry 3');
     const metadata = { index: index(0), term: term(0), confState: { voters: [], learners: [] } };
     const reborn: Fact = { type: 'log-opened', member: a, snapshot: metadata, entries: [] };
     expect(judge(...three, reborn, applies(a, entry(2, 1)), applies(a, entry(3, 1)))).toBeUndefined();
   });
 
-  it('state-machine-safety: one chain says what a cluster has applied', () => {
+  it('state-machine-safety: the hash chain identifies the applied entries', () => {
     const chainOf = (...facts: Fact[]): string => {
       const checker = new StateMachineSafety();
       verdict(checker, facts);
@@ -149,7 +147,7 @@ describe('raft checkers', () => {
     expect(chainOf(applies(a, entry(1, 1, 'x')), applies(a, entry(2, 1, 'z')))).not.toBe(one);
   });
 
-  it('leader-completeness: a leader holds what is committed', () => {
+  it('leader-completeness: a leader has all committed entries', () => {
     const story = [saves(a, entry(1, 1), entry(2, 1)), applies(a, entry(1, 1)), saves(b, entry(1, 1))];
     expect(verdict(new LeaderCompleteness(), [...story, leads(b, 2)])).toBeUndefined();
     expect(verdict(new LeaderCompleteness(), [...story, applies(a, entry(2, 1)), leads(b, 2)])).toContain(
@@ -219,31 +217,31 @@ describe('durability', () => {
     hardState: { term: term(inTerm), vote, commit: index(commit) },
   });
 
-  it('durable-before-ack: what a member acknowledges is on its disk', () => {
+  it('durable-before-ack: acknowledged entries must be durable', () => {
     expect(judge(saves(b, entry(1, 1), entry(2, 1)), acknowledges(b, 2))).toBeUndefined();
     expect(judge(saves(b, entry(1, 1)), acknowledges(b, 2))).toBe(
-      'b acknowledged entries up to 2 to a, but its disk has them only up to 1',
+      'b acknowledged entries up to 2 to a, but its durable log ends at 1',
     );
     expect(judge(saves(b, entry(1, 1), entry(2, 1)), saves(b, entry(1, 2)), acknowledges(b, 2))).toContain(
-      'up to 1',
+      'ends at 1',
     );
   });
 
-  it('durable-before-ack: a vote is on the disk before it is given', () => {
+  it('durable-before-ack: a vote must be durable before it is granted', () => {
     expect(judge(hard(b, 2, a), votes(b, a, 2))).toBeUndefined();
-    expect(judge(votes(b, a, 2))).toBe('b gave a its vote in term 2, but its disk has no vote at all');
+    expect(judge(votes(b, a, 2))).toBe('b voted for a in term 2, but its disk has no hard state');
     expect(judge(hard(b, 2, c), votes(b, a, 2))).toContain('term 2 with a vote for c');
     expect(judge(hard(b, 1, a), votes(b, a, 2))).toContain('term 1 with a vote for a');
   });
 
-  it('durable-before-ack: what is applied is on the disks of a majority', () => {
+  it('durable-before-ack: applied entries must be durable on a majority', () => {
     const two = [saves(a, entry(1, 1)), saves(b, entry(1, 1))];
     expect(judge(...two, applies(a, entry(1, 1)))).toBeUndefined();
     expect(judge(saves(a, entry(1, 1)), saves(b, entry(1, 2)), applies(a, entry(1, 1)))).toBe(
-      'a applied entry 1 of term 1, but of 3 members only a had it on disk: no majority',
+      'a applied entry 1 of term 1 without a durable majority: of 3 members, only a had it on disk',
     );
     expect(judge(...two, applies(c, entry(1, 1)))).toBe(
-      'c applied entry 1 of term 1, and answers for it, but its own disk has nothing there',
+      'c applied entry 1 of term 1, but its own disk has nothing at that index',
     );
     // After a membership change, a majority of the previous configuration also counts.
     const alone = { voters: [a], learners: [] };
@@ -252,27 +250,27 @@ describe('durability', () => {
     const changing = [...two, applies(a, entry(1, 1)), saves(a, change), saves(b, change), left];
     expect(judge(...changing, saves(a, entry(3, 1)), applies(a, entry(3, 1)))).toBeUndefined();
     const thirdAtC = [saves(c, entry(1, 1), change, entry(3, 1)), applies(c, entry(3, 1))];
-    expect(judge(...changing, ...thirdAtC)).toContain('no majority');
+    expect(judge(...changing, ...thirdAtC)).toContain('without a durable majority');
   });
 
-  it('monotonic: a member only goes forward', () => {
+  it('monotonic: a member never goes backwards', () => {
     const forward = (...facts: Fact[]): string | undefined => verdict(new Monotonic(), facts);
     expect(forward(hard(a, 2, b, 5), hard(a, 3, b, 5))).toBeUndefined();
     expect(forward(hard(a, 2, b, 5), hard(a, 2, b, 4))).toBe(
-      'a went back: the commit index on its disk was 5 and is 4',
+      'a went backwards: its durable commit index fell from 5 to 4',
     );
-    expect(forward(hard(a, 2, b, 5), hard(a, 1, b, 5))).toContain('the term on its disk was 2 and is 1');
+    expect(forward(hard(a, 2, b, 5), hard(a, 1, b, 5))).toContain('its durable term fell from 2 to 1');
     expect(forward(applies(a, entry(1, 1), 7), applies(a, entry(2, 1), 6))).toContain(
-      "its store's revision was 7 and is 6",
+      "its store's revision fell from 7 to 6",
     );
     expect(forward(applies(a, entry(2, 1)), applies(a, entry(1, 1)))).toContain(
-      'its applied index was 2 and is 1',
+      'its applied index fell from 2 to 1',
     );
     const wiped: Fact = { ...(opened(a) as Fact & { type: 'log-opened' }) };
     expect(forward(hard(a, 2, b, 5), wiped, hard(a, 1, b, 0))).toBeUndefined();
   });
 
-  it('hash-kv-equal: histories compacted alike are the same', () => {
+  it('hash-kv-equal: members with the same compact revision have the same hash', () => {
     const hashed = (member: typeof a, hash: number, compactRevision = -1): Fact => ({
       type: 'kv-hashed',
       member,
@@ -293,12 +291,14 @@ describe('store checkers', () => {
     const ack: Fact = { type: 'client-return', client: 'c', outcome: { type: 'put', revision: 2 } };
     expect(verdict(new NoLostAck(), [call, applied(2, put('k', '1', 2)), ack])).toBeUndefined();
     expect(verdict(new NoLostAck(), [call, ack])).toContain(
-      'was acknowledged as revision 2, which does not hold it: there is no "1" in k',
+      'was acknowledged at revision 2, but that revision has no "1" in k',
     );
-    expect(verdict(new NoLostAck(), [call, applied(2, put('k', '0', 2)), ack])).toContain('does not hold');
+    expect(verdict(new NoLostAck(), [call, applied(2, put('k', '0', 2)), ack])).toContain(
+      'but that revision has no',
+    );
     const forked: Fact = { type: 'revision-applied', member: b, revision: 2, events: [remove('k', 2)] };
     expect(verdict(new NoLostAck(), [applied(2, put('k', '1', 2)), forked])).toContain(
-      'b holds the delete of k',
+      'b has the delete of k',
     );
   });
 });
@@ -322,7 +322,7 @@ describe('pod checkers', () => {
     status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
   };
 
-  it('no-double-bind: a bound pod stays where it is', () => {
+  it('no-double-bind: a bound pod never changes its node', () => {
     const stays = [seen(pod('p')), seen(pod('p', on('n1'))), seen(pod('p', on('n1')))];
     expect(verdict(new NoDoubleBind(), stays)).toBeUndefined();
     expect(verdict(new NoDoubleBind(), [...stays, seen(pod('p', on('n2')))])).toContain(
@@ -331,7 +331,7 @@ describe('pod checkers', () => {
     expect(verdict(new NoDoubleBind(), [...stays, seen(pod('p'))])).toContain('now on no node');
   });
 
-  it('no-hot-loop: a controller that undoes its own work is found, a large scale-up is not', () => {
+  it('no-hot-loop: reports a controller that undoes its own work, but not a large scale-up', () => {
     const ofOwner = (name: string): Pod => {
       const owner = { apiVersion: 'v1', kind: 'ReplicationController', name: 'rc', uid: 'rc' };
       return pod(name, { metadata: { ...pod(name).metadata, ownerReferences: [owner] } });
@@ -345,10 +345,10 @@ describe('pod checkers', () => {
     );
   });
 
-  it('pods-running: so many run, and none waits', () => {
+  it('pods-running: requires the given number of running pods and no pending ones', () => {
     const two = [seen(pod('p', running)), seen(pod('q', running))];
     expect(verdict(new PodsRunning({ count: 2 }), two)).toBeUndefined();
-    expect(verdict(new PodsRunning({ count: 3 }), two)).toBe('2 pods run of 3 wanted');
+    expect(verdict(new PodsRunning({ count: 3 }), two)).toBe('2 of 3 pods are running');
     expect(verdict(new PodsRunning(), [...two, seen(pod('r'))])).toContain('default/r is new');
     expect(
       verdict(new PodsRunning({ count: 2 }), [...two, seen(pod('r')), seen(pod('r'), 'DELETED')]),
@@ -356,16 +356,16 @@ describe('pod checkers', () => {
     expect(verdict(new PodsRunning({ count: 0, labels: { app: 'x' } }), two)).toBeUndefined();
   });
 
-  it('pods-running: an evicted pod may stay once it is replaced, and no other that failed', () => {
+  it('pods-running: tolerates a replaced evicted pod, but no other failed pod', () => {
     const failed = (reason: string) => seen({ ...pod('r'), status: { phase: 'Failed', reason } } as Pod);
     const facts = (reason: string) => [seen(pod('p', running)), failed(reason)];
     expect(verdict(new PodsRunning({ count: 1 }), facts('Evicted'))).toBeUndefined();
-    expect(verdict(new PodsRunning({ count: 2 }), facts('Evicted'))).toBe('1 pods run of 2 wanted');
+    expect(verdict(new PodsRunning({ count: 2 }), facts('Evicted'))).toBe('1 of 2 pods are running');
     expect(verdict(new PodsRunning(), facts('Evicted'))).toContain('default/r is Failed');
     expect(verdict(new PodsRunning({ count: 1 }), facts('OutOfcpu'))).toContain('default/r is Failed');
   });
 });
 
-it('the registry names each checker as it names itself', () => {
+it('each checker is registered under its own name', () => {
   for (const [name, make] of Object.entries(checkers)) expect(make().name).toBe(name);
 });

@@ -11,8 +11,8 @@ function worldOf(rate = 1) {
   return { world, host, clock: host.platform.clock };
 }
 
-describe('the clock of a host', () => {
-  it('gains by its rate, timers and wall clock too, and never goes back when the rate changes', async () => {
+describe('HostClock', () => {
+  it('applies its rate to monotonic and wall time, and never goes back when the rate changes', async () => {
     const { world, host, clock } = worldOf();
     const wallStart = clock.wallMillis();
     await world.run({ forMillis: 10_000 });
@@ -28,7 +28,7 @@ describe('the clock of a host', () => {
     expect(clock.monotonicMillis()).toBeCloseTo(13_000, 6);
   });
 
-  it('rings no timer early, and each as soon as it is due, however its rate changes', () =>
+  it('fires each timer on time and never early, however the rate changes', () =>
     fc.assert(
       fc.asyncProperty(
         fc.array(fc.integer({ min: 0, max: 5000 }), { minLength: 1, maxLength: 10 }),
@@ -57,7 +57,7 @@ describe('the clock of a host', () => {
       { numRuns: 100 },
     ));
 
-  it('keeps the order of equal deadlines when its rate changes, and cancelled timers cancelled', async () => {
+  it('preserves timer order and cancellations when the rate changes', async () => {
     const { world, host, clock } = worldOf();
     const rung: number[] = [];
     const timers = [0, 1, 2, 3].map((i) => clock.setTimer(1000, () => rung.push(i)));
@@ -67,7 +67,7 @@ describe('the clock of a host', () => {
     expect(rung).toEqual([0, 1, 3]);
   });
 
-  it('jumps either way without touching the monotonic one', async () => {
+  it('steps the wall clock in either direction without affecting monotonic time', async () => {
     const { world, host, clock } = worldOf();
     const before = clock.wallMillis();
     host.clock.offsetMillis -= 30_000;
@@ -78,7 +78,7 @@ describe('the clock of a host', () => {
     expect(world.hits.count('clock-jump')).toBe(2);
   });
 
-  it('jumps to and fro in a strobe, and is right again at its end or when it is mended', async () => {
+  it('strobes the wall clock until the duration ends or faults are cleared', async () => {
     const { world, host, clock } = worldOf();
     const wrongAfter = async (millis: number): Promise<number> => {
       await world.run({ forMillis: millis });

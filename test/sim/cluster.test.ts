@@ -20,7 +20,7 @@ const hello = {
   },
 } as unknown as ReplicationController;
 
-it('brings pods of a ReplicationController to life on simulated hosts', async () => {
+it('runs the pods of a ReplicationController on simulated hosts', async () => {
   const world = new World({ seed: 1, engine });
   const cluster = new Cluster(world, {
     servers: 3,
@@ -40,7 +40,9 @@ it('brings pods of a ReplicationController to life on simulated hosts', async ()
         await client.resource(resources.replicationControllers).create(hello, 'default');
         break;
       } catch (error) {
-        platform.logger.info('not yet', { error: String(error) });
+        platform.logger.info('failed to create the ReplicationController, retrying', {
+          error: String(error),
+        });
       }
     }
     for (;;) {
