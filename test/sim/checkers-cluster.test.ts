@@ -16,7 +16,7 @@ import type { Node } from '../../src/api/types/node.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import type { ApiClient, ResourceClient } from '../../src/client/api-client.ts';
 import { leases, pods } from '../../src/client/resources.ts';
-import { verdict, type Fact } from './checkers-stories.ts';
+import { verdict, type Fact } from './checker-facts.ts';
 
 function changed(object: ApiObject, at = 1, change: 'ADDED' | 'MODIFIED' | 'DELETED' = 'MODIFIED'): Fact {
   return { type: 'object-changed', change, object, revision: at };

@@ -10,7 +10,7 @@ import { performKvOperation } from '../../sim/workloads/kv-operation.ts';
 import type { EtcdClient, ResponseHeader } from '../../src/etcd/client/client.ts';
 import { Store } from '../../src/mvcc/store.ts';
 import { noMember, term } from '../../src/raft/types.ts';
-import { applied, put, verdict, type Fact } from './checkers-stories.ts';
+import { applied, put, verdict, type Fact } from './checker-facts.ts';
 
 const stepsMax = 100_000;
 

@@ -13,7 +13,7 @@ import { permissionTypes } from '../../src/mvcc/auth/auth-types.ts';
 import type { Event } from '../../src/mvcc/types.ts';
 import { emptyConfState } from '../../src/raft/storage.ts';
 import { index, term, type MemberId } from '../../src/raft/types.ts';
-import { a, applied, b, put, remove, verdict, type Fact } from './checkers-stories.ts';
+import { a, applied, b, put, remove, verdict, type Fact } from './checker-facts.ts';
 
 let entries = 0;
 function does(request: Request, events: Event[] = [], auth?: RequestAuth): Fact {

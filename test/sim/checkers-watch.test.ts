@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { WatchGuarantees } from '../../sim/checkers/watch-guarantees.ts';
 import { index } from '../../src/raft/types.ts';
 import { revision, type Event } from '../../src/mvcc/types.ts';
-import { a, applied, put, remove, verdict, type Fact } from './checkers-stories.ts';
+import { a, applied, put, remove, verdict, type Fact } from './checker-facts.ts';
 
 const truth = [
   applied(2, put('k', '1', 2)),

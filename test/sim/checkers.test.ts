@@ -16,7 +16,7 @@ import { NoLostAck } from '../../sim/checkers/no-lost-ack.ts';
 import { PodsRunning } from '../../sim/checkers/pods-running.ts';
 import { checkers } from '../../sim/checkers/registry.ts';
 import { StateMachineSafety } from '../../sim/checkers/state-machine-safety.ts';
-import { a, applied, b, put, remove, verdict, type Fact } from './checkers-stories.ts';
+import { a, applied, b, put, remove, verdict, type Fact } from './checker-facts.ts';
 
 function entry(at: number, inTerm: number, data = ''): Entry {
   return { index: index(at), term: term(inTerm), type: 'normal', data: encodeUtf8(data) };

@@ -9,7 +9,7 @@ import type { Checker, Fact, Observation } from '../../sim/cluster/observations.
 import { OfflineChecker } from '../../sim/checkers/offline/offline-checker.ts';
 import { checkersForRealRun } from '../../sim/checkers/offline/supported-checkers.ts';
 import { HistoryCollector } from '../../sim/checkers/offline/history-collector.ts';
-import { applied, put, remove } from './checkers-stories.ts';
+import { applied, put, remove } from './checker-facts.ts';
 
 const puts = (client: string, value: string): Fact => ({
   type: 'client-call',
