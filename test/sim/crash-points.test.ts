@@ -8,8 +8,8 @@ import { engine } from './engine.ts';
 const ignore = { message: () => {}, closed: () => {} };
 
 /**
- * A host writes, talks to a peer and comes by a crash point, the third time in the middle of it all; `after` is what its stack
- * and its microtasks still do then.
+ * Runs a host that writes, sends to a peer and crashes the third time it reaches a crash point. `after` is
+ * the code that still runs on its stack and in its microtasks after the crash.
  */
 async function dying(after: (platform: Platform, link: { send(message: unknown): void }) => unknown) {
   const world = new World({ seed: 5, engine, trace: { keepEvents: true } });
@@ -28,7 +28,7 @@ async function dying(after: (platform: Platform, link: { send(message: unknown):
   host.points.arm('wal.append.before-sync', 3);
   host.boot(async (platform) => {
     const { clock, disk, network, faults } = platform;
-    // The second life does nothing: the first one is what this is about.
+    // Only the first incarnation is under test.
     if (host.epoch > 1) return;
     const file = await disk.open('/log', 'create');
     await disk.syncDirectory('/');
@@ -134,7 +134,7 @@ describe('a crash after some events', () => {
 describe('rare branches', () => {
   const branches = Object.keys(rareBranches) as RareBranch[];
 
-  /** What each branch of a host drew in a thousand questions. */
+  /** Evaluates each rare branch of a host a thousand times. */
   function ask(seed: number, activeProbability: number, asked = branches) {
     const world = new World({ seed, engine });
     const host = world.addHost('a');

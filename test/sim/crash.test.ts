@@ -35,7 +35,7 @@ describe('a host that crashes', () => {
         ran.push('finally');
       }
     });
-    // The crash comes right after the boot event, before anything it asked for was answered.
+    // Crash right after the boot event, before any of its requests completes.
     await world.run({ eventsMax: 1 });
     host.crash();
     await world.run({ forMillis: 1000 });

@@ -9,7 +9,7 @@ import { RandomStream } from '../../sim/core/random-streams.ts';
 import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
-/** Runs `main` on a host to the end. */
+/** Runs `main` on a host until it finishes. */
 async function on(host: Host, world: World, main: (platform: Platform) => Promise<void>): Promise<void> {
   let done = false;
   host.boot(async (platform) => {
@@ -26,7 +26,7 @@ function worldOf(seed = 1) {
   return { world, host: world.addHost('a'), hits: world.hits };
 }
 
-/** A file that is durable, name and all. */
+/** Creates a file whose contents and directory entry are durable. */
 async function durable({ disk }: Platform, path: string, contents: Uint8Array): Promise<DiskFile> {
   const file = await disk.open(path, 'create');
   await file.write(0, contents);
@@ -132,7 +132,7 @@ describe('rot', () => {
     const { world, host } = worldOf();
     await on(host, world, async (platform) => {
       const file = await durable(platform, '/f', new Uint8Array(100).fill(1));
-      // A log: contents, and zeros ahead.
+      // Like a log file: contents followed by preallocated zeros.
       await file.write(100, new Uint8Array(100).fill(2));
       await file.write(200, new Uint8Array(5000));
       await file.sync();
@@ -202,7 +202,7 @@ describe('a misdirected write', () => {
     host.crash();
     expect(hits.count('write-misdirected')).toBe(1);
     const contents = [bytesOf(host, '/f')[0], bytesOf(host, '/victim')[0]];
-    // In the place of the victim, or of itself: then nothing is wrong but what luck has put right.
+    // The write lands either on the victim or, by chance, on its own sector, which is harmless.
     expect([
       [1, 2],
       [2, 9],
@@ -285,7 +285,7 @@ describe('whole disks', () => {
       host.disk.restore();
       expect(contentsOf(host).toSorted()).toEqual(['/kept', '/removed']);
       expect(bytesOf(host, '/kept')).toEqual([1, 1, 1]);
-      // What it goes back to again is not what a life made of it.
+      // Changes after a restore must not modify the saved copy.
       await on(host, world, async ({ disk }) => {
         const file = await disk.open('/kept', 'update');
         await file.write(0, Uint8Array.of(7));

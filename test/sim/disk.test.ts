@@ -28,7 +28,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 2, arbitrary: fc.constant({ do: 'sync' as const }) },
 );
 
-/** The naive model: whole arrays, copied at every step. */
+/** A naive reference model that copies the whole file at every step. */
 class NaiveFile {
   content: number[] = [];
   synced: number[] = [];
@@ -109,7 +109,7 @@ describe('FileInode', () => {
   });
 });
 
-/** Runs `main` on a host of its own to the end. */
+/** Runs `main` on a new host until it finishes. */
 async function onHost(main: (platform: Platform) => Promise<void>, world = new World({ seed: 1, engine })) {
   const host = world.addHost('a');
   let done = false;
@@ -199,7 +199,7 @@ describe('faults', () => {
       world.host('a').disk.faults.syncErrorProbability = 1;
       expect(await codeOf(again.sync())).toBe('EIO');
       world.host('a').disk.faults.syncErrorProbability = 0;
-      // Written once more the page is dirty again, also if what is written is what it shows.
+      // Rewriting the page makes it dirty again, even with identical contents.
       await again.write(0, await again.read(0, 1));
       await again.sync();
     }, world);

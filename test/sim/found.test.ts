@@ -7,8 +7,9 @@ import { simulate } from '../../sim/scenario/simulation.ts';
 import { engine } from './engine.ts';
 
 /**
- * What the swarm once found, as `drydock sim shrink` left it. The comment above each says what it was and which seed it takes:
- * `Seed 23.`; the swarm itself draws other things from that seed by now.
+ * Regression scenarios for past bugs, as reduced by `drydock sim shrink`. Each file's header describes the
+ * bug and gives the seed to run, as in `seed 23.` The swarm now generates different scenarios from those
+ * seeds.
  */
 const folder = 'test/sim/found';
 

@@ -22,7 +22,7 @@ const told = (client: string, at: number): Fact => ({
   outcome: { type: 'put', revision: at },
 });
 
-/** Facts at moments 1, 2, … */
+/** Records the facts at times 1, 2 and so on. */
 function written(...facts: readonly Fact[]): OfflineChecker {
   let now = 0;
   const hindsight = new OfflineChecker(() => ++now);
@@ -181,7 +181,7 @@ describe('judges for real', () => {
 });
 
 describe('true revisions', () => {
-  /** A member whose watches the test speaks for. */
+  /** Returns a fake member whose watches the test drives. */
   function member() {
     const watches: { readonly request: WatchRequest; readonly events: WatchEvents }[] = [];
     const etcd = {

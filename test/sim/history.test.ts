@@ -17,7 +17,10 @@ function returns(client: string, outcome: KvOutcome): Fact {
   return { type: 'client-return', client, outcome };
 }
 
-/** A write and a read that overlap, a swap that fails, a write that nobody knows of, a range, a transaction, and one open call. */
+/**
+ * An overlapping write and read, a failed swap, a write with an unknown outcome, a range, a transaction and
+ * an open call.
+ */
 const story: readonly (Fact | number)[] = [
   1,
   calls('client-1.0', { type: 'put', key: 'k', value: 'a "b"' }, 'server-1'),
@@ -139,7 +142,7 @@ describe('the history, for others', () => {
   });
 });
 
-/** Some seconds of a store whose leader loses power. */
+/** A short run of a store whose leader loses power. */
 const scenario = `
 name: store
 cluster: {store: 3}

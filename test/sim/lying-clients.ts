@@ -1,7 +1,7 @@
 import type { EtcdClient } from '../../src/etcd/client/client.ts';
 import type { StoreConnection } from '../../sim/workloads/workload.ts';
 
-/** `etcd` with some methods replaced. */
+/** Returns `etcd` with some methods replaced. */
 export function changed(etcd: StoreConnection, changes: Partial<EtcdClient>): StoreConnection {
   return {
     range: (request) => etcd.range(request),
@@ -21,7 +21,7 @@ export function changed(etcd: StoreConnection, changes: Partial<EtcdClient>): St
   };
 }
 
-/** Every tenth put is answered like the one before, and not sent. */
+/** Drops every tenth put and returns the previous put's response. */
 export function losePuts(etcd: StoreConnection): StoreConnection {
   let puts = 0;
   let last: Awaited<ReturnType<EtcdClient['put']>> | undefined;
@@ -31,7 +31,7 @@ export function losePuts(etcd: StoreConnection): StoreConnection {
   });
 }
 
-/** Every tenth read of a key is answered like an earlier one. */
+/** Returns an earlier response for every tenth read of a key. */
 export function repeatReads(etcd: StoreConnection): StoreConnection {
   let reads = 0;
   const first = new Map<string, Awaited<ReturnType<EtcdClient['range']>>>();
@@ -46,7 +46,7 @@ export function repeatReads(etcd: StoreConnection): StoreConnection {
   });
 }
 
-/** The twentieth delivery is swallowed. */
+/** Drops the twentieth watch response. */
 export function skipEvents(etcd: StoreConnection): StoreConnection {
   let deliveries = 0;
   return changed(etcd, {

@@ -6,7 +6,7 @@ import { defaultNetworkOptions } from '../../sim/network/path.ts';
 import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
-/** A client that sends numbers to a server, one every ten milliseconds, and when each arrived. */
+/** Starts a client that sends a timestamp to a server every 10 ms, and records each arrival. */
 async function talking(seed = 1, network: object = {}) {
   const world = new World({ seed, engine, network });
   const server = world.addHost('server');
@@ -43,7 +43,7 @@ async function talking(seed = 1, network: object = {}) {
     link: link!,
     path: world.path(client, server),
     stop: () => void (sending = false),
-    /** How long messages took that were sent within the next so many milliseconds. */
+    /** Runs for `forMillis` and returns the latencies of the messages sent during that time. */
     delays: async (forMillis: number): Promise<number[]> => {
       const from = world.now;
       await world.run({ forMillis });
@@ -112,7 +112,7 @@ describe('a path', () => {
       for (let i = 0; i < 20; i++) link.send(new Uint8Array(1000));
     });
     await world.run({ forMillis: 1000 });
-    // A tenth of a second each: half of them are still on their way.
+    // Each message takes 100 ms, so half of them are still in flight.
     expect(link.bufferedBytes()).toBeGreaterThan(9000);
     expect(link.bufferedBytes()).toBeLessThan(13_000);
     expect(world.hits.count('packet-queued') - before).toBe(19);

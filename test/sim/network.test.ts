@@ -7,7 +7,7 @@ import { NetworkError } from '../../src/platform/errors.ts';
 import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
-/** A server that collects what it gets on port 1, and a client with a link to it. */
+/** Starts a server that collects messages on port 1, and a client with a link to it. */
 async function linked(seed: number, network: object = {}) {
   const world = new World({ seed, engine, network });
   const server = world.addHost('server');

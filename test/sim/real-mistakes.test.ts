@@ -20,7 +20,7 @@ function mistakes(text: string): readonly string[] {
   return parsed.ok ? [] : parsed.error;
 }
 
-/** [a part of the story, what stands there instead, what is said] */
+/** Each row is [text to replace, replacement, expected error]. */
 const rows: readonly (readonly [string, string, string])[] = [
   [
     'kill: leader',

@@ -28,7 +28,7 @@ it('writes a run down without changing it', async () => {
   expect(recording.roles.some(({ role }) => role === 'leader')).toBe(true);
   const kinds = recording.messages.map(({ kind }) => recording.kinds[kind]);
   for (const kind of ['MsgApp', 'MsgAppResp', 'MsgVote', 'put', 'result']) expect(kinds).toContain(kind);
-  // What was cut off never came; nearly all the rest did, and nothing before it was sent.
+  // Some messages were lost to the cut. Most arrived, and none before it was sent.
   const lost = recording.messages.filter(({ arrived }) => arrived < 0);
   expect(lost.length).toBeGreaterThan(0);
   expect(lost.length).toBeLessThan(recording.messages.length / 4);
