@@ -50,14 +50,14 @@ async function dying(after: (platform: Platform, link: { send(message: unknown):
 }
 
 describe('a crash point', () => {
-  it('ends the host when it is reached for the nth time, and only then', async () => {
+  it('crashes the host exactly when it is reached for the nth time', async () => {
     const { heard, world } = await dying(() => {});
     expect(heard).toEqual([0, 1, 2]);
     expect(world.hits.count('crash-at-point')).toBe(1);
     expect(world.hits.points.get('wal.append.before-sync')).toBe(3);
   });
 
-  it('lets nothing that the dead stack still does reach disk, network, trace or anybody (S3)', async () => {
+  it('isolates code that runs after the crash from the disk, the network and the trace', async () => {
     const { record } = await dying(() => {});
     const { record: same, host } = await dying(async (platform, link) => {
       const { clock, disk, network, random, processes, logger, faults } = platform;
@@ -93,7 +93,7 @@ describe('a crash point', () => {
     expect(host.disk.fileSystem.list('/')).toEqual(['log']);
   });
 
-  it('is disarmed by mending', async () => {
+  it('is disarmed by clearFaults', async () => {
     const world = new World({ seed: 1, engine });
     const host = world.addHost('a');
     host.points.arm('ready.written', 1);
@@ -105,7 +105,7 @@ describe('a crash point', () => {
 });
 
 describe('a crash after some events', () => {
-  it('comes between two events, wherever that is', async () => {
+  it('can happen between any two events', async () => {
     const lastOf = new Set<string>();
     for (let events = 0; events < 12; events++) {
       const world = new World({ seed: 1, engine });
@@ -147,13 +147,13 @@ describe('rare branches', () => {
     return { world, taken };
   }
 
-  it('are never taken, and draw nothing, unless they are asked for (S5)', () => {
+  it('are never taken and consume no randomness unless enabled', () => {
     const { world, taken } = ask(1, 0);
     expect([...taken.values()].flat()).not.toContain(true);
     expect(world.traceHash()).toBe(ask(1, 0, []).world.traceHash());
   });
 
-  it('are active by their chance, and fire by the registry', () => {
+  it('are activated with the given probability and taken with the registered one', () => {
     for (const [branch, drawn] of ask(1, 1).taken) {
       const share = drawn.filter(Boolean).length / drawn.length;
       expect(Math.abs(share - rareBranches[branch])).toBeLessThan(0.05);
@@ -172,6 +172,6 @@ describe('rare branches', () => {
   });
 });
 
-it('the registry names each point once', () => {
+it('crash point names are unique', () => {
   expect(new Set(crashPoints).size).toBe(crashPoints.length);
 });

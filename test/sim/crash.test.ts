@@ -13,7 +13,7 @@ function recorder(log: string[], name: string): LinkEvents {
 }
 
 describe('a host that crashes', () => {
-  it('runs nothing more: no timer, no promise, no catch, no finally (S3)', async () => {
+  it('runs no more timers, promise callbacks, catch blocks or finally blocks', async () => {
     const world = new World({ seed: 1, engine });
     const ran: string[] = [];
     const host = world.addHost('a');
@@ -43,7 +43,7 @@ describe('a host that crashes', () => {
     expect(host.isUp).toBe(false);
   });
 
-  it('boots again with its disk, a new clock and nothing else', async () => {
+  it('restarts with only its disk and a new monotonic clock', async () => {
     const world = new World({ seed: 1, engine });
     const host = world.addHost('a');
     const boots: { durable: boolean; monotonic: number }[] = [];
@@ -59,14 +59,14 @@ describe('a host that crashes', () => {
     expect(boots[1]!.monotonic).toBeLessThan(10);
   });
 
-  it('breaks its links at its peers after a while, and an old life never meets the new one', async () => {
+  it('resets its peers after a delay, and old connections never reach the new incarnation', async () => {
     const world = new World({ seed: 3, engine });
     const log: string[] = [];
     const server = world.addHost('server');
     const client = world.addHost('client');
     server.boot(async ({ network }) => {
       await network.links.listen({ host: 'server', port: 1 }, () =>
-        recorder(log, `server life ${server.epoch}`),
+        recorder(log, `server incarnation ${server.epoch}`),
       );
     });
     client.boot(async ({ network, clock }) => {
@@ -80,10 +80,10 @@ describe('a host that crashes', () => {
     world.schedule(40, 'restart', () => server.restart());
     const { failure } = await world.run({ forMillis: 5000 });
     expect(failure).toBeUndefined();
-    expect(log).toEqual(['server life 1 got one', 'client closed: ECONNRESET']);
+    expect(log).toEqual(['server incarnation 1 got one', 'client closed: ECONNRESET']);
   });
 
-  it('resets its peers at once when only the process was killed; its children go on', async () => {
+  it('resets its peers immediately and keeps its children if only the process is killed', async () => {
     const world = new World({ seed: 1, engine });
     const host = world.addHost('a');
     const peer = world.addHost('b');
@@ -114,7 +114,7 @@ describe('a host that crashes', () => {
     expect(found).toEqual([true, false]);
   });
 
-  it('takes its children with it when it loses power', async () => {
+  it('stops its children when it loses power', async () => {
     const world = new World({ seed: 1, engine });
     const host = world.addHost('a');
     host.boot(async ({ processes }) => {
@@ -128,7 +128,7 @@ describe('a host that crashes', () => {
 });
 
 describe('a host that is paused', () => {
-  it('takes everything later, in order, while time goes on', async () => {
+  it('runs its events later and in order, while time advances', async () => {
     const world = new World({ seed: 1, engine });
     const host = world.addHost('a');
     const fired: { name: string; atMillis: number }[] = [];

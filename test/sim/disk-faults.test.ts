@@ -47,7 +47,7 @@ const bytesOf = (host: Host, path: string): number[] => {
 };
 
 describe('errors', () => {
-  it('come once, and what comes after them succeeds, without what a failed sync has forsaken', async () => {
+  it('can fail a single operation, and a failed sync loses its data despite later success', async () => {
     const { world, host, hits } = worldOf();
     await on(host, world, async (platform) => {
       const file = await durable(platform, '/f', Uint8Array.of(1));
@@ -67,7 +67,7 @@ describe('errors', () => {
     ).toEqual([1, 1, 1]);
   });
 
-  it('come by chance, until the disk is mended', async () => {
+  it('occur at random until faults are cleared', async () => {
     const { world, host, hits } = worldOf();
     await on(host, world, async (platform) => {
       const file = await durable(platform, '/f', Uint8Array.of(1));
@@ -82,7 +82,7 @@ describe('errors', () => {
 });
 
 describe('time', () => {
-  it('is added to reads, writes and syncs, or stands still for all', async () => {
+  it('is added to reads, writes and syncs, and a stall delays all of them', async () => {
     const { world, host, hits } = worldOf();
     await on(host, world, async (platform) => {
       const file = await durable(platform, '/f', Uint8Array.of(1));
@@ -110,7 +110,7 @@ describe('time', () => {
 });
 
 describe('rot', () => {
-  it('at rest turns one bit for good, in a file of the path that was named', async () => {
+  it('permanently flips one stored bit in a file that matches the path', async () => {
     const { world, host, hits } = worldOf();
     const zeros = new Uint8Array(2000).fill(7);
     await on(host, world, async (platform) => {
@@ -128,7 +128,7 @@ describe('rot', () => {
     expect(hits.count('rot')).toBe(1);
   });
 
-  it('spares what was written last, which nobody could tell from a torn write', async () => {
+  it('avoids the last write, where it would look like a torn write', async () => {
     const { world, host } = worldOf();
     await on(host, world, async (platform) => {
       const file = await durable(platform, '/f', new Uint8Array(100).fill(1));
@@ -143,7 +143,7 @@ describe('rot', () => {
     expect(bytesOf(host, '/whole')).toEqual(Array.from({ length: 100 }, () => 3));
   });
 
-  it('on read is gone at the next one', async () => {
+  it('on read does not change the stored data', async () => {
     const { world, host, hits } = worldOf();
     await on(host, world, async (platform) => {
       const file = await durable(platform, '/f', new Uint8Array(100));
@@ -156,7 +156,7 @@ describe('rot', () => {
     expect(hits.count('read-rot')).toBe(1);
   });
 
-  it('on read spares what was written last, too, when it must: a log would cut that off (seed 300012)', async () => {
+  it('on read also avoids the last write, which a WAL would truncate (seed 300012)', async () => {
     const { world, host } = worldOf();
     await on(host, world, async (platform) => {
       const file = await durable(platform, '/f', new Uint8Array(100).fill(1));
@@ -172,7 +172,7 @@ describe('rot', () => {
     });
   });
 
-  it('spares what was synced last while the write behind it may still be lost (seed 604667)', async () => {
+  it('avoids the last synced write while a later write can still be lost (seed 604667)', async () => {
     const { world, host } = worldOf();
     await on(host, world, async (platform) => {
       const file = await durable(platform, '/f', new Uint8Array(100).fill(1));
@@ -187,7 +187,7 @@ describe('rot', () => {
 describe('a misdirected write', () => {
   const sector = (fill: number): Uint8Array => new Uint8Array(sectorBytes).fill(fill);
 
-  it('leaves old contents in one place and damages another, which shows once the page cache is gone', async () => {
+  it('leaves one sector stale and damages another, which is visible after a crash', async () => {
     const { world, host, hits } = worldOf();
     await on(host, world, async (platform) => {
       await durable(platform, '/victim', sector(9));
@@ -209,7 +209,7 @@ describe('a misdirected write', () => {
     ]).toContainEqual(contents);
   });
 
-  it('heals where it is written again, and spares tails when it must', () => {
+  it('is repaired by a rewrite, and avoids the last write if required', () => {
     const twice = new FileInode();
     twice.write(0, sector(1));
     twice.sync();
@@ -245,7 +245,7 @@ describe('a misdirected write', () => {
 describe('whole disks', () => {
   const contentsOf = (host: Host): string[] => [...host.disk.fileSystem.files()].map(({ path }) => path);
 
-  it('are wiped', async () => {
+  it('can be wiped', async () => {
     const { world, host, hits } = worldOf();
     await on(host, world, async (platform) => void (await durable(platform, '/f', Uint8Array.of(1))));
     host.crash();
@@ -253,7 +253,7 @@ describe('whole disks', () => {
     expect([contentsOf(host), host.disk.usedBytes, hits.count('disk-wiped')]).toEqual([[], 0, 1]);
   });
 
-  it('change places', async () => {
+  it('can be swapped', async () => {
     const { world, host, hits } = worldOf();
     const other = world.addHost('b');
     await on(host, world, async (platform) => void (await durable(platform, '/of-a', Uint8Array.of(1, 2))));
@@ -265,7 +265,7 @@ describe('whole disks', () => {
     expect([host.disk.usedBytes, other.disk.usedBytes, hits.count('disk-swapped')]).toEqual([1, 2, 1]);
   });
 
-  it('go back to a copy, of what was durable then and nothing else', async () => {
+  it('can be restored to a copy that contains only the durable state', async () => {
     const { world, host, hits } = worldOf();
     await on(host, world, async (platform) => {
       const { disk } = platform;
@@ -295,7 +295,7 @@ describe('whole disks', () => {
     expect(hits.count('disk-restored')).toBe(2);
   });
 
-  it('count what a power loss took', async () => {
+  it('count the writes lost to a power loss', async () => {
     const { world, host, hits } = worldOf(3);
     await on(host, world, async (platform) => {
       const file = await durable(platform, '/f', new Uint8Array(100 * sectorBytes));
@@ -309,7 +309,7 @@ describe('whole disks', () => {
   });
 });
 
-describe('the atlas', () => {
+describe('FaultAtlas', () => {
   function cluster(size: number) {
     const world = new World({ seed: 1, engine });
     const hosts = Array.from({ length: size }, (_, i) => world.addHost(`server-${i + 1}`));
@@ -317,7 +317,7 @@ describe('the atlas', () => {
     return { world, hosts, atlas: world.atlas };
   }
 
-  it('lets the disks of a minority be damaged, always the same ones', () => {
+  it('allows damage only on a fixed minority of disks', () => {
     for (const [size, most] of [
       [1, 0],
       [3, 1],
@@ -332,14 +332,14 @@ describe('the atlas', () => {
     }
   });
 
-  it('lets a minority be wiped, and only replicas that the others know as started', () => {
+  it('allows wiping only a minority, and only replicas that the others know have started', () => {
     const world = new World({ seed: 1, engine });
     const hosts = Array.from({ length: 5 }, (_, i) => world.addHost(`server-${i + 1}`));
     world.atlas.protect(hosts, (host) => host !== hosts[0]);
     expect(hosts.map((host) => world.atlas.mayWipe(host))).toEqual([false, true, true, false, false]);
   });
 
-  it('lets no replica forget, and all when it is told to', () => {
+  it('allows replacing a replica disk only after allowAll', () => {
     const { world, hosts, atlas } = cluster(5);
     const agent = world.addHost('agent');
     expect([atlas.mayReplace(hosts[0]!), atlas.mayReplace(agent)]).toEqual([false, true]);
@@ -349,7 +349,7 @@ describe('the atlas', () => {
   });
 });
 
-it('a host that was harmed beyond the promise may die of it, loudly, and the run goes on', async () => {
+it('an error on a host damaged beyond the atlas limits exits its process without failing the run', async () => {
   const { world, host, hits } = worldOf();
   const other = world.addHost('b');
   const bug = async (): Promise<never> => Promise.reject(new Error('cannot be'));
@@ -358,7 +358,7 @@ it('a host that was harmed beyond the promise may die of it, loudly, and the run
   host.boot(bug);
   expect((await world.run({ forMillis: 10 })).failure).toBeUndefined();
   expect([host.isUp, hits.count('died-of-harm')]).toEqual([false, 1]);
-  expect(world.logs.lines.map(({ message }) => message)).toEqual(['dies of harm']);
+  expect(world.logs.lines.map(({ message }) => message)).toEqual(['process exited because of disk damage']);
   other.boot(bug);
   expect((await world.run({ forMillis: 10 })).failure).toMatchObject({ host: 'b' });
 });

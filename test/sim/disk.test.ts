@@ -51,7 +51,7 @@ class NaiveFile {
 }
 
 describe('FileInode', () => {
-  it('reads like a naive file, and falls back to what was synced, sector by sector (P3)', () =>
+  it('reads like a naive file, and reverts individual sectors to their synced contents', () =>
     fc.assert(
       fc.property(
         fc.array(step, { maxLength: 25 }),
@@ -85,7 +85,7 @@ describe('FileInode', () => {
       { numRuns: 150 },
     ));
 
-  it('tears only what was being written: what is synced in the same sector stands', () => {
+  it('tears only the modified bytes of a sector', () => {
     const inode = new FileInode();
     inode.write(0, new Uint8Array(100).fill(1));
     inode.sync();
@@ -96,7 +96,7 @@ describe('FileInode', () => {
     expect([...inode.read(100, 100)]).not.toEqual(Array.from({ length: 100 }, () => 2));
   });
 
-  it('costs by what is written, not by what is stored', () => {
+  it('tracks only the sectors written since the last sync', () => {
     const inode = new FileInode();
     const record = new Uint8Array(100);
     let dirtyMax = 0;
@@ -130,7 +130,7 @@ const codeOf = (work: Promise<unknown>): Promise<string> =>
   );
 
 describe('names', () => {
-  it('are pending until their folder is synced, and a rename is atomic', async () => {
+  it('are pending until their directory is synced, and a rename is atomic', async () => {
     const outcomes = new Set<string>();
     for (let seed = 0; seed < 60; seed++) {
       const world = new World({ seed, engine });
@@ -153,7 +153,7 @@ describe('names', () => {
     expect([...outcomes].toSorted()).toEqual(['current 1', 'current 2', 'current,next 1']);
   });
 
-  it('of folders above must be durable too', async () => {
+  it('are lost unless their parent directories are durable too', async () => {
     const world = new World({ seed: 1, engine, disk: { keptProbability: 0 } });
     const { host } = await onHost(async ({ disk }) => {
       await disk.makeDirectory('/a/b');
@@ -165,7 +165,7 @@ describe('names', () => {
 });
 
 describe('faults', () => {
-  it('ENOSPC when files outgrow the disk, until something is removed', async () => {
+  it('a write beyond the capacity fails with ENOSPC until space is freed', async () => {
     await onHost(
       async ({ disk }) => {
         const file = await disk.open('/f', 'create');
@@ -179,7 +179,7 @@ describe('faults', () => {
     );
   });
 
-  it('a failed sync forsakes what it should have written: a later success does not save it', async () => {
+  it('a failed sync drops its data, and a later successful sync does not save it', async () => {
     const world = new World({ seed: 1, engine, disk: { keptProbability: 1 } });
     let file: DiskFile | undefined;
     const { host } = await onHost(async ({ disk }) => {
@@ -208,7 +208,7 @@ describe('faults', () => {
     expect(host.disk.fileSystem.file('/again').read(0, 1)).toEqual(Uint8Array.of(2));
   });
 
-  it('a stalled disk syncs late', async () => {
+  it('a slow disk delays syncs', async () => {
     const world = new World({ seed: 1, engine });
     await onHost(async ({ disk, clock }) => {
       const file = await disk.open('/f', 'create');

@@ -21,10 +21,10 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'snapshot-while-one-waits.yaml': ['sync-slow', 'snapshot-installed'],
 };
 
-describe('what was found stays mended', () => {
+describe('regression scenarios', () => {
   for (const file of readdirSync(folder)) {
     const text = readFileSync(`${folder}/${file}`, 'utf8');
-    const seed = Number(must(/Seed (\d+)\./.exec(text), () => `${file} does not say its seed`)[1]);
+    const seed = Number(must(/Seed (\d+)\./.exec(text), () => `${file} does not specify its seed`)[1]);
     it(`${file}, seed ${seed}`, async () => {
       const parsed = parseScenario(text, file, () => '');
       if (!parsed.ok) throw new Error(parsed.error.join('\n'));

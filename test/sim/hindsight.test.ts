@@ -51,14 +51,14 @@ describe('hindsight', () => {
     [4, [remove('k', 4)]],
   ]);
 
-  it('shows revisions before whoever was told of them, in order, each once', () => {
+  it('replays each revision once, in order, before the responses that contain it', () => {
     const seen = seenBy(written(puts('x', 'a'), told('x', 2), puts('y', 'b'), told('y', 3)), truth);
     const order = seen.map((one) => (one.type === 'revision-applied' ? one.revision : one.type));
     expect(order).toEqual(['client-call', 2, 'client-return', 'client-call', 3, 'client-return', 4]);
     expect(seen.map(({ atMillis }) => atMillis)).toEqual([1, 2, 2, 3, 4, 4, 4]);
   });
 
-  it('shows a revision that an answer told of before what followed from it', () => {
+  it('replays a noted revision before later facts', () => {
     const hindsight = written();
     hindsight.noteRevision(3);
     hindsight.emit({ type: 'lock-acquired', lock: '/lock/l/', holder: 'h', key: '/lock/l/h', fence: 2 });
@@ -70,33 +70,33 @@ describe('hindsight', () => {
     ]);
   });
 
-  it('says what was there before each change, though nobody was told', () => {
+  it('adds the previous value to each change', () => {
     const befores = seenBy(written(), truth).map((one) =>
       one.type === 'revision-applied' ? one.events[0]!.prevKv?.modRevision : undefined,
     );
     expect(befores).toEqual([undefined, 2, 3]);
   });
 
-  it('misses revisions that nobody could read', () => {
+  it('reports revisions that could not be read', () => {
     const hindsight = written(puts('x', 'a'), told('x', 4));
     expect(hindsight.missing(truth)).toBeUndefined();
     expect(hindsight.missing(new Map([...truth].filter(([at]) => at !== 3)))).toBe(3);
     expect(hindsight.missing(new Map())).toBe(2);
   });
 
-  it('finds what was acknowledged and is not there', () => {
+  it('detects an acknowledged write that is not in the history', () => {
     const [found] = written(puts('x', 'lost'), told('x', 3)).check([new NoLostAck()], truth);
     expect(found).toMatchObject({ checker: 'no-lost-ack', where: 'x', atMillis: 2 });
   });
 
-  it('forgets what is told when all is over', () => {
+  it('ignores facts after it is closed', () => {
     const hindsight = written(puts('x', 'lost'));
     hindsight.close();
     hindsight.emit(told('x', 3));
     expect(hindsight.count).toBe(1);
   });
 
-  it('finds two who were told that they hold a lock', () => {
+  it('detects two concurrent holders of a lock', () => {
     const standing = new Map([
       [2, [put('/lock/l/a', 'a', 2)]],
       [3, [put('/lock/l/b', 'b', 3)]],
@@ -109,12 +109,12 @@ describe('hindsight', () => {
       fence,
     });
     const found = written(acquired('a', 2), acquired('b', 3)).check([new MutualExclusion()], standing);
-    expect(found[0]?.message).toContain('b was told that it holds /lock/l/');
+    expect(found[0]?.message).toContain('b acquired /lock/l/');
   });
 });
 
-describe('judges for real', () => {
-  it('are those who need not look inside members; the others are named', () => {
+describe('checkers for real runs', () => {
+  it('include those that need only client-visible facts, and list the others', () => {
     const { checkers: judges, notJudged } = checkersForRealRun([
       'linearizable',
       'log-matching',
@@ -125,7 +125,7 @@ describe('judges for real', () => {
     expect(notJudged).toEqual(['log-matching', 'monotonic']);
   });
 
-  describe('of leases, whose ends nobody sees', () => {
+  describe('lease-rules without observed expiry', () => {
     const id = 7n as LeaseId;
     const call = (what: 'grant' | 'keep-alive' | 'revoke'): Fact => ({
       type: 'lease-call',
@@ -155,7 +155,7 @@ describe('judges for real', () => {
       return judge.finish(atMillis)?.message;
     }
 
-    it('are content with a life in good order', () => {
+    it('accepts normal lease lifecycles', () => {
       expect(judged(...granted, applied(2, put('k', 'v', 2, id)), 1000, ...renewed)).toBeUndefined();
       expect(judged(...granted, 7000, ...gone)).toBeUndefined();
       expect(judged(...granted, call('revoke'), returns({ type: 'revoked' }), ...gone)).toBeUndefined();
@@ -163,24 +163,22 @@ describe('judges for real', () => {
       expect(judged(...granted, ...dies)).toBeUndefined();
     });
 
-    it('find one that ended early', () => {
-      expect(judged(...granted, 3000, ...gone)).toContain('it may not end before 5000 ms');
+    it('detects an early expiry', () => {
+      expect(judged(...granted, 3000, ...gone)).toContain('must not expire before 5000 ms');
     });
 
-    it('find one that comes back', () => {
-      expect(judged(...granted, 7000, ...gone, 10, ...renewed)).toContain('does not come back');
+    it('detects a renewal of an ended lease', () => {
+      expect(judged(...granted, 7000, ...gone, 10, ...renewed)).toContain('but it had already ended');
     });
 
-    it('find a key that outlives its lease', () => {
+    it('detects a key that outlives its lease', () => {
       const story = [...granted, applied(2, put('k', 'v', 2, id)), 7000, ...gone];
-      expect(judged(...story)).toBe(
-        'lease 7 had ended at 7000 ms, as its owner was told, but k, which hangs on it, is still there',
-      );
+      expect(judged(...story)).toBe('lease 7 was reported gone at 7000 ms, but its key k still exists');
     });
   });
 });
 
-describe('true revisions', () => {
+describe('HistoryCollector', () => {
   /** Returns a fake member whose watches the test drives. */
   function member() {
     const watches: { readonly request: WatchRequest; readonly events: WatchEvents }[] = [];
@@ -203,7 +201,7 @@ describe('true revisions', () => {
     },
   };
 
-  it('are what any member tells, and go on behind a compaction', () => {
+  it('merges the revisions of all members, resumes after a compaction and reports mismatches', () => {
     const found: string[] = [];
     const truth = new HistoryCollector(now, (message) => found.push(message));
     const [one, other] = [member(), member()];
@@ -222,6 +220,6 @@ describe('true revisions', () => {
     expect(found).toEqual([]);
     other.watches[1]!.events.events([put('k', 'd', 5)], revision(5));
     one.watches[1]!.events.events([put('other', 'd', 5)], revision(5));
-    expect(found).toEqual(['one holds the put of other at 5 instead of the put of k at 5 in revision 5']);
+    expect(found).toEqual(['one has the put of other at 5 instead of the put of k at 5 in revision 5']);
   });
 });

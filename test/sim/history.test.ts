@@ -76,8 +76,8 @@ function record(): HistoryRecorder['events'] {
   return recorder.events;
 }
 
-describe('the history, for others', () => {
-  it('as lines of JSON', () => {
+describe('history export', () => {
+  it('writes JSON lines', () => {
     expect(historyLines(record())).toBe(
       [
         '{"index":0,"time_ns":1000000,"process":0,"type":"invoke","f":"write","key":"k","value":"a \\"b\\"","revision":null,"node":"server-1"}',
@@ -100,7 +100,7 @@ describe('the history, for others', () => {
     );
   });
 
-  it("as Jepsen's EDN", () => {
+  it("writes Jepsen's EDN", () => {
     expect(jepsenEdn(record())).toBe(
       [
         '{:process 0, :type :invoke, :f :write, :value ["k" "a \\"b\\""], :time 1000000, :index 0}',
@@ -123,7 +123,7 @@ describe('the history, for others', () => {
     );
   });
 
-  it("as porcupine's operations", () => {
+  it("writes Porcupine's operations", () => {
     const never = Number.MAX_SAFE_INTEGER;
     expect(porcupineJson(record())).toBe(
       [
@@ -169,8 +169,8 @@ interface TraceLine {
   readonly event: { readonly name: string; readonly nid: string; readonly msg?: unknown };
 }
 
-describe('a run, written down', () => {
-  it('is the same for the same seed, and keeps what processes and indexes promise', async () => {
+describe('a recorded history', () => {
+  it('is deterministic, with consecutive indexes and one outstanding call per process', async () => {
     const { recorder, lines } = await play();
     const again = await play();
     expect(historyLines(again.recorder.events)).toBe(historyLines(recorder.events));
@@ -189,7 +189,7 @@ describe('a run, written down', () => {
     expect(new Set(recorder.events.map(({ node }) => node)).size).toBe(3);
   });
 
-  it('tells the steps of Raft in causal order: what is received was sent before', async () => {
+  it('lists Raft steps in causal order: every received message was sent earlier', async () => {
     const { lines } = await play();
     const events = lines.map((line) => (JSON.parse(line) as TraceLine).event);
     const sent = new Set<string>();

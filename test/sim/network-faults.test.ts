@@ -69,7 +69,7 @@ describe('a path', () => {
     expect(world.hits.count('packet-slow')).toBe(slow.length);
   });
 
-  it('delays nothing for longer than a connection waits', async () => {
+  it('caps every delay at the connection timeout', async () => {
     const { path } = await talking();
     path.faults.latencyMillis = [1, 2000];
     path.faults.slowness = 20;
@@ -78,7 +78,7 @@ describe('a path', () => {
     expect(Math.min(...delays)).toBeLessThan(path.options.brokenAfterMillis);
   });
 
-  it('takes its delays from a range, or many times as long, until it is mended', async () => {
+  it('applies a latency range and a slowness factor until it is healed', async () => {
     const { world, server, client, path, delays } = await talking(1, { slowProbability: 0 });
     path.faults.latencyMillis = [50, 60];
     const ranged = await delays(1000);
@@ -90,7 +90,7 @@ describe('a path', () => {
     expect(most(await delays(1000))).toBeLessThan(1);
   });
 
-  it('loses packets, which then come late', async () => {
+  it('retransmits lost packets after a delay', async () => {
     const { world, path, delays, closed } = await talking();
     path.faults.lossProbability = 0.2;
     const lossy = await delays(5000);
@@ -102,7 +102,7 @@ describe('a path', () => {
     expect(most(await delays(500))).toBeLessThan(100);
   });
 
-  it('queues what is too much for its bandwidth, and drops from a queue that is full', async () => {
+  it('queues packets behind a bandwidth limit, and drops them when the queue is full', async () => {
     const { world, path, stop, link } = await talking();
     stop();
     await world.run({ forMillis: 1000 });
@@ -121,7 +121,7 @@ describe('a path', () => {
     expect(link.bufferedBytes()).toBe(0);
   });
 
-  it('holds everything while it is clogged, and breaks who waits too long', async () => {
+  it('holds all packets while clogged, and times out a sender that waits too long', async () => {
     const { world, path, delays, closed } = await talking();
     path.clog();
     world.schedule(1000, 'unclog', () => path.unclog());
@@ -136,7 +136,7 @@ describe('a path', () => {
     expect(world.hits.count('connection-timed-out')).toBe(1);
   });
 
-  it('draws nothing for faults that are off (S5)', async () => {
+  it('consumes no randomness for disabled faults', async () => {
     const one = await talking();
     await one.delays(500);
     const other = await talking();
@@ -159,7 +159,7 @@ describe('connections', () => {
     expect(world.hits.count('connection-reset')).toBe(1);
   });
 
-  it('that one end forgets are half open: who sends hears of it, who listens wonders at the silence', async () => {
+  it('that one end drops are half-open until the peer sends or times out', async () => {
     const sender = await talking();
     const { world, server, client } = sender;
     world.schedule(100, 'forget', () => world.path(server, client).forgetConnections());
@@ -186,7 +186,7 @@ describe('connections', () => {
     return world.now - start;
   };
 
-  it('to a host that is gone without a word last until it answers again, or for the timeout', async () => {
+  it('to a silently crashed host last until it restarts or they time out', async () => {
     const { brokenAfterMillis, powerLossNoticedMillisMax } = defaultNetworkOptions;
     expect(await lastsAfter((server) => server.crash())).toBeLessThan(powerLossNoticedMillisMax);
     const silent = await lastsAfter((server) => server.crash({ silently: true }));

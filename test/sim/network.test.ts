@@ -33,7 +33,7 @@ async function linked(seed: number, network: object = {}) {
 }
 
 describe('links', () => {
-  it('deliver in order and without gaps, whatever is lost, clogged or cut for a while (P4)', () =>
+  it('deliver in order and without gaps despite loss and temporary clogs and cuts', () =>
     fc.assert(
       fc.asyncProperty(
         fc.integer({ min: 1, max: 1_000_000 }),
@@ -70,7 +70,7 @@ describe('links', () => {
       { numRuns: 40 },
     ));
 
-  it('break at the sender when a cut lasts, and at the other end once a packet gets through again', async () => {
+  it('time out at the sender during a long cut, and reset the peer once the path heals', async () => {
     const { world, server, client, link, got, closed } = await linked(1);
     world.cut(client, server);
     link.send('lost');
@@ -82,7 +82,7 @@ describe('links', () => {
     expect(got).toEqual([]);
   });
 
-  it('break at a sender whose acknowledgements are cut, though its data arrives', async () => {
+  it('time out at a sender whose acknowledgements are cut, although its data arrives', async () => {
     const { world, server, client, link, got, closed } = await linked(1);
     world.path(server, client).cut(world.now);
     link.send('arrives');
@@ -91,7 +91,7 @@ describe('links', () => {
     expect(closed[0]).toContain('client ETIMEDOUT');
   });
 
-  it('assert that messages are plain data and stay unchanged, when asked to', async () => {
+  it('assert that messages are plain data and freeze them, with checkMessages', async () => {
     const { link } = await linked(1, { checkMessages: true });
     expect(() => link.send({ when: new Date(0) })).toThrow(AssertionError);
     expect(() => link.send({ call: () => {} })).toThrow('message.call is a function');
@@ -100,7 +100,7 @@ describe('links', () => {
     expect(() => (message.entries[0]!.index = 2)).toThrow(TypeError);
   });
 
-  it('count what has not arrived as buffered', async () => {
+  it('count in-flight bytes as buffered', async () => {
     const { world, link } = await linked(1);
     expect(link.bufferedBytes()).toBe(0);
     link.send({ data: new Uint8Array(1000) });
@@ -111,7 +111,7 @@ describe('links', () => {
 });
 
 describe('addresses', () => {
-  it('lead to the host that owns them, and loopback to the caller', async () => {
+  it('route to the host that owns them, and loopback routes to the caller', async () => {
     const world = new World({ seed: 1, engine });
     const a = world.addHost('a', { addresses: ['10.0.0.1'], identity: { user: 'a', groups: [] } });
     const b = world.addHost('b', { addresses: ['10.0.0.2'] });
@@ -162,7 +162,7 @@ describe('addresses', () => {
     });
   });
 
-  it('without power answer nothing, and with a dead process refuse', async () => {
+  it('time out if the host has no power, and refuse connections if its process is dead', async () => {
     const world = new World({ seed: 1, engine });
     const a = world.addHost('a');
     const b = world.addHost('b');

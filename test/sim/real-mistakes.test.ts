@@ -25,43 +25,47 @@ const rows: readonly (readonly [string, string, string])[] = [
   [
     'kill: leader',
     'disk: {host: leader, full: true}',
-    's.yaml:6: disk is for servers and agents; write `servers: 3` and `agents: 2` in cluster, or take `real` out of `modes`',
+    's.yaml:6: disk requires servers and agents; set `servers: 3` and `agents: 2` in cluster, or remove `real` from `modes`',
   ],
   [
     'kill: leader',
     'clock: {host: leader, jump: 1s}',
-    's.yaml:6: clock is done in a simulated world only; remove it, or take `real` out of `modes`',
+    's.yaml:6: clock is only available in simulation; remove it, or remove `real` from `modes`',
   ],
   [
     'kill: leader',
     'crash: {host: leader, after-events: 1..20}',
-    's.yaml:6: crash waits for events, which real processes do not have; write `kill`, or take `real` out of `modes`',
+    's.yaml:6: crash sets after-events, which is not supported on real processes; use `kill`, or remove `real` from `modes`',
   ],
   [
     'kill: leader',
     'crash: {host: leader, silently: true}',
-    's.yaml:6: crash is silent, and the kernel of a killed process tells its peers; leave silently out, or take `real` out of `modes`',
+    's.yaml:6: crash sets silently, but the kernel resets the connections of a killed process; remove silently, or remove `real` from `modes`',
   ],
   [
     'store: 3',
     'servers: 3, agents: 0',
-    's.yaml:8: network slows packets down, and the switch between hosts can only lose them; write loss alone, or take `real` out of `modes`',
+    's.yaml:8: network delays packets, but the switch between test hosts can only drop them; set only loss, or remove `real` from `modes`',
   ],
   [
     'store: 3',
     'store: 3, spares: 1',
-    's.yaml:3: cluster.spares are hosts for new members, which real processes do not get; remove it, or take `real` out of `modes`',
+    's.yaml:3: cluster.spares is not supported on real processes; remove it, or remove `real` from `modes`',
   ],
   [
     'expect: {always: [linearizable]}',
     'expect: {always: [linearizable], finally: [{release: newer}]}',
-    's.yaml:9: expect.finally[0].release is known of simulated hosts only; remove it, or take `real` out of `modes`',
+    's.yaml:9: expect.finally[0].release is only available in simulation; remove it, or remove `real` from `modes`',
   ],
-  ['[sim, real]', '[sim, reel]', 's.yaml:2: modes[1] is "reel"; allowed are sim, real; did you mean real?'],
+  [
+    '[sim, real]',
+    '[sim, reel]',
+    's.yaml:2: modes[1] is "reel"; expected one of sim, real; did you mean real?',
+  ],
 ];
 
-describe('a scenario for real processes', () => {
-  it('is told nothing where it is right, and nothing of this where it is for the simulator', () => {
+describe('validation of real mode', () => {
+  it('accepts a valid scenario, and skips scenarios that run only in simulation', () => {
     expect(mistakes(story)).toEqual([]);
     const forSim = story.replace('modes: [sim, real]\n', '');
     expect(mistakes(forSim.replace('kill: leader', 'disk: {host: leader, full: true}'))).toEqual([]);
@@ -71,7 +75,7 @@ describe('a scenario for real processes', () => {
     it(`${from} → ${to}`, () => expect(mistakes(story.replace(from, to))).toEqual([sentence]));
   }
 
-  it('that is shipped can be played', () => {
+  it('accepts the shipped scenarios that enable it', () => {
     const files = readdirSync('scenarios').filter((name) => name.endsWith('.yaml'));
     const real = files.filter((name) =>
       readFileSync(`scenarios/${name}`, 'utf8').includes('modes: [sim, real]'),

@@ -16,7 +16,7 @@ expect: {always: [linearizable], liveness: 20s, finally: [{converged: true}]}
 duration: 6s
 `;
 
-it('writes a run down without changing it', async () => {
+it('records a run without changing it', async () => {
   const parsed = parseScenario(text, 'recorded.yaml', () => '');
   if (!parsed.ok) throw new Error(parsed.error.join('\n'));
   const options = { seed: 5, engine };
