@@ -9,7 +9,7 @@ import type { StoreConnection } from '../../sim/workloads/kv-workload.ts';
 import { AssertionError } from '../../src/base/assert.ts';
 import { shareOf } from '../thorough.ts';
 import { engine, slowEngine } from './engine.ts';
-import { changed, losePuts, repeatReads, skipEvents } from './lying-clients.ts';
+import { changed, losePuts, repeatReads, skipEvents } from './faulty-clients.ts';
 
 /**
  * The seeds with which each shipped scenario runs, and the faults and probes that each of these runs must reach. If a change
