@@ -20,44 +20,44 @@ import { engine } from './engine.ts';
  * Boots hosts `a`, `b`, …, each of which is its own role. `servers` is all but the last, which acts as a
  * client.
  */
-function stage(count = 4, seed = 1) {
+function createContext(count = 4, seed = 1) {
   const world = new World({ seed, engine });
   const names = Array.from({ length: count }, (_, i) => String.fromCodePoint(97 + i));
   const hosts = names.map((name) => world.addHost(name));
   for (const host of hosts) host.boot();
   const servers = hosts.slice(0, -1);
   world.atlas.protect(servers);
-  const on: SimulationContext = {
+  const context: SimulationContext = {
     world,
     api: {} as ApiClient,
     hosts: (role) => (role === 'servers' ? servers : [world.host(role)]),
     objects: [],
     sleep: async () => {},
   };
-  return { world, hosts, servers, on };
+  return { world, hosts, servers, on: context };
 }
 
-function perform(name: string, value: unknown, on: SimulationContext): readonly Host[] {
-  return actions.find((one) => one.name === name)!.perform(value, on) as readonly Host[];
+function perform(name: string, value: unknown, context: SimulationContext): readonly Host[] {
+  return actions.find((one) => one.name === name)!.perform(value, context) as readonly Host[];
 }
 
 /** Lists the paths that match a predicate. `ab` is the path from a to b. */
-function ways(world: World, holds: (from: Host, to: Host) => boolean): string {
+function listPaths(world: World, holds: (from: Host, to: Host) => boolean): string {
   const found = world.hosts.flatMap((from) =>
     world.hosts.filter((to) => to !== from && holds(from, to)).map((to) => `${from.name}${to.name}`),
   );
   return found.join(' ');
 }
 
-const cuts = (world: World): string => ways(world, (from, to) => world.path(from, to).isCut);
-const clogs = (world: World): string => ways(world, (from, to) => world.path(from, to).isClogged);
+const cuts = (world: World): string => listPaths(world, (from, to) => world.path(from, to).isCut);
+const clogs = (world: World): string => listPaths(world, (from, to) => world.path(from, to).isClogged);
 
 describe('ranges', () => {
   const random = new RandomStream('ranges');
 
   it('are sampled between their bounds, and single values consume no randomness', () => {
-    const draws: number[] = [];
-    const counting = new RandomStream('x', (value) => draws.push(value));
+    const samples: number[] = [];
+    const counting = new RandomStream('x', (value) => samples.push(value));
     expect([
       sampleMillis('1.5s', counting),
       sampleMillis('-10s', counting),
@@ -67,7 +67,7 @@ describe('ranges', () => {
       sampleCount(3, counting),
       sampleNumber(1.1, counting),
     ]).toEqual([1500, -10_000, 0.05, 125_000, 65_536, 3, 1.1]);
-    expect(draws).toEqual([]);
+    expect(samples).toEqual([]);
     for (let i = 0; i < 100; i++) {
       const millis = sampleMillis('100ms..2s', random);
       expect(millis >= 100 && millis < 2000).toBe(true);
@@ -78,8 +78,8 @@ describe('ranges', () => {
 
   it('use a separate stream per step, so removing a step does not change the others', () => {
     const rateAfter = (values: readonly object[]): number => {
-      const { world, on } = stage();
-      for (const value of values) perform('clock', value, on);
+      const { world, on: context } = createContext();
+      for (const value of values) perform('clock', value, context);
       return world.host('b').clock.rate;
     };
     const [a, b] = [
@@ -93,8 +93,8 @@ describe('ranges', () => {
 
 describe('partition', () => {
   const partitioned = (kind: string, count: number, seed: number, more: object = {}) => {
-    const { world, on } = stage(count + 1, seed);
-    const first = perform('partition', { kind, ...more }, on);
+    const { world, on: context } = createContext(count + 1, seed);
+    const first = perform('partition', { kind, ...more }, context);
     return { cut: cuts(world).split(' ').filter(Boolean), first, client: world.hosts.at(-1)!.name, world };
   };
 
@@ -115,19 +115,19 @@ describe('partition', () => {
       ['random', 3, [2, 4, 6], [3]],
       ['halves', 1, [0], [1]],
     ];
-    for (const [kind, servers, wanted, first] of sizes) {
+    for (const [kind, servers, expected, first] of sizes) {
       const seen = new Set<number>();
       const named = new Set<number>();
       for (let seed = 0; seed < 40; seed++) {
         const { cut, first: hosts, client } = partitioned(kind, servers, seed);
         seen.add(cut.length);
         named.add(hosts.length);
-        for (const way of cut) {
-          expect(cut).toContain([...way].toReversed().join(''));
-          expect(way).not.toContain(client);
+        for (const path of cut) {
+          expect(cut).toContain([...path].toReversed().join(''));
+          expect(path).not.toContain(client);
         }
       }
-      expect([...seen].toSorted((x, y) => x - y)).toEqual(wanted);
+      expect([...seen].toSorted((x, y) => x - y)).toEqual(expected);
       expect([...named].toSorted()).toEqual(first);
     }
   });
@@ -136,21 +136,21 @@ describe('partition', () => {
     const bridged = partitioned('bridge', 5, 1);
     expect(bridged.cut.join('')).not.toContain(bridged.first[0]!.name);
     const ring = partitioned('ring', 5, 1).cut;
-    for (const name of 'abcde') expect(ring.filter((way) => way.startsWith(name))).toHaveLength(2);
+    for (const name of 'abcde') expect(ring.filter((path) => path.startsWith(name))).toHaveLength(2);
   });
 
   it('can cut one direction of each pair', () => {
     const { cut } = partitioned('halves', 5, 1, { 'one-way': true });
     expect(cut).toHaveLength(6);
-    for (const way of cut) expect(cut).not.toContain([...way].toReversed().join(''));
+    for (const path of cut) expect(cut).not.toContain([...path].toReversed().join(''));
   });
 });
 
 describe('ways', () => {
   it('select all paths of a host, both between two hosts, one path, or all from or to a host', () => {
     const clogged = (value: object): string => {
-      const { world, on } = stage(3);
-      perform('clog', value, on);
+      const { world, on: context } = createContext(3);
+      perform('clog', value, context);
       return clogs(world);
     };
     expect(clogged({ host: 'a' })).toBe('ab ac ba ca');
@@ -164,9 +164,9 @@ describe('ways', () => {
 
 describe('network actions', () => {
   it('set path faults, which heal clears', async () => {
-    const { world, on } = stage(3);
+    const { world, on: context } = createContext(3);
     const value = { from: 'a', to: 'b', loss: '10%', latency: '5ms..2s', bandwidth: '1Mbit', slow: 10 };
-    perform('network', value, on);
+    perform('network', value, context);
     const { faults } = world.path(world.host('a'), world.host('b'));
     expect(faults).toEqual({
       lossProbability: 0.1,
@@ -174,7 +174,7 @@ describe('network actions', () => {
       bytesPerSecond: 125_000,
       slowness: 10,
     });
-    perform('heal', 'b', on);
+    perform('heal', 'b', context);
     expect(faults).toEqual({
       lossProbability: undefined,
       latencyMillis: undefined,
@@ -184,8 +184,8 @@ describe('network actions', () => {
   });
 
   it('clog a path for the given time', async () => {
-    const { world, on } = stage(3);
-    perform('clog', { from: 'a', to: 'b', for: '2s' }, on);
+    const { world, on: context } = createContext(3);
+    perform('clog', { from: 'a', to: 'b', for: '2s' }, context);
     await world.run({ forMillis: 1999 });
     expect(clogs(world)).toBe('ab');
     await world.run({ forMillis: 2 });
@@ -195,8 +195,8 @@ describe('network actions', () => {
   it('swizzle: clog hosts one by one and unclog them in a different order', async () => {
     const orders = new Set<string>();
     for (let seed = 0; seed < 20; seed++) {
-      const { world, on } = stage(5, seed);
-      const hosts = perform('swizzle', { host: 'servers', for: '10s' }, on);
+      const { world, on: context } = createContext(5, seed);
+      const hosts = perform('swizzle', { host: 'servers', for: '10s' }, context);
       expect(hosts.length).toBeGreaterThan(0);
       const order: string[] = [];
       let before = '';
@@ -214,17 +214,17 @@ describe('network actions', () => {
   });
 
   it('flap a path until the duration ends or the path is healed', async () => {
-    const { world, on } = stage(3);
-    perform('flap', { between: ['a', 'b'], every: '100ms', for: '1s' }, on);
+    const { world, on: context } = createContext(3);
+    perform('flap', { between: ['a', 'b'], every: '100ms', for: '1s' }, context);
     const seen: string[] = [];
     for (let i = 0; i < 12; i++) {
       seen.push(cuts(world));
       await world.run({ forMillis: 100 });
     }
     expect(seen).toEqual(Array.from({ length: 12 }, (_, i) => (i < 10 && i % 2 === 0 ? 'ab ba' : '')));
-    perform('flap', { host: 'c', every: '100ms', for: '60s' }, on);
+    perform('flap', { host: 'c', every: '100ms', for: '60s' }, context);
     await world.run({ forMillis: 150 });
-    perform('heal', 'all', on);
+    perform('heal', 'all', context);
     for (let i = 0; i < 10; i++) {
       await world.run({ forMillis: 50 });
       expect(cuts(world)).toBe('');
@@ -234,11 +234,11 @@ describe('network actions', () => {
 
 describe('hosts', () => {
   it('crash silently, after some events or at a crash point, and can restart', async () => {
-    const { world, on } = stage(4);
+    const { world, on: context } = createContext(4);
     const [a, b, c] = world.hosts as [Host, Host, Host];
-    perform('crash', { host: 'a', silently: true }, on);
-    perform('crash', { host: 'b', 'after-events': '1..5' }, on);
-    perform('crash-point', { host: 'c', point: 'ready.written', nth: 2, 'restart-after': '1s' }, on);
+    perform('crash', { host: 'a', silently: true }, context);
+    perform('crash', { host: 'b', 'after-events': '1..5' }, context);
+    perform('crash-point', { host: 'c', point: 'ready.written', nth: 2, 'restart-after': '1s' }, context);
     for (let i = 0; i < 10; i++) b.platform.clock.setTimer(i + 1, () => {});
     for (let i = 0; i < 2; i++)
       c.platform.clock.setTimer(i + 1, () => c.platform.faults.reach('ready.written'));
@@ -252,15 +252,19 @@ describe('hosts', () => {
   });
 
   it('have all their faults cleared by mend', () => {
-    const { world, on } = stage(3);
+    const { world, on: context } = createContext(3);
     const [a] = world.hosts as [Host];
     const before = { faults: { ...a.disk.faults }, rate: a.clock.rate };
-    perform('rare', { host: 'a', active: '100%', fires: '100%' }, on);
-    perform('clock', { host: 'a', rate: 1.5 }, on);
-    perform('crash', { host: 'a', 'after-events': 3 }, on);
-    perform('disk', { host: 'a', 'slow-read': '1s', stall: '1s', 'sync-error': 'once', room: '1KiB' }, on);
+    perform('rare', { host: 'a', active: '100%', fires: '100%' }, context);
+    perform('clock', { host: 'a', rate: 1.5 }, context);
+    perform('crash', { host: 'a', 'after-events': 3 }, context);
+    perform(
+      'disk',
+      { host: 'a', 'slow-read': '1s', stall: '1s', 'sync-error': 'once', room: '1KiB' },
+      context,
+    );
     expect(a.platform.faults.rare('peers.twice')).toBe(true);
-    perform('mend', 'all', on);
+    perform('mend', 'all', context);
     expect(a.platform.faults.rare('peers.twice')).toBe(false);
     expect({ faults: a.disk.faults, rate: a.clock.rate, fuse: a.crashCountdown }).toEqual({
       ...before,
@@ -271,7 +275,7 @@ describe('hosts', () => {
 
 describe('disks', () => {
   it('can be made slow, failing and full', () => {
-    const { world, on } = stage(3);
+    const { world, on: context } = createContext(3);
     const { disk } = world.host('a');
     const value = {
       host: 'a',
@@ -281,7 +285,7 @@ describe('disks', () => {
       'sync-error': '10%',
       room: '2KiB',
     };
-    perform('disk', value, on);
+    perform('disk', value, context);
     expect(disk.faults).toMatchObject({
       slowWriteMillis: 20,
       readErrorProbability: 0.05,
@@ -292,7 +296,7 @@ describe('disks', () => {
   });
 
   it('are corrupted only on a minority, unless the atlas is off', async () => {
-    const { world, servers, on } = stage(4);
+    const { world, servers, on: context } = createContext(4);
     for (const { platform } of servers) {
       platform.clock.setTimer(0, () => {
         void platform.disk.open('/f', 'create').then(async (file) => {
@@ -304,26 +308,26 @@ describe('disks', () => {
     }
     await world.run({ forMillis: 100 });
     const rotten = (): number => world.hits.count('rot');
-    perform('disk', { host: 'servers', rot: 'any', misdirect: '10%' }, on);
+    perform('disk', { host: 'servers', rot: 'any', misdirect: '10%' }, context);
     expect([rotten(), world.hits.count('spared')]).toEqual([1, 2]);
     const [a, b] = [servers[0]!, servers[1]!];
     expect([a.disk.faults.misdirectProbability, b.disk.faults.misdirectProbability]).toEqual([0.1, 0]);
-    perform('wipe', 'b', on);
+    perform('wipe', 'b', context);
     expect([b.isUp, world.hits.count('disk-wiped')]).toEqual([true, 0]);
-    perform('atlas', 'off', on);
-    perform('disk', { host: 'servers', rot: 'f' }, on);
-    perform('wipe', 'b', on);
+    perform('atlas', 'off', context);
+    perform('disk', { host: 'servers', rot: 'f' }, context);
+    perform('wipe', 'b', context);
     expect([rotten(), b.isUp, world.hits.count('disk-wiped')]).toEqual([4, false, 1]);
   });
 
   it('can be copied, restored and swapped', async () => {
-    const { world, on } = stage(4);
-    perform('atlas', 'off', on);
-    expect(() => perform('old-disk', 'a', on)).toThrow('add `copy-disk: a` in an earlier step');
-    perform('copy-disk', 'a', on);
-    perform('old-disk', 'a', on);
-    perform('swap-disks', ['a', 'b'], on);
+    const { world, on: context } = createContext(4);
+    perform('atlas', 'off', context);
+    expect(() => perform('old-disk', 'a', context)).toThrow('add `copy-disk: a` in an earlier step');
+    perform('copy-disk', 'a', context);
+    perform('old-disk', 'a', context);
+    perform('swap-disks', ['a', 'b'], context);
     expect([world.hits.count('disk-restored'), world.hits.count('disk-swapped')]).toEqual([1, 1]);
-    expect(() => perform('swap-disks', ['b', 'b'], on)).toThrow('specify two different hosts');
+    expect(() => perform('swap-disks', ['b', 'b'], context)).toThrow('specify two different hosts');
   });
 });

@@ -15,7 +15,7 @@ import { engine } from './engine.ts';
 const stride = 47;
 const startMillis = 5000;
 /** Time for the controllers, scheduler, kubelet and proxy to process an object. */
-const lifeMillis = 300;
+const settleMillis = 300;
 
 const template = {
   metadata: { labels: { app: 'a' } },
@@ -55,10 +55,10 @@ describe('no component crashes on a mutation of', () => {
       const client = cluster.apiClient(platform, 'operator');
       await platform.clock.sleep(startMillis);
       for (const each of neighbours)
-        await doorOf(client, each).create(each.object as unknown as ApiObject, 'default');
+        await resourceOf(client, each).create(each.object as unknown as ApiObject, 'default');
       for (const [index, mutation] of shareOf(mutations, stride).entries()) {
         latest = mutation;
-        await live(doorOf(client, specimen), renamed(specimen, index), mutation, platform.clock);
+        await exercise(resourceOf(client, specimen), renamed(specimen, index), mutation, platform.clock);
       }
       isDone = true;
     });
@@ -74,7 +74,7 @@ function isModest({ path, value }: Mutation): boolean {
   return !(/^spec.*(replicas|parallelism)$/i.test(path.join()) && Number(value) > 1);
 }
 
-function doorOf(client: ApiClient, { resource }: Specimen): ResourceClient<ApiObject> {
+function resourceOf(client: ApiClient, { resource }: Specimen): ResourceClient<ApiObject> {
   return client.resource(resource);
 }
 
@@ -89,27 +89,27 @@ function renamed({ name, object }: Specimen, index: number): object {
 }
 
 /** Creates the mutated object, lets the cluster process it, and deletes it. */
-async function live(
+async function exercise(
   door: ResourceClient<ApiObject>,
   object: object,
   mutation: Mutation,
   clock: Clock,
 ): Promise<void> {
-  const made = await unlessRefused(door.create(mutated(object, mutation) as ApiObject, 'default'));
-  if (made === undefined) return;
-  const { name, namespace = '' } = made.metadata;
+  const created = await unlessRejected(door.create(mutated(object, mutation) as ApiObject, 'default'));
+  if (created === undefined) return;
+  const { name, namespace = '' } = created.metadata;
   if (mutation.path[0] === 'status') {
-    await unlessRefused(
+    await unlessRejected(
       door.patch(name, mutated({}, mutation), { type: 'merge', namespace, subresource: 'status' }),
     );
   }
-  await clock.sleep(lifeMillis);
-  await unlessRefused(
+  await clock.sleep(settleMillis);
+  await unlessRejected(
     door.delete(name, { namespace, gracePeriodSeconds: 0, propagationPolicy: 'Background' }),
   );
 }
 
-async function unlessRefused<T>(request: Promise<T>): Promise<T | undefined> {
+async function unlessRejected<T>(request: Promise<T>): Promise<T | undefined> {
   try {
     return await request;
   } catch (error) {

@@ -30,7 +30,7 @@ export function applied(at: number, ...events: Event[]): Fact {
 /**
  * Feeds facts to a checker and returns its first violation message. A number sets the time in milliseconds.
  */
-export function verdict(checker: Checker, facts: readonly (Fact | number)[]): string | undefined {
+export function firstViolation(checker: Checker, facts: readonly (Fact | number)[]): string | undefined {
   let now = 0;
   const bus = new ObservationBus(() => now, [checker]);
   for (const fact of facts) {

@@ -16,7 +16,7 @@ import type { Node } from '../../src/api/types/node.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import type { ApiClient, ResourceClient } from '../../src/client/api-client.ts';
 import { leases, pods } from '../../src/client/resources.ts';
-import { verdict, type Fact } from './checker-facts.ts';
+import { firstViolation, type Fact } from './checker-facts.ts';
 
 function changed(object: ApiObject, at = 1, change: 'ADDED' | 'MODIFIED' | 'DELETED' = 'MODIFIED'): Fact {
   return { type: 'object-changed', change, object, revision: at };
@@ -45,24 +45,24 @@ describe('no-overcommit', () => {
     spec: {},
     status: { allocatable: { cpu: '1', memory: '1Gi', pods: '3' } },
   };
-  const judge = (...facts: Fact[]): string | undefined =>
-    verdict(new NoOvercommit(), [changed(node), ...facts]);
+  const check = (...facts: Fact[]): string | undefined =>
+    firstViolation(new NoOvercommit(), [changed(node), ...facts]);
 
   it('reports pods whose requests exceed their node', () => {
-    expect(judge(changed(pod('a', '500m', 'n')), changed(pod('b', '500m', 'n')))).toBeUndefined();
+    expect(check(changed(pod('a', '500m', 'n')), changed(pod('b', '500m', 'n')))).toBeUndefined();
     expect(
-      judge(changed(pod('a', '500m', 'n')), changed(pod('b', '501m')), changed(pod('b', '501m', 'n'))),
+      check(changed(pod('a', '500m', 'n')), changed(pod('b', '501m')), changed(pod('b', '501m', 'n'))),
     ).toBe('default/b was bound to n, whose 2 pods then request 1.001 of cpu, but only 1 is allocatable');
     const four = ['a', 'b', 'c', 'd'].map((name) => changed(pod(name, '1m', 'n')));
-    expect(judge(...four)).toContain('whose 4 pods then request 4 of pods, but only 3 is allocatable');
+    expect(check(...four)).toContain('whose 4 pods then request 4 of pods, but only 3 is allocatable');
   });
 
   it('ignores terminal and deleted pods', () => {
     const big = pod('a', '1', 'n');
     expect(
-      judge(changed(big), changed(pod('a', '1', 'n', 'Succeeded')), changed(pod('b', '1', 'n'))),
+      check(changed(big), changed(pod('a', '1', 'n', 'Succeeded')), changed(pod('b', '1', 'n'))),
     ).toBeUndefined();
-    expect(judge(changed(big), changed(big, 2, 'DELETED'), changed(pod('b', '1', 'n')))).toBeUndefined();
+    expect(check(changed(big), changed(big, 2, 'DELETED'), changed(pod('b', '1', 'n')))).toBeUndefined();
   });
 });
 
@@ -82,10 +82,10 @@ describe('at-most-one-running', () => {
       process('ended', 'n1'),
       process('ended', 'n1', 2),
     ];
-    expect(verdict(new AtMostOneRunning(), [...moved, process('started', 'n2')])).toBeUndefined();
-    expect(verdict(new AtMostOneRunning(), [5, process('started', 'n1'), 70, process('started', 'n2')])).toBe(
-      'db-0 started on n2 at 70 ms while still running on n1 (since 5 ms)',
-    );
+    expect(firstViolation(new AtMostOneRunning(), [...moved, process('started', 'n2')])).toBeUndefined();
+    expect(
+      firstViolation(new AtMostOneRunning(), [5, process('started', 'n1'), 70, process('started', 'n2')]),
+    ).toBe('db-0 started on n2 at 70 ms while still running on n1 (since 5 ms)');
   });
 });
 
@@ -107,26 +107,26 @@ describe('no-zombie-writes', () => {
     revision,
     what: `create of pods/p${revision}`,
   });
-  const judge = (...facts: Fact[]): string | undefined => verdict(new NoZombieWrites(), facts);
-  const story = [held('a_1', 2), wrote('a', 3), held('b_1', 10)];
+  const check = (...facts: Fact[]): string | undefined => firstViolation(new NoZombieWrites(), facts);
+  const prefix = [held('a_1', 2), wrote('a', 3), held('b_1', 10)];
 
   it('reports a write of an old leader after the first write of its successor', () => {
     expect(
-      judge(...story, wrote('a', 11), wrote('b', 12), held('a_2', 20), wrote('a', 21, 20)),
+      check(...prefix, wrote('a', 11), wrote('b', 12), held('a_2', 20), wrote('a', 21, 20)),
     ).toBeUndefined();
-    const sentence =
+    const message =
       'the create of pods/p13 by a_1 took effect at revision 13, but b_1 has led manager since revision 10 and had written at revision 12: create of pods/p12';
-    expect(judge(...story, wrote('b', 12), wrote('a', 13))).toBe(sentence);
+    expect(check(...prefix, wrote('b', 12), wrote('a', 13))).toBe(message);
     // The old leader's response arrives first.
-    expect(judge(...story, wrote('a', 13), wrote('b', 12))).toBe(sentence);
+    expect(check(...prefix, wrote('a', 13), wrote('b', 12))).toBe(message);
   });
 
   it('attributes a write to the term in which it was sent, regardless of its revision', () => {
-    const again = [...story, wrote('b', 12), held('a_2', 20)];
+    const again = [...prefix, wrote('b', 12), held('a_2', 20)];
     // The write was a no-op, so it returns the revision of b's write.
-    expect(judge(...again, wrote('a', 12, 20))).toBeUndefined();
-    expect(judge(...again, wrote('a', 12, 2))).toContain('by a_1 took effect at revision 12');
-    expect(judge(...again, wrote('a', 21, 2))).toContain('by a_1 took effect at revision 21');
+    expect(check(...again, wrote('a', 12, 20))).toBeUndefined();
+    expect(check(...again, wrote('a', 12, 2))).toContain('by a_1 took effect at revision 12');
+    expect(check(...again, wrote('a', 21, 2))).toContain('by a_1 took effect at revision 21');
   });
 });
 
@@ -140,9 +140,9 @@ describe('caches-forward', () => {
 
   it('allows a cache to go back in time only with a relist', () => {
     expect(
-      verdict(new CachesForward(), [moved(5, true), moved(6), moved(6), moved(3, true), moved(4)]),
+      firstViolation(new CachesForward(), [moved(5, true), moved(6), moved(6), moved(3, true), moved(4)]),
     ).toBeUndefined();
-    expect(verdict(new CachesForward(), [moved(5, true), 20, moved(6), moved(4)])).toBe(
+    expect(firstViolation(new CachesForward(), [moved(5, true), 20, moved(6), moved(4)])).toBe(
       'the cache of agent-1 pods went back in time without a relist: it received version 4, but had been at 6 since 20 ms',
     );
   });
@@ -240,36 +240,36 @@ describe('api-consistent', () => {
   const asked = (atLeast?: number): Fact => ({ type: 'api-asked', client: 'reader', atLeast });
   const wrote = (revision: number): Fact => ({ type: 'api-wrote', client: 'writer', revision });
   const history = [map('a', 5), map('b', 6), map('a', 7, undefined, 'DELETED'), map('b', 8)];
-  const judge = (...facts: Fact[]): string | undefined =>
-    verdict(new ApiConsistent(), [...history, ...facts]);
+  const check = (...facts: Fact[]): string | undefined =>
+    firstViolation(new ApiConsistent(), [...history, ...facts]);
 
   it('requires lists and watches to match the store exactly', () => {
-    expect(judge(asked(), seen('list', 6, { a: 5, b: 6 }), seen('watch', 8, { b: 8 }))).toBeUndefined();
-    expect(judge(asked(), seen('list', 8, { b: 6 }))).toBe(
+    expect(check(asked(), seen('list', 6, { a: 5, b: 6 }), seen('watch', 8, { b: 8 }))).toBeUndefined();
+    expect(check(asked(), seen('list', 8, { b: 6 }))).toBe(
       'the list of reader at revision 8 shows version 6 of b, where the store had version 8',
     );
-    expect(judge(seen('watch', 7, { a: 5, b: 6 }))).toContain(
+    expect(check(seen('watch', 7, { a: 5, b: 6 }))).toContain(
       'shows version 5 of a, where the store had nothing',
     );
-    expect(judge(seen('list', 8, { b: 8, c: 1 }))).toContain('contains an object that was never written');
+    expect(check(seen('list', 8, { b: 8, c: 1 }))).toContain('contains an object that was never written');
   });
 
   it('requires a list to be as new as requested', () => {
     const old = seen('list', 6, { a: 5, b: 6 });
-    expect(judge(wrote(8), asked(), old)).toContain('is older than the required revision 8');
-    expect(judge(asked(), wrote(8), old)).toBeUndefined();
-    expect(judge(wrote(8), asked(6), old)).toBeUndefined();
-    expect(judge(asked(7), old)).toContain('is older than the required revision 7');
+    expect(check(wrote(8), asked(), old)).toContain('is older than the required revision 8');
+    expect(check(asked(), wrote(8), old)).toBeUndefined();
+    expect(check(wrote(8), asked(6), old)).toBeUndefined();
+    expect(check(asked(7), old)).toContain('is older than the required revision 7');
   });
 });
 
 describe('no-lost-update', () => {
   it('requires each update to increment the counter by one', () => {
-    const judge = (...facts: Fact[]): string | undefined => verdict(new NoLostUpdate(), facts);
+    const check = (...facts: Fact[]): string | undefined => firstViolation(new NoLostUpdate(), facts);
     expect(
-      judge(map('c', 1, '1'), map('c', 2, '2'), map('c', 3, '2', 'DELETED'), map('c', 4, '1')),
+      check(map('c', 1, '1'), map('c', 2, '2'), map('c', 3, '2', 'DELETED'), map('c', 4, '1')),
     ).toBeUndefined();
-    expect(judge(map('c', 1, '1'), map('c', 2, '2'), map('c', 3, '2'))).toContain(
+    expect(check(map('c', 1, '1'), map('c', 2, '2'), map('c', 3, '2'))).toContain(
       'went from 2 to 2 at revision 3',
     );
   });
@@ -285,8 +285,8 @@ describe('quota-kept', () => {
       spec,
     } as ApiObject);
     const two = [map('a', 2), map('b', 3)];
-    expect(verdict(new QuotaKept(), [quota, ...two])).toBeUndefined();
-    expect(verdict(new QuotaKept(), [quota, 6000, ...two])).toBe(
+    expect(firstViolation(new QuotaKept(), [quota, ...two])).toBeUndefined();
+    expect(firstViolation(new QuotaKept(), [quota, 6000, ...two])).toBe(
       'ConfigMap default/b at revision 3 raises count/configmaps to 2, but quota q allows 1',
     );
   });
@@ -301,20 +301,20 @@ describe('claims-kept', () => {
     }) as unknown as ApiObject;
   const volume = (name: string): ApiObject =>
     ({ kind: 'PersistentVolume', metadata: metadata(name), spec: {} }) as unknown as ApiObject;
-  const judge = (...facts: Fact[]): string | undefined => verdict(new ClaimsKept(), facts);
+  const check = (...facts: Fact[]): string | undefined => firstViolation(new ClaimsKept(), facts);
 
   it('reports a volume that is deleted, scrubbed or rebound while its claim exists', () => {
     const had = [changed(claim('a')), changed(claim('a', 'v'))];
     expect(
-      judge(...had, changed(claim('a'), 1, 'DELETED'), changed(volume('v'), 1, 'DELETED')),
+      check(...had, changed(claim('a'), 1, 'DELETED'), changed(volume('v'), 1, 'DELETED')),
     ).toBeUndefined();
-    expect(judge(...had, changed(volume('v'), 1, 'DELETED'))).toBe('v was deleted while bound to default/a');
+    expect(check(...had, changed(volume('v'), 1, 'DELETED'))).toBe('v was deleted while bound to default/a');
     const ownerReferences = [{ apiVersion: 'v1', kind: 'PersistentVolume', name: 'v', uid: 'v' }];
     const cleaner = { ...pod('rm', '1'), metadata: { ...metadata('rm'), ownerReferences } };
-    expect(judge(...had, changed(cleaner))).toBe('v is being scrubbed by rm while bound to default/a');
-    expect(judge(...had, changed(claim('b', 'v')))).toBe(
+    expect(check(...had, changed(cleaner))).toBe('v is being scrubbed by rm while bound to default/a');
+    expect(check(...had, changed(claim('b', 'v')))).toBe(
       'default/b was bound to v, which is already bound to default/a',
     );
-    expect(judge(...had, changed(claim('a', 'w')))).toBe('default/a was bound to v and is now bound to w');
+    expect(check(...had, changed(claim('a', 'w')))).toBe('default/a was bound to v and is now bound to w');
   });
 });

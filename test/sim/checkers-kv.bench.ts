@@ -16,7 +16,7 @@ const sizes = [
 
 for (const { calls, clients, keys, search } of sizes) {
   describe(`${calls} calls of ${clients} clients on ${keys} keys`, () => {
-    const history = playHistory(calls, clients, keys);
+    const history = generateHistory(calls, clients, keys);
     bench(
       'by revision',
       () => {
@@ -41,7 +41,7 @@ for (const { calls, clients, keys, search } of sizes) {
  * Generates overlapping gets, puts, swaps and deletes, each of which takes effect between its call and its
  * return.
  */
-function playHistory(count: number, clients: number, keys: number): KvCall[] {
+function generateHistory(count: number, clients: number, keys: number): KvCall[] {
   let seed = 1;
   const random = (bound: number): number => {
     seed = (Math.imul(seed, 1_664_525) + 1_013_904_223) >>> 0;

@@ -10,7 +10,7 @@ import { performKvOperation } from '../../sim/workloads/kv-operation.ts';
 import type { EtcdClient, ResponseHeader } from '../../src/etcd/client/client.ts';
 import { Store } from '../../src/mvcc/store.ts';
 import { noMember, term } from '../../src/raft/types.ts';
-import { applied, put, verdict, type Fact } from './checker-facts.ts';
+import { applied, put, firstViolation, type Fact } from './checker-facts.ts';
 
 const stepsMax = 100_000;
 
@@ -240,8 +240,8 @@ describe('linearizability', () => {
 
   it('detects an acknowledged write that is missing from the store history', () => {
     const calls = history([write('1'), wrote(2)]);
-    const truth = new Map([[2, [{ key: 'k', value: '0' }]]]);
-    expect(checkRevisions(calls, truth)).toBe(
+    const storeHistory = new Map([[2, [{ key: 'k', value: '0' }]]]);
+    expect(checkRevisions(calls, storeHistory)).toBe(
       'the put of k by c0 at 0.000 ms returned revision 2, which has "0" in k instead of "1" in k',
     );
     expect(checkRevisions(calls, new Map())).toContain('changed none of the clients’ keys');
@@ -264,12 +264,14 @@ describe('linearizability', () => {
 
   it('no-time-travel: revisions never decrease on one connection', () => {
     const serializable: KvOperation = { type: 'get', key: 'k', serializable: true };
-    const asks = (connection: string, at: number): Fact[] => [
+    const reads = (connection: string, at: number): Fact[] => [
       { type: 'client-call', client: 'c', operation: serializable, node: 'server-1', connection },
       { type: 'client-return', client: 'c', outcome: got('1', 2, at) },
     ];
-    expect(verdict(new NoTimeTravel(), [...asks('1', 5), ...asks('1', 5), ...asks('2', 3)])).toBeUndefined();
-    expect(verdict(new NoTimeTravel(), [...asks('1', 5), ...asks('1', 3)])).toBe(
+    expect(
+      firstViolation(new NoTimeTravel(), [...reads('1', 5), ...reads('1', 5), ...reads('2', 3)]),
+    ).toBeUndefined();
+    expect(firstViolation(new NoTimeTravel(), [...reads('1', 5), ...reads('1', 3)])).toBe(
       'the serializable get of k by c through server-1 at 0.000 ms returned revision 3, although the serializable get of k ' +
         'by c through server-1 at 0.000 ms had returned revision 5 on the same connection',
     );
@@ -299,7 +301,7 @@ describe('linearizability', () => {
 
   it('needs the search, because revisions can be wrong in a consistent way', () => {
     // The store claims that the second write preceded the first, although it began after the first returned.
-    const liar = new Linearizable();
+    const checker = new Linearizable();
     const facts: Fact[] = [
       { type: 'client-call', client: 'c', operation: write('1') },
       { type: 'client-return', client: 'c', outcome: wrote(2) },
@@ -311,7 +313,7 @@ describe('linearizability', () => {
       applied(3, put('k', '2', 3)),
       applied(4, put('k', '1', 4)),
     ];
-    expect(verdict(liar, facts)).toContain('no order of the 3 calls');
+    expect(firstViolation(checker, facts)).toContain('no order of the 3 calls');
   });
 
   it('accepts overlapping calls of all kinds on a real store, and detects any corrupted response', () =>
@@ -320,7 +322,7 @@ describe('linearizability', () => {
         fc.array(fc.record({ client: fc.nat(3), draw: fc.nat(1_000_000) }), { minLength: 4, maxLength: 80 }),
         fc.nat(),
         async (schedule, victim) => {
-          const calls = await play(schedule);
+          const calls = await runSchedule(schedule);
           expect(checkRevisions(calls)).toBeUndefined();
           expect(searchKv(calls, stepsMax)).toBeUndefined();
           const read = calls.filter(({ outcome }) => outcome.type === 'got' || outcome.type === 'ranged');
@@ -380,7 +382,7 @@ function operationOf(draw: number, value: string): KvOperation {
  * Runs four clients with overlapping calls against a store that executes each at a random time during the
  * call.
  */
-async function play(
+async function runSchedule(
   schedule: readonly { readonly client: number; readonly draw: number }[],
 ): Promise<KvCall[]> {
   const etcd = clientOf(new Store());
@@ -414,16 +416,16 @@ async function play(
 
 /** Wraps a bare MVCC store as an EtcdClient. */
 function clientOf(store: Store): EtcdClient {
-  const answer = <T>(result: { ok: true; value: T } | { ok: false }): T & { header: ResponseHeader } => {
+  const respond = <T>(result: { ok: true; value: T } | { ok: false }): T & { header: ResponseHeader } => {
     if (!result.ok) throw new Error('refused');
     const header = { clusterId: '', memberId: noMember, revision: store.revision, raftTerm: term(1) };
     return { ...result.value, header };
   };
   const calls: Partial<EtcdClient> = {
-    range: (request) => Promise.resolve(answer(store.range(request))),
-    put: (request) => Promise.resolve(answer(store.put(request))),
-    deleteRange: (request) => Promise.resolve(answer(store.deleteRange(request))),
-    txn: (request) => Promise.resolve(answer(store.txn(request))),
+    range: (request) => Promise.resolve(respond(store.range(request))),
+    put: (request) => Promise.resolve(respond(store.put(request))),
+    deleteRange: (request) => Promise.resolve(respond(store.deleteRange(request))),
+    txn: (request) => Promise.resolve(respond(store.txn(request))),
   };
   return calls as EtcdClient;
 }

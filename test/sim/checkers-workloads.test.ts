@@ -53,7 +53,7 @@ function run(text: string, options: Partial<SimulationOptions> = {}): Promise<Si
 }
 
 /** Collects the fact types and client outcomes that occur in a run. */
-class Sights implements Checker {
+class FactCollector implements Checker {
   readonly name = 'sights';
   readonly seen = new Set<string>();
 
@@ -80,24 +80,24 @@ describe('all store workloads together', () => {
     ['watch-started', 'watch-events', 'watch-progress', 'watch-ended'],
     ['state-hashed', 'kv-hashed', 'message-sent', 'hard-state-saved', 'revision-applied'],
   ].flat();
-  const ways = [
+  const clients = [
     { client: 'link', also: ['snapshot-installed'] },
     { client: 'grpc', also: ['snapshot-taken'] },
   ] as const;
 
-  for (const { client, also } of ways) {
+  for (const { client, also } of clients) {
     it(`over ${client}: every checker passes and observes its facts`, { timeout: 60_000 }, async () => {
-      const sights = new Sights();
-      const report = await run(scenarioText(client), { recorders: [sights] });
+      const collector = new FactCollector();
+      const report = await run(scenarioText(client), { recorders: [collector] });
       expect(report).toMatchObject({ verdict: 'passed', violations: [] });
-      for (const sight of [...common, ...also]) expect(sights.seen).toContain(sight);
+      for (const kind of [...common, ...also]) expect(collector.seen).toContain(kind);
       expect((await run(scenarioText(client))).traceHash).toBe(report.traceHash);
     });
   }
 
   it('auth: users and an administrator', { timeout: 60_000 }, async () => {
-    const sights = new Sights();
-    const report = await run(authText, { recorders: [sights] });
+    const collector = new FactCollector();
+    const report = await run(authText, { recorders: [collector] });
     expect(report).toMatchObject({ verdict: 'passed', violations: [] });
     const wanted = [
       'put changes by a user',
@@ -106,7 +106,7 @@ describe('all store workloads together', () => {
       'got',
       'refused',
     ];
-    for (const sight of wanted) expect(sights.seen).toContain(sight);
+    for (const kind of wanted) expect(collector.seen).toContain(kind);
   });
 });
 
@@ -130,9 +130,9 @@ describe('a faulty client is detected when it misreports', () => {
     const alone = (etcd: StoreConnection): StoreConnection =>
       changed(etcd, {
         range: async (request) => {
-          const answer = await etcd.range(request);
-          if (request.maxCreateRevision === undefined) return answer;
-          return { ...answer, kvs: answer.kvs.slice(-1) };
+          const response = await etcd.range(request);
+          if (request.maxCreateRevision === undefined) return response;
+          return { ...response, kvs: response.kvs.slice(-1) };
         },
       });
     expect(await find(alone)).toMatch(/^mutual-exclusion: .*comes before it and still stands$/);
@@ -156,10 +156,13 @@ function everOlder(etcd: StoreConnection): StoreConnection {
   let reads = 0;
   return changed(etcd, {
     range: async (request) => {
-      const answer = await etcd.range(request);
-      if (request.serializable !== true || ++reads !== 5) return answer;
-      const { header } = answer;
-      return { ...answer, header: { ...header, revision: (header.revision - 10) as typeof header.revision } };
+      const response = await etcd.range(request);
+      if (request.serializable !== true || ++reads !== 5) return response;
+      const { header } = response;
+      return {
+        ...response,
+        header: { ...header, revision: (header.revision - 10) as typeof header.revision },
+      };
     },
   });
 }

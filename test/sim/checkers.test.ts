@@ -16,7 +16,7 @@ import { NoLostAck } from '../../sim/checkers/no-lost-ack.ts';
 import { PodsRunning } from '../../sim/checkers/pods-running.ts';
 import { checkers } from '../../sim/checkers/registry.ts';
 import { StateMachineSafety } from '../../sim/checkers/state-machine-safety.ts';
-import { a, applied, b, put, remove, verdict, type Fact } from './checker-facts.ts';
+import { a, applied, b, put, remove, firstViolation, type Fact } from './checker-facts.ts';
 
 function entry(at: number, inTerm: number, data = ''): Entry {
   return { index: index(at), term: term(inTerm), type: 'normal', data: encodeUtf8(data) };
@@ -45,28 +45,28 @@ const hashes = (member: typeof a, at: number, hash: string): Fact => ({
 });
 
 describe('bounds', () => {
-  const judge = (bound: Bounds, ...facts: (Fact | number)[]): string | undefined =>
-    verdict(boundCheckers(bound)[0]!, facts);
+  const check = (bound: Bounds, ...facts: (Fact | number)[]): string | undefined =>
+    firstViolation(boundCheckers(bound)[0]!, facts);
 
   it('store-lists: limits the lists within ten seconds', () => {
     const lists: Fact = { type: 'store-listed', server: 'server-1' };
-    expect(judge({ 'store-lists': 2 }, { ...lists }, { ...lists }, 10_001, { ...lists })).toBeUndefined();
-    expect(judge({ 'store-lists': 2 }, { ...lists }, { ...lists }, 9_999, { ...lists })).toBe(
+    expect(check({ 'store-lists': 2 }, { ...lists }, { ...lists }, 10_001, { ...lists })).toBeUndefined();
+    expect(check({ 'store-lists': 2 }, { ...lists }, { ...lists }, 9_999, { ...lists })).toBe(
       'API servers listed from the store 3 times within 10 s; the limit is 2',
     );
   });
 
   it('leader-changes: limits the elections after the first', () => {
-    expect(judge({ 'leader-changes': 1 }, leads(a, 1), leads(b, 2))).toBeUndefined();
-    expect(judge({ 'leader-changes': 1 }, leads(a, 1), leads(b, 2), leads(a, 3))).toContain(
+    expect(check({ 'leader-changes': 1 }, leads(a, 1), leads(b, 2))).toBeUndefined();
+    expect(check({ 'leader-changes': 1 }, leads(a, 1), leads(b, 2), leads(a, 3))).toContain(
       'leader change 2',
     );
   });
 
   it('write-gap: limits the time between acknowledged writes', () => {
     const wrote = (): Fact => ({ type: 'client-return', client: 'c', outcome: { type: 'put', revision: 2 } });
-    expect(judge({ 'write-gap': '1s' }, 5000, wrote(), 5900, wrote(), 6800, wrote())).toBeUndefined();
-    expect(judge({ 'write-gap': '1s' }, 5000, wrote(), 6001, wrote())).toContain(
+    expect(check({ 'write-gap': '1s' }, 5000, wrote(), 5900, wrote(), 6800, wrote())).toBeUndefined();
+    expect(check({ 'write-gap': '1s' }, 5000, wrote(), 6001, wrote())).toContain(
       'no write was acknowledged for 1001 ms, since 5.000 s',
     );
   });
@@ -74,42 +74,44 @@ describe('bounds', () => {
 
 describe('raft checkers', () => {
   it('election-safety: one leader per term', () => {
-    expect(verdict(new ElectionSafety(), [leads(a, 1), leads(b, 2), leads(a, 1)])).toBeUndefined();
-    expect(verdict(new ElectionSafety(), [leads(a, 1), leads(b, 1)])).toBe('term 1 has two leaders: a and b');
+    expect(firstViolation(new ElectionSafety(), [leads(a, 1), leads(b, 2), leads(a, 1)])).toBeUndefined();
+    expect(firstViolation(new ElectionSafety(), [leads(a, 1), leads(b, 1)])).toBe(
+      'term 1 has two leaders: a and b',
+    );
   });
 
   it('log-matching: entries with the same index and term have the same prefix', () => {
     const same = [saves(a, entry(1, 1), entry(2, 1)), saves(b, entry(1, 1)), saves(b, entry(2, 1))];
-    expect(verdict(new LogMatching(), same)).toBeUndefined();
-    expect(verdict(new LogMatching(), [saves(a, entry(1, 1, 'x')), saves(b, entry(1, 1, 'y'))])).toContain(
-      'differs',
-    );
+    expect(firstViolation(new LogMatching(), same)).toBeUndefined();
+    expect(
+      firstViolation(new LogMatching(), [saves(a, entry(1, 1, 'x')), saves(b, entry(1, 1, 'y'))]),
+    ).toContain('differs');
     const conflict = [saves(a, entry(1, 1), entry(2, 2)), saves(b, entry(1, 2)), saves(b, entry(2, 2))];
-    expect(verdict(new LogMatching(), conflict)).toContain('the preceding entries have terms 1 and 2');
+    expect(firstViolation(new LogMatching(), conflict)).toContain('the preceding entries have terms 1 and 2');
     const overwritten = [
       saves(b, entry(1, 1), entry(2, 1)),
       saves(a, entry(1, 1), entry(2, 2)),
       saves(b, entry(2, 2)),
     ];
-    expect(verdict(new LogMatching(), overwritten)).toBeUndefined();
+    expect(firstViolation(new LogMatching(), overwritten)).toBeUndefined();
   });
 
   it('state-machine-safety: the same entry and the same result at an index', () => {
     expect(
-      verdict(new StateMachineSafety(), [applies(a, entry(1, 1)), applies(b, entry(1, 1))]),
+      firstViolation(new StateMachineSafety(), [applies(a, entry(1, 1)), applies(b, entry(1, 1))]),
     ).toBeUndefined();
-    expect(verdict(new StateMachineSafety(), [applies(a, entry(1, 1)), applies(b, entry(1, 2))])).toContain(
-      'terms 1 and 2',
-    );
-    const judge = (...facts: Fact[]): string | undefined => verdict(new StateMachineSafety(), facts);
-    expect(judge(applies(a, entry(1, 1, 'x')), applies(b, entry(1, 1, 'y')))).toBe(
+    expect(
+      firstViolation(new StateMachineSafety(), [applies(a, entry(1, 1)), applies(b, entry(1, 2))]),
+    ).toContain('terms 1 and 2');
+    const check = (...facts: Fact[]): string | undefined => firstViolation(new StateMachineSafety(), facts);
+    expect(check(applies(a, entry(1, 1, 'x')), applies(b, entry(1, 1, 'y')))).toBe(
       'a and b applied different entries of term 1 at index 1',
     );
-    expect(judge(applies(a, entry(1, 1)), applies(b, entry(1, 1), 2))).toContain(
+    expect(check(applies(a, entry(1, 1)), applies(b, entry(1, 1), 2))).toContain(
       'different results, revisions 1 and 2,',
     );
-    expect(judge(hashes(a, 16, 'x'), hashes(b, 16, 'x'))).toBeUndefined();
-    expect(judge(hashes(a, 16, 'x'), hashes(b, 16, 'y'))).toBe(
+    expect(check(hashes(a, 16, 'x'), hashes(b, 16, 'x'))).toBeUndefined();
+    expect(check(hashes(a, 16, 'x'), hashes(b, 16, 'y'))).toBe(
       'a and b have different state after the same 16 entries: x of revision 16 and y of revision 16',
     );
     const snapshot = (hash: string, at = 1): Fact => ({
@@ -119,25 +121,25 @@ describe('raft checkers', () => {
       hash,
       revision: at,
     });
-    expect(judge(applies(a, entry(1, 1)), snapshot('x', 2))).toContain('revision 2, but a was at revision 1');
-    expect(judge(hashes(a, 1, 'x'), snapshot('y'))).toContain('different state');
+    expect(check(applies(a, entry(1, 1)), snapshot('x', 2))).toContain('revision 2, but a was at revision 1');
+    expect(check(hashes(a, 1, 'x'), snapshot('y'))).toContain('different state');
   });
 
   it('state-machine-safety: each incarnation applies entries once and in order', () => {
-    const judge = (...facts: Fact[]): string | undefined => verdict(new StateMachineSafety(), facts);
+    const check = (...facts: Fact[]): string | undefined => firstViolation(new StateMachineSafety(), facts);
     const three = [1, 2, 3].map((at) => applies(a, entry(at, 1)));
     const skipped = 'b applied entry 3 directly after entry 1; entries must be applied once, in order';
-    expect(judge(...three, applies(b, entry(1, 1)), applies(b, entry(3, 1)))).toBe(skipped);
-    expect(judge(...three, applies(a, entry(3, 1)))).toContain('entry 3 directly after entry 3');
+    expect(check(...three, applies(b, entry(1, 1)), applies(b, entry(3, 1)))).toBe(skipped);
+    expect(check(...three, applies(a, entry(3, 1)))).toContain('entry 3 directly after entry 3');
     const metadata = { index: index(0), term: term(0), confState: { voters: [], learners: [] } };
-    const reborn: Fact = { type: 'log-opened', member: a, snapshot: metadata, entries: [] };
-    expect(judge(...three, reborn, applies(a, entry(2, 1)), applies(a, entry(3, 1)))).toBeUndefined();
+    const restarted: Fact = { type: 'log-opened', member: a, snapshot: metadata, entries: [] };
+    expect(check(...three, restarted, applies(a, entry(2, 1)), applies(a, entry(3, 1)))).toBeUndefined();
   });
 
   it('state-machine-safety: the hash chain identifies the applied entries', () => {
     const chainOf = (...facts: Fact[]): string => {
       const checker = new StateMachineSafety();
-      verdict(checker, facts);
+      firstViolation(checker, facts);
       return checker.head.chain;
     };
     const one = chainOf(applies(a, entry(1, 1, 'x')), applies(a, entry(2, 1, 'y')));
@@ -148,27 +150,27 @@ describe('raft checkers', () => {
   });
 
   it('leader-completeness: a leader has all committed entries', () => {
-    const story = [saves(a, entry(1, 1), entry(2, 1)), applies(a, entry(1, 1)), saves(b, entry(1, 1))];
-    expect(verdict(new LeaderCompleteness(), [...story, leads(b, 2)])).toBeUndefined();
-    expect(verdict(new LeaderCompleteness(), [...story, applies(a, entry(2, 1)), leads(b, 2)])).toContain(
-      'nothing at index 2',
-    );
+    const prefix = [saves(a, entry(1, 1), entry(2, 1)), applies(a, entry(1, 1)), saves(b, entry(1, 1))];
+    expect(firstViolation(new LeaderCompleteness(), [...prefix, leads(b, 2)])).toBeUndefined();
+    expect(
+      firstViolation(new LeaderCompleteness(), [...prefix, applies(a, entry(2, 1)), leads(b, 2)]),
+    ).toContain('nothing at index 2');
     const metadata = { index: index(2), term: term(1), confState: { voters: [], learners: [] } };
     const installed: Fact = { type: 'snapshot-saved', member: b, metadata };
     expect(
-      verdict(new LeaderCompleteness(), [...story, applies(a, entry(2, 1)), installed, leads(b, 2)]),
+      firstViolation(new LeaderCompleteness(), [...prefix, applies(a, entry(2, 1)), installed, leads(b, 2)]),
     ).toBeUndefined();
     // The member crashed during a write, so its disk has more entries than were observed. They count.
     const opened: Fact = { type: 'log-opened', member: b, snapshot: metadata, entries: [entry(3, 1)] };
-    const onDisk = [...story, applies(a, entry(2, 1)), applies(a, entry(3, 1)), opened, leads(b, 2)];
-    expect(verdict(new LeaderCompleteness(), onDisk)).toBeUndefined();
+    const onDisk = [...prefix, applies(a, entry(2, 1)), applies(a, entry(3, 1)), opened, leads(b, 2)];
+    expect(firstViolation(new LeaderCompleteness(), onDisk)).toBeUndefined();
     const truncated = saves(b, entry(1, 2));
-    expect(verdict(new LeaderCompleteness(), [...story, truncated, leads(b, 3)])).toContain(
+    expect(firstViolation(new LeaderCompleteness(), [...prefix, truncated, leads(b, 3)])).toContain(
       'an entry of term 2',
     );
     // A leader that is observed late because of its slow disk need not have the entries of later terms.
-    const late = [leads(a, 3), ...story, applies(a, entry(2, 1)), leads(b, 2)];
-    expect(verdict(new LeaderCompleteness(), late)).toBeUndefined();
+    const late = [leads(a, 3), ...prefix, applies(a, entry(2, 1)), leads(b, 2)];
+    expect(firstViolation(new LeaderCompleteness(), late)).toBeUndefined();
   });
 });
 
@@ -182,8 +184,8 @@ describe('durability', () => {
     entries: [],
   });
   const begin = [opened(a), opened(b), opened(c)];
-  const judge = (...facts: Fact[]): string | undefined =>
-    verdict(new DurableBeforeAck(), [...begin, ...facts]);
+  const check = (...facts: Fact[]): string | undefined =>
+    firstViolation(new DurableBeforeAck(), [...begin, ...facts]);
   const acknowledges = (member: typeof a, upTo: number): Fact => ({
     type: 'message-sent',
     member,
@@ -218,29 +220,29 @@ describe('durability', () => {
   });
 
   it('durable-before-ack: acknowledged entries must be durable', () => {
-    expect(judge(saves(b, entry(1, 1), entry(2, 1)), acknowledges(b, 2))).toBeUndefined();
-    expect(judge(saves(b, entry(1, 1)), acknowledges(b, 2))).toBe(
+    expect(check(saves(b, entry(1, 1), entry(2, 1)), acknowledges(b, 2))).toBeUndefined();
+    expect(check(saves(b, entry(1, 1)), acknowledges(b, 2))).toBe(
       'b acknowledged entries up to 2 to a, but its durable log ends at 1',
     );
-    expect(judge(saves(b, entry(1, 1), entry(2, 1)), saves(b, entry(1, 2)), acknowledges(b, 2))).toContain(
+    expect(check(saves(b, entry(1, 1), entry(2, 1)), saves(b, entry(1, 2)), acknowledges(b, 2))).toContain(
       'ends at 1',
     );
   });
 
   it('durable-before-ack: a vote must be durable before it is granted', () => {
-    expect(judge(hard(b, 2, a), votes(b, a, 2))).toBeUndefined();
-    expect(judge(votes(b, a, 2))).toBe('b voted for a in term 2, but its disk has no hard state');
-    expect(judge(hard(b, 2, c), votes(b, a, 2))).toContain('term 2 with a vote for c');
-    expect(judge(hard(b, 1, a), votes(b, a, 2))).toContain('term 1 with a vote for a');
+    expect(check(hard(b, 2, a), votes(b, a, 2))).toBeUndefined();
+    expect(check(votes(b, a, 2))).toBe('b voted for a in term 2, but its disk has no hard state');
+    expect(check(hard(b, 2, c), votes(b, a, 2))).toContain('term 2 with a vote for c');
+    expect(check(hard(b, 1, a), votes(b, a, 2))).toContain('term 1 with a vote for a');
   });
 
   it('durable-before-ack: applied entries must be durable on a majority', () => {
     const two = [saves(a, entry(1, 1)), saves(b, entry(1, 1))];
-    expect(judge(...two, applies(a, entry(1, 1)))).toBeUndefined();
-    expect(judge(saves(a, entry(1, 1)), saves(b, entry(1, 2)), applies(a, entry(1, 1)))).toBe(
+    expect(check(...two, applies(a, entry(1, 1)))).toBeUndefined();
+    expect(check(saves(a, entry(1, 1)), saves(b, entry(1, 2)), applies(a, entry(1, 1)))).toBe(
       'a applied entry 1 of term 1 without a durable majority: of 3 members, only a had it on disk',
     );
-    expect(judge(...two, applies(c, entry(1, 1)))).toBe(
+    expect(check(...two, applies(c, entry(1, 1)))).toBe(
       'c applied entry 1 of term 1, but its own disk has nothing at that index',
     );
     // After a membership change, a majority of the previous configuration also counts.
@@ -248,13 +250,13 @@ describe('durability', () => {
     const change: Entry = { ...entry(2, 1), type: 'conf-change' };
     const left: Fact = { type: 'entry-applied', member: a, entry: change, revision: 1, confState: alone };
     const changing = [...two, applies(a, entry(1, 1)), saves(a, change), saves(b, change), left];
-    expect(judge(...changing, saves(a, entry(3, 1)), applies(a, entry(3, 1)))).toBeUndefined();
+    expect(check(...changing, saves(a, entry(3, 1)), applies(a, entry(3, 1)))).toBeUndefined();
     const thirdAtC = [saves(c, entry(1, 1), change, entry(3, 1)), applies(c, entry(3, 1))];
-    expect(judge(...changing, ...thirdAtC)).toContain('without a durable majority');
+    expect(check(...changing, ...thirdAtC)).toContain('without a durable majority');
   });
 
   it('monotonic: a member never goes backwards', () => {
-    const forward = (...facts: Fact[]): string | undefined => verdict(new Monotonic(), facts);
+    const forward = (...facts: Fact[]): string | undefined => firstViolation(new Monotonic(), facts);
     expect(forward(hard(a, 2, b, 5), hard(a, 3, b, 5))).toBeUndefined();
     expect(forward(hard(a, 2, b, 5), hard(a, 2, b, 4))).toBe(
       'a went backwards: its durable commit index fell from 5 to 4',
@@ -278,8 +280,8 @@ describe('durability', () => {
       compactRevision,
       hash,
     });
-    expect(verdict(new HashKvEqual(), [hashed(a, 1), hashed(b, 1), hashed(c, 2, 5)])).toBeUndefined();
-    expect(verdict(new HashKvEqual(), [hashed(a, 1), hashed(b, 2)])).toBe(
+    expect(firstViolation(new HashKvEqual(), [hashed(a, 1), hashed(b, 1), hashed(c, 2, 5)])).toBeUndefined();
+    expect(firstViolation(new HashKvEqual(), [hashed(a, 1), hashed(b, 2)])).toBe(
       'the histories of a and b differ: at revision 9, never compacted, HashKV is 1 and 2',
     );
   });
@@ -289,15 +291,15 @@ describe('store checkers', () => {
   it('no-lost-ack: an acknowledged write is in the history', () => {
     const call: Fact = { type: 'client-call', client: 'c', operation: { type: 'put', key: 'k', value: '1' } };
     const ack: Fact = { type: 'client-return', client: 'c', outcome: { type: 'put', revision: 2 } };
-    expect(verdict(new NoLostAck(), [call, applied(2, put('k', '1', 2)), ack])).toBeUndefined();
-    expect(verdict(new NoLostAck(), [call, ack])).toContain(
+    expect(firstViolation(new NoLostAck(), [call, applied(2, put('k', '1', 2)), ack])).toBeUndefined();
+    expect(firstViolation(new NoLostAck(), [call, ack])).toContain(
       'was acknowledged at revision 2, but that revision has no "1" in k',
     );
-    expect(verdict(new NoLostAck(), [call, applied(2, put('k', '0', 2)), ack])).toContain(
+    expect(firstViolation(new NoLostAck(), [call, applied(2, put('k', '0', 2)), ack])).toContain(
       'but that revision has no',
     );
     const forked: Fact = { type: 'revision-applied', member: b, revision: 2, events: [remove('k', 2)] };
-    expect(verdict(new NoLostAck(), [applied(2, put('k', '1', 2)), forked])).toContain(
+    expect(firstViolation(new NoLostAck(), [applied(2, put('k', '1', 2)), forked])).toContain(
       'b has the delete of k',
     );
   });
@@ -324,11 +326,11 @@ describe('pod checkers', () => {
 
   it('no-double-bind: a bound pod never changes its node', () => {
     const stays = [seen(pod('p')), seen(pod('p', on('n1'))), seen(pod('p', on('n1')))];
-    expect(verdict(new NoDoubleBind(), stays)).toBeUndefined();
-    expect(verdict(new NoDoubleBind(), [...stays, seen(pod('p', on('n2')))])).toContain(
+    expect(firstViolation(new NoDoubleBind(), stays)).toBeUndefined();
+    expect(firstViolation(new NoDoubleBind(), [...stays, seen(pod('p', on('n2')))])).toContain(
       'bound to n1 and is now on n2',
     );
-    expect(verdict(new NoDoubleBind(), [...stays, seen(pod('p'))])).toContain('now on no node');
+    expect(firstViolation(new NoDoubleBind(), [...stays, seen(pod('p'))])).toContain('now on no node');
   });
 
   it('no-hot-loop: reports a controller that undoes its own work, but not a large scale-up', () => {
@@ -338,31 +340,31 @@ describe('pod checkers', () => {
     };
     const names = Array.from({ length: 500 }, (_, i) => `p${i}`);
     const scaleUp = names.flatMap((name) => Array.from({ length: 5 }, () => seen(ofOwner(name))));
-    expect(verdict(new NoHotLoop(), scaleUp)).toBeUndefined();
+    expect(firstViolation(new NoHotLoop(), scaleUp)).toBeUndefined();
     const churn = names.flatMap((name) => [seen(ofOwner(name), 'ADDED'), seen(ofOwner(name), 'DELETED')]);
-    expect(verdict(new NoHotLoop(), churn)).toMatch(
+    expect(firstViolation(new NoHotLoop(), churn)).toMatch(
       /changes in 5000 ms to the Pod objects of ReplicationController rc/,
     );
   });
 
   it('pods-running: requires the given number of running pods and no pending ones', () => {
     const two = [seen(pod('p', running)), seen(pod('q', running))];
-    expect(verdict(new PodsRunning({ count: 2 }), two)).toBeUndefined();
-    expect(verdict(new PodsRunning({ count: 3 }), two)).toBe('2 of 3 pods are running');
-    expect(verdict(new PodsRunning(), [...two, seen(pod('r'))])).toContain('default/r is new');
+    expect(firstViolation(new PodsRunning({ count: 2 }), two)).toBeUndefined();
+    expect(firstViolation(new PodsRunning({ count: 3 }), two)).toBe('2 of 3 pods are running');
+    expect(firstViolation(new PodsRunning(), [...two, seen(pod('r'))])).toContain('default/r is new');
     expect(
-      verdict(new PodsRunning({ count: 2 }), [...two, seen(pod('r')), seen(pod('r'), 'DELETED')]),
+      firstViolation(new PodsRunning({ count: 2 }), [...two, seen(pod('r')), seen(pod('r'), 'DELETED')]),
     ).toBeUndefined();
-    expect(verdict(new PodsRunning({ count: 0, labels: { app: 'x' } }), two)).toBeUndefined();
+    expect(firstViolation(new PodsRunning({ count: 0, labels: { app: 'x' } }), two)).toBeUndefined();
   });
 
   it('pods-running: tolerates a replaced evicted pod, but no other failed pod', () => {
     const failed = (reason: string) => seen({ ...pod('r'), status: { phase: 'Failed', reason } } as Pod);
     const facts = (reason: string) => [seen(pod('p', running)), failed(reason)];
-    expect(verdict(new PodsRunning({ count: 1 }), facts('Evicted'))).toBeUndefined();
-    expect(verdict(new PodsRunning({ count: 2 }), facts('Evicted'))).toBe('1 of 2 pods are running');
-    expect(verdict(new PodsRunning(), facts('Evicted'))).toContain('default/r is Failed');
-    expect(verdict(new PodsRunning({ count: 1 }), facts('OutOfcpu'))).toContain('default/r is Failed');
+    expect(firstViolation(new PodsRunning({ count: 1 }), facts('Evicted'))).toBeUndefined();
+    expect(firstViolation(new PodsRunning({ count: 2 }), facts('Evicted'))).toBe('1 of 2 pods are running');
+    expect(firstViolation(new PodsRunning(), facts('Evicted'))).toContain('default/r is Failed');
+    expect(firstViolation(new PodsRunning({ count: 1 }), facts('OutOfcpu'))).toContain('default/r is Failed');
   });
 });
 

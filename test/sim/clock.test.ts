@@ -59,12 +59,12 @@ describe('HostClock', () => {
 
   it('preserves timer order and cancellations when the rate changes', async () => {
     const { world, host, clock } = worldOf();
-    const rung: number[] = [];
-    const timers = [0, 1, 2, 3].map((i) => clock.setTimer(1000, () => rung.push(i)));
+    const fired: number[] = [];
+    const timers = [0, 1, 2, 3].map((i) => clock.setTimer(1000, () => fired.push(i)));
     world.schedule(500, 'rate', () => void (host.clock.rate = 0.7));
     world.schedule(600, 'cancel', () => timers[2]!.cancel());
     await world.run({ forMillis: 5000 });
-    expect(rung).toEqual([0, 1, 3]);
+    expect(fired).toEqual([0, 1, 3]);
   });
 
   it('steps the wall clock in either direction without affecting monotonic time', async () => {

@@ -7,7 +7,7 @@ import { porcupineJson } from '../../sim/history/porcupine-json.ts';
 import type { KvOperation, KvOutcome } from '../../sim/history/kv-history.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
-import { verdict, type Fact } from './checker-facts.ts';
+import { firstViolation, type Fact } from './checker-facts.ts';
 import { engine } from './engine.ts';
 
 function calls(client: string, operation: KvOperation, node?: string): Fact {
@@ -72,7 +72,7 @@ const story: readonly (Fact | number)[] = [
 
 function record(): HistoryRecorder['events'] {
   const recorder = new HistoryRecorder();
-  expect(verdict(recorder, story)).toBeUndefined();
+  expect(firstViolation(recorder, story)).toBeUndefined();
   return recorder.events;
 }
 
