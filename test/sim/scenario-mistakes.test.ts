@@ -17,7 +17,7 @@ const kinds = Object.values(resources)
   .join(', ');
 const judges = Object.keys(checkers).join(', ');
 
-/** What the scenarios below may name. */
+/** The manifest that the scenarios below reference. */
 const hello = `apiVersion: v1
 kind: ReplicationController
 metadata: {name: hello}
@@ -69,7 +69,7 @@ function mistakes(text: string): readonly string[] {
   return parsed.ok ? [] : parsed.error;
 }
 
-/** Plays the story as far as it goes. */
+/** Runs a scenario and returns its violations. */
 async function broken(text: string): Promise<readonly string[]> {
   const parsed = parseScenario(text, 's.yaml', read);
   if (!parsed.ok) throw new Error(parsed.error.join('\n'));
@@ -77,7 +77,7 @@ async function broken(text: string): Promise<readonly string[]> {
   return violations.map(({ checker, message }) => `${checker}: ${message}`);
 }
 
-/** [a part of the story, what stands there instead, what is said] */
+/** Each row is [text to replace, replacement, expected error]. */
 type Row = readonly [from: string, to: string, sentence: string];
 
 function check([from, to, sentence]: Row): void {

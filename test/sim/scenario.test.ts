@@ -38,7 +38,7 @@ describe('parseScenario', () => {
 });
 
 describe('actions', () => {
-  /** Three booted hosts, each its own role. */
+  /** Boots three hosts, each of which is its own role. */
   function stage(): SimulationContext & { readonly a: Host; readonly b: Host; readonly c: Host } {
     const world = new World({ seed: 1, engine });
     const [a, b, c] = ['a', 'b', 'c'].map((name) => world.addHost(name)) as [Host, Host, Host];

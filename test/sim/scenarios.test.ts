@@ -63,7 +63,7 @@ function parse(text: string, file: string): Scenario {
   return parsed.value;
 }
 
-/** Some seconds of a store with clients, nothing more. */
+/** A short run of a store with clients and no faults. */
 const store = parse(
   `
 name: store
@@ -110,7 +110,10 @@ describe('every scenario', () => {
   }
 });
 
-/** What a story is made of, each of which could make two runs of a seed differ: the first story of each is played twice. */
+/**
+ * Returns the features of a scenario that could cause nondeterminism. The first scenario with each feature
+ * runs twice.
+ */
 function partsOf({ cluster, workload, timeline }: Scenario): readonly string[] {
   const hosts = cluster.agents === undefined ? 'members' : 'servers';
   const actions = timeline.flatMap(({ action, value }) => [
@@ -134,7 +137,7 @@ describe('a run', () => {
   });
 
   it('tells where two runs of a seed part', async () => {
-    // It lives longer than a run: the first one alone comes to a hundred.
+    // The counter is shared by both runs, so only the first run reaches 100.
     let reads = 0;
     const storeClient = (etcd: StoreConnection): StoreConnection =>
       changed(etcd, {
@@ -214,7 +217,7 @@ describe('a run', () => {
   });
 });
 
-/** The tenth read finds a bug. */
+/** Makes the tenth read throw an AssertionError. */
 function breakDown(etcd: StoreConnection): StoreConnection {
   let reads = 0;
   return changed(etcd, {

@@ -8,7 +8,7 @@ test('servers share what is the same, and nothing else', () => {
   const shared = new SharedBytes();
   const first = shared.share(7, 0, record(1));
   expect(shared.share(7, 0, record(1))).toBe(first);
-  // Of another place, of a later revision with the same place in memory, and of a member that has gone astray.
+  // A different part, a later revision in the same slot, and a member with diverging data.
   expect(shared.share(7, 1, record(2))).toEqual(record(2));
   expect(shared.share(7 + 4096, 0, record(3))).toEqual(record(3));
   expect(shared.share(7, 0, record(1))).not.toBe(first);

@@ -4,7 +4,7 @@ import type { RawScenario } from '../../sim/scenario/raw-scenario.ts';
 import { shrink } from '../../sim/shrink/shrink.ts';
 import { generateSwarmScenario } from '../../sim/swarm/generate-scenario.ts';
 
-/** A failure that needs these steps, in any number of runs. */
+/** Returns a predicate that fails whenever the timeline contains these actions. */
 function needs(...names: readonly string[]): (scenario: RawScenario) => Promise<boolean> {
   return ({ timeline = [] }) => Promise.resolve(names.every((name) => timeline.some((step) => name in step)));
 }

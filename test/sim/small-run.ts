@@ -1,7 +1,7 @@
 import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
-/** A short run whose hash another process must reproduce. */
+/** Returns the trace hash of a short run, which another process must reproduce. */
 export async function hashOfSmallRun(seed: number): Promise<string> {
   const world = new World({ seed, engine });
   const server = world.addHost('server');

@@ -10,7 +10,7 @@ import { engine, slowEngine } from './engine.ts';
 
 const names = ['a', 'b', 'c'];
 
-/** What goes wrong, a moment each; every value that may be a range is one. */
+/** The faults to inject, in order. Every value that can be a range is one. */
 const timeline: readonly (readonly [action: string, value: unknown])[] = [
   ['rare', { host: 'servers', active: '50%' }],
   ['network', { host: 'a', loss: '1%..20%', latency: '1ms..30ms', bandwidth: '64kbit..1Mbit' }],
@@ -36,7 +36,7 @@ const timeline: readonly (readonly [action: string, value: unknown])[] = [
   ['mend', 'all'],
 ];
 
-/** Three hosts write, sync and gossip while all of it happens to them. */
+/** Runs three hosts that write, sync and gossip while all the faults are injected. */
 async function storm(seed: number, runOn: Engine) {
   const world = new World({ seed, engine: runOn, trace: { keepEvents: true } });
   const hosts = names.map((name) => world.addHost(name));
@@ -70,7 +70,7 @@ async function storm(seed: number, runOn: Engine) {
           for (let i = 0; i < (faults.rare('peers.twice') ? 2 : 1); i++) link.send(`${host.name} ${round}`);
           world.trace('wall', host, clock.wallMillis());
         } catch {
-          // Disks and networks fail here.
+          // Disk and network errors are expected.
         }
       }
     });
@@ -95,6 +95,6 @@ it('repeats a run with every fault to the draw, however microtasks are drained (
     expect(again.hits).toEqual(hits);
     for (const kind of hits.keys()) seen.add(kind);
   }
-  // Nearly all kinds of faults are in it: none of them is left out of the comparison.
+  // The comparison must cover nearly all fault kinds.
   expect(seen.size).toBeGreaterThan(20);
 });

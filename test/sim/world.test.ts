@@ -9,7 +9,10 @@ import { compareRuns, type RunRecord } from '../../sim/core/trace.ts';
 import { World } from '../../sim/core/world.ts';
 import { engine, slowEngine } from './engine.ts';
 
-/** Three hosts gossip over links, write to disk and draw numbers, while a nemesis cuts, crashes and pauses. */
+/**
+ * Runs three hosts that gossip, write to disk and use randomness while a nemesis cuts, crashes and pauses
+ * them.
+ */
 async function storm(seed: number, runOn: Engine, disturb = false): Promise<RunRecord> {
   const world = new World({
     seed,
