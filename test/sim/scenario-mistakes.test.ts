@@ -87,7 +87,7 @@ function check([from, to, sentence]: Row): void {
 
 const second = '{at: 60s, restart: lost}';
 
-it('finds nothing in what is right', () => {
+it('accepts a valid scenario', () => {
   expect(mistakes(story)).toEqual([]);
 });
 
@@ -608,8 +608,8 @@ describe.each([
   it.each(rows)('%s → %s', (...row) => check(row));
 });
 
-describe('several mistakes', () => {
-  it('come in the order of their lines, wherever they are found', () => {
+describe('multiple errors', () => {
+  it('are sorted by line, whichever check finds them', () => {
     const text = story
       .replace('restart: lost', 'restart: losst')
       .replace('hello.yaml', 'field.yaml')
@@ -621,19 +621,19 @@ describe('several mistakes', () => {
     ]);
   });
 
-  it('are told five at a time', () => {
+  it('are truncated after five', () => {
     expect(formatErrors(['a', 'b', 'c', 'd', 'e'])).toBe('a\nb\nc\nd\ne');
     expect(formatErrors(['a', 'b', 'c', 'd', 'e', 'f', 'g'])).toBe('a\nb\nc\nd\ne\nand 2 more');
   });
 });
 
-describe('what only the moment shows', () => {
-  it('is told with the line of the step', async () => {
+describe('errors at run time', () => {
+  it('include the line of the step', async () => {
     const leaderless = story
       .replace('{at: 1s, crash: leader', '{at: 1s, crash: servers')
       .replace(second, '{at: +1s, kill: leader}');
     expect(await broken(leaderless)).toEqual([
-      'scenario: s.yaml:7: kill: there is no leader at this moment; let the step wait for one with `when: {leader: present}`, name a host, or leave the step out then with `else: skip`',
+      'scenario: s.yaml:7: kill: no host currently has the role leader; wait for one with `when: {leader: present}`, name a host, or skip the step with `else: skip`',
     ]);
     const patient = story
       .replace('{at: 1s, crash: leader', '{at: 1s, crash: agents')

@@ -10,7 +10,7 @@ import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
 describe('parseScenario', () => {
-  it('reads the scenario that is shipped', () => {
+  it('parses a shipped scenario', () => {
     const read = (path: string): string => readFileSync(`scenarios/${path}`, 'utf8');
     const parsed = parseScenario(read('leader-crash.yaml'), 'scenarios/leader-crash.yaml', read);
     if (!parsed.ok) throw new Error(parsed.error.join('\n'));
@@ -31,9 +31,9 @@ describe('parseScenario', () => {
     expect([duration, expected.withinMillis]).toEqual([30_000, 60_000]);
   });
 
-  it('knows three units of time', () => {
+  it('accepts ms, s and m as duration units', () => {
     expect(['250ms', '10s', '1.5m'].map(durationMillis)).toEqual([250, 10_000, 90_000]);
-    expect(() => durationMillis('10h')).toThrow('write 250ms, 10s or 1.5m');
+    expect(() => durationMillis('10h')).toThrow('expected a value such as 250ms, 10s or 1.5m');
   });
 });
 
@@ -60,7 +60,7 @@ describe('actions', () => {
     return action.perform(value, on) as readonly Host[];
   }
 
-  it('crash, kill and restart hosts, and say which', () => {
+  it('crash, kill and restart hosts, and return the affected ones', () => {
     const on = stage();
     expect(perform('crash', ['a', 'b'], on)).toEqual([on.a, on.b]);
     expect([on.a.hasPower, on.b.hasPower, on.c.hasPower]).toEqual([false, false, true]);
@@ -70,7 +70,7 @@ describe('actions', () => {
     expect([on.a.isUp, on.b.isUp, on.c.isUp]).toEqual([true, false, true]);
   });
 
-  it('cut a host off, a pair, or one direction, and heal', () => {
+  it('cut a host, a pair or one direction, and heal them', () => {
     const on = stage();
     const cuts = (): string[] =>
       on.world.hosts.flatMap((from) =>
@@ -88,7 +88,7 @@ describe('actions', () => {
     expect(cuts()).toEqual([]);
   });
 
-  it('spoil disks and clocks, and put them right', () => {
+  it('inject and clear disk and clock faults', () => {
     const on = stage();
     const { faults } = on.b.disk;
     perform('disk', { host: 'b', 'slow-sync': '2s', full: true }, on);

@@ -82,7 +82,7 @@ function run(scenario: Scenario, options: Partial<SimulationOptions> = {}): Prom
 describe('every scenario', () => {
   const files = readdirSync(folder).filter((name) => name.endsWith('.yaml'));
 
-  it('has seeds here', () => expect(files.toSorted()).toEqual(Object.keys(cases)));
+  it('has seeds in this file', () => expect(files.toSorted()).toEqual(Object.keys(cases)));
 
   const stories = files.map((file) => ({ file, scenario: parse(readFile(file), file) }));
   const met = new Set<string>();
@@ -96,7 +96,7 @@ describe('every scenario', () => {
     const twice = playedTwice.has(file);
     for (const seed of cases[file]?.seeds ?? []) {
       it(
-        `${file} holds with seed ${seed}${twice ? ', twice the same' : ''}`,
+        `${file} passes with seed ${seed}${twice ? ', twice the same' : ''}`,
         { timeout: 60_000 },
         async () => {
           const report = await (twice ? simulateTwice : simulate)(scenario, { seed, engine });
@@ -129,14 +129,14 @@ it('lost-disk.yaml wipes a disk within the limits of the atlas', async () => {
 });
 
 describe('a run', () => {
-  it('follows from its seed alone, whatever drains the microtasks', async () => {
+  it('depends only on its seed, however microtasks are drained', async () => {
     const report = await run(store);
     expect(report).toMatchObject({ verdict: 'passed', simulatedMillis: expect.closeTo(4000, -1) as number });
     expect(await run(store, { engine: slowEngine })).toEqual(report);
     expect((await run(store, { seed: 2 })).traceHash).not.toBe(report.traceHash);
   });
 
-  it('tells where two runs of a seed part', async () => {
+  it('reports where two runs of a seed diverge', async () => {
     // The counter is shared by both runs, so only the first run reaches 100.
     let reads = 0;
     const storeClient = (etcd: StoreConnection): StoreConnection =>
@@ -159,24 +159,24 @@ describe('a run', () => {
     ]);
   });
 
-  it('finds a write that was acknowledged and never sent', async () => {
+  it('detects a write that was acknowledged but never sent', async () => {
     const { verdict, violations } = await run(store, { storeClient: losePuts });
     expect(verdict).toBe('failed');
     expect(violations[0]).toMatchObject({
       checker: 'no-lost-ack',
       where: expect.stringMatching(/^client-\d/) as string,
-      message: expect.stringContaining('which does not hold it') as string,
+      message: expect.stringContaining('but that revision has no') as string,
     });
     expect(violations[0]!.atMillis).toBeGreaterThan(0);
   });
 
-  it('finds reads from the past', async () => {
+  it('detects stale reads', async () => {
     const { violations } = await run(store, { storeClient: repeatReads });
     expect(violations.map(({ checker }) => checker)).toEqual(['linearizable']);
     expect(violations[0]!.message).toContain('before it began');
   });
 
-  it('finds a watch with a gap', async () => {
+  it('detects a watch with a gap', async () => {
     const { violations } = await run(store, { storeClient: skipEvents });
     expect(violations[0]).toMatchObject({
       checker: 'watch-gap-free',
@@ -184,7 +184,7 @@ describe('a run', () => {
     });
   });
 
-  it('names the host and the time of a failed assertion, and says nothing of what it did not reach', async () => {
+  it('reports the host and time of a failed assertion, and skips the final expectations', async () => {
     const withPods: Scenario = {
       ...store,
       expect: { ...store.expect, finally: [{ type: 'pods-running', options: { count: 1 } }] },
@@ -201,7 +201,7 @@ describe('a run', () => {
     ]);
   });
 
-  it('judges the final expectations of a run that came to its end', async () => {
+  it('checks the final expectations of a completed run', async () => {
     const withPods: Scenario = {
       ...store,
       expect: {
@@ -212,7 +212,7 @@ describe('a run', () => {
     };
     const { violations, simulatedMillis } = await run(withPods);
     expect(violations).toEqual([
-      { checker: 'pods-running', atMillis: simulatedMillis, message: '0 pods run of 1 wanted' },
+      { checker: 'pods-running', atMillis: simulatedMillis, message: '0 of 1 pods are running' },
     ]);
   });
 });

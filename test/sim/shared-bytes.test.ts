@@ -4,7 +4,7 @@ import { SharedBytes } from '../../sim/backend/shared-bytes.ts';
 
 const record = (fill: number, length = 3000): Uint8Array => new Uint8Array(length).fill(fill);
 
-test('servers share what is the same, and nothing else', () => {
+test('shares only identical bytes', () => {
   const shared = new SharedBytes();
   const first = shared.share(7, 0, record(1));
   expect(shared.share(7, 0, record(1))).toBe(first);
@@ -15,7 +15,7 @@ test('servers share what is the same, and nothing else', () => {
   expect(shared.share(7, 0, record(4))).toEqual(record(4));
 });
 
-test('a long value keeps nothing alive but itself', () => {
+test('copies a large value so that it does not retain its source buffer', () => {
   const slab = new Uint8Array(64 * 1024);
   expect(new SharedBytes().share(1, 0, slab.subarray(0, 3000)).buffer.byteLength).toBe(3000);
 });

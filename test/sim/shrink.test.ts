@@ -17,7 +17,7 @@ function withSteps(seedFrom: number, ...names: readonly string[]): RawScenario {
 }
 
 describe('shrinking', () => {
-  it('leaves the steps that the failure needs, and the simplest of everything else', async () => {
+  it('keeps the steps that the failure needs and simplifies everything else', async () => {
     const { scenario, minimal } = await shrink(withSteps(1, 'kill', 'pause'), needs('kill', 'pause'), {
       runsMax: 1000,
     });
@@ -28,7 +28,7 @@ describe('shrinking', () => {
     expect(Number.parseFloat(scenario.duration)).toBeLessThan(500);
   });
 
-  it('stops when its runs are used up, with the best it has', async () => {
+  it('returns the smallest scenario so far when it reaches runsMax', async () => {
     const original = withSteps(1, 'kill');
     const { scenario, runs, minimal } = await shrink(original, needs('kill'), { runsMax: 5 });
     expect({ runs, minimal }).toEqual({ runs: 5, minimal: false });
@@ -36,7 +36,7 @@ describe('shrinking', () => {
     expect(await needs('kill')(scenario)).toBe(true);
   });
 
-  it('keeps members that steps speak of', async () => {
+  it('keeps members that steps refer to', async () => {
     const five = {
       ...generateSwarmScenario(1),
       cluster: { store: 5 },
@@ -46,7 +46,7 @@ describe('shrinking', () => {
     expect(scenario.cluster.store).toBe(5);
   });
 
-  it('gives the same for the same, and tells of every run', async () => {
+  it('is deterministic and reports every run', async () => {
     const told: number[] = [];
     const options = { runsMax: 300, tried: (_: RawScenario, runs: number) => told.push(runs) };
     const first = await shrink(withSteps(3, 'cut'), needs('cut'), options);

@@ -9,21 +9,21 @@ import { timingOf } from '../../src/cluster/timing.ts';
 
 function scenarioOf(seed: number): Scenario {
   const parsed = parseScenario(scenarioText(generateSwarmScenario(seed)), `swarm-${seed}.yaml`, () => {
-    throw new Error('a drawn scenario reads no files');
+    throw new Error('a generated scenario must not read files');
   });
   if (!parsed.ok) throw new Error(parsed.error.join('\n'));
   return parsed.value;
 }
 
 describe('the swarm', () => {
-  it('draws scenarios that a file may hold, the same for the same seed', () => {
+  it('generates valid scenario files deterministically', () => {
     for (let seed = 1; seed <= 300; seed++) {
       expect(scenarioOf(seed).timeline.length).toBe(generateSwarmScenario(seed).timeline!.length);
       expect(scenarioText(generateSwarmScenario(seed))).toBe(scenarioText(generateSwarmScenario(seed)));
     }
   });
 
-  it('draws clusters of all sizes, and some of everything', () => {
+  it('generates all cluster sizes, and both short and long timelines', () => {
     const drawn = Array.from({ length: 100 }, (_, i) => generateSwarmScenario(i + 1));
     expect([...new Set(drawn.map(({ cluster }) => cluster.store))].toSorted()).toEqual([1, 3, 5]);
     const counts = drawn.map(({ timeline }) => timeline!.length);
@@ -37,14 +37,14 @@ describe('the swarm', () => {
   });
 
   for (const seed of [1, 2, 3, 4, 5]) {
-    it(`finds nothing with seed ${seed}, twice the same`, async () => {
+    it(`passes deterministically with seed ${seed}`, async () => {
       const scenario = scenarioOf(seed);
       const report = await simulateTwice(scenario, { seed, engine });
       expect(report).toMatchObject({ verdict: 'passed', violations: [] });
     }, 60_000);
   }
 
-  it('takes another future from a moment on, and leaves the past as it was', async () => {
+  it('diverges after a reseed and is identical before it', async () => {
     const scenario = scenarioOf(1);
     const logs = await Promise.all(
       [7, 8].map(async (future) => {

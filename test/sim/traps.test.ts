@@ -21,7 +21,7 @@ const touches: Readonly<Record<string, () => unknown>> = {
 
 describe('traps', () => {
   for (const [name, touch] of Object.entries(touches)) {
-    it(`spring on ${name}, and name the host and the remedy`, async () => {
+    it(`throw on ${name}, naming the host and the remedy`, async () => {
       const world = new World({ seed: 1, engine });
       world.addHost('server-1').boot(({ clock }) => void clock.setTimer(1, () => void touch()));
       const { failure } = await world.run({ forMillis: 10 });
@@ -30,7 +30,7 @@ describe('traps', () => {
     });
   }
 
-  it('let dates be formatted, and keep instanceof', async () => {
+  it('allow formatting dates, and preserve instanceof', async () => {
     const restore = setTraps(() => 'nobody');
     try {
       const date = new Date(0);
@@ -42,7 +42,7 @@ describe('traps', () => {
     }
   });
 
-  it('are nested, and all gone at the end', () => {
+  it('can be nested, and are all removed at the end', () => {
     const before = [Date, Math.random, setTimeout, performance.now] as unknown[];
     const outer = setTraps(() => 'outer');
     const inner = setTraps(() => 'inner');

@@ -85,7 +85,7 @@ async function storm(seed: number, runOn: Engine) {
   return { record: world.record(), hits: new Map(world.hits.counts) };
 }
 
-it('repeats a run with every fault to the draw, however microtasks are drained (S1)', async () => {
+it('reproduces a run with every fault exactly, however microtasks are drained', async () => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= 6; seed++) {
     const { record, hits } = await storm(seed, engine);

@@ -44,7 +44,7 @@ async function storm(seed: number, runOn: Engine, disturb = false): Promise<RunR
           link.send(`${platform.hostname} ${round}`);
           link.close();
         } catch (error) {
-          platform.logger.info('no link', { error: (error as Error).message });
+          platform.logger.info('failed to connect', { error: (error as Error).message });
         }
       }
     });
@@ -63,7 +63,7 @@ async function storm(seed: number, runOn: Engine, disturb = false): Promise<RunR
 }
 
 describe('World', () => {
-  it('repeats a run exactly, and another seed gives another run (S1)', async () => {
+  it('reproduces a run exactly, and differs for another seed', async () => {
     const first = await storm(1, engine);
     const again = await storm(1, engine);
     const other = await storm(2, engine);
@@ -72,7 +72,7 @@ describe('World', () => {
     expect(other.hash).not.toBe(first.hash);
   });
 
-  it('runs the same history when every event takes a macrotask', async () => {
+  it('gives the same trace when every event uses its own macrotask', async () => {
     expect((await storm(3, slowEngine)).hash).toBe((await storm(3, engine)).hash);
   });
 
@@ -85,19 +85,19 @@ describe('World', () => {
     expect(events[1]).toMatchObject({ atMillis: 1500, host: -1, kind: 'disturb' });
   });
 
-  it('fails the run on an assertion, and names host and time (S7)', async () => {
+  it('fails the run on an assertion, with the host and time', async () => {
     const world = new World({ seed: 1, engine });
     world.addHost('a').boot(async (platform) => {
       await platform.clock.sleep(5);
-      throw new AssertionError('broken belief');
+      throw new AssertionError('broken invariant');
     });
     const result = await world.run({ forMillis: 100 });
     expect(result.reason).toBe('failed');
-    expect(result.failure).toMatchObject({ host: 'a', error: { message: 'broken belief' } });
+    expect(result.failure).toMatchObject({ host: 'a', error: { message: 'broken invariant' } });
     expect(result.failure!.atMillis).toBeCloseTo(5, 1);
   });
 
-  it('fails the run on a rejection that nobody handles', async () => {
+  it('fails the run on an unhandled rejection', async () => {
     const world = new World({ seed: 1, engine });
     world.addHost('a').boot((platform) => {
       platform.clock.setTimer(5, () => void Promise.reject(new Error('floating')));
@@ -108,7 +108,7 @@ describe('World', () => {
     expect(result.failure!.atMillis).toBeCloseTo(5, 1);
   });
 
-  it('refuses code that awaits the real world (S4)', async () => {
+  it('rejects scheduling from outside the event loop', async () => {
     const world = new World({ seed: 1, engine, loop: { traps: false } });
     let refusal: unknown;
     world.addHost('a').boot((platform) => {
@@ -126,7 +126,7 @@ describe('World', () => {
     expect(refusal).toBeInstanceOf(AssertionError);
   });
 
-  it('stops a live-lock', async () => {
+  it('stops a livelock', async () => {
     const world = new World({ seed: 1, engine, loop: { eventsPerMilliMax: 500 } });
     world.addHost('a').boot((platform) => {
       const spin = () => void platform.clock.setTimer(0, spin);
