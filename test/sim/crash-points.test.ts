@@ -11,16 +11,16 @@ const ignore = { message: () => {}, closed: () => {} };
  * Runs a host that writes, sends to a peer and crashes the third time it reaches a crash point. `after` is
  * the code that still runs on its stack and in its microtasks after the crash.
  */
-async function dying(after: (platform: Platform, link: { send(message: unknown): void }) => unknown) {
+async function runUntilCrash(after: (platform: Platform, link: { send(message: unknown): void }) => unknown) {
   const world = new World({ seed: 5, engine, trace: { keepEvents: true } });
   const peer = world.addHost('peer');
   const host = world.addHost('host');
-  const heard: unknown[] = [];
+  const received: unknown[] = [];
   peer.boot(async ({ network }) => {
     await network.links.listen({ host: 'peer', port: 1 }, () => ({
       message: (message) => {
         world.trace('heard', peer, String(message));
-        heard.push(message);
+        received.push(message);
       },
       closed: () => world.trace('closed', peer, ''),
     }));
@@ -46,20 +46,20 @@ async function dying(after: (platform: Platform, link: { send(message: unknown):
   world.schedule(500, 'restart', () => host.restart());
   const { failure } = await world.run({ forMillis: 5000 });
   expect(failure).toBeUndefined();
-  return { record: world.record(), heard, world, host };
+  return { record: world.record(), heard: received, world, host };
 }
 
 describe('a crash point', () => {
   it('crashes the host exactly when it is reached for the nth time', async () => {
-    const { heard, world } = await dying(() => {});
-    expect(heard).toEqual([0, 1, 2]);
+    const { heard: received, world } = await runUntilCrash(() => {});
+    expect(received).toEqual([0, 1, 2]);
     expect(world.hits.count('crash-at-point')).toBe(1);
     expect(world.hits.points.get('wal.append.before-sync')).toBe(3);
   });
 
   it('isolates code that runs after the crash from the disk, the network and the trace', async () => {
-    const { record } = await dying(() => {});
-    const { record: same, host } = await dying(async (platform, link) => {
+    const { record } = await runUntilCrash(() => {});
+    const { record: same, host } = await runUntilCrash(async (platform, link) => {
       const { clock, disk, network, random, processes, logger, faults } = platform;
       const address = { host: 'peer', port: 1 };
       const body = new Uint8Array(1);
@@ -135,39 +135,39 @@ describe('rare branches', () => {
   const branches = Object.keys(rareBranches) as RareBranch[];
 
   /** Evaluates each rare branch of a host a thousand times. */
-  function ask(seed: number, activeProbability: number, asked = branches) {
+  function sampleBranches(seed: number, activeProbability: number, selected = branches) {
     const world = new World({ seed, engine });
     const host = world.addHost('a');
     host.boot();
     const { faults } = host.platform;
     if (activeProbability > 0) host.points.enableRareBranches({ activeProbability });
     const taken = new Map(
-      asked.map((branch) => [branch, Array.from({ length: 1000 }, () => faults.rare(branch))] as const),
+      selected.map((branch) => [branch, Array.from({ length: 1000 }, () => faults.rare(branch))] as const),
     );
     return { world, taken };
   }
 
   it('are never taken and consume no randomness unless enabled', () => {
-    const { world, taken } = ask(1, 0);
+    const { world, taken } = sampleBranches(1, 0);
     expect([...taken.values()].flat()).not.toContain(true);
-    expect(world.traceHash()).toBe(ask(1, 0, []).world.traceHash());
+    expect(world.traceHash()).toBe(sampleBranches(1, 0, []).world.traceHash());
   });
 
   it('are activated with the given probability and taken with the registered one', () => {
-    for (const [branch, drawn] of ask(1, 1).taken) {
-      const share = drawn.filter(Boolean).length / drawn.length;
+    for (const [branch, results] of sampleBranches(1, 1).taken) {
+      const share = results.filter(Boolean).length / results.length;
       expect(Math.abs(share - rareBranches[branch])).toBeLessThan(0.05);
     }
     let active = 0;
     const seeds = 40;
-    for (let seed = 0; seed < seeds; seed++) active += ask(seed, 0.25).world.hits.branches.size;
+    for (let seed = 0; seed < seeds; seed++) active += sampleBranches(seed, 0.25).world.hits.branches.size;
     expect(active / seeds / branches.length).toBeGreaterThan(0.15);
     expect(active / seeds / branches.length).toBeLessThan(0.3);
   });
 
   it('do not depend on each other', () => {
-    const all = ask(3, 1).taken;
-    const one = ask(3, 1, ['peers.twice']).taken;
+    const all = sampleBranches(3, 1).taken;
+    const one = sampleBranches(3, 1, ['peers.twice']).taken;
     expect(one.get('peers.twice')).toEqual(all.get('peers.twice'));
   });
 });

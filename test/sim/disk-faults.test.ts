@@ -10,7 +10,7 @@ import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
 /** Runs `main` on a host until it finishes. */
-async function on(host: Host, world: World, main: (platform: Platform) => Promise<void>): Promise<void> {
+async function runOn(host: Host, world: World, main: (platform: Platform) => Promise<void>): Promise<void> {
   let done = false;
   host.boot(async (platform) => {
     await main(platform);
@@ -49,7 +49,7 @@ const bytesOf = (host: Host, path: string): number[] => {
 describe('errors', () => {
   it('can fail a single operation, and a failed sync loses its data despite later success', async () => {
     const { world, host, hits } = worldOf();
-    await on(host, world, async (platform) => {
+    await runOn(host, world, async (platform) => {
       const file = await durable(platform, '/f', Uint8Array.of(1));
       const { faults } = host.disk;
       faults.failReads = 1;
@@ -69,7 +69,7 @@ describe('errors', () => {
 
   it('occur at random until faults are cleared', async () => {
     const { world, host, hits } = worldOf();
-    await on(host, world, async (platform) => {
+    await runOn(host, world, async (platform) => {
       const file = await durable(platform, '/f', Uint8Array.of(1));
       host.disk.faults.readErrorProbability = 0.5;
       for (let i = 0; i < 100; i++) await codeOf(file.read(0, 1));
@@ -84,7 +84,7 @@ describe('errors', () => {
 describe('time', () => {
   it('is added to reads, writes and syncs, and a stall delays all of them', async () => {
     const { world, host, hits } = worldOf();
-    await on(host, world, async (platform) => {
+    await runOn(host, world, async (platform) => {
       const file = await durable(platform, '/f', Uint8Array.of(1));
       const millisOf = async (work: () => Promise<unknown>): Promise<number> => {
         const start = world.now;
@@ -113,7 +113,7 @@ describe('rot', () => {
   it('permanently flips one stored bit in a file that matches the path', async () => {
     const { world, host, hits } = worldOf();
     const zeros = new Uint8Array(2000).fill(7);
-    await on(host, world, async (platform) => {
+    await runOn(host, world, async (platform) => {
       await durable(platform, '/one', zeros);
       await durable(platform, '/two', zeros);
     });
@@ -130,7 +130,7 @@ describe('rot', () => {
 
   it('avoids the last write, where it would look like a torn write', async () => {
     const { world, host } = worldOf();
-    await on(host, world, async (platform) => {
+    await runOn(host, world, async (platform) => {
       const file = await durable(platform, '/f', new Uint8Array(100).fill(1));
       // Like a log file: contents followed by preallocated zeros.
       await file.write(100, new Uint8Array(100).fill(2));
@@ -145,7 +145,7 @@ describe('rot', () => {
 
   it('on read does not change the stored data', async () => {
     const { world, host, hits } = worldOf();
-    await on(host, world, async (platform) => {
+    await runOn(host, world, async (platform) => {
       const file = await durable(platform, '/f', new Uint8Array(100));
       host.disk.faults.corruptsTails = true;
       host.disk.faults.readRotProbability = 1;
@@ -158,7 +158,7 @@ describe('rot', () => {
 
   it('on read also avoids the last write, which a WAL would truncate (seed 300012)', async () => {
     const { world, host } = worldOf();
-    await on(host, world, async (platform) => {
+    await runOn(host, world, async (platform) => {
       const file = await durable(platform, '/f', new Uint8Array(100).fill(1));
       await file.write(100, new Uint8Array(100).fill(2));
       await file.sync();
@@ -174,7 +174,7 @@ describe('rot', () => {
 
   it('avoids the last synced write while a later write can still be lost (seed 604667)', async () => {
     const { world, host } = worldOf();
-    await on(host, world, async (platform) => {
+    await runOn(host, world, async (platform) => {
       const file = await durable(platform, '/f', new Uint8Array(100).fill(1));
       await file.write(100, new Uint8Array(100).fill(2));
       expect(host.disk.rot('', true)).toBeUndefined();
@@ -189,7 +189,7 @@ describe('a misdirected write', () => {
 
   it('leaves one sector stale and damages another, which is visible after a crash', async () => {
     const { world, host, hits } = worldOf();
-    await on(host, world, async (platform) => {
+    await runOn(host, world, async (platform) => {
       await durable(platform, '/victim', sector(9));
       const file = await durable(platform, '/f', sector(1));
       host.disk.faults.misdirectProbability = 1;
@@ -247,7 +247,7 @@ describe('whole disks', () => {
 
   it('can be wiped', async () => {
     const { world, host, hits } = worldOf();
-    await on(host, world, async (platform) => void (await durable(platform, '/f', Uint8Array.of(1))));
+    await runOn(host, world, async (platform) => void (await durable(platform, '/f', Uint8Array.of(1))));
     host.crash();
     host.disk.wipe();
     expect([contentsOf(host), host.disk.usedBytes, hits.count('disk-wiped')]).toEqual([[], 0, 1]);
@@ -256,8 +256,12 @@ describe('whole disks', () => {
   it('can be swapped', async () => {
     const { world, host, hits } = worldOf();
     const other = world.addHost('b');
-    await on(host, world, async (platform) => void (await durable(platform, '/of-a', Uint8Array.of(1, 2))));
-    await on(other, world, async (platform) => void (await durable(platform, '/of-b', Uint8Array.of(1))));
+    await runOn(
+      host,
+      world,
+      async (platform) => void (await durable(platform, '/of-a', Uint8Array.of(1, 2))),
+    );
+    await runOn(other, world, async (platform) => void (await durable(platform, '/of-b', Uint8Array.of(1))));
     host.crash();
     other.crash();
     host.disk.swap(other.disk);
@@ -267,7 +271,7 @@ describe('whole disks', () => {
 
   it('can be restored to a copy that contains only the durable state', async () => {
     const { world, host, hits } = worldOf();
-    await on(host, world, async (platform) => {
+    await runOn(host, world, async (platform) => {
       const { disk } = platform;
       const file = await durable(platform, '/kept', Uint8Array.of(1, 1, 1));
       await durable(platform, '/removed', Uint8Array.of(1));
@@ -286,7 +290,7 @@ describe('whole disks', () => {
       expect(contentsOf(host).toSorted()).toEqual(['/kept', '/removed']);
       expect(bytesOf(host, '/kept')).toEqual([1, 1, 1]);
       // Changes after a restore must not modify the saved copy.
-      await on(host, world, async ({ disk }) => {
+      await runOn(host, world, async ({ disk }) => {
         const file = await disk.open('/kept', 'update');
         await file.write(0, Uint8Array.of(7));
         await file.sync();
@@ -297,7 +301,7 @@ describe('whole disks', () => {
 
   it('count the writes lost to a power loss', async () => {
     const { world, host, hits } = worldOf(3);
-    await on(host, world, async (platform) => {
+    await runOn(host, world, async (platform) => {
       const file = await durable(platform, '/f', new Uint8Array(100 * sectorBytes));
       await file.write(0, new Uint8Array(100 * sectorBytes).fill(1));
       await platform.disk.open('/new', 'create');
@@ -325,8 +329,8 @@ describe('FaultAtlas', () => {
       [5, 2],
     ] as const) {
       const { world, hosts, atlas } = cluster(size);
-      const asked = [...hosts, ...hosts].map((host) => atlas.mayDamage(host));
-      expect(asked).toEqual([...hosts, ...hosts].map((_, i) => i % size < most));
+      const allowed = [...hosts, ...hosts].map((host) => atlas.mayDamage(host));
+      expect(allowed).toEqual([...hosts, ...hosts].map((_, i) => i % size < most));
       expect(atlas.damaged.size).toBe(most);
       expect(world.hits.count('spared')).toBe(2 * (size - most));
     }

@@ -11,7 +11,7 @@ import { engine } from './engine.ts';
  * bug and gives the seed to run, as in `seed 23.` The swarm now generates different scenarios from those
  * seeds.
  */
-const folder = 'test/sim/found';
+const directory = 'test/sim/found';
 
 /** The faults and probes that each run must still reach. */
 const reaches: Readonly<Record<string, readonly string[]>> = {
@@ -22,8 +22,8 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
 };
 
 describe('regression scenarios', () => {
-  for (const file of readdirSync(folder)) {
-    const text = readFileSync(`${folder}/${file}`, 'utf8');
+  for (const file of readdirSync(directory)) {
+    const text = readFileSync(`${directory}/${file}`, 'utf8');
     const seed = Number(must(/Seed (\d+)\./.exec(text), () => `${file} does not specify its seed`)[1]);
     it(`${file}, seed ${seed}`, async () => {
       const parsed = parseScenario(text, file, () => '');

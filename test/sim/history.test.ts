@@ -21,7 +21,7 @@ function returns(client: string, outcome: KvOutcome): Fact {
  * An overlapping write and read, a failed swap, a write with an unknown outcome, a range, a transaction and
  * an open call.
  */
-const story: readonly (Fact | number)[] = [
+const facts: readonly (Fact | number)[] = [
   1,
   calls('client-1.0', { type: 'put', key: 'k', value: 'a "b"' }, 'server-1'),
   1.5,
@@ -72,7 +72,7 @@ const story: readonly (Fact | number)[] = [
 
 function record(): HistoryRecorder['events'] {
   const recorder = new HistoryRecorder();
-  expect(firstViolation(recorder, story)).toBeUndefined();
+  expect(firstViolation(recorder, facts)).toBeUndefined();
   return recorder.events;
 }
 
@@ -154,7 +154,7 @@ expect: {always: []}
 duration: 4s
 `;
 
-async function play(): Promise<{ readonly recorder: HistoryRecorder; readonly lines: readonly string[] }> {
+async function run(): Promise<{ readonly recorder: HistoryRecorder; readonly lines: readonly string[] }> {
   const parsed = parseScenario(scenario, 'store.yaml', () => '');
   if (!parsed.ok) throw new Error(parsed.error.join('\n'));
   const recorder = new HistoryRecorder();
@@ -171,8 +171,8 @@ interface TraceLine {
 
 describe('a recorded history', () => {
   it('is deterministic, with consecutive indexes and one outstanding call per process', async () => {
-    const { recorder, lines } = await play();
-    const again = await play();
+    const { recorder, lines } = await run();
+    const again = await run();
     expect(historyLines(again.recorder.events)).toBe(historyLines(recorder.events));
     expect(again.lines).toEqual(lines);
     const open = new Set<number>();
@@ -190,7 +190,7 @@ describe('a recorded history', () => {
   });
 
   it('lists Raft steps in causal order: every received message was sent earlier', async () => {
-    const { lines } = await play();
+    const { lines } = await run();
     const events = lines.map((line) => (JSON.parse(line) as TraceLine).event);
     const sent = new Set<string>();
     let received = 0;

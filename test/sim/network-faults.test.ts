@@ -7,7 +7,7 @@ import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
 /** Starts a client that sends a timestamp to a server every 10 ms, and records each arrival. */
-async function talking(seed = 1, network: object = {}) {
+async function startSending(seed = 1, network: object = {}) {
   const world = new World({ seed, engine, network });
   const server = world.addHost('server');
   const client = world.addHost('client');
@@ -70,7 +70,7 @@ describe('a path', () => {
   });
 
   it('caps every delay at the connection timeout', async () => {
-    const { path } = await talking();
+    const { path } = await startSending();
     path.faults.latencyMillis = [1, 2000];
     path.faults.slowness = 20;
     const delays = Array.from({ length: 1000 }, () => path.delayMillis());
@@ -79,7 +79,7 @@ describe('a path', () => {
   });
 
   it('applies a latency range and a slowness factor until it is healed', async () => {
-    const { world, server, client, path, delays } = await talking(1, { slowProbability: 0 });
+    const { world, server, client, path, delays } = await startSending(1, { slowProbability: 0 });
     path.faults.latencyMillis = [50, 60];
     const ranged = await delays(1000);
     expect([least(ranged) >= 50, most(ranged) < 61]).toEqual([true, true]);
@@ -91,7 +91,7 @@ describe('a path', () => {
   });
 
   it('retransmits lost packets after a delay', async () => {
-    const { world, path, delays, closed } = await talking();
+    const { world, path, delays, closed } = await startSending();
     path.faults.lossProbability = 0.2;
     const lossy = await delays(5000);
     expect(most(lossy)).toBeGreaterThanOrEqual(200);
@@ -103,7 +103,7 @@ describe('a path', () => {
   });
 
   it('queues packets behind a bandwidth limit, and drops them when the queue is full', async () => {
-    const { world, path, stop, link } = await talking();
+    const { world, path, stop, link } = await startSending();
     stop();
     await world.run({ forMillis: 1000 });
     path.faults.bytesPerSecond = 10_000;
@@ -122,7 +122,7 @@ describe('a path', () => {
   });
 
   it('holds all packets while clogged, and times out a sender that waits too long', async () => {
-    const { world, path, delays, closed } = await talking();
+    const { world, path, delays, closed } = await startSending();
     path.clog();
     world.schedule(1000, 'unclog', () => path.unclog());
     const held = await delays(1500);
@@ -137,9 +137,9 @@ describe('a path', () => {
   });
 
   it('consumes no randomness for disabled faults', async () => {
-    const one = await talking();
+    const one = await startSending();
     await one.delays(500);
-    const other = await talking();
+    const other = await startSending();
     other.path.faults.lossProbability = 0;
     other.path.faults.slowness = 1;
     await other.delays(500);
@@ -149,7 +149,7 @@ describe('a path', () => {
 
 describe('connections', () => {
   it('that are reset break at both ends', async () => {
-    const { world, path, closed } = await talking();
+    const { world, path, closed } = await startSending();
     world.schedule(100, 'reset', () => path.resetConnections());
     await world.run({ forMillis: 200 });
     expect(closed.toSorted()).toEqual([
@@ -160,7 +160,7 @@ describe('connections', () => {
   });
 
   it('that one end drops are half-open until the peer sends or times out', async () => {
-    const sender = await talking();
+    const sender = await startSending();
     const { world, server, client } = sender;
     world.schedule(100, 'forget', () => world.path(server, client).forgetConnections());
     await world.run({ forMillis: 200 });
@@ -168,7 +168,7 @@ describe('connections', () => {
       expect.stringContaining('client ECONNRESET'),
       expect.stringContaining('server ECONNRESET'),
     ]);
-    const listener = await talking();
+    const listener = await startSending();
     listener.world.schedule(100, 'forget', () => listener.path.forgetConnections());
     await listener.world.run({ forMillis: 5000 });
     expect(listener.closed).toEqual([expect.stringContaining('client ECONNRESET')]);
@@ -178,7 +178,7 @@ describe('connections', () => {
   });
 
   const lastsAfter = async (crash: (server: Host, world: World) => void): Promise<number> => {
-    const { world, server, closed } = await talking();
+    const { world, server, closed } = await startSending();
     await world.run({ forMillis: 100 });
     const start = world.now;
     crash(server, world);

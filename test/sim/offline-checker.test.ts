@@ -16,23 +16,23 @@ const puts = (client: string, value: string): Fact => ({
   client,
   operation: { type: 'put', key: 'k', value },
 });
-const told = (client: string, at: number): Fact => ({
+const acknowledged = (client: string, at: number): Fact => ({
   type: 'client-return',
   client,
   outcome: { type: 'put', revision: at },
 });
 
 /** Records the facts at times 1, 2 and so on. */
-function written(...facts: readonly Fact[]): OfflineChecker {
+function recorded(...facts: readonly Fact[]): OfflineChecker {
   let now = 0;
-  const hindsight = new OfflineChecker(() => ++now);
-  for (const fact of facts) hindsight.emit(fact);
-  return hindsight;
+  const checker = new OfflineChecker(() => ++now);
+  for (const fact of facts) checker.emit(fact);
+  return checker;
 }
 
 function seenBy(
-  hindsight: OfflineChecker,
-  truth: ReadonlyMap<number, readonly Event[]>,
+  checker: OfflineChecker,
+  history: ReadonlyMap<number, readonly Event[]>,
 ): readonly Observation[] {
   const seen: Observation[] = [];
   const all: Checker = {
@@ -40,29 +40,32 @@ function seenBy(
     observe: (one) => void seen.push(one),
     finish: () => undefined,
   };
-  hindsight.check([all], truth);
+  checker.check([all], history);
   return seen;
 }
 
 describe('hindsight', () => {
-  const truth = new Map([
+  const history = new Map([
     [3, [put('k', 'b', 3)]],
     [2, [put('k', 'a', 2)]],
     [4, [remove('k', 4)]],
   ]);
 
   it('replays each revision once, in order, before the responses that contain it', () => {
-    const seen = seenBy(written(puts('x', 'a'), told('x', 2), puts('y', 'b'), told('y', 3)), truth);
+    const seen = seenBy(
+      recorded(puts('x', 'a'), acknowledged('x', 2), puts('y', 'b'), acknowledged('y', 3)),
+      history,
+    );
     const order = seen.map((one) => (one.type === 'revision-applied' ? one.revision : one.type));
     expect(order).toEqual(['client-call', 2, 'client-return', 'client-call', 3, 'client-return', 4]);
     expect(seen.map(({ atMillis }) => atMillis)).toEqual([1, 2, 2, 3, 4, 4, 4]);
   });
 
   it('replays a noted revision before later facts', () => {
-    const hindsight = written();
-    hindsight.noteRevision(3);
-    hindsight.emit({ type: 'lock-acquired', lock: '/lock/l/', holder: 'h', key: '/lock/l/h', fence: 2 });
-    expect(seenBy(hindsight, truth).map(({ type }) => type)).toEqual([
+    const checker = recorded();
+    checker.noteRevision(3);
+    checker.emit({ type: 'lock-acquired', lock: '/lock/l/', holder: 'h', key: '/lock/l/h', fence: 2 });
+    expect(seenBy(checker, history).map(({ type }) => type)).toEqual([
       'revision-applied',
       'revision-applied',
       'lock-acquired',
@@ -71,29 +74,29 @@ describe('hindsight', () => {
   });
 
   it('adds the previous value to each change', () => {
-    const befores = seenBy(written(), truth).map((one) =>
+    const befores = seenBy(recorded(), history).map((one) =>
       one.type === 'revision-applied' ? one.events[0]!.prevKv?.modRevision : undefined,
     );
     expect(befores).toEqual([undefined, 2, 3]);
   });
 
   it('reports revisions that could not be read', () => {
-    const hindsight = written(puts('x', 'a'), told('x', 4));
-    expect(hindsight.missing(truth)).toBeUndefined();
-    expect(hindsight.missing(new Map([...truth].filter(([at]) => at !== 3)))).toBe(3);
-    expect(hindsight.missing(new Map())).toBe(2);
+    const checker = recorded(puts('x', 'a'), acknowledged('x', 4));
+    expect(checker.missing(history)).toBeUndefined();
+    expect(checker.missing(new Map([...history].filter(([at]) => at !== 3)))).toBe(3);
+    expect(checker.missing(new Map())).toBe(2);
   });
 
   it('detects an acknowledged write that is not in the history', () => {
-    const [found] = written(puts('x', 'lost'), told('x', 3)).check([new NoLostAck()], truth);
+    const [found] = recorded(puts('x', 'lost'), acknowledged('x', 3)).check([new NoLostAck()], history);
     expect(found).toMatchObject({ checker: 'no-lost-ack', where: 'x', atMillis: 2 });
   });
 
   it('ignores facts after it is closed', () => {
-    const hindsight = written(puts('x', 'lost'));
-    hindsight.close();
-    hindsight.emit(told('x', 3));
-    expect(hindsight.count).toBe(1);
+    const checker = recorded(puts('x', 'lost'));
+    checker.close();
+    checker.emit(acknowledged('x', 3));
+    expect(checker.count).toBe(1);
   });
 
   it('detects two concurrent holders of a lock', () => {
@@ -108,20 +111,20 @@ describe('hindsight', () => {
       key: `/lock/l/${holder}`,
       fence,
     });
-    const found = written(acquired('a', 2), acquired('b', 3)).check([new MutualExclusion()], standing);
+    const found = recorded(acquired('a', 2), acquired('b', 3)).check([new MutualExclusion()], standing);
     expect(found[0]?.message).toContain('b acquired /lock/l/');
   });
 });
 
 describe('checkers for real runs', () => {
   it('include those that need only client-visible facts, and list the others', () => {
-    const { checkers: judges, notJudged } = checkersForRealRun([
+    const { checkers: supported, notJudged } = checkersForRealRun([
       'linearizable',
       'log-matching',
       'no-lost-ack',
       'monotonic',
     ]);
-    expect(judges.map(({ name }) => name)).toEqual(['linearizable', 'no-lost-ack']);
+    expect(supported.map(({ name }) => name)).toEqual(['linearizable', 'no-lost-ack']);
     expect(notJudged).toEqual(['log-matching', 'monotonic']);
   });
 
@@ -142,10 +145,10 @@ describe('checkers for real runs', () => {
     const gone = [call('keep-alive'), returns({ type: 'renewed', ttlSeconds: 0 })] as const;
     const renewed = [call('keep-alive'), returns({ type: 'renewed', ttlSeconds: 6 })] as const;
 
-    function judged(...story: readonly (Fact | number)[]): string | undefined {
+    function check(...facts: readonly (Fact | number)[]): string | undefined {
       const judge = new LeaseRules({ ends: 'reported' });
       let atMillis = 0;
-      for (const one of story) {
+      for (const one of facts) {
         if (typeof one === 'number') atMillis += one;
         else {
           const found = judge.observe({ ...one, atMillis });
@@ -156,24 +159,24 @@ describe('checkers for real runs', () => {
     }
 
     it('accepts normal lease lifecycles', () => {
-      expect(judged(...granted, applied(2, put('k', 'v', 2, id)), 1000, ...renewed)).toBeUndefined();
-      expect(judged(...granted, 7000, ...gone)).toBeUndefined();
-      expect(judged(...granted, call('revoke'), returns({ type: 'revoked' }), ...gone)).toBeUndefined();
+      expect(check(...granted, applied(2, put('k', 'v', 2, id)), 1000, ...renewed)).toBeUndefined();
+      expect(check(...granted, 7000, ...gone)).toBeUndefined();
+      expect(check(...granted, call('revoke'), returns({ type: 'revoked' }), ...gone)).toBeUndefined();
       const dies = [applied(2, put('k', 'v', 2, id)), 7000, ...gone, applied(3, remove('k', 3))];
-      expect(judged(...granted, ...dies)).toBeUndefined();
+      expect(check(...granted, ...dies)).toBeUndefined();
     });
 
     it('detects an early expiry', () => {
-      expect(judged(...granted, 3000, ...gone)).toContain('must not expire before 5000 ms');
+      expect(check(...granted, 3000, ...gone)).toContain('must not expire before 5000 ms');
     });
 
     it('detects a renewal of an ended lease', () => {
-      expect(judged(...granted, 7000, ...gone, 10, ...renewed)).toContain('but it had already ended');
+      expect(check(...granted, 7000, ...gone, 10, ...renewed)).toContain('but it had already ended');
     });
 
     it('detects a key that outlives its lease', () => {
-      const story = [...granted, applied(2, put('k', 'v', 2, id)), 7000, ...gone];
-      expect(judged(...story)).toBe('lease 7 was reported gone at 7000 ms, but its key k still exists');
+      const facts = [...granted, applied(2, put('k', 'v', 2, id)), 7000, ...gone];
+      expect(check(...facts)).toBe('lease 7 was reported gone at 7000 ms, but its key k still exists');
     });
   });
 });
@@ -203,10 +206,10 @@ describe('HistoryCollector', () => {
 
   it('merges the revisions of all members, resumes after a compaction and reports mismatches', () => {
     const found: string[] = [];
-    const truth = new HistoryCollector(now, (message) => found.push(message));
+    const history = new HistoryCollector(now, (message) => found.push(message));
     const [one, other] = [member(), member()];
-    truth.follow('one', one.etcd);
-    truth.follow('other', other.etcd);
+    history.follow('one', one.etcd);
+    history.follow('other', other.etcd);
     expect(one.watches[0]!.request.startRevision).toBe(1);
     one.watches[0]!.events.events([put('k', 'a', 2), put('l', 'a', 2), put('k', 'b', 3)], revision(3));
     one.watches[0]!.events.closed({ compactRevision: revision(6), reason: 'compacted' });
@@ -215,8 +218,8 @@ describe('HistoryCollector', () => {
     other.watches[0]!.events.closed({ reason: 'gone' });
     expect(other.watches[1]!.request.startRevision).toBe(3);
     other.watches[1]!.events.events([put('k', 'b', 3), put('k', 'c', 4)], revision(4));
-    expect([...truth.revisions.keys()]).toEqual([2, 3, 4]);
-    expect(truth.revisions.get(2)).toHaveLength(2);
+    expect([...history.revisions.keys()]).toEqual([2, 3, 4]);
+    expect(history.revisions.get(2)).toHaveLength(2);
     expect(found).toEqual([]);
     other.watches[1]!.events.events([put('k', 'd', 5)], revision(5));
     one.watches[1]!.events.events([put('other', 'd', 5)], revision(5));

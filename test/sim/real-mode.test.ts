@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 
-const story = `name: real
+const base = `name: real
 modes: [sim, real]
 cluster: {store: 3}
 workload: {kv: {clients: 1, keys: 1}}
@@ -15,7 +15,7 @@ expect: {always: [linearizable]}
 duration: 5s
 `;
 
-function mistakes(text: string): readonly string[] {
+function errorsOf(text: string): readonly string[] {
   const parsed = parseScenario(text, 's.yaml', () => '');
   return parsed.ok ? [] : parsed.error;
 }
@@ -66,13 +66,13 @@ const rows: readonly (readonly [string, string, string])[] = [
 
 describe('validation of real mode', () => {
   it('accepts a valid scenario, and skips scenarios that run only in simulation', () => {
-    expect(mistakes(story)).toEqual([]);
-    const forSim = story.replace('modes: [sim, real]\n', '');
-    expect(mistakes(forSim.replace('kill: leader', 'disk: {host: leader, full: true}'))).toEqual([]);
+    expect(errorsOf(base)).toEqual([]);
+    const forSim = base.replace('modes: [sim, real]\n', '');
+    expect(errorsOf(forSim.replace('kill: leader', 'disk: {host: leader, full: true}'))).toEqual([]);
   });
 
-  for (const [from, to, sentence] of rows) {
-    it(`${from} → ${to}`, () => expect(mistakes(story.replace(from, to))).toEqual([sentence]));
+  for (const [from, to, message] of rows) {
+    it(`${from} → ${to}`, () => expect(errorsOf(base.replace(from, to))).toEqual([message]));
   }
 
   it('accepts the shipped scenarios that enable it', () => {
