@@ -11,11 +11,11 @@ import { engine } from './engine.ts';
 
 const { cluster } = scenarioSchema['properties'] as { readonly cluster: { readonly properties: object } };
 const clusterKeys = Object.keys(cluster.properties).join(', ');
-const vocabulary = actions.map(({ name }) => name).join(', ');
+const actionNames = actions.map(({ name }) => name).join(', ');
 const kinds = Object.values(resources)
   .map(({ kind }) => kind)
   .join(', ');
-const judges = Object.keys(checkers).join(', ');
+const checkerNames = Object.keys(checkers).join(', ');
 
 /** The manifest that the scenarios below reference. */
 const hello = `apiVersion: v1
@@ -49,7 +49,7 @@ function read(path: string): string {
   return text;
 }
 
-const story = `name: test
+const base = `name: test
 cluster: {servers: 3, agents: 2}
 objects: [{file: hello.yaml}]
 workload: {kv: {clients: 1, keys: 1}}
@@ -64,13 +64,13 @@ expect:
 duration: 10s
 `;
 
-function mistakes(text: string): readonly string[] {
+function errorsOf(text: string): readonly string[] {
   const parsed = parseScenario(text, 's.yaml', read);
   return parsed.ok ? [] : parsed.error;
 }
 
 /** Runs a scenario and returns its violations. */
-async function broken(text: string): Promise<readonly string[]> {
+async function violationsOf(text: string): Promise<readonly string[]> {
   const parsed = parseScenario(text, 's.yaml', read);
   if (!parsed.ok) throw new Error(parsed.error.join('\n'));
   const { violations } = await simulate(parsed.value, { seed: 1, engine });
@@ -80,15 +80,15 @@ async function broken(text: string): Promise<readonly string[]> {
 /** Each row is [text to replace, replacement, expected error]. */
 type Row = readonly [from: string, to: string, sentence: string];
 
-function check([from, to, sentence]: Row): void {
-  expect(story).toContain(from);
-  expect(mistakes(story.replace(from, () => to))).toEqual([sentence]);
+function check([from, to, message]: Row): void {
+  expect(base).toContain(from);
+  expect(errorsOf(base.replace(from, () => to))).toEqual([message]);
 }
 
 const second = '{at: 60s, restart: lost}';
 
 it('accepts a valid scenario', () => {
-  expect(mistakes(story)).toEqual([]);
+  expect(errorsOf(base)).toEqual([]);
 });
 
 const targets: Row[] = [
@@ -213,12 +213,12 @@ const times: Row[] = [
   [
     second,
     '{at: 60s}',
-    `s.yaml:7: timeline[1] has none, but a step does exactly one thing; choose of ${vocabulary}`,
+    `s.yaml:7: timeline[1] has none, but a step does exactly one thing; choose of ${actionNames}`,
   ],
   [
     second,
     '{at: 60s, heal: all, restart: lost}',
-    `s.yaml:7: timeline[1] has restart and heal, but a step does exactly one thing; choose of ${vocabulary}`,
+    `s.yaml:7: timeline[1] has restart and heal, but a step does exactly one thing; choose of ${actionNames}`,
   ],
   [
     'within: 60s',
@@ -367,7 +367,7 @@ const manifests: Row[] = [
     's.yaml:3: empty.yaml holds no objects; put one Kubernetes object in each of its YAML documents',
   ],
 ];
-const words: Row[] = [
+const values: Row[] = [
   ['servers: 3', 'servers: many', 's.yaml:2: cluster.servers is "many"; write a whole number from 1 to 9'],
   ['servers: 3', 'servers: 12', 's.yaml:2: cluster.servers is 12; write a whole number from 1 to 9'],
   [
@@ -383,18 +383,18 @@ const words: Row[] = [
   [
     'election-safety',
     'election-saftey',
-    `s.yaml:10: expect.always[0] is "election-saftey"; allowed are ${judges}; did you mean election-safety?`,
+    `s.yaml:10: expect.always[0] is "election-saftey"; allowed are ${checkerNames}; did you mean election-safety?`,
   ],
   [
     '[election-safety]',
     'election-safety',
-    `s.yaml:10: expect.always is "election-safety"; write a list; each of its items is one of ${judges}`,
+    `s.yaml:10: expect.always is "election-safety"; write a list; each of its items is one of ${checkerNames}`,
   ],
   [second, 'restart', 's.yaml:7: timeline[1] is "restart"; write a step such as `{at: 10s, crash: leader}`'],
   [
     second,
     '{at: 60s, restrat: lost}',
-    `s.yaml:7: unknown key restrat in timeline[1]; allowed are at, when, within, as, else, ${vocabulary}; did you mean restart?`,
+    `s.yaml:7: unknown key restrat in timeline[1]; allowed are at, when, within, as, else, ${actionNames}; did you mean restart?`,
   ],
   [
     second,
@@ -602,7 +602,7 @@ describe.each([
   ['times', times],
   ['objects', objects],
   ['manifests', manifests],
-  ['words', words],
+  ['words', values],
   ['syntax', syntax],
 ])('%s', (_, rows) => {
   it.each(rows)('%s → %s', (...row) => check(row));
@@ -610,11 +610,11 @@ describe.each([
 
 describe('multiple errors', () => {
   it('are sorted by line, whichever check finds them', () => {
-    const text = story
+    const text = base
       .replace('restart: lost', 'restart: losst')
       .replace('hello.yaml', 'field.yaml')
       .replace('within: 60s', 'within: 0s');
-    expect(mistakes(text).map((one) => one.slice(0, one.indexOf(': ')))).toEqual([
+    expect(errorsOf(text).map((one) => one.slice(0, one.indexOf(': ')))).toEqual([
       'field.yaml:5',
       's.yaml:7',
       's.yaml:12',
@@ -629,16 +629,16 @@ describe('multiple errors', () => {
 
 describe('errors at run time', () => {
   it('include the line of the step', async () => {
-    const leaderless = story
+    const leaderless = base
       .replace('{at: 1s, crash: leader', '{at: 1s, crash: servers')
       .replace(second, '{at: +1s, kill: leader}');
-    expect(await broken(leaderless)).toEqual([
+    expect(await violationsOf(leaderless)).toEqual([
       'scenario: s.yaml:7: kill: no host currently has the role leader; wait for one with `when: {leader: present}`, name a host, or skip the step with `else: skip`',
     ]);
-    const patient = story
+    const waiting = base
       .replace('{at: 1s, crash: leader', '{at: 1s, crash: agents')
       .replace(second, '{when: {pods-running: {count: 9}}, within: 4s, heal: all}');
-    expect(await broken(patient)).toEqual([
+    expect(await violationsOf(waiting)).toEqual([
       expect.stringMatching(
         /^scenario: s.yaml:7: what the step waits for did not come true within 4000 ms \(0 pods run of 9 wanted: default\/hello-\w+ is Pending.*\); give it longer with `within`, or wait for something else$/,
       ),

@@ -39,7 +39,7 @@ describe('parseScenario', () => {
 
 describe('actions', () => {
   /** Boots three hosts, each of which is its own role. */
-  function stage(): SimulationContext & { readonly a: Host; readonly b: Host; readonly c: Host } {
+  function createContext(): SimulationContext & { readonly a: Host; readonly b: Host; readonly c: Host } {
     const world = new World({ seed: 1, engine });
     const [a, b, c] = ['a', 'b', 'c'].map((name) => world.addHost(name)) as [Host, Host, Host];
     for (const host of world.hosts) host.boot();
@@ -55,55 +55,57 @@ describe('actions', () => {
     };
   }
 
-  function perform(name: string, value: unknown, on: SimulationContext): readonly Host[] {
+  function perform(name: string, value: unknown, context: SimulationContext): readonly Host[] {
     const action = actions.find((one) => one.name === name)!;
-    return action.perform(value, on) as readonly Host[];
+    return action.perform(value, context) as readonly Host[];
   }
 
   it('crash, kill and restart hosts, and return the affected ones', () => {
-    const on = stage();
-    expect(perform('crash', ['a', 'b'], on)).toEqual([on.a, on.b]);
-    expect([on.a.hasPower, on.b.hasPower, on.c.hasPower]).toEqual([false, false, true]);
-    perform('kill', 'c', on);
-    expect([on.c.isUp, on.c.hasPower]).toEqual([false, true]);
-    perform('restart', ['a', 'c'], on);
-    expect([on.a.isUp, on.b.isUp, on.c.isUp]).toEqual([true, false, true]);
+    const context = createContext();
+    expect(perform('crash', ['a', 'b'], context)).toEqual([context.a, context.b]);
+    expect([context.a.hasPower, context.b.hasPower, context.c.hasPower]).toEqual([false, false, true]);
+    perform('kill', 'c', context);
+    expect([context.c.isUp, context.c.hasPower]).toEqual([false, true]);
+    perform('restart', ['a', 'c'], context);
+    expect([context.a.isUp, context.b.isUp, context.c.isUp]).toEqual([true, false, true]);
   });
 
   it('cut a host, a pair or one direction, and heal them', () => {
-    const on = stage();
+    const context = createContext();
     const cuts = (): string[] =>
-      on.world.hosts.flatMap((from) =>
-        on.world.hosts.filter((to) => on.world.path(from, to).isCut).map((to) => `${from.name}${to.name}`),
+      context.world.hosts.flatMap((from) =>
+        context.world.hosts
+          .filter((to) => context.world.path(from, to).isCut)
+          .map((to) => `${from.name}${to.name}`),
       );
-    perform('cut', { from: 'a', to: 'b' }, on);
+    perform('cut', { from: 'a', to: 'b' }, context);
     expect(cuts()).toEqual(['ab']);
-    perform('cut', ['b', 'c'], on);
+    perform('cut', ['b', 'c'], context);
     expect(cuts()).toEqual(['ab', 'bc', 'cb']);
-    perform('heal', 'c', on);
+    perform('heal', 'c', context);
     expect(cuts()).toEqual(['ab']);
-    perform('cut', 'a', on);
+    perform('cut', 'a', context);
     expect(cuts()).toEqual(['ab', 'ac', 'ba', 'ca']);
-    perform('heal', 'all', on);
+    perform('heal', 'all', context);
     expect(cuts()).toEqual([]);
   });
 
   it('inject and clear disk and clock faults', () => {
-    const on = stage();
-    const { faults } = on.b.disk;
-    perform('disk', { host: 'b', 'slow-sync': '2s', full: true }, on);
-    expect(faults).toMatchObject({ slowSyncMillis: 2000, capacityBytes: on.b.disk.usedBytes });
-    perform('disk', { host: 'b', 'slow-sync': '0s', full: false }, on);
+    const context = createContext();
+    const { faults } = context.b.disk;
+    perform('disk', { host: 'b', 'slow-sync': '2s', full: true }, context);
+    expect(faults).toMatchObject({ slowSyncMillis: 2000, capacityBytes: context.b.disk.usedBytes });
+    perform('disk', { host: 'b', 'slow-sync': '0s', full: false }, context);
     expect(faults).toMatchObject({ slowSyncMillis: 0, capacityBytes: undefined });
-    const before = on.c.clock.offsetMillis;
-    perform('clock', { host: 'c', jump: '-30s', rate: 1.1 }, on);
-    expect(on.c.clock.offsetMillis - before).toBe(-30_000);
-    expect(on.c.clock.rate).toBe(1.1);
+    const before = context.c.clock.offsetMillis;
+    perform('clock', { host: 'c', jump: '-30s', rate: 1.1 }, context);
+    expect(context.c.clock.offsetMillis - before).toBe(-30_000);
+    expect(context.c.clock.rate).toBe(1.1);
   });
 
   it('pause a host', () => {
-    const on = stage();
-    perform('pause', { host: 'b', for: '2s' }, on);
-    expect(on.b.pausedUntilMillis).toBe(2000);
+    const context = createContext();
+    perform('pause', { host: 'b', for: '2s' }, context);
+    expect(context.b.pausedUntilMillis).toBe(2000);
   });
 });

@@ -54,8 +54,8 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
   },
 };
 
-const folder = 'scenarios';
-const readFile = (path: string): string => readFileSync(`${folder}/${path}`, 'utf8');
+const directory = 'scenarios';
+const readFile = (path: string): string => readFileSync(`${directory}/${path}`, 'utf8');
 
 function parse(text: string, file: string): Scenario {
   const parsed = parseScenario(text, file, readFile);
@@ -80,20 +80,20 @@ function run(scenario: Scenario, options: Partial<SimulationOptions> = {}): Prom
 }
 
 describe('every scenario', () => {
-  const files = readdirSync(folder).filter((name) => name.endsWith('.yaml'));
+  const files = readdirSync(directory).filter((name) => name.endsWith('.yaml'));
 
   it('has seeds in this file', () => expect(files.toSorted()).toEqual(Object.keys(cases)));
 
-  const stories = files.map((file) => ({ file, scenario: parse(readFile(file), file) }));
+  const scenarios = files.map((file) => ({ file, scenario: parse(readFile(file), file) }));
   const met = new Set<string>();
-  const firsts = stories.filter(({ scenario }) => {
+  const firsts = scenarios.filter(({ scenario }) => {
     const known = met.size;
-    for (const part of partsOf(scenario)) met.add(part);
+    for (const part of featuresOf(scenario)) met.add(part);
     return met.size > known;
   });
-  const playedTwice = new Set(shareOf(firsts, 5).map(({ file }) => file));
-  for (const { file, scenario } of stories) {
-    const twice = playedTwice.has(file);
+  const runTwice = new Set(shareOf(firsts, 5).map(({ file }) => file));
+  for (const { file, scenario } of scenarios) {
+    const twice = runTwice.has(file);
     for (const seed of cases[file]?.seeds ?? []) {
       it(
         `${file} passes with seed ${seed}${twice ? ', twice the same' : ''}`,
@@ -114,7 +114,7 @@ describe('every scenario', () => {
  * Returns the features of a scenario that could cause nondeterminism. The first scenario with each feature
  * runs twice.
  */
-function partsOf({ cluster, workload, timeline }: Scenario): readonly string[] {
+function featuresOf({ cluster, workload, timeline }: Scenario): readonly string[] {
   const hosts = cluster.agents === undefined ? 'members' : 'servers';
   const actions = timeline.flatMap(({ action, value }) => [
     action.name,
@@ -189,7 +189,7 @@ describe('a run', () => {
       ...store,
       expect: { ...store.expect, finally: [{ type: 'pods-running', options: { count: 1 } }] },
     };
-    const { verdict, violations } = await run(withPods, { storeClient: breakDown });
+    const { verdict, violations } = await run(withPods, { storeClient: failTenthRead });
     expect(verdict).toBe('failed');
     expect(violations).toEqual([
       {
@@ -218,7 +218,7 @@ describe('a run', () => {
 });
 
 /** Makes the tenth read throw an AssertionError. */
-function breakDown(etcd: StoreConnection): StoreConnection {
+function failTenthRead(etcd: StoreConnection): StoreConnection {
   let reads = 0;
   return changed(etcd, {
     range: (request) => {

@@ -11,8 +11,8 @@ function needs(...names: readonly string[]): (scenario: RawScenario) => Promise<
 
 function withSteps(seedFrom: number, ...names: readonly string[]): RawScenario {
   for (let seed = seedFrom; ; seed++) {
-    const drawn = generateSwarmScenario(seed);
-    if (names.every((name) => drawn.timeline!.some((step) => name in step))) return drawn;
+    const generated = generateSwarmScenario(seed);
+    if (names.every((name) => generated.timeline!.some((step) => name in step))) return generated;
   }
 }
 
@@ -47,10 +47,10 @@ describe('shrinking', () => {
   });
 
   it('is deterministic and reports every run', async () => {
-    const told: number[] = [];
-    const options = { runsMax: 300, tried: (_: RawScenario, runs: number) => told.push(runs) };
+    const reported: number[] = [];
+    const options = { runsMax: 300, tried: (_: RawScenario, runs: number) => reported.push(runs) };
     const first = await shrink(withSteps(3, 'cut'), needs('cut'), options);
-    expect(told).toEqual(Array.from({ length: first.runs }, (_, i) => i + 1));
+    expect(reported).toEqual(Array.from({ length: first.runs }, (_, i) => i + 1));
     expect(await shrink(withSteps(3, 'cut'), needs('cut'), { runsMax: 300 })).toEqual(first);
   });
 });

@@ -24,9 +24,9 @@ describe('the swarm', () => {
   });
 
   it('generates all cluster sizes, and both short and long timelines', () => {
-    const drawn = Array.from({ length: 100 }, (_, i) => generateSwarmScenario(i + 1));
-    expect([...new Set(drawn.map(({ cluster }) => cluster.store))].toSorted()).toEqual([1, 3, 5]);
-    const counts = drawn.map(({ timeline }) => timeline!.length);
+    const generated = Array.from({ length: 100 }, (_, i) => generateSwarmScenario(i + 1));
+    expect([...new Set(generated.map(({ cluster }) => cluster.store))].toSorted()).toEqual([1, 3, 5]);
+    const counts = generated.map(({ timeline }) => timeline!.length);
     expect(Math.min(...counts)).toBeLessThan(10);
     expect(Math.max(...counts)).toBeGreaterThan(60);
   });
@@ -47,12 +47,12 @@ describe('the swarm', () => {
   it('diverges after a reseed and is identical before it', async () => {
     const scenario = scenarioOf(1);
     const logs = await Promise.all(
-      [7, 8].map(async (future) => {
+      [7, 8].map(async (continuation) => {
         const lines: string[] = [];
         await simulate(scenario, {
           seed: 1,
           engine,
-          reseed: { atMillis: 3000, seed: future },
+          reseed: { atMillis: 3000, seed: continuation },
           onLog: (line) => lines.push(line),
         });
         return lines;

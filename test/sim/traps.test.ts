@@ -4,7 +4,7 @@ import { setTraps } from '../../sim/core/traps.ts';
 import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
-const touches: Readonly<Record<string, () => unknown>> = {
+const uses: Readonly<Record<string, () => unknown>> = {
   'Date.now()': () => Date.now(),
   'new Date()': () => new Date(),
   'Date()': () => Date(),
@@ -20,10 +20,10 @@ const touches: Readonly<Record<string, () => unknown>> = {
 };
 
 describe('traps', () => {
-  for (const [name, touch] of Object.entries(touches)) {
+  for (const [name, use] of Object.entries(uses)) {
     it(`throw on ${name}, naming the host and the remedy`, async () => {
       const world = new World({ seed: 1, engine });
-      world.addHost('server-1').boot(({ clock }) => void clock.setTimer(1, () => void touch()));
+      world.addHost('server-1').boot(({ clock }) => void clock.setTimer(1, () => void use()));
       const { failure } = await world.run({ forMillis: 10 });
       const message = expect.stringMatching(/server-1 touched .*: use platform\./) as string;
       expect(failure).toMatchObject({ host: 'server-1', error: { message } });

@@ -40,7 +40,7 @@ const timeline: readonly (readonly [action: string, value: unknown])[] = [
 async function storm(seed: number, runOn: Engine) {
   const world = new World({ seed, engine: runOn, trace: { keepEvents: true } });
   const hosts = names.map((name) => world.addHost(name));
-  const on: SimulationContext = {
+  const context: SimulationContext = {
     world,
     api: {} as ApiClient,
     hosts: (role) => (role === 'servers' ? hosts : [world.host(role)]),
@@ -77,7 +77,7 @@ async function storm(seed: number, runOn: Engine) {
   }
   for (const [i, [name, value]] of timeline.entries()) {
     world.schedule(100 + 50 * i, name, () => {
-      void actions.find((action) => action.name === name)!.perform(value, on);
+      void actions.find((action) => action.name === name)!.perform(value, context);
     });
   }
   const result = await world.run({ forMillis: 2000 });

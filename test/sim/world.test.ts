@@ -110,20 +110,20 @@ describe('World', () => {
 
   it('rejects scheduling from outside the event loop', async () => {
     const world = new World({ seed: 1, engine, loop: { traps: false } });
-    let refusal: unknown;
+    let thrown: unknown;
     world.addHost('a').boot((platform) => {
       setImmediate(() => {
         try {
           platform.clock.setTimer(1, () => {});
         } catch (error) {
-          refusal = error;
+          thrown = error;
         }
       });
       const tick = () => void platform.clock.setTimer(0.01, tick);
       tick();
     });
     await world.run({ forMillis: 200 });
-    expect(refusal).toBeInstanceOf(AssertionError);
+    expect(thrown).toBeInstanceOf(AssertionError);
   });
 
   it('stops a livelock', async () => {
