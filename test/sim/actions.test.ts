@@ -146,7 +146,7 @@ describe('partition', () => {
   });
 });
 
-describe('ways', () => {
+describe('path selectors', () => {
   it('select all paths of a host, both between two hosts, one path, or all from or to a host', () => {
     const clogged = (value: object): string => {
       const { world, on: context } = createContext(3);
@@ -266,9 +266,9 @@ describe('hosts', () => {
     expect(a.platform.faults.rare('peers.twice')).toBe(true);
     perform('mend', 'all', context);
     expect(a.platform.faults.rare('peers.twice')).toBe(false);
-    expect({ faults: a.disk.faults, rate: a.clock.rate, fuse: a.crashCountdown }).toEqual({
+    expect({ faults: a.disk.faults, rate: a.clock.rate, countdown: a.crashCountdown }).toEqual({
       ...before,
-      fuse: 0,
+      countdown: 0,
     });
   });
 });

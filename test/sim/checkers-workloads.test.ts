@@ -118,7 +118,7 @@ describe('a faulty client is detected when it misreports', () => {
 
   it('lease renewals', { timeout: 60_000 }, async () => {
     expect(await find((etcd) => changed(etcd, { leaseKeepAlive: () => Promise.resolve(9) }))).toMatch(
-      /^lease-rules: .*(an ended lease does not come back|may not end before)/,
+      /^lease-rules: .*(it had already ended|must not expire before)/,
     );
   });
 
@@ -135,7 +135,7 @@ describe('a faulty client is detected when it misreports', () => {
           return { ...response, kvs: response.kvs.slice(-1) };
         },
       });
-    expect(await find(alone)).toMatch(/^mutual-exclusion: .*comes before it and still stands$/);
+    expect(await find(alone)).toMatch(/^mutual-exclusion: .*the older key .* still exists$/);
   });
 });
 

@@ -81,7 +81,7 @@ describe('errors', () => {
   });
 });
 
-describe('time', () => {
+describe('latency', () => {
   it('is added to reads, writes and syncs, and a stall delays all of them', async () => {
     const { world, host, hits } = worldOf();
     await runOn(host, world, async (platform) => {

@@ -129,7 +129,7 @@ const codeOf = (work: Promise<unknown>): Promise<string> =>
     (error: DiskError) => error.code,
   );
 
-describe('names', () => {
+describe('directory entries', () => {
   it('are pending until their directory is synced, and a rename is atomic', async () => {
     const outcomes = new Set<string>();
     for (let seed = 0; seed < 60; seed++) {

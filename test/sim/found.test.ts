@@ -15,7 +15,7 @@ const directory = 'test/sim/found';
 
 /** The faults and probes that each run must still reach. */
 const reaches: Readonly<Record<string, readonly string[]>> = {
-  'harmed-before-lost-write.yaml': ['write-misdirected', 'crash-at-point', 'restarted-from-log'],
+  'corruption-before-lost-write.yaml': ['write-misdirected', 'crash-at-point', 'restarted-from-log'],
   'restarted-node.yaml': ['crash'],
   'slow-leader.yaml': ['packet-held', 'leader-stepped-down'],
   'snapshot-while-one-waits.yaml': ['sync-slow', 'snapshot-installed'],
@@ -24,7 +24,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
 describe('regression scenarios', () => {
   for (const file of readdirSync(directory)) {
     const text = readFileSync(`${directory}/${file}`, 'utf8');
-    const seed = Number(must(/Seed (\d+)\./.exec(text), () => `${file} does not specify its seed`)[1]);
+    const seed = Number(must(/seed (\d+)\./.exec(text), () => `${file} does not specify its seed`)[1]);
     it(`${file}, seed ${seed}`, async () => {
       const parsed = parseScenario(text, file, () => '');
       if (!parsed.ok) throw new Error(parsed.error.join('\n'));

@@ -44,7 +44,7 @@ function seenBy(
   return seen;
 }
 
-describe('hindsight', () => {
+describe('OfflineChecker', () => {
   const history = new Map([
     [3, [put('k', 'b', 3)]],
     [2, [put('k', 'a', 2)]],

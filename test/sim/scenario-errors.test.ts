@@ -115,7 +115,7 @@ const targets: Row[] = [
   [
     'agents: 2}',
     'agents: 2, snapshot-entries: 0}',
-    's.yaml:2: cluster.snapshot-entries is 0; write a whole number of 1 or more',
+    's.yaml:2: cluster.snapshot-entries is 0; expected an integer of 1 or more',
   ],
   [
     second,
@@ -127,7 +127,11 @@ const targets: Row[] = [
     '{at: 60s, cut: {from: leader, to: Agents}}',
     's.yaml:7: timeline[1].cut: there is no Agents; use leader, followers, follower[0] to follower[1], servers, server-1 to server-3, agents, agent-1 to agent-2, lost, or a name that an earlier step gave with `as`; did you mean agents?',
   ],
-  [second, '{at: 60s, cut: [leader, leader]}', 's.yaml:7: timeline[1].cut cuts leader from itself; name two'],
+  [
+    second,
+    '{at: 60s, cut: [leader, leader]}',
+    's.yaml:7: timeline[1].cut cuts leader from itself; specify two different hosts',
+  ],
   [
     second,
     '{at: 60s, heal: al}',
@@ -136,7 +140,7 @@ const targets: Row[] = [
   [
     second,
     '{at: 60s, heal: all, as: lost2}',
-    's.yaml:7: timeline[1].as is lost2, but this heal is done to no host that it could name; remove it',
+    's.yaml:7: timeline[1].as is lost2, but this heal targets no host that it could name; remove it',
   ],
   [
     second,
@@ -146,17 +150,17 @@ const targets: Row[] = [
   [
     second,
     '{at: 60s, pause: {host: lost, for: 0s}}',
-    's.yaml:7: timeline[1].pause lasts 0s, which is no time at all; write a duration such as 250ms, 10s or 1.5m',
+    's.yaml:7: timeline[1].pause has a zero duration (for: 0s); use a positive duration such as 250ms, 10s or 1.5m',
   ],
   [
     second,
     '{at: 60s, restart: lost, as: lost}',
-    's.yaml:7: timeline[1].as is lost, a name that line 6 gives already; choose another',
+    's.yaml:7: timeline[1].as is lost, which is already defined on line 6; choose another name',
   ],
   [
     second,
     '{at: 60s, restart: lost, as: leader}',
-    's.yaml:7: timeline[1].as is leader, which means something already; choose another name',
+    's.yaml:7: timeline[1].as is leader, which is reserved; choose another name',
   ],
   [
     'agents: 2',
@@ -168,73 +172,73 @@ const times: Row[] = [
   [
     second,
     '{at: 500ms, restart: lost}',
-    's.yaml:7: timeline[1].at is 500ms, but the steps before it take until 1s; move it up, or write a moment after the step before, such as +2s',
+    's.yaml:7: timeline[1].at is 500ms, but the steps before it take until 1s; move it up, or use a time relative to the previous step, such as +2s',
   ],
   [
     second,
     '{at: soon, restart: lost}',
-    's.yaml:7: timeline[1].at is "soon"; write a moment such as 10s, or +2s after the step before',
+    's.yaml:7: timeline[1].at is "soon"; expected a time such as 10s, or +2s after the previous step',
   ],
   [
     second,
     '{at: 60, restart: lost}',
-    's.yaml:7: timeline[1].at is 60; write a moment such as 10s, or +2s after the step before',
+    's.yaml:7: timeline[1].at is 60; expected a time such as 10s, or +2s after the previous step',
   ],
   [
     second,
     '{when: {leader: absent}, restart: lost}',
-    's.yaml:7: timeline[1].when.leader is "absent"; write present',
+    's.yaml:7: timeline[1].when.leader is "absent"; expected present',
   ],
   [
     second,
     '{when: {}, restart: lost}',
-    's.yaml:7: timeline[1].when is {}; write `leader: present` or `pods-running: {count: 3}`',
+    's.yaml:7: timeline[1].when is {}; expected `leader: present` or `pods-running: {count: 3}`',
   ],
   [
     second,
     '{when: {leader: present}, within: 0s, restart: lost}',
-    's.yaml:7: timeline[1].within is 0s, which is no time at all; write 60s, for example',
+    's.yaml:7: timeline[1].within is 0s; expected a positive duration such as 60s',
   ],
   [
     second,
     '{at: 60s, within: 3s, restart: lost}',
-    's.yaml:7: timeline[1].within bounds how long `when` is waited for, and `at` does not wait; remove it',
+    's.yaml:7: timeline[1].within only applies to `when`, not to `at`; remove it',
   ],
   [
     second,
     '{restart: lost}',
-    's.yaml:7: timeline[1] has neither `at` nor `when`; say when it happens with one: `at: 10s`, `at: +2s` after the step before, or `when: {leader: present}`',
+    's.yaml:7: timeline[1] has neither `at` nor `when`; use exactly one of `at: 10s`, `at: +2s` after the previous step, or `when: {leader: present}`',
   ],
   [
     second,
     '{at: 60s, when: {leader: present}, restart: lost}',
-    's.yaml:7: timeline[1] has both `at` and `when`; say when it happens with one: `at: 10s`, `at: +2s` after the step before, or `when: {leader: present}`',
+    's.yaml:7: timeline[1] has both `at` and `when`; use exactly one of `at: 10s`, `at: +2s` after the previous step, or `when: {leader: present}`',
   ],
   [
     second,
     '{at: 60s}',
-    `s.yaml:7: timeline[1] has none, but a step does exactly one thing; choose of ${actionNames}`,
+    `s.yaml:7: timeline[1] has no action, but a step needs exactly one action; choose from ${actionNames}`,
   ],
   [
     second,
     '{at: 60s, heal: all, restart: lost}',
-    `s.yaml:7: timeline[1] has restart and heal, but a step does exactly one thing; choose of ${actionNames}`,
+    `s.yaml:7: timeline[1] has restart and heal, but a step needs exactly one action; choose from ${actionNames}`,
   ],
-  [
-    'within: 60s',
-    'within: 0s',
-    's.yaml:12: expect.within is 0s, which is no time at all; write 60s, for example',
-  ],
+  ['within: 60s', 'within: 0s', 's.yaml:12: expect.within is 0s; expected a positive duration such as 60s'],
   [
     'within: 60s',
     'within: an hour',
-    's.yaml:12: expect.within is "an hour"; write a duration such as 250ms, 10s or 1.5m',
+    's.yaml:12: expect.within is "an hour"; expected a duration such as 250ms, 10s or 1.5m',
   ],
-  ['duration: 10s', 'duration: 10', 's.yaml:13: duration is 10; write a duration such as 250ms, 10s or 1.5m'],
+  [
+    'duration: 10s',
+    'duration: 10',
+    's.yaml:13: duration is 10; expected a duration such as 250ms, 10s or 1.5m',
+  ],
   [
     '  finally: [{pods-running: {count: 3, labels: {app: hello}}}]\n',
     '',
-    's.yaml:11: expect.within bounds how long `finally` is waited for; add `finally` or remove it',
+    's.yaml:11: expect.within only applies to `finally`; add `finally` or remove it',
   ],
 ];
 const objects: Row[] = [
@@ -251,38 +255,38 @@ const objects: Row[] = [
   [
     second,
     '{at: 60s, scale: {rc: hello, replicas: many}}',
-    's.yaml:7: timeline[1].scale.replicas is "many"; write a whole number of 0 or more',
+    's.yaml:7: timeline[1].scale.replicas is "many"; expected an integer of 0 or more',
   ],
   [
     second,
     '{at: 60s, scale: {rc: hello, replicas: 1}, as: it}',
-    's.yaml:7: timeline[1].as is it, but this scale is done to no host that it could name; remove it',
+    's.yaml:7: timeline[1].as is it, but this scale targets no host that it could name; remove it',
   ],
   [
     'labels: {app: hello}',
     'labels: {app: helo}',
-    's.yaml:11: expect.finally[0].pods-running: no pod of `objects` has the labels app=helo: their labels are app=hello; did you mean app=hello?',
+    's.yaml:11: expect.finally[0].pods-running: no pod in `objects` has the labels app=helo: their labels are app=hello; did you mean app=hello?',
   ],
   [
     second,
     '{when: {pods-running: {labels: {tier: web}}}, restart: lost}',
-    's.yaml:7: timeline[1].when.pods-running: no pod of `objects` has the labels tier=web: their labels are app=hello',
+    's.yaml:7: timeline[1].when.pods-running: no pod in `objects` has the labels tier=web: their labels are app=hello',
   ],
   ['{file: hello.yaml}', '{file: helo.yaml}', 's.yaml:3: there is no helo.yaml; name another'],
   [
     '{file: hello.yaml}',
     '{file: hello.yaml, kind: Pod}',
-    's.yaml:3: unknown key kind in objects[0]; allowed are file',
+    's.yaml:3: unknown key kind in objects[0]; expected one of file',
   ],
   [
     '{file: hello.yaml}',
     'hello.yaml',
-    's.yaml:3: objects[0] is "hello.yaml"; write `file: manifests/hello.yaml`, or an object with apiVersion, kind and metadata',
+    's.yaml:3: objects[0] is "hello.yaml"; expected `file: manifests/hello.yaml`, or an object with apiVersion, kind and metadata',
   ],
   [
     '{file: hello.yaml}',
     '{file: hello.yaml}, {file: hello.yaml}',
-    'hello.yaml:3: ReplicationController hello is there twice; rename or remove one',
+    'hello.yaml:3: ReplicationController hello is defined twice; rename or remove one',
   ],
   [
     '{file: hello.yaml}',
@@ -307,7 +311,7 @@ const objects: Row[] = [
   [
     '{file: hello.yaml}',
     '{file: hello.yaml},\n {apiVersion: v1, kind: ConfigMap, metadata: {name: p, namespace: web}}',
-    's.yaml:4: ConfigMap p: namespace web is not there yet; put a Namespace web before it in `objects`',
+    's.yaml:4: ConfigMap p: namespace web does not exist yet; put a Namespace web before it in `objects`',
   ],
   [
     '{file: hello.yaml}',
@@ -364,194 +368,198 @@ const manifests: Row[] = [
   [
     '{file: hello.yaml}',
     '{file: empty.yaml}',
-    's.yaml:3: empty.yaml holds no objects; put one Kubernetes object in each of its YAML documents',
+    's.yaml:3: empty.yaml contains no objects; put one Kubernetes object in each of its YAML documents',
   ],
 ];
 const values: Row[] = [
-  ['servers: 3', 'servers: many', 's.yaml:2: cluster.servers is "many"; write a whole number from 1 to 9'],
-  ['servers: 3', 'servers: 12', 's.yaml:2: cluster.servers is 12; write a whole number from 1 to 9'],
+  ['servers: 3', 'servers: many', 's.yaml:2: cluster.servers is "many"; expected an integer from 1 to 9'],
+  ['servers: 3', 'servers: 12', 's.yaml:2: cluster.servers is 12; expected an integer from 1 to 9'],
   [
     'agents: 2',
     'agnets: 2',
-    `s.yaml:2: unknown key agnets in cluster; allowed are ${clusterKeys}; did you mean agents?`,
+    `s.yaml:2: unknown key agnets in cluster; expected one of ${clusterKeys}; did you mean agents?`,
   ],
   [
     'cluster: {servers: 3, agents: 2}',
     'cluster:',
-    `s.yaml:2: cluster is empty; write a map with the keys ${clusterKeys}`,
+    `s.yaml:2: cluster is empty; expected a map with the keys ${clusterKeys}`,
   ],
   [
     'election-safety',
     'election-saftey',
-    `s.yaml:10: expect.always[0] is "election-saftey"; allowed are ${checkerNames}; did you mean election-safety?`,
+    `s.yaml:10: expect.always[0] is "election-saftey"; expected one of ${checkerNames}; did you mean election-safety?`,
   ],
   [
     '[election-safety]',
     'election-safety',
-    `s.yaml:10: expect.always is "election-safety"; write a list; each of its items is one of ${checkerNames}`,
+    `s.yaml:10: expect.always is "election-safety"; expected a list in which each item is one of ${checkerNames}`,
   ],
-  [second, 'restart', 's.yaml:7: timeline[1] is "restart"; write a step such as `{at: 10s, crash: leader}`'],
+  [
+    second,
+    'restart',
+    's.yaml:7: timeline[1] is "restart"; expected a step such as `{at: 10s, crash: leader}`',
+  ],
   [
     second,
     '{at: 60s, restrat: lost}',
-    `s.yaml:7: unknown key restrat in timeline[1]; allowed are at, when, within, as, else, ${actionNames}; did you mean restart?`,
+    `s.yaml:7: unknown key restrat in timeline[1]; expected one of at, when, within, as, else, ${actionNames}; did you mean restart?`,
   ],
   [
     second,
     '{at: 60s, restart: 5}',
-    "s.yaml:7: timeline[1].restart is 5; write a role such as leader, follower[0], servers or agents, a host's name or a name given with `as`",
+    "s.yaml:7: timeline[1].restart is 5; expected a role such as leader, follower[0], servers or agents, a host's name or a name given with `as`",
   ],
-  [second, '{at: 60s, restart: []}', 's.yaml:7: timeline[1].restart is []; write one role or more'],
+  [second, '{at: 60s, restart: []}', 's.yaml:7: timeline[1].restart is []; expected one or more roles'],
   [
     second,
     '{at: 60s, restart: lost, as: Old One}',
-    's.yaml:7: timeline[1].as is "Old One"; write lower-case letters, digits and dashes, a letter first',
+    's.yaml:7: timeline[1].as is "Old One"; expected lower-case letters, digits and dashes, starting with a letter',
   ],
   [
     second,
     '{at: 60s, cut: [leader]}',
-    's.yaml:7: timeline[1].cut is ["leader"]; write the two between which to cut, such as [leader, follower[0]]',
+    's.yaml:7: timeline[1].cut is ["leader"]; expected the two hosts to disconnect, such as [leader, follower[0]]',
   ],
   [
     second,
     '{at: 60s, cut: {from: leader}}',
-    "s.yaml:7: timeline[1].cut lacks the key to; add it: a role such as leader, follower[0], servers or agents, a host's name or a name given with `as`",
+    "s.yaml:7: timeline[1].cut is missing the key to; expected a role such as leader, follower[0], servers or agents, a host's name or a name given with `as`",
   ],
   [
     second,
     '{at: 60s, disk: {host: leader}}',
-    's.yaml:7: timeline[1].disk is {"host":"leader"}; write {host: leader, slow-sync: 2s}, {host: leader, full: true} or both',
+    's.yaml:7: timeline[1].disk is {"host":"leader"}; expected {host: leader, slow-sync: 2s}, {host: leader, full: true} or both',
   ],
   [
     second,
     '{at: 60s, disk: {host: leader, slow-sync: 2}}',
-    's.yaml:7: timeline[1].disk.slow-sync is 2; write a duration such as 250ms, 10s or 1.5m, or a range such as 100ms..2s',
+    's.yaml:7: timeline[1].disk.slow-sync is 2; expected a duration such as 250ms, 10s or 1.5m, or a range such as 100ms..2s',
   ],
   [
     second,
     '{at: 60s, clock: {host: leader, jump: back}}',
-    's.yaml:7: timeline[1].clock.jump is "back"; write a duration with its direction such as -10s or +10m, or a range such as -5s..5s',
+    's.yaml:7: timeline[1].clock.jump is "back"; expected a signed duration such as -10s or +10m, or a range such as -5s..5s',
   ],
   [
     second,
     '{at: 60s, clock: {host: leader, rate: 9}}',
-    's.yaml:7: timeline[1].clock.rate is 9; write a number from 0.5 to 2, or a range such as 0.9..1.1',
+    's.yaml:7: timeline[1].clock.rate is 9; expected a number from 0.5 to 2, or a range such as 0.9..1.1',
   ],
   [
     second,
     '{at: 60s, pause: leader}',
-    's.yaml:7: timeline[1].pause is "leader"; write {host: leader, for: 3s}',
+    's.yaml:7: timeline[1].pause is "leader"; expected {host: leader, for: 3s}',
   ],
   [
     second,
     '{at: 60s, crash: {host: leader, after-events: many}}',
-    's.yaml:7: timeline[1].crash.after-events is "many"; write a whole number such as 3, or a range such as 1..100',
+    's.yaml:7: timeline[1].crash.after-events is "many"; expected an integer such as 3, or a range such as 1..100',
   ],
   [
     second,
     '{at: 60s, crash: {host: leader, silently: true, after-events: 3}}',
-    's.yaml:7: timeline[1].crash is silent and waits for events; leave one out',
+    's.yaml:7: timeline[1].crash sets both silently and after-events; remove one',
   ],
   [
     second,
     '{at: 60s, crash-point: {host: leader, point: wal.append.before-sink}}',
-    `s.yaml:7: timeline[1].crash-point.point is "wal.append.before-sink"; allowed are ${crashPoints.join(', ')}; did you mean wal.append.before-sync?`,
+    `s.yaml:7: timeline[1].crash-point.point is "wal.append.before-sink"; expected one of ${crashPoints.join(', ')}; did you mean wal.append.before-sync?`,
   ],
   [
     second,
     '{at: 60s, crash-point: {point: ready.written}}',
-    "s.yaml:7: timeline[1].crash-point lacks the key host; add it: a role such as leader, follower[0], servers or agents, a host's name or a name given with `as`",
+    "s.yaml:7: timeline[1].crash-point is missing the key host; expected a role such as leader, follower[0], servers or agents, a host's name or a name given with `as`",
   ],
   [
     second,
     '{at: 60s, pause: {host: leader, for: 3s..1s}}',
-    's.yaml:7: timeline[1].pause is 3s..1s, which runs backwards; write the smaller end first',
+    's.yaml:7: timeline[1].pause is the reversed range 3s..1s; put the lower bound first',
   ],
   [
     second,
     '{at: 60s, network: {host: leader, loss: 0.1}}',
-    's.yaml:7: timeline[1].network.loss is 0.1; write a share such as 10%, or a range such as 1%..20%',
+    's.yaml:7: timeline[1].network.loss is 0.1; expected a percentage such as 10%, or a range such as 1%..20%',
   ],
   [
     second,
     '{at: 60s, network: {loss: 10%}}',
-    's.yaml:7: timeline[1].network names no way; say which way with one of `host: leader`, `between: [leader, follower[0]]` or `from` and `to`',
+    's.yaml:7: timeline[1].network has no path selector; use exactly one of `host: leader`, `between: [leader, follower[0]]` or `from` and `to`',
   ],
   [
     second,
     '{at: 60s, network: {host: leader, to: server-2, loss: 10%}}',
-    's.yaml:7: timeline[1].network names more than one way; say which way with one of `host: leader`, `between: [leader, follower[0]]` or `from` and `to`',
+    's.yaml:7: timeline[1].network has more than one path selector; use exactly one of `host: leader`, `between: [leader, follower[0]]` or `from` and `to`',
   ],
   [
     second,
     '{at: 60s, network: {from: leader, to: leader, loss: 10%}}',
-    's.yaml:7: timeline[1].network is the way of leader to itself; name two',
+    's.yaml:7: timeline[1].network selects the path from leader to itself; specify two different hosts',
   ],
   [
     second,
     '{at: 60s, network: {host: leader}}',
-    's.yaml:7: timeline[1].network does nothing; give it loss, latency, bandwidth or slow',
+    's.yaml:7: timeline[1].network has no effect; set loss, latency, bandwidth or slow',
   ],
   [
     second,
     '{at: 60s, network: {host: leader, bandwidth: 1MB}}',
-    's.yaml:7: timeline[1].network.bandwidth is "1MB"; write bits per second such as 64kbit or 1Mbit, or a range such as 64kbit..10Mbit',
+    's.yaml:7: timeline[1].network.bandwidth is "1MB"; expected bits per second such as 64kbit or 1Mbit, or a range such as 64kbit..10Mbit',
   ],
   [
     second,
     '{at: 60s, network: {host: leader, latency: 2s..5ms}}',
-    's.yaml:7: timeline[1].network is 2s..5ms, which runs backwards; write the smaller end first',
+    's.yaml:7: timeline[1].network is the reversed range 2s..5ms; put the lower bound first',
   ],
   [
     second,
     '{at: 60s, partition: {kind: thirds}}',
-    's.yaml:7: timeline[1].partition.kind is "thirds"; allowed are halves, uniform, isolate, bridge, ring, random',
+    's.yaml:7: timeline[1].partition.kind is "thirds"; expected one of halves, uniform, isolate, bridge, ring, random',
   ],
   [
     second,
     '{at: 60s, flap: {host: leader, every: 0s, for: 1s}}',
-    's.yaml:7: timeline[1].flap flaps every 0s, which is no time at all; write 500ms, for example',
+    's.yaml:7: timeline[1].flap has a zero interval (every: 0s); use a positive duration such as 500ms',
   ],
   [
     second,
     '{at: 60s, disk: {host: leader, sync-error: twice}}',
-    's.yaml:7: timeline[1].disk.sync-error is "twice"; write a share such as 10%, or once',
+    's.yaml:7: timeline[1].disk.sync-error is "twice"; expected a percentage such as 10%, or once',
   ],
   [
     second,
     '{at: 60s, disk: {host: leader, full: true, room: 1KiB}}',
-    's.yaml:7: timeline[1].disk says both full and room; leave one out',
+    's.yaml:7: timeline[1].disk sets both full and room; remove one',
   ],
   [
     second,
     '{at: 60s, disk: {host: leader, room: 1KB}}',
-    's.yaml:7: timeline[1].disk.room is "1KB"; write bytes such as 500B or 64KiB, or a range such as 0B..1MiB',
+    's.yaml:7: timeline[1].disk.room is "1KB"; expected bytes such as 500B or 64KiB, or a range such as 0B..1MiB',
   ],
   [
     second,
     '{at: 60s, swap-disks: [leader, leader]}',
-    's.yaml:7: timeline[1].swap-disks swaps the disk of leader with itself; name two',
+    's.yaml:7: timeline[1].swap-disks swaps the disk of leader with itself; specify two different hosts',
   ],
   [
     second,
     '{at: 60s, clock: {host: leader, rate: 0.1..3}}',
-    's.yaml:7: timeline[1].clock has a rate of 0.1..3; write a range within 0.5 and 2, the smaller end first',
+    's.yaml:7: timeline[1].clock has an invalid rate 0.1..3; expected a range between 0.5 and 2, with the lower bound first',
   ],
   [
     second,
     '{at: 60s, clock: {host: leader, jump: 1s, offset: 1s}}',
-    's.yaml:7: timeline[1].clock says both jump and offset; leave one out',
+    's.yaml:7: timeline[1].clock sets both jump and offset; remove one',
   ],
-  [second, '{at: 60s, atlas: on}', 's.yaml:7: timeline[1].atlas is "on"; write `atlas: off`'],
+  [second, '{at: 60s, atlas: on}', 's.yaml:7: timeline[1].atlas is "on"; expected `atlas: off`'],
   [
     '{pods-running:',
     '{pod-running:',
-    's.yaml:11: unknown key pod-running in expect.finally[0]; allowed are pods-running, processes-running, converged, release; did you mean pods-running?',
+    's.yaml:11: unknown key pod-running in expect.finally[0]; expected one of pods-running, processes-running, converged, release; did you mean pods-running?',
   ],
   [
     'clients: 1',
     'clients: 1, mix: {get: 0, put: 0, cas: 0, delete: 0}',
-    's.yaml:4: workload.kv.mix leaves nothing to do; give at least one of get, put, cas, delete a share',
+    's.yaml:4: workload.kv.mix enables no operation; give at least one of get, put, cas, delete a positive weight',
   ],
 ];
 const syntax: Row[] = [
@@ -602,7 +610,7 @@ describe.each([
   ['times', times],
   ['objects', objects],
   ['manifests', manifests],
-  ['words', values],
+  ['values', values],
   ['syntax', syntax],
 ])('%s', (_, rows) => {
   it.each(rows)('%s → %s', (...row) => check(row));
@@ -640,7 +648,7 @@ describe('errors at run time', () => {
       .replace(second, '{when: {pods-running: {count: 9}}, within: 4s, heal: all}');
     expect(await violationsOf(waiting)).toEqual([
       expect.stringMatching(
-        /^scenario: s.yaml:7: what the step waits for did not come true within 4000 ms \(0 pods run of 9 wanted: default\/hello-\w+ is Pending.*\); give it longer with `within`, or wait for something else$/,
+        /^scenario: s.yaml:7: the step's condition was not met within 4000 ms \(0 of 9 pods are running: default\/hello-\w+ is Pending.*\); increase `within`, or change the condition$/,
       ),
     ]);
   });

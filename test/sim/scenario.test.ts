@@ -19,7 +19,7 @@ describe('parseScenario', () => {
     expect(objects.map(({ kind }) => kind)).toEqual(['ReplicationController', 'Service']);
     expect(timeline.map(({ action }) => action.name)).toEqual(['scale', 'crash', 'cut', 'heal', 'restart']);
     expect(timeline[1]).toMatchObject({
-      moment: { type: 'after', millis: 100 },
+      trigger: { type: 'after', millis: 100 },
       value: 'leader',
       as: 'lost',
     });

@@ -96,7 +96,7 @@ describe('every scenario', () => {
     const twice = runTwice.has(file);
     for (const seed of cases[file]?.seeds ?? []) {
       it(
-        `${file} passes with seed ${seed}${twice ? ', twice the same' : ''}`,
+        `${file} passes with seed ${seed}${twice ? ', deterministically' : ''}`,
         { timeout: 60_000 },
         async () => {
           const report = await (twice ? simulateTwice : simulate)(scenario, { seed, engine });
@@ -153,7 +153,7 @@ describe('a run', () => {
         checker: 'determinism',
         atMillis: expect.any(Number) as number,
         message: expect.stringMatching(
-          /^two runs of the seed part at event \d+: .*" of (client|server)-\d/,
+          /^two runs of the seed diverge at event \d+: .*" of (client|server)-\d/,
         ) as string,
       },
     ]);

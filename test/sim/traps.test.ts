@@ -25,7 +25,7 @@ describe('traps', () => {
       const world = new World({ seed: 1, engine });
       world.addHost('server-1').boot(({ clock }) => void clock.setTimer(1, () => void use()));
       const { failure } = await world.run({ forMillis: 10 });
-      const message = expect.stringMatching(/server-1 touched .*: use platform\./) as string;
+      const message = expect.stringMatching(/server-1 used .*: use platform\./) as string;
       expect(failure).toMatchObject({ host: 'server-1', error: { message } });
     });
   }

@@ -135,7 +135,7 @@ describe('World', () => {
     const { failure } = await world.run({ forMillis: 10 });
     expect(failure).toMatchObject({
       host: 'a',
-      error: { message: expect.stringContaining('live-lock') as string },
+      error: { message: expect.stringContaining('livelock') as string },
     });
   });
 
