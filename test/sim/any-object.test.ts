@@ -90,22 +90,22 @@ function renamed({ name, object }: Specimen, index: number): object {
 
 /** Creates the mutated object, lets the cluster process it, and deletes it. */
 async function exercise(
-  door: ResourceClient<ApiObject>,
+  client: ResourceClient<ApiObject>,
   object: object,
   mutation: Mutation,
   clock: Clock,
 ): Promise<void> {
-  const created = await unlessRejected(door.create(mutated(object, mutation) as ApiObject, 'default'));
+  const created = await unlessRejected(client.create(mutated(object, mutation) as ApiObject, 'default'));
   if (created === undefined) return;
   const { name, namespace = '' } = created.metadata;
   if (mutation.path[0] === 'status') {
     await unlessRejected(
-      door.patch(name, mutated({}, mutation), { type: 'merge', namespace, subresource: 'status' }),
+      client.patch(name, mutated({}, mutation), { type: 'merge', namespace, subresource: 'status' }),
     );
   }
   await clock.sleep(settleMillis);
   await unlessRejected(
-    door.delete(name, { namespace, gracePeriodSeconds: 0, propagationPolicy: 'Background' }),
+    client.delete(name, { namespace, gracePeriodSeconds: 0, propagationPolicy: 'Background' }),
   );
 }
 

@@ -76,10 +76,10 @@ function generateHistory(count: number, clients: number, keys: number): KvCall[]
     }
   };
   const operationOf = (key: string, value: string): KvOperation => {
-    const draw = random(10);
-    if (draw < 5) return { type: 'get', key };
-    if (draw < 8) return { type: 'put', key, value };
-    return draw < 9 ? { type: 'cas', key, from: held.get(key)?.value, to: value } : { type: 'delete', key };
+    const sample = random(10);
+    if (sample < 5) return { type: 'get', key };
+    if (sample < 8) return { type: 'put', key, value };
+    return sample < 9 ? { type: 'cas', key, from: held.get(key)?.value, to: value } : { type: 'delete', key };
   };
   while (calls.length < count || open.size > 0) {
     time++;

@@ -319,7 +319,10 @@ describe('linearizability', () => {
   it('accepts overlapping calls of all kinds on a real store, and detects any corrupted response', () =>
     fc.assert(
       fc.asyncProperty(
-        fc.array(fc.record({ client: fc.nat(3), draw: fc.nat(1_000_000) }), { minLength: 4, maxLength: 80 }),
+        fc.array(fc.record({ client: fc.nat(3), sample: fc.nat(1_000_000) }), {
+          minLength: 4,
+          maxLength: 80,
+        }),
         fc.nat(),
         async (schedule, victim) => {
           const calls = await runSchedule(schedule);
@@ -345,10 +348,10 @@ function corrupted(outcome: KvOutcome): KvOutcome {
 }
 
 /** Returns an operation on one of three keys. */
-function operationOf(draw: number, value: string): KvOperation {
-  const key = `k${draw % 3}`;
-  const other = `k${(draw + 1) % 3}`;
-  switch (Math.floor(draw / 3) % 8) {
+function operationOf(sample: number, value: string): KvOperation {
+  const key = `k${sample % 3}`;
+  const other = `k${(sample + 1) % 3}`;
+  switch (Math.floor(sample / 3) % 8) {
     case 0:
     case 1:
       return { type: 'get', key };
@@ -357,7 +360,7 @@ function operationOf(draw: number, value: string): KvOperation {
     case 3:
       return { type: 'delete', key };
     case 4:
-      return list({ limit: draw % 4 });
+      return list({ limit: sample % 4 });
     case 5:
       return {
         type: 'txn',
@@ -383,19 +386,19 @@ function operationOf(draw: number, value: string): KvOperation {
  * call.
  */
 async function runSchedule(
-  schedule: readonly { readonly client: number; readonly draw: number }[],
+  schedule: readonly { readonly client: number; readonly sample: number }[],
 ): Promise<KvCall[]> {
   const etcd = clientOf(new Store());
   const calls: KvCall[] = [];
   const open = new Map<number, KvCall>();
   let time = 0;
-  for (const { client, draw } of schedule) {
+  for (const { client, sample } of schedule) {
     time++;
     const call = open.get(client);
     if (call === undefined) {
       const fresh: KvCall = {
         client: `c${client}`,
-        operation: operationOf(draw, `v${time}`),
+        operation: operationOf(sample, `v${time}`),
         callTime: time,
         callMillis: time,
         returnTime: Infinity,

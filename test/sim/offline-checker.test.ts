@@ -100,7 +100,7 @@ describe('OfflineChecker', () => {
   });
 
   it('detects two concurrent holders of a lock', () => {
-    const standing = new Map([
+    const lockHistory = new Map([
       [2, [put('/lock/l/a', 'a', 2)]],
       [3, [put('/lock/l/b', 'b', 3)]],
     ]);
@@ -111,7 +111,7 @@ describe('OfflineChecker', () => {
       key: `/lock/l/${holder}`,
       fence,
     });
-    const found = recorded(acquired('a', 2), acquired('b', 3)).check([new MutualExclusion()], standing);
+    const found = recorded(acquired('a', 2), acquired('b', 3)).check([new MutualExclusion()], lockHistory);
     expect(found[0]?.message).toContain('b acquired /lock/l/');
   });
 });
@@ -146,16 +146,16 @@ describe('checkers for real runs', () => {
     const renewed = [call('keep-alive'), returns({ type: 'renewed', ttlSeconds: 6 })] as const;
 
     function check(...facts: readonly (Fact | number)[]): string | undefined {
-      const judge = new LeaseRules({ ends: 'reported' });
+      const rules = new LeaseRules({ ends: 'reported' });
       let atMillis = 0;
       for (const one of facts) {
         if (typeof one === 'number') atMillis += one;
         else {
-          const found = judge.observe({ ...one, atMillis });
+          const found = rules.observe({ ...one, atMillis });
           if (found !== undefined) return found.message;
         }
       }
-      return judge.finish(atMillis)?.message;
+      return rules.finish(atMillis)?.message;
     }
 
     it('accepts normal lease lifecycles', () => {

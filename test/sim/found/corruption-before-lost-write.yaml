@@ -1,6 +1,6 @@
 # A bug in the simulator, found by swarm seed 604667. After a write that a crash later lost, disk faults could
 # corrupt the preceding acknowledged write, and the WAL mistook the damage for a torn tail.
-name: harmed-before-lost-write
+name: corruption-before-lost-write
 cluster: { store: 3, release: older, tick: 100ms, segment-bytes: 1315, backend-commit: 5s }
 workload:
   {
