@@ -1,203 +1,206 @@
-import { readFileSync, readdirSync } from 'node:fs';
-import { dirname, join, relative, resolve, sep } from 'node:path';
-import { describe, expect, it } from 'vitest';
-
 /**
- * The house rules that a machine can check: who may import whom, and what may not be touched above
- * platform/. Each failure says what to do instead. `import type` counts as an import.
+ * Enforces the import rules of docs/design/architecture.md and the deterministic boundary. `import type`
+ * counts as an import.
  */
+import { readFileSync, readdirSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { describe, expect, it } from 'vitest';
 
 const root = resolve(import.meta.dirname, '..');
 
-/** Folder → the folders it may import from (itself and base/ are always allowed). */
-const allowed: Readonly<Record<string, readonly string[] | 'everything'>> = {
+const inSrc = (names: string) => names.split(' ').map((name) => `src/${name}`);
+
+const components = inSrc(
+  'platform raft wal mvcc grpc etcd api apiserver client scheduler controllers kubelet proxy dns ' +
+    'network-policy linux streaming',
+);
+const hostAndBelow = [...components, ...inSrc('cluster host console platform/os kubelet/runtime/cri')];
+const allButCli = [...hostAndBelow, 'sim', 'sim/node', 'sim/live', 'bench/scheduling'];
+
+/** The layers that each layer may import, besides itself and src/base. */
+const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'src/base': [],
   'src/platform': [],
-  'src/platform/os': ['src/platform', 'src/platform/browser', 'src/mvcc'],
-  'src/platform/browser': ['src/platform'],
+  'src/platform/os': inSrc('platform platform/browser mvcc'),
+  'src/platform/browser': inSrc('platform'),
   'src/page': [],
-  'src/console': [
-    'src/page',
-    'src/scheduler',
-    'src/client',
-    'src/api',
-    'src/platform',
-    'src/platform/browser',
-  ],
+  'src/console': inSrc('page scheduler client api platform platform/browser'),
   'src/raft': [],
   'src/mvcc': [],
   'src/api': [],
-  'src/wal': ['src/platform'],
-  'src/grpc': ['src/platform'],
-  'src/etcd': ['src/raft', 'src/wal', 'src/mvcc', 'src/grpc', 'src/platform'],
-  'src/streaming': ['src/platform'],
-  'src/apiserver': ['src/etcd', 'src/api', 'src/streaming', 'src/platform'],
-  'src/client': ['src/api', 'src/platform'],
-  'src/scheduler': ['src/client', 'src/api', 'src/platform'],
-  'src/controllers': ['src/client', 'src/api', 'src/platform'],
-  'src/linux': ['src/platform'],
-  'src/kubelet': ['src/client', 'src/api', 'src/grpc', 'src/streaming', 'src/linux', 'src/platform'],
-  'src/kubelet/runtime/cri': ['src/kubelet', 'src/grpc', 'src/streaming', 'src/platform'],
-  'src/proxy': ['src/client', 'src/api', 'src/linux', 'src/platform'],
-  'src/dns': ['src/client', 'src/api', 'src/platform'],
-  'src/network-policy': ['src/client', 'src/api', 'src/linux', 'src/platform'],
-  'src/cli': 'everything',
-  'src/host': 'everything',
-  'src/cluster': 'everything',
-  'src/tools': 'everything',
-  'sim/node': 'everything',
-  'sim/live': 'everything',
-  sim: [
-    'src/page',
-    'src/platform',
-    'src/raft',
-    'src/mvcc',
-    'src/api',
-    'src/wal',
-    'src/grpc',
-    'src/etcd',
-    'src/streaming',
-    'src/apiserver',
-    'src/client',
-    'src/scheduler',
-    'src/controllers',
-    'src/kubelet',
-    'src/proxy',
-  ],
-  bench: 'everything',
+  'src/wal': inSrc('platform'),
+  'src/grpc': inSrc('platform'),
+  'src/etcd': inSrc('raft wal mvcc grpc platform'),
+  'src/streaming': inSrc('platform'),
+  'src/apiserver': inSrc('etcd api streaming platform'),
+  'src/client': inSrc('api platform'),
+  'src/scheduler': inSrc('client api platform'),
+  'src/controllers': inSrc('client api platform'),
+  'src/linux': inSrc('platform'),
+  'src/kubelet': inSrc('client api grpc streaming linux platform'),
+  'src/kubelet/runtime/cri': inSrc('kubelet grpc streaming platform'),
+  'src/proxy': inSrc('client api linux platform'),
+  'src/dns': inSrc('client api platform'),
+  'src/network-policy': inSrc('client api linux platform'),
+  'src/cluster': components,
+  'src/host': hostAndBelow,
+  'src/cli': allButCli,
+  'src/tools': inSrc('host'),
+  sim: [...components, ...inSrc('cluster page')],
+  'sim/node': ['sim', ...inSrc('host platform')],
+  'sim/live': [...hostAndBelow, 'sim', 'sim/node'],
+  'bench/scheduling': ['sim', ...inSrc('scheduler client api platform')],
+  'bench/performance': allButCli,
 };
 
-/** Places that may import node:* modules and touch the real world. */
-const rim = new Set([
-  'src/platform/os',
-  'src/platform/browser',
-  'src/cli',
-  'src/host',
-  'src/cluster',
-  'src/tools',
+/** The layers that may use Node.js, the browser and any package directly. */
+const nondeterministicLayers = new Set([
+  ...inSrc('platform/os platform/browser host cli tools'),
   'sim/node',
   'sim/live',
-  'bench',
+  'bench/scheduling',
+  'bench/performance',
 ]);
 
-/** Packages a folder above the rim may use; each is pure or runs the same in both worlds. */
-const packages: Readonly<Record<string, readonly string[]>> = {
+/** The packages that deterministic layers may use. None of them performs I/O or reads a clock. */
+const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   'src/etcd': ['@noble/hashes', 'bcryptjs', 'msgpackr'],
   'src/api': ['@noble/hashes', 're2js', 'yaml'],
   'src/streaming': ['@noble/hashes', 'pako'],
-  // Answers to clients that accept nothing but YAML.
   'src/apiserver': ['@noble/hashes', 'yaml'],
-  // Signatures by the tokens of machines that join.
   'src/controllers': ['@noble/hashes'],
-  // Images are known by the digests of their parts.
   'src/kubelet': ['@noble/hashes'],
+  'src/cluster': ['yaml'],
   sim: ['seedrandom', 'ajv', 'yaml'],
 };
 
-/** apiserver sees only the EtcdClient of etcd/, and what its interface is made of. */
-const etcdSeenByApiServer = new Set(['src/etcd/client/client.ts', 'src/etcd/errors.ts']);
+/** The only files of src/etcd that the API server may import. */
+const etcdClientFiles = new Set(['src/etcd/client/client.ts', 'src/etcd/errors.ts']);
 
+/** Code that deterministic layers must not contain, with the remedy. */
 const banned: readonly (readonly [RegExp, string])[] = [
   [/\bDate\.now\b|\bnew Date\(\)|(?<![.\w])Date\(\)/, 'use platform.clock'],
   [/\bMath\.random\b/, 'use platform.random'],
   [/(?<![.\w])(setTimeout|setInterval|setImmediate)\b/, 'use platform.clock.setTimer or sleep'],
-  [/\bprocess\./, 'the rim (cli/, platform/os) reads the process; take what you need as an option'],
+  [/\bprocess\./, 'pass the value in as an option'],
   [/\bperformance\.|\bcrypto\./, 'use platform.clock or platform.random'],
   [/\bBuffer\b/, 'use Uint8Array and base/bytes.ts'],
   [/\bconsole\./, 'use platform.logger'],
   [
-    // Time zones are the same everywhere when the locale is given.
+    // Intl.DateTimeFormat is deterministic if it is given a locale and a time zone.
     /\blocaleCompare\b|\bIntl\.(?!DateTimeFormat)|\.toLocale/,
-    'use compareStrings of base/order.ts: locales differ between hosts',
+    'use compareStrings from base/order.ts, because locales differ between hosts',
   ],
   [/\bWeakRef\b|\bFinalizationRegistry\b/, 'garbage collection has no defined order'],
-  [/\bexport default\b/, 'export a name'],
+  [/\bexport default\b/, 'use a named export'],
 ];
 
-function filesBelow(folder: string): string[] {
-  return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
+function sourcesBelow(directory: string): [string, string][] {
+  return readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts') && !name.endsWith('.d.ts'))
-    .map((name) => `${folder}/${name.split(sep).join('/')}`)
-    .toSorted();
+    .toSorted()
+    .map((name) => [`${directory}/${name}`, readFileSync(join(root, directory, name), 'utf8')]);
 }
 
-function folderOf(file: string): string {
-  const names = Object.keys(allowed).filter((folder) => file.startsWith(`${folder}/`));
-  return names.toSorted((a, b) => b.length - a.length)[0] ?? '';
+function layerOf(file: string): string {
+  const layers = Object.keys(allowedImports).filter((layer) => file.startsWith(`${layer}/`));
+  return layers.toSorted((a, b) => b.length - a.length)[0] ?? '';
 }
 
 function withoutComments(text: string): string {
   return text.replace(/\/\*[\s\S]*?\*\//g, '').replace(/(^|[^:'"`])\/\/.*$/gm, '$1');
 }
 
-function importsOf(text: string): string[] {
-  return [...text.matchAll(/(?:from\s+|import\s+|import\()\s*'([^']+)'/g)].map((match) => match[1]!);
+/** Returns the imported files, as paths from the repository's root, and the imported modules. */
+function importsOf(file: string, text: string) {
+  const matches = withoutComments(text).matchAll(/(?:\bfrom\s+|\bimport\s+|\bimport\()\s*'([^'\s]+)'/g);
+  const specifiers = [...matches].map((match) => match[1]!);
+  return {
+    files: specifiers.filter((name) => name.startsWith('.')).map((name) => join(dirname(file), name)),
+    modules: specifiers.filter((name) => !name.startsWith('.')),
+  };
 }
 
-export function problemsOf(file: string, text: string): string[] {
-  const folder = folderOf(file);
-  const rule = allowed[folder];
-  if (rule === undefined)
-    return [`${file} is in a folder that test/tidy.test.ts does not know: add it to the table`];
-  const problems: string[] = [];
-  const atRim = rim.has(folder);
-  const code = withoutComments(text);
-  for (const specifier of importsOf(code)) {
-    if (specifier.startsWith('.')) {
-      const target = relative(root, resolve(root, dirname(file), specifier))
-        .split(sep)
-        .join('/');
-      const targetFolder = folderOf(target);
-      if (targetFolder === folder || targetFolder === 'src/base' || rule === 'everything') continue;
-      if (!rule.includes(targetFolder)) {
-        problems.push(`${file} imports ${target}: ${folder} may only see ${['base', ...rule].join(', ')}`);
-      } else if (
-        folder === 'src/apiserver' &&
-        targetFolder === 'src/etcd' &&
-        !etcdSeenByApiServer.has(target)
-      ) {
-        problems.push(`${file} imports ${target}: the API server knows the store only as an EtcdClient`);
-      }
-    } else if (specifier.startsWith('node:')) {
-      if (!atRim)
-        problems.push(`${file} imports ${specifier}: only platform/os and cli may; take a Platform instead`);
-    } else if (
-      !atRim &&
-      !(packages[folder] ?? []).includes(
-        specifier
-          .split('/')
-          .slice(0, specifier.startsWith('@') ? 2 : 1)
-          .join('/'),
-      )
-    ) {
-      problems.push(
-        `${file} imports the package ${specifier}: add it to the table in test/tidy.test.ts with a reason`,
-      );
+function findViolations(file: string, text: string): string[] {
+  const layer = layerOf(file);
+  if (layer === '') return [`${file} is in no known layer: add its directory to allowedImports`];
+  const allowed = [layer, 'src/base', ...allowedImports[layer]!];
+  const { files, modules } = importsOf(file, text);
+  const violations: string[] = [];
+  for (const target of files) {
+    if (!allowed.includes(layerOf(target))) {
+      violations.push(`${file} imports ${target}, but may import only ${allowed.join(', ')}`);
+    } else if (layer === 'src/apiserver' && layerOf(target) === 'src/etcd' && !etcdClientFiles.has(target)) {
+      violations.push(`${file} imports ${target}, but may use the store only through EtcdClient`);
     }
   }
-  if (!atRim) {
-    for (const [pattern, remedy] of banned) {
-      const line = code.split('\n').find((candidate) => pattern.test(candidate));
-      if (line !== undefined) problems.push(`${file}: \`${line.trim()}\`: ${remedy}`);
+  if (nondeterministicLayers.has(layer)) return violations;
+  for (const module of modules) {
+    if (module.startsWith('node:')) {
+      violations.push(`${file} imports ${module}: use the Platform instead`);
+    } else if (!allowedPackages[layer]?.some((name) => `${module}/`.startsWith(`${name}/`))) {
+      violations.push(`${file} imports ${module}: if it is deterministic, add it to allowedPackages`);
     }
   }
-  return problems;
+  const lines = withoutComments(text).split('\n');
+  for (const [pattern, remedy] of banned) {
+    const line = lines.find((candidate) => pattern.test(candidate));
+    if (line !== undefined) violations.push(`${file}: \`${line.trim()}\`: ${remedy}`);
+  }
+  return violations;
 }
 
-describe('tidy', () => {
-  for (const file of [...filesBelow('src'), ...filesBelow('sim'), ...filesBelow('bench')]) {
-    it(file, () => {
-      expect(problemsOf(file, readFileSync(join(root, file), 'utf8'))).toEqual([]);
-    });
+/** Returns a path for each import that closes a cycle in a depth-first search. */
+function findCycles(sources: ReadonlyMap<string, string>): string[] {
+  const cycles: string[] = [];
+  const visited = new Set<string>();
+  function visit(file: string, path: readonly string[]): void {
+    if (path.includes(file)) cycles.push([...path.slice(path.indexOf(file)), file].join(' → '));
+    if (visited.has(file)) return;
+    visited.add(file);
+    for (const target of importsOf(file, sources.get(file) ?? '').files) visit(target, [...path, file]);
   }
+  for (const file of sources.keys()) visit(file, []);
+  return cycles;
+}
 
-  it('finds what is planted', () => {
-    expect(problemsOf('src/raft/planted.ts', "import { Store } from '../mvcc/store.ts';")).toHaveLength(1);
-    expect(problemsOf('src/raft/planted.ts', "import { readFile } from 'node:fs';")).toHaveLength(1);
-    expect(problemsOf('src/raft/planted.ts', 'const now = Date.now();')).toHaveLength(1);
-    expect(
-      problemsOf('src/apiserver/planted.ts', "import { Member } from '../etcd/member.ts';"),
-    ).toHaveLength(1);
-    expect(problemsOf('src/raft/planted.ts', '// Date.now() is mentioned only')).toEqual([]);
+describe('the sources', () => {
+  const sources = new Map(['src', 'sim', 'bench'].flatMap(sourcesBelow));
+
+  it('follow the import rules and the deterministic boundary', () => {
+    expect(sources.has('src/raft/raw-node.ts')).toBe(true);
+    expect([...sources].flatMap(([file, text]) => findViolations(file, text))).toEqual([]);
+  });
+
+  it('have no import cycles', () => {
+    expect(findCycles(sources)).toEqual([]);
+  });
+});
+
+describe('the checks', () => {
+  it.each([
+    ['src/raft/a.ts', "import { Store } from '../mvcc/store.ts';"],
+    ['src/raft/a.ts', "import { readFile } from 'node:fs';"],
+    ['src/raft/a.ts', "import { parse } from 'yaml';"],
+    ['src/raft/a.ts', 'const now = Date.now();'],
+    ['src/apiserver/a.ts', "import { Member } from '../etcd/member/member.ts';"],
+    ['src/cluster/a.ts', "import type { Config } from '../host/files/config-file.ts';"],
+    ['src/host/a.ts', "const { flags } = await import('../cli/flags/flag.ts');"],
+    ['sim/core/a.ts', "import { Relay } from '../live/relay.ts';"],
+    ['src/unknown/a.ts', ''],
+  ])('reject %s with: %s', (file, text) => {
+    expect(findViolations(file, text)).toHaveLength(1);
+  });
+
+  it('ignore comments', () => {
+    expect(findViolations('src/raft/a.ts', '// Date.now() is only mentioned here.')).toEqual([]);
+  });
+
+  it('find a cycle of type imports', () => {
+    const sources = new Map([
+      ['src/a.ts', "import type { B } from './b.ts';"],
+      ['src/b.ts', "import type { A } from './a.ts';"],
+    ]);
+    expect(findCycles(sources)).toEqual(['src/a.ts → src/b.ts → src/a.ts']);
   });
 });
