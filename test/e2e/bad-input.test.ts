@@ -199,14 +199,14 @@ describe.concurrent('scenarios', () => {
   const scenario = readFileSync(join(scenarios, 'leader-crash.yaml'), 'utf8');
   const lineOf = (text: string): number => scenario.slice(0, scenario.indexOf(text)).split('\n').length;
   const cases: readonly (readonly [what: string, from: string, to: string, sentence: RegExp])[] = [
-    ['an unknown key', 'duration:', 'extra: 1\nduration:', /unknown key extra .*allowed are name, about/],
-    ['an unknown action', 'crash: leader', 'crush: leader', /unknown key crush .*allowed are .*crash/],
-    ['an unknown checker', '- linearizable', '- linear', /is "linear"; allowed are .*linearizable/],
+    ['an unknown key', 'duration:', 'extra: 1\nduration:', /unknown key extra .*expected one of name, about/],
+    ['an unknown action', 'crash: leader', 'crush: leader', /unknown key crush .*expected one of .*crash/],
+    ['an unknown checker', '- linearizable', '- linear', /is "linear"; expected one of .*linearizable/],
     [
       'a wrong type',
       'servers: 3',
       'servers: many',
-      /cluster\.servers is "many"; write a whole number from 1 to 9/,
+      /cluster\.servers is "many"; expected an integer from 1 to 9/,
     ],
     ['a missing manifest', 'manifests/hello.yaml', 'nope.yaml', /cannot read nope\.yaml: it does not exist/],
     ['malformed YAML', '{rc: hello,', '{rc: hello', /:\d+: not valid YAML .*comma between two keys/],

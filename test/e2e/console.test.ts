@@ -147,7 +147,7 @@ describe('the console', requires('chromium'), () => {
     await page.waitForSelector('#token');
     expect(await page.textContent('body')).not.toContain('node-a');
     await enter(page, 'nonsense');
-    await page.waitForSelector('text=The server does not know this token');
+    await page.waitForSelector('text=This token is invalid or has expired');
     expect(await page.context().cookies()).toEqual([]);
   });
 
@@ -212,7 +212,7 @@ describe('the console', requires('chromium'), () => {
     });
     const page = await open();
     await enter(page, status.token);
-    await page.waitForSelector('text=/This token may not see: .*nodes/');
+    await page.waitForSelector('text=/This token is not allowed to read: .*nodes/');
     expect(await page.textContent('body')).not.toContain('web-1');
   });
 });

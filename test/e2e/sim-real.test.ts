@@ -57,7 +57,7 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
     expect(verdict).toBe('failed');
     expect(violations[0]).toMatchObject({
       checker: 'no-lost-ack',
-      message: expect.stringContaining('which does not hold it') as string,
+      message: expect.stringContaining('but that revision has no') as string,
     });
   });
 
@@ -93,7 +93,7 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
     expect(violations).toEqual([
       expect.objectContaining({
         checker: 'scenario',
-        message: expect.stringContaining('s.yaml:7: pause: there is no leader at this moment') as string,
+        message: expect.stringContaining('s.yaml:7: pause: no host currently has the role leader') as string,
       }),
     ]);
   });

@@ -135,7 +135,7 @@ describe('the simulation viewer', requires('chromium'), () => {
     const page = await open(view(hopeless, 1));
     expect(await page.textContent('#verdict')).toBe('failed');
     expect(await page.textContent('.violation')).toMatch(
-      /scenario at [\d.]+ s.*did not come true within 1000 ms/,
+      /scenario at [\d.]+ s.*condition was not met within 1000 ms/,
     );
     expect(readFileSync(join(directory, 'hopeless.html'), 'utf8')).toContain('<!doctype html>');
   });

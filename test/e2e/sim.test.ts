@@ -75,7 +75,7 @@ describe('drydock sim', () => {
     const { stdout, code } = await run([file('failing.yaml'), '--seeds', '4..5']);
     expect(code).toBe(1);
     expect(stdout).toContain('0 of 2 seeds passed');
-    expect(stdout).toMatch(/violated {3}pods-running at 2\.\d{3} s: 0 pods run of 1 wanted/);
+    expect(stdout).toMatch(/violated {3}pods-running at 2\.\d{3} s: 0 of 1 pods are running/);
     for (const seed of [4, 5]) {
       expect(stdout).toMatch(
         new RegExp(`reproduce: node \\S*drydock\\.js sim \\S*failing\\.yaml --seed ${seed};`),
@@ -87,7 +87,7 @@ describe('drydock sim', () => {
     for (const [args, message] of [
       [
         [file('typo.yaml')],
-        /typo\.yaml:3: unknown key agnets in cluster; allowed are store, servers, spares, agents/,
+        /typo\.yaml:3: unknown key agnets in cluster; expected one of store, servers, spares, agents/,
       ],
       [
         [file('gone.yaml')],
