@@ -34,7 +34,7 @@ const kept = 50;
  */
 const program = `
 import { writeSync } from 'node:fs';
-import { LmdbBackends } from ${JSON.stringify(pathToFileURL(join(build, 'platform/os/lmdb-backend.js')).href)};
+import { LmdbBackends } from ${JSON.stringify(pathToFileURL(join(build, 'platform/os/disk/lmdb-backend.js')).href)};
 const report = (message) => writeSync(1, JSON.stringify(message) + '\\n');
 const backend = await new LmdbBackends({ commitMillis: 1 }).open(process.argv[1]);
 void backend.failed.then((error) => report({ failed: error.message }));
