@@ -22,8 +22,8 @@ export const reset: PortableAction = {
   roles: (value) => selectorRoles(value as PathSelector),
   check: (value) => validateSelector(value as PathSelector),
   real: {
-    problem: (_value, place) =>
-      place === 'relays'
+    problem: (_value, deployment) =>
+      deployment === 'relays'
         ? undefined
         : 'resets connections, which the switch between test hosts does not support; use `cut`',
   },

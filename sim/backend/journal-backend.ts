@@ -2,8 +2,8 @@
  * The simulator's Backend. It holds all data in memory and journals every step (one commit) to the platform's
  * disk.
  *
- * It replaces platform/os/disk/lmdb-backend.ts in the simulator and in crash tests. The journal is a Wal, which
- * provides the framing, checksums, torn-write recovery and file naming.
+ * It replaces platform/os/disk/lmdb-backend.ts in the simulator and in crash tests. The journal is a Wal,
+ * which provides the framing, checksums, torn-write recovery and file naming.
  *
  * Invariants:
  * - J1: Each journal record is one step and a sync covers whole records, so a crash loses only a suffix of

@@ -10,7 +10,7 @@ type Versions = { readonly revision: number; readonly version: number | undefine
  */
 export class ApiConsistent implements Checker {
   readonly name = 'api-consistent';
-  readonly factTypes: readonly FactType[] = ['object-changed', 'api-wrote', 'api-asked', 'api-seen'];
+  readonly factTypes: readonly FactType[] = ['object-changed', 'api-wrote', 'api-list-started', 'api-seen'];
   /** Keyed by `namespace/name`. */
   readonly #maps = new Map<string, Versions>();
   #newestWrite = 0;
@@ -32,7 +32,7 @@ export class ApiConsistent implements Checker {
       case 'api-wrote':
         this.#newestWrite = Math.max(this.#newestWrite, observation.revision);
         return undefined;
-      case 'api-asked':
+      case 'api-list-started':
         this.#bounds.set(observation.client, observation.atLeast ?? this.#newestWrite);
         return undefined;
       case 'api-seen': {

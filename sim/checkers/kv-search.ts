@@ -200,8 +200,8 @@ export function modelOf(keys: readonly string[]): SequentialModel<SearchState, S
       const { operation, outcome } = searched.call;
       const lease = operation.type === 'put' ? operation.lease : undefined;
       if (lease !== undefined && state.hasEnded(lease)) return outcome.type === 'unknown' ? state : undefined;
-      const { response: answer, writes } = effectOf(state, operation);
-      if (outcome.type !== 'unknown' && checkResponse(answer, searched.call, false) !== undefined)
+      const { response, writes } = effectOf(state, operation);
+      if (outcome.type !== 'unknown' && checkResponse(response, searched.call, false) !== undefined)
         return undefined;
       return state.with(
         writes.map(({ key, value }) => ({ key, held: value === undefined ? undefined : { value, lease } })),

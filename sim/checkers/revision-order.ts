@@ -70,13 +70,13 @@ interface OrderedCall {
 
 /** Replays all revisions in order, and checks each call's response against the state at its revision. */
 function checkReplay(calls: readonly KvCall[], history: WritesByRevision | undefined): string | undefined {
-  const placed: OrderedCall[] = [];
+  const ordered: OrderedCall[] = [];
   for (const call of calls) {
     const revision = revisionOf(call);
     if (revision !== undefined)
-      placed.push({ call, revision: observedRevision(call, revision), writes: wrote(call) });
+      ordered.push({ call, revision: observedRevision(call, revision), writes: wrote(call) });
   }
-  placed.sort((a, b) => a.revision - b.revision || Number(b.writes) - Number(a.writes));
+  ordered.sort((a, b) => a.revision - b.revision || Number(b.writes) - Number(a.writes));
   const seen = history === undefined ? seenByReads(calls) : undefined;
   const known = [...(history ?? seen)!.keys()].toSorted((a, b) => a - b);
   const state = new KvReplay();
@@ -87,27 +87,29 @@ function checkReplay(calls: readonly KvCall[], history: WritesByRevision | undef
     }
   };
   let writer: OrderedCall | undefined;
-  for (const one of placed) {
-    const { call, revision: place, writes } = one;
+  for (const one of ordered) {
+    const { call, revision: stateRevision, writes } = one;
     if (!writes) {
-      replayUpTo(place);
+      replayUpTo(stateRevision);
       const problem = checkResponse(effectOf(state, call.operation).response, call, true);
-      if (problem !== undefined) return `${describeCall(call)} read revision ${place}, but ${problem}`;
+      if (problem !== undefined)
+        return `${describeCall(call)} read revision ${stateRevision}, but ${problem}`;
       continue;
     }
-    if (writer?.revision === place) {
-      return `${describeCall(writer.call)} and ${describeCall(call)} both created revision ${place}`;
+    if (writer?.revision === stateRevision) {
+      return `${describeCall(writer.call)} and ${describeCall(call)} both created revision ${stateRevision}`;
     }
     writer = one;
-    replayUpTo(place - 1);
-    const effect = effectOf(state, call.operation, place);
+    replayUpTo(stateRevision - 1);
+    const effect = effectOf(state, call.operation, stateRevision);
     const problem = checkResponse(effect.response, call, true);
-    if (problem !== undefined) return `${describeCall(call)} created revision ${place}, but ${problem}`;
-    if (history === undefined) state.apply(effect.writes, place);
+    if (problem !== undefined)
+      return `${describeCall(call)} created revision ${stateRevision}, but ${problem}`;
+    if (history === undefined) state.apply(effect.writes, stateRevision);
     else {
-      const difference = differenceOfWrites(effect.writes, history.get(place));
+      const difference = differenceOfWrites(effect.writes, history.get(stateRevision));
       if (difference !== undefined)
-        return `${describeCall(call)} returned revision ${place}, which ${difference}`;
+        return `${describeCall(call)} returned revision ${stateRevision}, which ${difference}`;
     }
   }
   return undefined;

@@ -1,4 +1,6 @@
-/** sim/cluster boots src/cluster on simulated hosts. differences.ts lists what differs from a real cluster. */
+/**
+ * sim/cluster boots src/cluster on simulated hosts. differences.ts lists what differs from a real cluster.
+ */
 
 import { UserError } from '../../src/base/user-error.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
@@ -76,7 +78,10 @@ export class Cluster {
     }
   }
 
-  /** Returns a client of all API servers that tries the one at index `first` first. Its host must have an identity. */
+  /**
+   * Returns a client of all API servers that tries the one at index `first` first. Its host must have an
+   * identity.
+   */
   apiClient(platform: Platform, userAgent: string, first = 0): ApiClient {
     return createApiClient(platform, {
       servers: apiAddressesFrom(this.servers, first % this.servers.length),
@@ -87,7 +92,10 @@ export class Cluster {
   }
 }
 
-/** Exits the host's process after a graceful shutdown or a UserError, as `drydock` does. Other errors fail the run. */
+/**
+ * Exits the host's process after a graceful shutdown or a UserError, as `drydock` does. Other errors fail the
+ * run.
+ */
 function asProcess(host: Host, main: HostMain): HostMain {
   return async (platform, signal) => {
     const { epoch } = host;

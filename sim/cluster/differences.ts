@@ -4,8 +4,9 @@ import { simulatedKeyRing } from '../core/simulated-key-ring.ts';
 /**
  * Everything that the simulator sets differently from a real cluster, with the reason.
  *
- * Simulated hosts run the same `startServer` and `startAgent` as real ones (src/cluster). The simulator takes each of
- * these values from here. Apart from them, it replaces only the Platform and applies the scenario's own settings.
+ * Simulated hosts run the same `startServer` and `startAgent` as real ones (src/cluster). The simulator takes
+ * each of these values from here. Apart from them, it replaces only the Platform and applies the scenario's
+ * own settings.
  */
 export const differences = {
   failover: {

@@ -123,7 +123,7 @@ export type ApiFact =
    * A client is about to list. It accepts any revision from `atLeast` on, or requires the newest if that is
    * undefined.
    */
-  | { readonly type: 'api-asked'; readonly client: string; readonly atLeast: number | undefined }
+  | { readonly type: 'api-list-started'; readonly client: string; readonly atLeast: number | undefined }
   /** A client's view after a list or a watch event: resourceVersions by name. */
   | {
       readonly type: 'api-seen';

@@ -100,7 +100,9 @@ export class StoreHosts implements MembershipControl {
     world.atlas.protect(this.hosts, (host) => this.#isKnownAsStarted(host));
   }
 
-  /** Whether every other intact member, running or not, has applied the publication of the member on `host`. */
+  /**
+   * Whether every other intact member, running or not, has applied the publication of the member on `host`.
+   */
   #isKnownAsStarted(host: Host): boolean {
     if (this.hasMembershipChanges) return false;
     return this.hosts.every((other) => {
@@ -191,7 +193,9 @@ export class StoreHosts implements MembershipControl {
     for (const host of this.hosts) this.member(host)?.checkInvariants();
   }
 
-  /** Returns the membership that the host's member is configured with. Undefined if the host has no member. */
+  /**
+   * Returns the membership that the host's member is configured with. Undefined if the host has no member.
+   */
   membershipAtBoot(host: Host): Pick<ServerSettings, 'clusterToken' | 'members' | 'hasJoined'> | undefined {
     const origin = this.#origins.get(host);
     if (origin === undefined) return undefined;
@@ -214,8 +218,8 @@ export class StoreHosts implements MembershipControl {
   }
 
   /**
-   * Starts the host's member with the scenario's settings on top of `base`, and serves it to clients. If the member cannot
-   * start, for example because its disk fails, kills the process and returns undefined.
+   * Starts the host's member with the scenario's settings on top of `base`, and serves it to clients. If the
+   * member cannot start, for example because its disk fails, kills the process and returns undefined.
    */
   async start(host: Host, platform: Platform, base: ServerMemberOptions): Promise<Member | undefined> {
     const { observer, settings, grpc = false } = this.#options;

@@ -80,23 +80,23 @@ export class Timeline<H extends TargetHost> {
     }
   }
 
-  async #awaitTrigger({ trigger: moment, line }: Step): Promise<void> {
+  async #awaitTrigger({ trigger, line }: Step): Promise<void> {
     const { world, conditions } = this.#options;
-    switch (moment.type) {
+    switch (trigger.type) {
       case 'after':
-        await this.#context.sleep(moment.millis);
+        await this.#context.sleep(trigger.millis);
         return;
       case 'at':
-        while (world.now < moment.millis) await this.#context.sleep(Math.max(1, moment.millis - world.now));
+        while (world.now < trigger.millis) await this.#context.sleep(Math.max(1, trigger.millis - world.now));
         return;
       case 'when': {
-        const deadline = world.now + moment.withinMillis;
-        while (!(await this.#holds(moment.condition))) {
+        const deadline = world.now + trigger.withinMillis;
+        while (!(await this.#holds(trigger.condition))) {
           if (world.now > deadline) {
-            const found = conditions.get(moment.condition)?.finish(world.now)?.message;
+            const found = conditions.get(trigger.condition)?.finish(world.now)?.message;
             throw this.#errorAt(
               line,
-              `the step's condition was not met within ${moment.withinMillis} ms${found === undefined ? '' : ` (${found})`}; increase \`within\`, or change the condition`,
+              `the step's condition was not met within ${trigger.withinMillis} ms${found === undefined ? '' : ` (${found})`}; increase \`within\`, or change the condition`,
             );
           }
           await this.#context.sleep(pollMillis);

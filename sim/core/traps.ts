@@ -26,7 +26,7 @@ type Holder = Record<string, unknown>;
 
 let depth = 0;
 let restoreAll: (() => void)[] = [];
-let runningHost: () => string = () => 'nobody';
+let runningHost: () => string = () => 'no host';
 
 /**
  * Installs the traps and returns a function that removes them. With nested calls, they stay installed until

@@ -4,7 +4,7 @@ import { probes } from './registry.ts';
 /** Runs all probes during one run. */
 export class Probes implements Checker {
   readonly name = 'probes';
-  readonly factTypes: readonly FactType[] = [...new Set(probes.flatMap(({ factTypes: sees }) => sees))];
+  readonly factTypes: readonly FactType[] = [...new Set(probes.flatMap(({ factTypes }) => factTypes))];
   readonly #detectors = probes.map((probe) => ({ name: probe.name, see: probe.begin() }));
   readonly #counts = new Map<string, number>();
 

@@ -181,8 +181,9 @@ function buildCluster(raw: RawCluster): ScenarioCluster {
 }
 
 /**
- * Returns the Raft timing of the scenario's `timing` profile, by default the one that `drydock server` ships with. If
- * the scenario sets only one of `tick` and `election-ticks`, the other comes from the `fast` profile.
+ * Returns the Raft timing of the scenario's `timing` profile, by default the one that `drydock server` ships
+ * with. If the scenario sets only one of `tick` and `election-ticks`, the other comes from the `fast`
+ * profile.
  */
 function raftTimingOf({
   tick,

@@ -156,9 +156,9 @@ class Simulation {
       ...scenario.expect.always.map((name) => checkers[name]()),
       ...boundCheckers(scenario.expect.bounds),
     ];
-    for (const { trigger: moment } of scenario.timeline) {
-      if (moment.type !== 'when' || moment.condition.type !== 'pods-running') continue;
-      this.#conditions.set(moment.condition, new PodsRunning(moment.condition.options));
+    for (const { trigger } of scenario.timeline) {
+      if (trigger.type !== 'when' || trigger.condition.type !== 'pods-running') continue;
+      this.#conditions.set(trigger.condition, new PodsRunning(trigger.condition.options));
     }
     this.#finals = scenario.expect.finally.map((expected) => this.#finalOf(expected));
     const observers = [...this.#conditions.values(), ...this.#finals, this.#probes, ...recorders].map(

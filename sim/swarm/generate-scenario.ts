@@ -130,7 +130,7 @@ function generateTimeline(
   const enabled = swarmFaults.filter(() => chooser.chance(share));
   // A member with a destroyed disk may never recover, so together with member removals the cluster could
   // legitimately lose quorum.
-  const chosen = enabled.filter(({ destroysData: destroys }) => !(membersChange && destroys === true));
+  const chosen = enabled.filter(({ destroysData }) => !(membersChange && destroysData === true));
   const steps = chosen.flatMap((fault) =>
     generateSteps(fault, streams, servers, meanPauseMillis * chosen.length),
   );

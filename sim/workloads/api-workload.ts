@@ -85,7 +85,7 @@ async function read(platform: Platform, context: WorkloadContext, pauseMillis: n
     await ignoreExpectedErrors(async () => {
       // Half of the lists only require the last seen resourceVersion, so they may be served from a cache.
       const atLeast = newest > 0 && random.float() < 0.5 ? newest : undefined;
-      bus.emit({ type: 'api-asked', client, atLeast });
+      bus.emit({ type: 'api-list-started', client, atLeast });
       const resourceVersion = atLeast === undefined ? {} : { resourceVersion: String(atLeast) };
       const { items, metadata } = await maps.list({ namespace, ...resourceVersion });
       const seen = new Map(items.map((map) => [map.metadata.name, Number(map.metadata.resourceVersion)]));

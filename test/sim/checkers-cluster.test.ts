@@ -237,7 +237,7 @@ describe('api-consistent', () => {
     revision,
     objects: new Map(Object.entries(objects)),
   });
-  const asked = (atLeast?: number): Fact => ({ type: 'api-asked', client: 'reader', atLeast });
+  const asked = (atLeast?: number): Fact => ({ type: 'api-list-started', client: 'reader', atLeast });
   const wrote = (revision: number): Fact => ({ type: 'api-wrote', client: 'writer', revision });
   const history = [map('a', 5), map('b', 6), map('a', 7, undefined, 'DELETED'), map('b', 8)];
   const check = (...facts: Fact[]): string | undefined =>

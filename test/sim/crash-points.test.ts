@@ -19,7 +19,7 @@ async function runUntilCrash(after: (platform: Platform, link: { send(message: u
   peer.boot(async ({ network }) => {
     await network.links.listen({ host: 'peer', port: 1 }, () => ({
       message: (message) => {
-        world.trace('heard', peer, String(message));
+        world.trace('received', peer, String(message));
         received.push(message);
       },
       closed: () => world.trace('closed', peer, ''),
@@ -46,12 +46,12 @@ async function runUntilCrash(after: (platform: Platform, link: { send(message: u
   world.schedule(500, 'restart', () => host.restart());
   const { failure } = await world.run({ forMillis: 5000 });
   expect(failure).toBeUndefined();
-  return { record: world.record(), heard: received, world, host };
+  return { record: world.record(), received, world, host };
 }
 
 describe('a crash point', () => {
   it('crashes the host exactly when it is reached for the nth time', async () => {
-    const { heard: received, world } = await runUntilCrash(() => {});
+    const { received, world } = await runUntilCrash(() => {});
     expect(received).toEqual([0, 1, 2]);
     expect(world.hits.count('crash-at-point')).toBe(1);
     expect(world.hits.points.get('wal.append.before-sync')).toBe(3);

@@ -31,7 +31,7 @@ describe('traps', () => {
   }
 
   it('allow formatting dates, and preserve instanceof', async () => {
-    const restore = setTraps(() => 'nobody');
+    const restore = setTraps(() => 'no host');
     try {
       const date = new Date(0);
       expect(date.toISOString()).toBe('1970-01-01T00:00:00.000Z');

@@ -15,9 +15,9 @@ export class LiveObjects {
 
   constructor({ timeline, expect }: Scenario) {
     this.conditions = new Map(
-      timeline.flatMap(({ trigger: moment }) =>
-        moment.type === 'when' && moment.condition.type === 'pods-running'
-          ? [[moment.condition, new PodsRunning(moment.condition.options)] as const]
+      timeline.flatMap(({ trigger }) =>
+        trigger.type === 'when' && trigger.condition.type === 'pods-running'
+          ? [[trigger.condition, new PodsRunning(trigger.condition.options)] as const]
           : [],
       ),
     );

@@ -1,7 +1,10 @@
 import { step, type SwarmFault } from '../fault.ts';
 import { restartSteps } from './host.ts';
 
-/** A member restarts with the same flags on an emptied disk. sim/core/fault-atlas.ts decides where that may happen. */
+/**
+ * A member restarts with the same flags on an emptied disk. sim/core/fault-atlas.ts decides where that may
+ * happen.
+ */
 export const lostDisk: SwarmFault = {
   name: 'lost disk',
   destroysData: true,
