@@ -293,7 +293,7 @@ class Page {
     this.#worker = worker;
     this.#status.textContent = `running ${what} …`;
     const failed = (error: string): void => {
-      this.#status.textContent = `${what} could not be run: ${error}`;
+      this.#status.textContent = `failed to run ${what}: ${error}`;
     };
     worker.onmessage = ({ data }: MessageEvent<RunResponse>) => {
       worker.terminate();

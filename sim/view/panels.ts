@@ -29,7 +29,7 @@ export function membersPanel(recording: Recording, at: number, colors: Colors): 
   });
   return section(
     'Members',
-    table('Members at this time', ['', 'is', 'term', 'last', 'commit', 'applied', 'rev'], rows),
+    table('Members at this time', ['', 'state', 'term', 'last', 'commit', 'applied', 'rev'], rows),
   );
 }
 
@@ -73,9 +73,9 @@ export function logsPanel(recording: Recording, at: number): HTMLElement {
 
 export function violationsPanel({ violations }: Recording): HTMLElement {
   if (violations.length === 0)
-    return section('Verdict', element('p', { className: 'note' }, 'Everything held.'));
+    return section('Verdict', element('p', { className: 'note' }, 'All checks passed.'));
   return section(
-    'Broken',
+    'Violations',
     ...violations.map(({ checker, atMillis, where, message }) =>
       element(
         'div',
@@ -127,7 +127,7 @@ export function cachesPanel({ caches }: Recording, at: number): HTMLElement | un
     version >= newest ? 'fresh' : `${newest - version} behind`,
     `${((at - since) / 1000).toFixed(1)} s ago`,
   ]);
-  return section('Views of the API', table('Informers', ['', 'version', '', 'moved'], rows));
+  return section('Informer caches', table('Informers', ['', 'version', '', 'moved'], rows));
 }
 
 /** Shows the pods on each node, and those that are unscheduled. */

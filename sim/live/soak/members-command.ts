@@ -48,17 +48,18 @@ export function addMembersCommand(program: Command): void {
     .addHelpText(
       'after',
       `
-What is checked after every cycle: no acknowledged write is lost or done twice, one without an answer is there once or not at
-all, every read and comparison was true at its revision, revisions never fall, watches tell each event once and in order, leases
-live as long as promised, and all members hold the same (HashKV).
+After every cycle it checks that no acknowledged write is lost or applied twice, that a write with an unknown
+outcome is applied at most once, that every read and comparison was correct at its revision, that revisions never
+decrease, that watches deliver each event once and in order, that leases last for their TTL, and that all members
+have the same HashKV.
+The same seed gives the same requests and kill times, but what a kill interrupts depends on the machine.
 
-A run with the same seed calls and kills the same way; the machine decides where that hits. When a promise is broken the exit code is 1,
-and the data, each member's log and soak.log stay. Wrong usage: 2.
+Exit codes: 0 all checks passed; 1 a check failed, and the data, the members' logs and soak.log are kept; 2 usage error.
 
 Examples:
   npm run soak                                     200 cycles of one member
-  npm run soak -- --members 3 --cycles 1000        an evening's worth
-  npm run soak -- --drydock $(which etcd)          the same for etcd`,
+  npm run soak -- --members 3 --cycles 1000        a long run of three members
+  npm run soak -- --drydock $(which etcd)          test etcd instead`,
     )
     .action(async (options: Options) => process.exit(await soakMembers(options)));
 }

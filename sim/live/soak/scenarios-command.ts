@@ -35,7 +35,7 @@ export function addScenariosCommand(program: Command): void {
     .addHelpText(
       'after',
       `
-Exit codes: 0 everything held with every seed; 1 something was broken, and it is told how to see it again; 2 wrong usage.
+Exit codes: 0 every seed passed; 1 a seed failed, and the output shows how to reproduce it; 2 usage error.
 
 Examples:
   npm run soak -- scenarios

@@ -32,10 +32,11 @@ export function addWeekCommand(program: Command): void {
     .addHelpText(
       'after',
       `
-Needs Linux, root, nftables and iproute2. What is checked: no acknowledged write is lost, histories are linearizable, watches have no
-gap, lists of the API are true, no pod is bound twice, and after every event all pods run again within three minutes.
+Requires Linux, root, nftables and iproute2. It checks that no acknowledged write is lost, that histories are
+linearizable, that watches have no gaps, that API lists are consistent, that no pod is bound twice, and that all
+pods run again within three minutes of each event.
 
-Exit codes: 0 everything held; 1 something was broken, and logs stay; 2 wrong usage, or this machine can have no test hosts.
+Exit codes: 0 all checks passed; 1 a check failed, and the logs are kept; 2 usage error, or no test hosts available.
 
 Examples:
   npm run soak -- week

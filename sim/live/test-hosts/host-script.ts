@@ -10,24 +10,24 @@ set -euo pipefail
 verb=$1 group=$2
 shift 2
 
-# The cgroup trees of this machine: FOLDER TYPE OPTIONS, one a line.
+# This machine's cgroup hierarchies, one per line: DIRECTORY TYPE OPTIONS.
 trees=$(grep -oE '\\S+ cgroup2? \\S+' /proc/mounts)
 
 case $verb in
 boot)
   name=$1 disk=$2
-  # Its own cgroups become what it sees as the whole tree: hosts that sweep theirs find nobody else's pods.
-  mkdir -p $(while read -r folder _; do echo "$folder/$group"; done <<<"$trees") "$disk"/{lib,log,units}
-  while read -r folder _ options; do
+  # The host sees its own cgroup as the root, so its cleanup cannot find the pods of other hosts.
+  mkdir -p $(while read -r directory _; do echo "$directory/$group"; done <<<"$trees") "$disk"/{lib,log,units}
+  while read -r directory _ options; do
     if [[ ,$options, == *,cpuset,* ]]; then
-      for own in "$folder/\${group%/*}" "$folder/$group"; do
+      for own in "$directory/\${group%/*}" "$directory/$group"; do
         for file in cpuset.cpus cpuset.mems; do echo "$(<"$own/../$file")" >"$own/$file"; done
       done
     fi
-    # A group counts as much as one process outside of any: all hosts together should count as several.
-    own="$folder/\${group%/*}"
+    # By default a cgroup has the CPU weight of one process. Give all hosts together that of several.
+    own="$directory/\${group%/*}"
     if [ -e "$own/cpu.shares" ]; then echo 16384 >"$own/cpu.shares"; elif [ -e "$own/cpu.weight" ]; then echo 1600 >"$own/cpu.weight"; fi
-    echo $$ >"$folder/$group/cgroup.procs"
+    echo $$ >"$directory/$group/cgroup.procs"
   done <<<"$trees"
   exec unshare --cgroup --net --mount --uts --ipc --pid --fork --kill-child --mount-proc --propagation private \\
     bash -c "$BASH_EXECUTION_STRING" host init "$group" "$name" "$disk"
@@ -35,7 +35,7 @@ boot)
 run)
   pid=$1
   shift
-  while read -r folder _; do echo $$ >"$folder/$group/cgroup.procs"; done <<<"$trees"
+  while read -r directory _; do echo $$ >"$directory/$group/cgroup.procs"; done <<<"$trees"
   exec nsenter -t "$pid" -C -m -u -i -n -p -- "$@"
   ;;
 esac
@@ -44,17 +44,17 @@ name=$1 disk=$2
 hostname "$name"
 mount -t sysfs sysfs /sys
 [[ $trees != */sys/fs/cgroup/* ]] || mount -t tmpfs -o mode=755 tmpfs /sys/fs/cgroup
-while read -r folder type options; do
-  [ -d "$folder" ] || mkdir "$folder"
-  # Of version 1's trees the options name the controllers, behind those that every mount has.
+while read -r directory type options; do
+  [ -d "$directory" ] || mkdir "$directory"
+  # In cgroup v1, the mount options other than the generic ones name the controllers.
   controllers=
   for option in \${options//,/ }; do
     case $option in rw | ro | relatime | no* | xattr | seclabel | release_agent=*) ;; *) controllers+=,$option ;; esac
   done
-  if [ "$type" = cgroup ]; then mount -t cgroup -o "\${controllers#,}" cgroup "$folder"; else mount -t cgroup2 cgroup2 "$folder"; fi
+  if [ "$type" = cgroup ]; then mount -t cgroup -o "\${controllers#,}" cgroup "$directory"; else mount -t cgroup2 cgroup2 "$directory"; fi
 done <<<"$trees"
 
-# What names a machine, and this start of it.
+# The identity of the machine and of this boot.
 [ -e "$disk/machine-id" ] || tr -d - </proc/sys/kernel/random/uuid >"$disk/machine-id"
 echo "$(</proc/sys/kernel/random/uuid)" >"$disk/boot-id"
 printf '127.0.0.1 localhost %s\\n' "$name" >"$disk/hosts"
@@ -75,6 +75,6 @@ for pod in $(grep -oE '/run/drydock/pods/[^/ ]+ ' /proc/mounts); do umount -n -l
 mount -t tmpfs -o mode=755 tmpfs /run
 
 echo ready
-# As pid 1 bash collects every process that has lost its parent.
+# As PID 1, bash reaps orphaned processes.
 while read -r _; do :; done
 `;

@@ -52,7 +52,7 @@ describe('the soak history checker', () => {
     // Revisions from an earlier cycle must be reported unchanged.
     history.compare('a member', [gone('a', 4), put('c', 'maybe', 5), gone('c', 6)], 3);
     expect(() => history.compare('a member', [gone('a', 4), put('c', 'maybe', 5)], 3)).toThrow(/revision 6/);
-    expect(() => history.compare('a watch', [gone('c', 6), gone('c', 6)], 5)).toThrow(/tells of revision 6/);
+    expect(() => history.compare('a watch', [gone('c', 6), gone('c', 6)], 5)).toThrow(/reports revision 6/);
   });
 
   it('detects a lost acknowledged write, at the end or in the middle', () => {
@@ -73,24 +73,28 @@ describe('the soak history checker', () => {
   it('detects changes that were applied twice, rejected or never requested', () => {
     const twice = historyOf([writing('a', '1'), unknown]);
     const again = put('a', '1', 3, { createRevision: 2, version: 2 });
-    expect(() => twice.extend([put('a', '1', 2), again], 3, never)).toThrow(/done twice/);
+    expect(() => twice.extend([put('a', '1', 2), again], 3, never)).toThrow(/applied twice/);
     const refused = historyOf([writing('a', '1'), { type: 'refused' }]);
-    expect(() => refused.extend([put('a', '1', 2)], 2, never)).toThrow(/done at revision 2/);
-    expect(() => new History().extend([put('a', '1', 2)], 2, never)).toThrow(/nobody wrote/);
+    expect(() => refused.extend([put('a', '1', 2)], 2, never)).toThrow(/applied at revision 2/);
+    expect(() => new History().extend([put('a', '1', 2)], 2, never)).toThrow(/no client wrote/);
     const deleted = historyOf([writing('a', '1'), written(2)]);
-    expect(() => deleted.extend([put('a', '1', 2), gone('a', 3)], 3, never)).toThrow(/nobody deleted/);
+    expect(() => deleted.extend([put('a', '1', 2), gone('a', 3)], 3, never)).toThrow(
+      /no client requested the deletion/,
+    );
   });
 
   it('detects a partial transaction', () => {
     const call: Call = { effects: [...writing('a', '1').effects, ...writing('b', '2').effects] };
-    expect(() => historyOf([call, unknown]).extend([put('a', '1', 2)], 2, never)).toThrow(/asked to be/);
+    expect(() => historyOf([call, unknown]).extend([put('a', '1', 2)], 2, never)).toThrow(
+      /but the request was/,
+    );
     historyOf([call, unknown]).extend([put('a', '1', 2), put('b', '2', 2)], 2, never);
   });
 
   it('detects stale reads and wrong comparisons', () => {
     const first = [writing('a', '1'), written(2)] as const;
     const stale = historyOf(first, [reading, { type: 'read', revision: 1, key: 'a' }]);
-    expect(() => stale.extend([put('a', '1', 2)], 2, never)).toThrow(/begun when 2 was known/);
+    expect(() => stale.extend([put('a', '1', 2)], 2, never)).toThrow(/started after 2 was known/);
     const wrong = historyOf(first, [reading, { type: 'read', revision: 2, key: 'a' }]);
     expect(() => wrong.extend([put('a', '1', 2)], 2, never)).toThrow(/at revision 2 a is 1/);
     const compare = { key: 'a', modRevision: 2 };
@@ -111,12 +115,12 @@ describe('the soak history checker', () => {
     const held = [put('a', '1', 2, { lease: 7n }), put('b', '2', 3, { lease: 7n })];
     const ended = [...held, gone('a', 4), gone('b', 4)];
     leased().extend(ended, 4, () => 1001);
-    expect(() => leased().extend(ended, 4, () => 900)).toThrow(/100 ms before its time/);
-    expect(() => leased().extend([...held, gone('a', 4)], 4, () => 1001)).toThrow(/revision 4 ends a/);
+    expect(() => leased().extend(ended, 4, () => 900)).toThrow(/expired 100 ms early/);
+    expect(() => leased().extend([...held, gone('a', 4)], 4, () => 1001)).toThrow(/revision 4 deletes a/);
     const revoked = leased();
     revoked.revoking(7n);
     revoked.revoked(7n);
-    expect(() => revoked.leaseAlive(7n)).toThrow(/was revoked/);
+    expect(() => revoked.leaseAlive(7n)).toThrow(/still exists after its revocation/);
     expect(() => revoked.extend(held, 3, () => 0)).toThrow(/outlives its lease/);
     expect(() => leased().leaseMissing(7n, 500)).toThrow(/not found 500 ms before/);
   });

@@ -62,7 +62,7 @@ describe('members that are killed while clients write', () => {
       writeFileSync(file, bytes.fill(0, Math.max(Math.floor(end * 0.6), 500)));
     };
     await expect(soak(options({ cycles: 5, basePort: 27_320, whileDown: loseTail }))).rejects.toThrow(
-      /ended by itself|was at revision|acknowledged at revision|is lost|tells of revision/,
+      /exited unexpectedly|went back from|acknowledged at revision|is lost|reports revision/,
     );
   }, 120_000);
 });
