@@ -3,15 +3,8 @@ import type { FaultHits } from '../core/fault-hits.ts';
 import type { Roles } from '../core/timeline.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Address } from '../../src/platform/network.ts';
-import type { MemberId } from '../../src/raft/types.ts';
-import type { MemberClient } from './member-client.ts';
+import type { RealMember } from './real-member.ts';
 import type { StoreView } from './store-view.ts';
-
-/** A member of a real store. */
-export interface RealMember extends TargetHost {
-  readonly id: MemberId;
-  readonly client: MemberClient;
-}
 
 /**
  * A cluster of real processes that a scenario runs on: members behind relays (relayed-cluster.ts), or servers
@@ -41,4 +34,17 @@ export interface LiveCluster extends FaultTarget, Roles<TargetHost> {
 /** Starts the host if it is down. */
 export function ensureUp(host: TargetHost): void {
   if (!host.isUp) host.restart();
+}
+
+export interface LiveClusterOptions {
+  readonly seed: number;
+  /** The program and leading arguments of drydock. */
+  readonly drydock: readonly string[];
+  /** The command that accepts etcd's flags, for scenarios with only a store. */
+  readonly etcd: readonly string[];
+  /** The directory for logs and data. */
+  readonly folder: string;
+  readonly onLog: (line: string) => void;
+  /** Called if a process exits unexpectedly. */
+  readonly onEnded: (name: string, how: string) => void;
 }

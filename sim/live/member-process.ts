@@ -8,7 +8,7 @@ import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { MemberId } from '../../src/raft/types.ts';
 import { MemberClient } from './member-client.ts';
-import type { RealMember } from './live-cluster.ts';
+import type { RealMember } from './real-member.ts';
 
 /** The number of log lines included in the report of an unexpected exit. */
 const lastLinesMax = 5;

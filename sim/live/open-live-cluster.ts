@@ -3,20 +3,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { TestHostCluster } from './test-host-cluster.ts';
 import { memberFlags } from './member-flags.ts';
 import { RelayedCluster } from './relayed-cluster.ts';
-import type { LiveCluster } from './live-cluster.ts';
-
-export interface LiveClusterOptions {
-  readonly seed: number;
-  /** The program and leading arguments of drydock. */
-  readonly drydock: readonly string[];
-  /** The command that accepts etcd's flags, for scenarios with only a store. */
-  readonly etcd: readonly string[];
-  /** The directory for logs and data. */
-  readonly folder: string;
-  readonly onLog: (line: string) => void;
-  /** Called if a process exits unexpectedly. */
-  readonly onEnded: (name: string, how: string) => void;
-}
+import type { LiveCluster, LiveClusterOptions } from './live-cluster.ts';
 
 /**
  * Prepares the environment for a scenario's cluster without starting it. `notes` lists the settings that have

@@ -27,7 +27,8 @@ import { performLive } from './perform-live.ts';
 import { RealActors } from './real-actors.ts';
 import { awaitFinals, awaitProgress, healCore, healAllHosts } from './real-liveness.ts';
 import { violationOf, type RealReport } from './real-report.ts';
-import type { RealMember, LiveCluster } from './live-cluster.ts';
+import type { LiveCluster } from './live-cluster.ts';
+import type { RealMember } from './real-member.ts';
 
 export interface RealOptions {
   readonly seed: number;

@@ -1,7 +1,7 @@
 import { assert } from '../../src/base/assert.ts';
 import { noMember, type MemberId } from '../../src/raft/types.ts';
 import type { Status } from './member-client.ts';
-import type { RealMember } from './live-cluster.ts';
+import type { RealMember } from './real-member.ts';
 
 const statusMillisMax = 500;
 

@@ -16,8 +16,8 @@ import { ClientHost } from './client-host.ts';
 import { ClusterHost, type ClusterHostOptions } from './cluster-host.ts';
 import { HostPath } from './host-path.ts';
 import { MemberClient } from './member-client.ts';
-import type { LiveClusterOptions } from './open-live-cluster.ts';
-import type { RealMember, LiveCluster } from './live-cluster.ts';
+import type { LiveCluster, LiveClusterOptions } from './live-cluster.ts';
+import type { RealMember } from './real-member.ts';
 import { StoreView } from './store-view.ts';
 import { RealTimeTarget } from './real-time-target.ts';
 

@@ -1,0 +1,9 @@
+import type { TargetHost } from '../actions/fault-target.ts';
+import type { MemberId } from '../../src/raft/types.ts';
+import type { MemberClient } from './member-client.ts';
+
+/** A member of a real store. */
+export interface RealMember extends TargetHost {
+  readonly id: MemberId;
+  readonly client: MemberClient;
+}
