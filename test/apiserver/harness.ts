@@ -1,4 +1,3 @@
-import { embeddedAdmission } from '../../src/apiserver/admission/admission.ts';
 import type { AdmissionOptions } from '../../src/apiserver/admission/admission.ts';
 import { simulatedKeyRing } from '../../sim/core/simulated-key-ring.ts';
 import { ApiServer } from '../../src/apiserver/api-server.ts';
@@ -19,6 +18,9 @@ export interface TestResponse {
   readonly text: string;
   readonly json: Json;
 }
+
+/** Disables ServiceAccount admission, because no controller creates the default service accounts here. */
+export const testAdmission: AdmissionOptions = { enable: ['NodeRestriction'], disable: ['ServiceAccount'] };
 
 export const admin: Identity = { user: 'admin', groups: ['system:masters'] };
 
@@ -55,7 +57,7 @@ export class Harness {
       tls: 'mutual',
       serviceAccounts: { keys: simulatedKeyRing, issuers: ['https://kubernetes.default.svc'] },
       serviceCidrs: options.serviceCidrs ?? ['10.96.0.0/16'],
-      admission: options.admission ?? embeddedAdmission,
+      admission: options.admission ?? testAdmission,
       announces: options.announces ?? false,
       ...(options.audit !== undefined && { audit: options.audit }),
       ...(options.storageMediaType !== undefined && { storageMediaType: options.storageMediaType }),

@@ -14,15 +14,6 @@ export interface AdmissionOptions {
   readonly podSecurity?: PodSecurityOptions | undefined;
 }
 
-/**
- * For simulation. Simulated containers never call the API, and a token for each pod would cost three more
- * watches and a request.
- */
-export const embeddedAdmission: AdmissionOptions = {
-  enable: ['NodeRestriction'],
-  disable: ['ServiceAccount'],
-};
-
 /** The chain of all enabled plugins. */
 export class Admission implements AdmissionChain {
   readonly #plugins: readonly AdmissionPlugin[];

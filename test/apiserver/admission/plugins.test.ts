@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { embeddedAdmission } from '../../../src/apiserver/admission/admission.ts';
 import { AuditPolicy } from '../../../src/apiserver/audit/audit-policy.ts';
-import { configMap, Harness, pod, pods } from '../harness.ts';
+import { configMap, Harness, pod, pods, testAdmission } from '../harness.ts';
 import type { Json } from '../harness.ts';
 
 const accounts = '/api/v1/namespaces/default/serviceaccounts';
@@ -346,7 +345,7 @@ describe('PodSecurity', () => {
       defaults: { enforce, audit: lax, warn: lax },
       exemptions: { namespaces: ['kube-system'], usernames: ['eve'], runtimeClasses: ['vm'] },
     };
-    const h = await Harness.start({ admission: { ...embeddedAdmission, podSecurity } });
+    const h = await Harness.start({ admission: { ...testAdmission, podSecurity } });
     await h.must('POST', '/api/v1/namespaces', namespace({ [`${label}/enforce`]: 'privileged' }));
     const runtimeClass = { apiVersion: 'node.k8s.io/v1', kind: 'RuntimeClass', metadata: { name: 'vm' } };
     await h.must('POST', '/apis/node.k8s.io/v1/runtimeclasses', { ...runtimeClass, handler: 'vm' });
