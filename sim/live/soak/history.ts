@@ -8,14 +8,14 @@ import { assert, must } from '../../../src/base/assert.ts';
  * names its revision. It is pure, with no clock and no I/O. The caller supplies the times.
  *
  * Invariants
- *   J1 An acknowledged write appears in the history exactly once, in full, at the revision of its response.
- *   J2 A write with an unknown outcome appears at most once, in full. A rejected write does not appear.
- *   J3 Every event was caused by a write, or by the end of a lease that was allowed to end.
- *   J4 A response is correct at its revision: the value read, the result of a comparison, the keys deleted.
- *   J5 A response's revision is not below any that was known when the call started, and a write's is above
- *   them.
- *   J6 A lease lives for as long as it was granted, and its keys are deleted with it in one revision.
- *   J7 The history never changes once it has been observed.
+ *   J1  An acknowledged write appears in the history exactly once, in full, at the revision of its response.
+ *   J2  A write with an unknown outcome appears at most once, in full. A rejected write does not appear.
+ *   J3  Every event was caused by a write, or by the end of a lease that was allowed to end.
+ *   J4  A response is correct at its revision: the value read, the result of a comparison, the keys deleted.
+ *   J5  A response's revision is not below any that was known when the call started, and a write's is above
+ *       them.
+ *   J6  A lease lives for as long as it was granted, and its keys are deleted with it in one revision.
+ *   J7  The history never changes once it has been observed.
  */
 
 /** A change of one key that a client requests. Values are unique, so they identify the writer. */

@@ -22,10 +22,10 @@ import { Member } from './member.ts';
  * machine. A failure keeps the data.
  *
  * Invariants
- *   S1 A member serves within a minute of its start, and exits only when it is killed.
- *   S2 The revision that a member reports never decreases, even across restarts.
- *   S3 Long-lived watches and new watches on each member deliver the same events, once and in order.
- *   S4 At the end of a cycle, all members have the same keys and the same HashKV.
+ *   S1  A member serves within a minute of its start, and exits only when it is killed.
+ *   S2  The revision that a member reports never decreases, even across restarts.
+ *   S3  Long-lived watches and new watches on each member deliver the same events, once and in order.
+ *   S4  At the end of a cycle, all members have the same keys and the same HashKV.
  */
 export interface SoakOptions {
   readonly seed: number | string;
