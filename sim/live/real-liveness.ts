@@ -4,7 +4,8 @@ import type { Violation } from '../cluster/observations.ts';
 import type { Expectations } from '../scenario/scenario.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { GrpcError, grpcCode } from '../../src/grpc/status.ts';
-import { ensureUp, type RealMember, type LiveCluster } from './live-cluster.ts';
+import { ensureUp, type LiveCluster } from './live-cluster.ts';
+import type { RealMember } from './real-member.ts';
 
 const key = encodeUtf8('/liveness');
 const value = encodeUtf8('progress');

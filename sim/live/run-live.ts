@@ -136,7 +136,7 @@ class LiveRun {
       await cluster.close();
       process.off('exit', killAll);
     }
-    this.#progress('judging');
+    this.#progress('checking');
     this.#check([...judges, ...boundCheckers(expect.bounds)]);
     const violations = this.#violations
       .map((violation) => ({ ...violation, message: cluster.view.withNames(violation.message) }))
