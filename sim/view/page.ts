@@ -281,7 +281,7 @@ class Page {
     const atMillis = this.#cursor;
     this.#startRun(
       { seed, without: [...this.#removed], fork: { atMillis, seed: forkSeed } },
-      `future ${forkSeed} from ${secondsText(atMillis)} on`,
+      `reseeded run ${forkSeed} from ${secondsText(atMillis)}`,
     );
   }
 

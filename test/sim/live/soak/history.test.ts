@@ -65,7 +65,7 @@ describe('the soak history checker', () => {
     );
     expect(() =>
       historyOf(...calls).extend([put('a', '2', 3, { createRevision: 3, version: 1 })], 3, never),
-    ).toThrow(/revision 2: it is lost/);
+    ).toThrow(/revision 2 has no events: it is lost/);
     const other = historyOf(...calls, [writing('a', 'other'), unknown]);
     expect(() => other.extend([put('a', 'other', 2)], 2, never)).toThrow(/is "put a other"/);
   });
