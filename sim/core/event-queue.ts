@@ -12,8 +12,8 @@ export interface Queued {
 /**
  * A binary min-heap ordered by (time, tie, sequence).
  *
- * This deliberately duplicates src/base/heap.ts with the comparison inlined. The loop compares more than ten
- * times per event, and calling a comparator each time would cost as much as the rest of the loop.
+ * This deliberately duplicates src/base/heap.ts with the comparison inlined. It is the simulator's hottest
+ * path: the loop compares more than ten times per event, and calling a comparator is measurably slower.
  */
 export class EventQueue<T extends Queued> {
   readonly #items: T[] = [];
