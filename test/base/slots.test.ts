@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { deferred } from '../../src/base/deferred.ts';
 import { Semaphore } from '../../src/base/semaphore.ts';
 
-describe('Slots', () => {
+describe('Semaphore', () => {
   it('lets so many go on at once, and the next begin when one has ended or failed', async () => {
     const slots = new Semaphore(2);
     const begun: number[] = [];
