@@ -129,7 +129,7 @@ export class NetworkCommands {
         environment: { PATH: searchPath, LC_ALL: 'C' },
         workingDirectory: '/',
         output,
-        talks: { drained() {} },
+        interactive: { drained() {} },
       });
     } catch (error) {
       if (!(error instanceof ProcessError) || error.code !== 'ENOENT') throw error;

@@ -22,6 +22,8 @@ import type { Network } from './network.ts';
 import type { Processes } from './processes.ts';
 import type { Random } from './random.ts';
 
+export type { Network };
+
 export interface Platform {
   /** The name of this host, which is unique in its cluster. */
   readonly hostname: string;

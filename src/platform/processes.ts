@@ -116,7 +116,7 @@ export interface ProcessSpec {
    * Makes the program interactive through `ChildProcess.pipes`. Otherwise stdin is empty and output has no
    * backpressure.
    */
-  readonly talks?: {
+  readonly interactive?: {
     /** Called when the program has consumed the written input. */
     drained(): void;
   };

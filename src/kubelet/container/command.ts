@@ -21,7 +21,7 @@ export async function runInContainer(
     if (kept.length > 0) chunks.push(kept);
   };
   try {
-    const options = { command, terminal: false, output, talks: { drained() {} } };
+    const options = { command, terminal: false, output, interactive: { drained() {} } };
     const child = await runtime.exec(containerId, options);
     child.pipes?.end();
     const finished = new AbortController();

@@ -16,7 +16,7 @@ export async function attachTo(
   const reader: OutputReader = { output: options.output, isBusy: false };
   log.tap.add(reader);
   const isWriter = options.input && handle.input !== undefined;
-  const input = isWriter ? await program.openInput(() => options.talks.drained()) : undefined;
+  const input = isWriter ? await program.openInput(() => options.interactive.drained()) : undefined;
   const endInput = (): void => {
     // With a TTY, stdin stays open so that a client can reattach, as kubectl expects and containerd does.
     if (handle.input === 'once' && handle.terminal !== true) input?.end();

@@ -322,13 +322,13 @@ export interface LogOptions {
   readonly limitBytes?: number;
 }
 
-export interface ExecOptions extends Required<Pick<ProcessSpec, 'output' | 'talks'>> {
+export interface ExecOptions extends Required<Pick<ProcessSpec, 'output' | 'interactive'>> {
   readonly command: readonly [string, ...string[]];
   /** Whether to allocate a TTY. */
   readonly terminal: boolean;
 }
 
-export interface AttachOptions extends Pick<ExecOptions, 'output' | 'talks'> {
+export interface AttachOptions extends Pick<ExecOptions, 'output' | 'interactive'> {
   /** Must match `ContainerConfig.terminal`. */
   readonly terminal: boolean;
   /** Whether the client sends input. */

@@ -106,7 +106,7 @@ export class CommandSession {
       output: (stream: OutputStream, bytes: Uint8Array) => {
         if (this.#streams.get(stream)?.write(bytes) === false) this.#child?.pipes?.pause();
       },
-      talks: { drained: () => this.connection.resume() },
+      interactive: { drained: () => this.connection.resume() },
     };
     const [program = '', ...rest] = command ?? [];
     const child =

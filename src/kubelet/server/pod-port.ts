@@ -71,7 +71,7 @@ async function connectInside(
       connected.resolve();
       if (payload.length > 0) events.data(payload);
     },
-    talks: { drained: () => events.drained() },
+    interactive: { drained: () => events.drained() },
   });
   await Promise.race([connected.promise, child.exited]);
   if (!isConnected) throw directError;

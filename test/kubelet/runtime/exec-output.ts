@@ -12,7 +12,7 @@ export async function execOutput(
     command,
     terminal,
     output: (stream, bytes) => void (output[stream] += Buffer.from(bytes).toString()),
-    talks: { drained() {} },
+    interactive: { drained() {} },
   });
   if (input !== undefined) {
     child.pipes!.write(Buffer.from(input));

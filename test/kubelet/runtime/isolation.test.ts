@@ -128,7 +128,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
             command,
             terminal: false,
             output: (_stream, bytes) => void (output += Buffer.from(bytes).toString()),
-            talks: { drained() {} },
+            interactive: { drained() {} },
           });
           return await child.exited;
         };
@@ -178,7 +178,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
         command: ['sh', '-c', 'cat; echo "$WORD $LD_DEBUG_OUTPUT"; hostname; grep CapEff /proc/self/status'],
         terminal: false,
         output: (_stream, bytes) => void (output += Buffer.from(bytes).toString()),
-        talks: { drained() {} },
+        interactive: { drained() {} },
       });
       child.pipes!.write(Buffer.from('in\n'));
       child.pipes!.end();
@@ -199,7 +199,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
         command: ['/bin/sh', '-c', script],
         terminal,
         output,
-        talks: { drained() {} },
+        interactive: { drained() {} },
       });
       await child.exited;
       return text.trim();

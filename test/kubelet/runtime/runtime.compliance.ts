@@ -643,7 +643,7 @@ async function exec(
     command,
     terminal,
     output: (stream, bytes) => void (text[stream] += decodeUtf8(bytes)),
-    talks: { drained: () => {} },
+    interactive: { drained: () => {} },
   });
   if (input !== '') program.pipes?.write(encodeUtf8(input));
   const { exitCode } = await program.exited;
@@ -656,7 +656,7 @@ async function attach(runtime: Runtime, id: string, terminal: boolean) {
     terminal,
     input: true,
     output: (stream, bytes) => void (text[stream] += decodeUtf8(bytes)),
-    talks: { drained: () => {} },
+    interactive: { drained: () => {} },
   });
   return { program, text };
 }

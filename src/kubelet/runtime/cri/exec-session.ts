@@ -39,7 +39,7 @@ export async function openExecSession(
   const exited = deferred<ExitStatus>();
   // Callers need not await the exit, so avoid an unhandled rejection.
   exited.promise.catch(() => {});
-  const { terminal, output, talks } = options;
+  const { terminal, output, interactive } = options;
   let connection: SpdyConnection | undefined;
   const headers = { connection: 'Upgrade', upgrade: 'SPDY/3.1', 'x-stream-protocol-version': streamProtocol };
   try {
@@ -50,7 +50,7 @@ export async function openExecSession(
       (stream) => {
         connection = new SpdyConnection(stream, 'client', {
           opened: () => ({ data: () => {}, ended: () => {}, broken: () => {} }),
-          drained: () => talks.drained(),
+          drained: () => interactive.drained(),
           closed: () => {
             exited.reject(
               new RuntimeError(

@@ -60,7 +60,7 @@ export class LayerTools {
           const room = Math.max(0, outputLengthsMax[stream] - output[stream].length);
           output[stream] += decodeUtf8(bytes.subarray(0, room));
         },
-        ...(input !== undefined && { talks: { drained: () => drained.resolve() } }),
+        ...(input !== undefined && { interactive: { drained: () => drained.resolve() } }),
       });
     } catch (error) {
       if (!(error instanceof ProcessError)) throw error;

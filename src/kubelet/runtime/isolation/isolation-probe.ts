@@ -84,7 +84,7 @@ async function readMarker(
     command: ['cat', 'marker'],
     terminal: false,
     output: (_stream, bytes) => void (output += decodeUtf8(bytes)),
-    talks: { drained() {} },
+    interactive: { drained() {} },
   });
   const { exitCode } = await child.exited;
   return output.trim() || `exit code ${exitCode} without output`;

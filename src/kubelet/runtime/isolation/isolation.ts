@@ -97,7 +97,7 @@ export interface ImageMount {
 }
 
 export interface PreparedContainer {
-  readonly launch: Omit<LaunchSpec, 'folder'>;
+  readonly launch: Pick<LaunchSpec, 'command' | 'environment' | 'workingDirectory' | 'prepares' | 'hasInput'>;
   readonly place: ContainerHandle;
 }
 

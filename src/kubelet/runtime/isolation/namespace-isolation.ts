@@ -152,7 +152,7 @@ export class NamespaceIsolation implements Isolation {
           firstOutput += decodeUtf8(bytes.subarray(0, startErrorLength));
         options.output(stream, bytes);
       },
-      talks: options.talks,
+      interactive: options.interactive,
     });
     const exited = child.exited.then((status) => {
       if (status.exitCode < 126 || !notStarted.test(firstOutput)) return status;

@@ -52,11 +52,17 @@ export class ProcessIsolation implements Isolation {
   }
 
   exec(place: ContainerHandle, _program: DetachedProcess, options: ExecOptions): Promise<ChildProcess> {
-    const { terminal, command, output, talks } = options;
+    const { terminal, command, output, interactive } = options;
     const { workingDirectory } = place;
     const environment = terminal ? { TERM: 'xterm', ...place.environment } : place.environment;
     const own = terminal ? inTerminal(command) : command;
-    return this.#platform.processes.spawn({ workingDirectory, environment, command: own, output, talks });
+    return this.#platform.processes.spawn({
+      workingDirectory,
+      environment,
+      command: own,
+      output,
+      interactive,
+    });
   }
 
   async signal(place: ContainerHandle, program: DetachedProcess, action: 'stop' | 'kill'): Promise<void> {

@@ -36,10 +36,10 @@ export class OsProcesses implements Processes {
         env: spec.environment,
         // Start a new session and process group, so that a signal to -pid also reaches descendants.
         detached: true,
-        stdio: [spec.talks === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
+        stdio: [spec.interactive === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
       }),
     ) as ChildProcessByStdio<Writable | null, Readable, Readable>;
-    const pipes = spec.talks && pipesOf(child, spec.talks.drained);
+    const pipes = spec.interactive && pipesOf(child, spec.interactive.drained);
     child.stdout.on('data', (bytes: Buffer) => spec.output('stdout', new Uint8Array(bytes)));
     child.stderr.on('data', (bytes: Buffer) => spec.output('stderr', new Uint8Array(bytes)));
     const exited = exitOf(child);
