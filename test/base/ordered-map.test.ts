@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { OrderedMap } from '../../src/base/ordered-map.ts';
 
-/** The same map as a sorted array. */
+/** A naive model of the map, as a sorted array. */
 class SortedArray {
   entries: [string, number][] = [];
 
@@ -43,7 +43,7 @@ function readLeaves(map: OrderedMap<number>, from: string, end: string): number[
   return values;
 }
 
-/** Notes the values of each leaf with it; returns how many leaves still had what was noted before. */
+/** Stores each leaf's values as its note. Returns how many leaves still had their previous note. */
 function note(map: OrderedMap<number>): number {
   let kept = 0;
   const leaf = map.scanLeaves('', '\uffff');
@@ -70,7 +70,7 @@ describe('OrderedMap', () => {
       fc.property(fc.nat(1500), fc.array(step, { maxLength: 60, size: 'max' }), (filled, steps) => {
         const map = new OrderedMap<number>();
         const model = new SortedArray();
-        // Enough for several leaves, in an order that is neither ascending nor random.
+        // Fill several leaves, in an order that is neither ascending nor random.
         for (let i = 0; i < filled; i++) map.set(String((i * 37) % 1000), i);
         for (let i = 0; i < filled; i++)
           if (i + 1000 >= filled) model.entries.push([String((i * 37) % 1000), i]);

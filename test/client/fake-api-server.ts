@@ -14,9 +14,9 @@ interface Change {
 }
 
 /**
- * The API server as a naive model: a map, a history, optimistic locking, merge patches, list and watch with
- * `fieldSelector` on one field, graceful deletion of bound pods and 410 for what is compacted. No
- * validation, no defaulting.
+ * A naive model of the API server. It supports optimistic locking, merge patches, list and watch with a
+ * `fieldSelector` on one field, graceful deletion of bound pods, and 410 for compacted history. It has no
+ * validation or defaulting.
  */
 export class FakeApiServer {
   readonly #objects = new Map<string, ApiObject>();
@@ -26,7 +26,7 @@ export class FakeApiServer {
   #uids = 0;
   #changed = deferred<void>();
   #watchEpoch = 0;
-  /** Called before each request; what it returns is answered instead. */
+  /** Called before each request. If it returns a response, that is sent instead. */
   intercept: (request: HttpServerRequest) => HttpResponse | undefined = () => undefined;
   /** `METHOD path` of every write, in order. */
   readonly writes: string[] = [];
@@ -42,7 +42,7 @@ export class FakeApiServer {
     return this.#revision;
   }
 
-  /** Objects of a collection by key order: `objects('/api/v1/pods')`. */
+  /** Returns the objects of a collection, such as `/api/v1/pods`, in key order. */
   objects<T extends ApiObject = ApiObject>(collection: string): T[] {
     return [...this.#objects]
       .filter(([path]) => parsePath(path).collection === collection)
@@ -54,7 +54,7 @@ export class FakeApiServer {
     return this.#objects.get(path) as T | undefined;
   }
 
-  /** Writes an object as an administrator would: the path is made from its own metadata. */
+  /** Stores an object directly, at the path derived from its metadata. */
   put<T extends ApiObject>(
     collection: string,
     object: { readonly metadata: Partial<ObjectMeta>; readonly [field: string]: unknown } | ApiObject,
@@ -80,13 +80,13 @@ export class FakeApiServer {
     this.#record('DELETED', path, this.#stamped(object));
   }
 
-  /** Watches and lists can no longer start before now. */
+  /** Discards the history, so that watches cannot start from an earlier revision. */
   compact(): void {
     this.#compacted = this.#revision;
     this.#history.length = 0;
   }
 
-  /** Ends every watch in an orderly way. */
+  /** Ends every watch cleanly. */
   endWatches(): void {
     this.#watchEpoch++;
     this.#wake();
@@ -141,7 +141,7 @@ export class FakeApiServer {
       return failure(409, 'Conflict', `${path}: another uid`);
     const after = subresource === 'status' ? { ...before, status: sent['status'] } : sent;
     const stored = this.#store(path, after as unknown as ApiObject);
-    // The last finalizer of an object being deleted is what it waited for.
+    // Finish the deletion once the last finalizer is removed.
     if (stored.metadata.deletionTimestamp !== undefined && !isFree(before) && isFree(stored))
       this.remove(path);
     return json(200, stored);
@@ -211,7 +211,7 @@ export class FakeApiServer {
           (change) => change.collection === collection && selects(change.event.object, namespace, query),
         )
         .map((change) => encodeUtf8(`${JSON.stringify(change.event)}\n`));
-      // Two chunks that cut through a line: framing must not depend on chunks.
+      // Split the data in the middle of a line, because framing must not depend on chunk boundaries.
       const bytes = lines.length === 0 ? undefined : concatBytes(lines);
       if (bytes !== undefined) {
         yield bytes.subarray(0, bytes.length >> 1);
@@ -247,7 +247,7 @@ export class FakeApiServer {
   }
 }
 
-/** What a garbage collector is to look after. */
+/** The resources that discovery reports, for the garbage collector. */
 const kinds = [
   ['', 'v1', 'Node', 'Cluster'],
   ['', 'v1', 'Pod', 'Namespaced'],
@@ -273,7 +273,7 @@ function discoveryOf(root: '/api' | '/apis'): Json {
   return { kind: 'APIGroupDiscoveryList', items };
 }
 
-/** Whether nothing holds the object back from going. */
+/** Reports whether the object has no finalizers. */
 function isFree(object: ApiObject): boolean {
   const spec = (object as ApiObject & { spec?: { finalizers?: readonly string[] } }).spec;
   const own = object.kind === 'Namespace' ? (spec?.finalizers ?? []) : [];
@@ -312,7 +312,7 @@ function parsePath(path: string): {
   };
 }
 
-/** RFC 7386. */
+/** Applies a JSON merge patch (RFC 7386). */
 function mergePatch(target: unknown, patch: unknown): unknown {
   if (patch === null || typeof patch !== 'object' || Array.isArray(patch)) return patch;
   const result: Json = typeof target === 'object' && !Array.isArray(target) ? { ...(target as Json) } : {};

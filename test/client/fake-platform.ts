@@ -15,7 +15,7 @@ import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { Random } from '../../src/platform/random.ts';
 
-/** Lets every promise that can go on go on. */
+/** Runs all pending promise callbacks. */
 export async function settle(): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve));
 }
@@ -26,7 +26,7 @@ interface Alarm {
   fire: (() => void) | undefined;
 }
 
-/** A clock that stands still until it is told to advance. */
+/** A clock that moves only when `advance` is called. */
 export class FakeClock implements Clock {
   readonly #alarms = new Heap<Alarm>(
     (a, b) => a.dueMillis < b.dueMillis || (a.dueMillis === b.dueMillis && a.order < b.order),
@@ -67,7 +67,7 @@ export class FakeClock implements Clock {
     });
   }
 
-  /** Fires what becomes due, in order, and lets its consequences settle before the next. */
+  /** Advances the time, firing due timers in order and settling promises after each. */
   async advance(millis: number): Promise<void> {
     await settle();
     const until = this.#nowMillis + millis;
@@ -86,7 +86,7 @@ export class FakeClock implements Clock {
   }
 }
 
-/** mulberry32: enough for tests, the same on every run. */
+/** A deterministic random number generator (mulberry32). */
 export class FakeRandom implements Random {
   #state: number;
 
@@ -110,7 +110,10 @@ export class FakeRandom implements Random {
   }
 }
 
-/** Servers by port. A port without one refuses; a port that is `silent` never answers. */
+/**
+ * In-memory HTTP servers by port. A port without a handler refuses connections, and a `silent` port never
+ * responds.
+ */
 export class FakeHttp implements Http {
   readonly handlers = new Map<number, HttpHandler>();
   readonly silent = new Set<number>();
@@ -133,7 +136,7 @@ export class FakeHttp implements Http {
     return { ...response, body: untilBroken(response.body, broken) };
   }
 
-  /** The host dies: what is open breaks, and new connections are refused. */
+  /** Kills a server, which breaks its open connections and refuses new ones. */
   kill(port: number): void {
     this.handlers.delete(port);
     this.breakConnections(port);
@@ -204,7 +207,7 @@ export interface FakePlatform extends Platform {
   readonly network: Platform['network'] & { readonly http: FakeHttp };
 }
 
-/** A host with a hand-driven clock and an in-memory network. Disk and processes are not there. */
+/** Creates a Platform with a manual clock and an in-memory network. It has no disk or processes. */
 export function createFakePlatform(
   options: { clock?: FakeClock; http?: FakeHttp; seed?: number } = {},
 ): FakePlatform {

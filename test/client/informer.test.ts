@@ -147,7 +147,8 @@ describe('an informer', () => {
     const running = informer.run(stop.signal);
     await clock.advance(10 * 60_000);
     const failures = platform.logger.lines.filter((line) => line === 'list or watch failed').length;
-    // 0.8 s doubling to 30 s, each with up to half taken off: between 10 min / 30 s and 10 min / 15 s + 6.
+    // Delays double from 0.8 s to 30 s, with up to half removed as jitter. That gives between 10 min / 30 s
+    // and 10 min / 15 s + 6 attempts.
     expect(failures).toBeGreaterThanOrEqual(20);
     expect(failures).toBeLessThanOrEqual(46);
     stop.abort();

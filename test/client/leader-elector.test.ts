@@ -10,7 +10,7 @@ import { createFakePlatform, FakeClock, FakeHttp, FakeRandom } from './fake-plat
 const path = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/scheduler';
 const timing = { leaseDurationMillis: 15_000, renewDeadlineMillis: 10_000, retryPeriodMillis: 2_000 };
 
-/** Candidates that share one clock and one server; each is connected by a port of its own. */
+/** Creates candidates that share one clock and one server, each through its own port. */
 function setup(identities: readonly string[], seed = 1) {
   const clock = new FakeClock();
   const http = new FakeHttp();
@@ -176,7 +176,7 @@ describe('LeaderElector', () => {
             if (kind === 'dead') http.kill(port);
             if (kind === 'heal') http.silent.delete(port);
             if (kind === 'heal') http.handlers.set(port, server.handle);
-            // The `run` above expects at every start that nobody else leads.
+            // `run` asserts on every start that there is no other leader.
             await clock.advance(millis);
           }
           for (const { port } of candidates) {

@@ -14,7 +14,7 @@ const settings = {
   metadata: { namespace: 'default', name: 'settings' },
 };
 
-/** `delays` returns how long a server that is otherwise healthy takes for a request. */
+/** `delays` returns how long an otherwise healthy server takes to handle a request. */
 function setup(ports, delays = (_request, _port) => 0) {
   const platform = createFakePlatform();
   const { clock } = platform;

@@ -70,7 +70,7 @@ describe('a conversation', () => {
     data(3, concatBytes([message('a'), message('bb'), message('').subarray(0, 3)]), false),
     data(3, concatBytes([message('').subarray(3), message('ccc')]), false),
     data(3, emptyBytes, true),
-    // A block over three frames, with padding and priority, between which nothing may come.
+    // A header block with padding and priority, split over three consecutive frames.
     frame(frameType.headers, flag.padded | flag.priority, 5, [
       2,
       0,
@@ -349,7 +349,8 @@ describe('flow control', () => {
     peer.wire.takes = false;
     for (let id = 1; id < 20_000; id += 2)
       peer.send(headers(id, '/t.T/Echo'), data(id, message('x'.repeat(100))));
-    // One write told us that the transport is full; then only refusals beyond the 4096 streams, until it is too much.
+    // After one write signals a full transport, only the resets beyond 4096 streams are sent, until their
+    // rate limit is hit.
     expect(peer.wire.bytes).toBeLessThan(200_000);
     expect(peer.answers().at(-1)).toMatch(/^goaway 11 /);
   });
@@ -391,7 +392,7 @@ describe('calls', () => {
   it('G4: bounds what unfinished requests take, and takes new ones when they are gone', () => {
     const peer = connect();
     peer.send(hello);
-    // All but the last byte of a message of 1 MiB each.
+    // Each stream sends all but the last bytes of a 1 MiB message.
     const part = concatBytes([Uint8Array.from([0, ...uint32(1_048_576)]), new Uint8Array(16_379)]);
     const begin = (id: number) => {
       peer.send(headers(id, '/t.T/Hold'), data(id, part, false));
