@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeBase64, encodeBase64 } from '../../src/base/base64.ts';
 
 describe('base64', () => {
-  it('writes what Node writes, and reads it in either alphabet, padded or not', () => {
+  it('encodes like Node, and decodes either alphabet with or without padding', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         const text = Buffer.from(bytes).toString('base64');
@@ -16,7 +16,7 @@ describe('base64', () => {
     );
   });
 
-  it('takes nothing else', () => {
+  it('rejects invalid input', () => {
     for (const text of [
       'a',
       'a=',

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 
 import { readAllBytes, isZero } from '../../src/base/bytes.ts';
 
-it('finds the one byte that is not zero, wherever the bytes begin and end', () => {
+it('isZero finds a single non-zero byte at any alignment', () => {
   fc.assert(
     fc.property(
       fc.nat(12),
@@ -21,7 +21,7 @@ it('finds the one byte that is not zero, wherever the bytes begin and end', () =
   );
 });
 
-it('gathers a body up to its bound, and lets go of one that goes on', async () => {
+it('readAllBytes reads up to its limit, and closes a longer body', async () => {
   let isLetGo = false;
   async function* counting(until: number): AsyncGenerator<Uint8Array> {
     try {

@@ -12,11 +12,11 @@ it.each([
   ['ReplicaController', 'ReplicationController'],
   ['chief', undefined],
   ['', undefined],
-])('%j was meant to be %j', (wrong, word) => {
+])('the nearest word to %j is %j', (wrong, word) => {
   expect(nearest(wrong, words)).toBe(word);
 });
 
-it('suggests in words', () => {
+it('formats a suggestion', () => {
   expect(suggestion('losst', words)).toBe('; did you mean lost?');
   expect(suggestion('chief', words)).toBe('');
 });

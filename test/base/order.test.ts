@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 
 import { compareStrings, sortStrings } from '../../src/base/order.ts';
 
-it('sorts few texts and many by their code units', () => {
+it('sorts short and long lists of strings by code unit', () => {
   fc.assert(
     fc.property(fc.array(fc.string({ unit: 'binary' }), { maxLength: 24, size: 'max' }), (texts) => {
       expect(sortStrings([...texts])).toEqual(texts.toSorted(compareStrings));

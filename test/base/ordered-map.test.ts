@@ -60,7 +60,7 @@ function note(map: OrderedMap<number>): number {
 const key = fc.integer({ min: 0, max: 999 }).map((n) => String(n));
 
 describe('OrderedMap', () => {
-  it('is a sorted array, whatever is done to it', () => {
+  it('matches a sorted array under any sequence of operations', () => {
     const step = fc.oneof(
       { weight: 3, arbitrary: fc.tuple(fc.constant('set'), key, key) },
       { weight: 2, arbitrary: fc.tuple(fc.constant('delete'), key, key) },
@@ -98,7 +98,7 @@ describe('OrderedMap', () => {
     );
   });
 
-  it('shrinks from three levels to nothing, in any direction', () => {
+  it('shrinks from three levels to empty in any deletion order', () => {
     const count = 6000;
     for (const order of [(i: number) => i, (i: number) => count - 1 - i, (i: number) => (i * 2741) % count]) {
       const map = new OrderedMap<number>();
@@ -114,7 +114,7 @@ describe('OrderedMap', () => {
     }
   });
 
-  it('forgets what is noted with a leaf when its entries change, and nothing else', () => {
+  it("clears a leaf's note only when that leaf's entries change", () => {
     const map = new OrderedMap<number>();
     for (let i = 0; i < 640; i++) map.set(String(i * 2).padStart(4, '0'), i);
     expect(note(map)).toBe(0);

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { SharedList } from '../../src/base/shared-list.ts';
 
 describe('SharedList', () => {
-  it('is a list, whoever appends to it meanwhile', () => {
+  it('behaves as a list, regardless of other appends', () => {
     const appends = fc.array(fc.tuple(fc.nat(5), fc.nat(7)), { maxLength: 200 });
     fc.assert(
       fc.property(appends, (steps) => {
@@ -23,7 +23,7 @@ describe('SharedList', () => {
     );
   });
 
-  it('is one list, with one array, for those who append the same', () => {
+  it('shares one list and one array among callers that append the same items', () => {
     const start = new SharedList<object>();
     const items = [{}, {}, {}];
     const lists = [start, start, start, start];
@@ -33,7 +33,7 @@ describe('SharedList', () => {
     expect(lists[0]!.items).toEqual(items);
   });
 
-  it('remembers a few continuations, and none that were to be forgotten', () => {
+  it('caches a few successors until they are cleared', () => {
     const start = new SharedList<number>();
     const one = start.append(1);
     expect(start.append(1)).toBe(one);

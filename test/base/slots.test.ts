@@ -4,7 +4,7 @@ import { deferred } from '../../src/base/deferred.ts';
 import { Semaphore } from '../../src/base/semaphore.ts';
 
 describe('Semaphore', () => {
-  it('lets so many go on at once, and the next begin when one has ended or failed', async () => {
+  it('limits concurrency, and starts the next task when one finishes or fails', async () => {
     const slots = new Semaphore(2);
     const begun: number[] = [];
     const works = Array.from({ length: 5 }, () => deferred<void>());

@@ -29,7 +29,7 @@ function setup() {
 }
 
 describe('EventRecorder', () => {
-  it('posts what it is told, cluster-scoped objects to `default`', async () => {
+  it('posts a recorded event, in `default` for a cluster-scoped object', async () => {
     const { recorder, posted } = setup();
     const stop = new AbortController();
     const running = recorder.run(stop.signal);
@@ -49,7 +49,7 @@ describe('EventRecorder', () => {
     await running;
   });
 
-  it('counts the same event instead of posting it again, and tells it anew once it has expired', async () => {
+  it('increments the count of a repeated event, and recreates it once it has expired', async () => {
     const { recorder, posted, server } = setup();
     const stop = new AbortController();
     void recorder.run(stop.signal);
@@ -63,7 +63,7 @@ describe('EventRecorder', () => {
     stop.abort();
   });
 
-  it('drops with a log line when the queue is full or the server refuses', async () => {
+  it('logs and drops an event when the queue is full or the server rejects it', async () => {
     const { platform, recorder, server, posted } = setup();
     const nodes = Array.from({ length: 1001 }, (_, i) => ({
       ...node,
@@ -79,7 +79,7 @@ describe('EventRecorder', () => {
     stop.abort();
   });
 
-  it('tells many that differ in their message alone together, and of one object no more than its budget', async () => {
+  it('aggregates events that differ only in their message, and rate-limits each object', async () => {
     const { platform, recorder, posted } = setup();
     const stop = new AbortController();
     void recorder.run(stop.signal);
@@ -97,7 +97,7 @@ describe('EventRecorder', () => {
     stop.abort();
   });
 
-  it('tries again when the server cannot be reached', async () => {
+  it('retries when the server is unreachable', async () => {
     const { platform, recorder, server, posted } = setup();
     platform.network.http.handlers.clear();
     const stop = new AbortController();

@@ -127,7 +127,8 @@ export class FakeHttp implements Http {
 
   async request(address: Address, request: HttpRequest, options: HttpRequestOptions): Promise<HttpResponse> {
     const handler = this.handlers.get(address.port);
-    if (handler === undefined) throw new NetworkError('ECONNREFUSED', `nobody listens on ${address.port}`);
+    if (handler === undefined)
+      throw new NetworkError('ECONNREFUSED', `connection refused on port ${address.port}`);
     this.requests.push(`${address.port} ${request.method} ${request.path}`);
     const broken = this.#breakable(address.port, options.signal);
     if (this.silent.has(address.port)) return broken;

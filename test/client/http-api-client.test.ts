@@ -83,14 +83,14 @@ describe('a resource client', () => {
     expect(server.objects('/api/v1/configmaps')).toEqual([]);
   });
 
-  it('gives the items of a list their type, which lists leave out', async () => {
+  it('sets apiVersion and kind on list items', async () => {
     const { client, server } = setup();
     server.put('/api/v1/configmaps', { metadata: { namespace: 'default', name: 'bare' } });
     const list = await client.resource(configMaps).list();
     expect(list.items.map(({ apiVersion, kind }) => [apiVersion, kind])).toEqual([['v1', 'ConfigMap']]);
   });
 
-  it('turns a Status into an ApiError, and anything else into one by its code', async () => {
+  it('converts a Status to an ApiError, and other error responses by their HTTP code', async () => {
     const { client, server } = setup();
     const missing = (await outcomeOf(client.resource(nodes).get('n1'))) as ApiError;
     expect(missing).toBeInstanceOf(ApiError);
@@ -106,7 +106,7 @@ describe('a resource client', () => {
 });
 
 describe('a watch', () => {
-  it('delivers events whole however the bytes are cut, and ends with its signal', async () => {
+  it('delivers whole events regardless of chunk boundaries, and ends when its signal aborts', async () => {
     const { client, server } = setup();
     const seen: string[] = [];
     const stop = new AbortController();
@@ -127,7 +127,7 @@ describe('a watch', () => {
     expect(seen).toEqual(['ADDED settings', 'MODIFIED settings', 'DELETED settings']);
   });
 
-  it('throws Expired when it starts before what the server remembers', async () => {
+  it('throws Expired when it starts from a compacted version', async () => {
     const { client, server } = setup();
     server.put('/api/v1/configmaps', { ...settings });
     server.compact();
@@ -135,7 +135,7 @@ describe('a watch', () => {
     expect(((await outcomeOf(next)) as ApiError).reason).toBe('Expired');
   });
 
-  it('is broken off when it hears nothing', async () => {
+  it('times out when it is idle', async () => {
     const { client, clock, server } = setup();
     const options = { resourceVersion: `${server.revision}` };
     const next = outcomeOf(client.resource(configMaps).watch(options)[Symbol.asyncIterator]().next());
@@ -145,14 +145,14 @@ describe('a watch', () => {
 });
 
 describe('several servers', () => {
-  it('stays with one that works', async () => {
+  it('stays with a server that works', async () => {
     const { client, http, server } = setup([1, 2]);
     server.put('/api/v1/nodes', { metadata: { name: 'n1' } });
     for (let i = 0; i < 3; i++) await client.resource(nodes).get('n1');
     expect(http.requests.every((request) => request.startsWith('1 '))).toBe(true);
   });
 
-  it('reads from the next at once when one is dead, and stays there', async () => {
+  it('immediately retries a read on the next server when one is dead, and stays there', async () => {
     const { client, http, server } = setup([1, 2]);
     server.put('/api/v1/nodes', { metadata: { name: 'n1' } });
     http.kill(1);
@@ -162,7 +162,7 @@ describe('several servers', () => {
     expect(http.requests).toEqual(['2 GET /api/v1/nodes/n1', '2 GET /api/v1/nodes/n1']);
   });
 
-  it('C1: does not send again what may have been sent', async () => {
+  it('does not resend a write that may have been received', async () => {
     const { client, http, clock } = setup([1, 2]);
     http.silent.add(1);
     const creating = outcomeOf(client.resource(configMaps).create(settings));
@@ -173,14 +173,14 @@ describe('several servers', () => {
     expect(http.requests.at(-1)).toMatch(/^2 POST/);
   });
 
-  it('C1: sends a write elsewhere when the connection was refused', async () => {
+  it('sends a write to the next server when the connection was refused', async () => {
     const { client, http } = setup([1, 2]);
     http.kill(1);
     await client.resource(configMaps).create(settings);
     expect(http.requests).toEqual(['2 POST /api/v1/namespaces/default/configmaps']);
   });
 
-  it('leaves a server that has lost its store, but keeps a write that it refused', async () => {
+  it('fails over from a server that has lost its store, without retrying the rejected write', async () => {
     const { client, http, server } = setup([1, 2]);
     server.put('/api/v1/nodes', { metadata: { name: 'n1' } });
     http.handlers.set(1, async () => failure(503, 'ServiceUnavailable', 'no leader'));
@@ -198,7 +198,7 @@ describe('several servers', () => {
     expect(withoutProbes(http.requests)).toHaveLength(3);
   });
 
-  it('breaks the watches of a server that stopped answering requests', async () => {
+  it('breaks the watches of a server that stopped responding', async () => {
     const { client, http, server, clock } = setup([1, 2]);
     const options = { resourceVersion: `${server.revision}` };
     const next = outcomeOf(client.resource(configMaps).watch(options)[Symbol.asyncIterator]().next());
@@ -210,7 +210,7 @@ describe('several servers', () => {
     expect(await next).toBeInstanceOf(NetworkError);
   });
 
-  it('moves on once when many requests fail together', async () => {
+  it('fails over only once when many requests fail together', async () => {
     const { client, http, server } = setup([1, 2, 3]);
     server.put('/api/v1/nodes', { metadata: { name: 'n1' } });
     http.kill(1);

@@ -31,7 +31,7 @@ function setup(seed = 1) {
 }
 
 describe('an informer', () => {
-  it('lists, follows, and tells its handlers', async () => {
+  it('lists, watches and notifies its handlers', async () => {
     const { platform, client, server, put } = setup();
     put('a', '1');
     const informer = createInformer(client, platform, configMaps);
@@ -56,7 +56,7 @@ describe('an informer', () => {
     await running;
   });
 
-  it('tells a late handler what is there', async () => {
+  it('replays the cache to a handler that is added late', async () => {
     const { platform, client, put } = setup();
     put('a');
     const informer = createInformer(client, platform, configMaps);
@@ -85,7 +85,7 @@ describe('an informer', () => {
     stop.abort();
   });
 
-  it('lists again after 410 and tells exactly what it missed, a namesake as deleted and added', async () => {
+  it('relists after a 410 and reports the missed changes, with a recreated object as deleted and added', async () => {
     const { platform, client, clock, http, server, put } = setup();
     for (const name of ['same', 'changed', 'gone', 'remade']) put(name, '1');
     const informer = createInformer(client, platform, configMaps);
@@ -112,7 +112,7 @@ describe('an informer', () => {
     stop.abort();
   });
 
-  it('C2: does not take a list that is older than what it has', async () => {
+  it('ignores a list that is older than its cache', async () => {
     const { platform, client, clock, http, server, put } = setup();
     const informer = createInformer(client, platform, configMaps);
     const stop = new AbortController();
@@ -139,7 +139,7 @@ describe('an informer', () => {
     stop.abort();
   });
 
-  it('backs off from a server that refuses, within bounds', async () => {
+  it('retries with bounded backoff while the server refuses connections', async () => {
     const { platform, client, clock, http } = setup();
     http.handlers.clear();
     const informer = createInformer(client, platform, configMaps);
@@ -155,14 +155,14 @@ describe('an informer', () => {
     await running;
   });
 
-  it('is shared by all who ask for the same selection', () => {
+  it('is shared by all callers with the same selection', () => {
     const { platform, client } = setup();
     const informers = new Informers(client, platform);
     expect(informers.get(configMaps)).toBe(informers.get(configMaps));
     expect(informers.get(configMaps, { namespace: 'a' })).not.toBe(informers.get(configMaps));
   });
 
-  it('equals the server in the end, whatever breaks on the way, and its handlers saw a consistent story', async () => {
+  it('converges with the server under any faults, and gives its handlers a consistent history', async () => {
     const names = ['a', 'b', 'c', 'd'] as const;
     const step = fc.oneof(
       {
@@ -228,7 +228,7 @@ describe('an informer', () => {
 });
 
 describe('listNamespace', () => {
-  it('is the slice of one namespace, not of those whose names begin alike', async () => {
+  it('returns one namespace, and not others that share its prefix', async () => {
     const { platform, client, server } = setup();
     for (const namespace of ['a', 'a-b', 'a.b', 'ab', 'b']) {
       server.put(collection, { kind: 'ConfigMap', metadata: { namespace, name: 'x' } });

@@ -56,7 +56,7 @@ function setup(identities: readonly string[], seed = 1) {
 }
 
 describe('LeaderElector', () => {
-  it('makes one of two candidates the leader, and renews', async () => {
+  it('elects one of two candidates, which keeps renewing', async () => {
     const { clock, server, history, candidates } = setup(['a', 'b']);
     for (const candidate of candidates) void candidate.run();
     await clock.advance(60_000);
@@ -68,7 +68,7 @@ describe('LeaderElector', () => {
     await clock.advance(1);
   });
 
-  it('gives the lease up when stopped, so that the next need not wait', async () => {
+  it('releases the lease when stopped, so that the next candidate need not wait', async () => {
     const { clock, server, history, candidates } = setup(['a', 'b']);
     for (const candidate of candidates) void candidate.run();
     await clock.advance(10_000);
@@ -80,7 +80,7 @@ describe('LeaderElector', () => {
     await clock.advance(1);
   });
 
-  it('gives the lease up although its last renewal was still under way', async () => {
+  it('releases the lease even if its last renewal was still in flight', async () => {
     const { clock, server, history, candidates } = setup(['a', 'b']);
     for (const candidate of candidates) void candidate.run();
     await clock.advance(10_000);
@@ -94,7 +94,7 @@ describe('LeaderElector', () => {
     await clock.advance(1);
   });
 
-  it('stops by itself at the renew deadline, before the other takes over', async () => {
+  it('stops leading at the renew deadline, before another candidate takes over', async () => {
     const { clock, http, history, candidates } = setup(['a', 'b']);
     for (const candidate of candidates) void candidate.run();
     await clock.advance(10_000);
@@ -107,7 +107,7 @@ describe('LeaderElector', () => {
     await clock.advance(1);
   });
 
-  it('judges a holder by its own clock: a renewTime from another world changes nothing', async () => {
+  it('times a holder by its own clock, ignoring the value of renewTime', async () => {
     const { clock, server, history, candidates } = setup(['a']);
     for (const renewTime of ['1970-01-01T00:00:00.000000Z', '2999-01-01T00:00:00.000000Z']) {
       server.put('/apis/coordination.k8s.io/v1/leases', {
@@ -124,7 +124,7 @@ describe('LeaderElector', () => {
     await clock.advance(1);
   });
 
-  it('survives a server that refuses for less than the deadline', async () => {
+  it('survives a server outage that is shorter than the deadline', async () => {
     const { clock, server, history, candidates } = setup(['a']);
     void candidates[0]!.run();
     await clock.advance(10_000);
@@ -137,7 +137,7 @@ describe('LeaderElector', () => {
     await clock.advance(1);
   });
 
-  it('stops at once when another holder is seen', async () => {
+  it('stops immediately when it observes another holder', async () => {
     const { clock, server, history, candidates } = setup(['a']);
     void candidates[0]!.run();
     await clock.advance(3_000);

@@ -78,7 +78,7 @@ describe('a slow API server', () => {
     expect(listing.outcome).toBe(outcome);
   });
 
-  it('loses the lease requests of a leader after half the renew deadline', async () => {
+  it("makes a leader's lease requests time out after half the renew deadline", async () => {
     let hangs = false;
     const { platform, clock, client, http } = setup([1, 2], ({ path }, port) =>
       hangs && port === 1 && path.includes('leases') ? 600_000 : 0,

@@ -6,14 +6,14 @@ import { WorkQueue } from '../../src/client/work-queue.ts';
 import { FakeClock, settle } from './fake-platform.ts';
 
 describe('WorkQueue', () => {
-  it('gives keys in the order of adding, each once', async () => {
+  it('returns each key once, in insertion order', async () => {
     const queue = new WorkQueue(new FakeClock());
     for (const key of ['a', 'b', 'a', 'c', 'b']) queue.add(key);
     expect([await queue.get(), await queue.get(), await queue.get()]).toEqual(['a', 'b', 'c']);
     expect(queue.length).toBe(0);
   });
 
-  it('C3: holds a key back while a worker has it', async () => {
+  it('holds a key back while a worker is processing it', async () => {
     const queue = new WorkQueue(new FakeClock());
     queue.add('a');
     expect(await queue.get()).toBe('a');
@@ -33,7 +33,7 @@ describe('WorkQueue', () => {
     expect(await taken).toBe('a');
   });
 
-  it('adds later, at the earliest of several times', async () => {
+  it('adds a delayed key at the earliest of its scheduled times', async () => {
     const clock = new FakeClock();
     const queue = new WorkQueue(clock);
     queue.addAfter('a', 100);
@@ -49,7 +49,7 @@ describe('WorkQueue', () => {
     expect(queue.length).toBe(0);
   });
 
-  it('doubles the delay of a key that fails, up to the bound, until it is forgotten', async () => {
+  it('doubles the delay of a failing key up to the maximum, until it is forgotten', async () => {
     const clock = new FakeClock();
     const queue = new WorkQueue(clock, { baseDelayMillis: 5, maxDelayMillis: 30 });
     const delays: number[] = [];
@@ -67,7 +67,7 @@ describe('WorkQueue', () => {
     expect(queue.failures('a')).toBe(0);
   });
 
-  it('sends the workers home at shutdown', async () => {
+  it('releases waiting workers at shutdown', async () => {
     const queue = new WorkQueue(new FakeClock());
     const waiting = queue.get();
     queue.shutDown();
@@ -76,11 +76,11 @@ describe('WorkQueue', () => {
     expect(await queue.get()).toBeUndefined();
   });
 
-  it('refuses to be told that a key is done which nobody has', () => {
+  it('throws if done is called for a key that is not being processed', () => {
     expect(() => new WorkQueue(new FakeClock()).done('a')).toThrow(AssertionError);
   });
 
-  it('C3 for any history: never two workers on a key, and no add is lost', async () => {
+  it('never gives a key to two workers or loses an add, for any history', async () => {
     const step = fc.oneof(
       fc.record({ do: fc.constant('add' as const), key: fc.constantFrom('a', 'b', 'c') }),
       fc.record({ do: fc.constant('later' as const), key: fc.constantFrom('a', 'b', 'c') }),

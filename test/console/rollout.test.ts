@@ -17,11 +17,11 @@ describe('a rollout', () => {
   const all = { observedGeneration: 2, replicas: 3, updatedReplicas: 3, availableReplicas: 3 };
 
   it.each<[string, NonNullable<Deployment['status']>, object, Rollout['state']]>([
-    ['all are new and serve', all, {}, 'done'],
-    ['its controller has not seen the change', { ...all, observedGeneration: 1 }, {}, 'moving'],
-    ['old pods are left', { ...all, replicas: 4 }, {}, 'moving'],
-    ['a new pod does not serve yet', { ...all, availableReplicas: 2 }, {}, 'moving'],
-    ['somebody stopped it', { ...all, updatedReplicas: 1 }, { paused: true }, 'paused'],
+    ['all pods are updated and available', all, {}, 'done'],
+    ['its controller has not observed the change', { ...all, observedGeneration: 1 }, {}, 'moving'],
+    ['old pods remain', { ...all, replicas: 4 }, {}, 'moving'],
+    ['a new pod is not available yet', { ...all, availableReplicas: 2 }, {}, 'moving'],
+    ['it is paused', { ...all, updatedReplicas: 1 }, { paused: true }, 'paused'],
     [
       'its deadline has passed',
       {

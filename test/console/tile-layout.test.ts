@@ -4,14 +4,14 @@ import { describe, expect, it } from 'vitest';
 import { cellAt, layOutTiles } from '../../src/console/tile-layout.ts';
 
 describe('the map', () => {
-  it('has names while there is room, and all thousand nodes on one screen', () => {
+  it('shows names while there is room, and fits 1000 nodes on one screen', () => {
     expect(layOutTiles(3, 12, 1400, 560)).toMatchObject({ cell: 26, title: 18 });
     const many = layOutTiles(1000, 16, 1400, 560);
     expect(many.title).toBe(0);
     expect(many.height).toBeLessThan(700);
   });
 
-  it('puts no tile on another, and every pod into its own', () => {
+  it('never overlaps tiles, and keeps every cell inside its tile', () => {
     assert(
       property(
         integer({ min: 1, max: 1500 }),

@@ -60,7 +60,7 @@ const ok = (id: number, text: string) => [
 const failed = (id: number, code: number, text: string) =>
   `${id} headers :status 200 content-type application/grpc grpc-status ${code} grpc-message ${text} end`;
 
-describe('a conversation', () => {
+describe('a client session', () => {
   const conversation = concatBytes([
     hello,
     headers(1, '/t.T/Echo'),
@@ -100,7 +100,7 @@ describe('a conversation', () => {
     return peer.answers();
   };
 
-  it('is answered', () => {
+  it('gets the expected responses', () => {
     const answers = whole();
     expect(answers).toEqual(
       expect.arrayContaining([
@@ -119,7 +119,7 @@ describe('a conversation', () => {
     expect(answers.some((line) => line.startsWith('goaway'))).toBe(false);
   });
 
-  it('G1: is the same however its bytes are cut', () => {
+  it('gets the same responses regardless of chunk boundaries', () => {
     const expected = whole();
     fc.assert(
       fc.property(
@@ -140,7 +140,7 @@ describe('a conversation', () => {
     expect(peer.answers()).toEqual(expected);
   });
 
-  it('G2: survives any damage', () => {
+  it('does not crash the server when it is corrupted', () => {
     fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(conversation.length - 1), fc.integer({ min: 0, max: 255 })), {
@@ -158,7 +158,7 @@ describe('a conversation', () => {
     );
   });
 
-  it('G2: survives noise', () => {
+  it('does not crash the server when it is random frames', () => {
     const noise = fc.array(
       fc
         .tuple(fc.nat(10), fc.nat(255), fc.nat(9), fc.uint8Array({ maxLength: 60 }))
@@ -193,7 +193,7 @@ describe('malformed frames', () => {
     ['HEADERS on an even stream', protocolError, [hello, headers(2, '/x')]],
     ['HEADERS on an older stream', streamClosed, [hello, headers(3, '/t.T/Hold'), open]],
     [
-      'HEADERS that are no HPACK',
+      'HEADERS with invalid HPACK',
       compressionError,
       [hello, frame(frameType.headers, flag.endHeaders, 1, [0x80])],
     ],
@@ -255,7 +255,7 @@ describe('malformed frames', () => {
       [hello, open, ...Array.from({ length: 1_200 }, () => data(1, emptyBytes, false))],
     ],
     [
-      'too long a header block',
+      'an oversized header block',
       enhanceYourCalm,
       [
         hello,
@@ -288,11 +288,7 @@ describe('malformed frames', () => {
       [open, frame(frameType.windowUpdate, 0, 1, uint32(2 ** 31 - 1))],
     ],
     ['PRIORITY of 4 bytes', frameSizeError, [open, frame(frameType.priority, 0, 1, new Uint8Array(4))]],
-    [
-      'a header that has no place in HTTP/2',
-      protocolError,
-      [headers(1, '/t.T/Hold', ['connection', 'close'])],
-    ],
+    ['a connection-specific header', protocolError, [headers(1, '/t.T/Hold', ['connection', 'close'])]],
     ['trailers that do not end the stream', protocolError, [open, headers(1, '/t.T/Hold')]],
   ] as const)('%s resets the stream with code %i', (_name, code, parts) => {
     const peer = connect();
@@ -303,7 +299,7 @@ describe('malformed frames', () => {
 });
 
 describe('flow control', () => {
-  it('G5: never sends beyond the windows, and all of it in the end', () => {
+  it('never exceeds the windows, and eventually sends everything', () => {
     const peer = connect();
     const body = 'x'.repeat(100_000);
     peer.send(
@@ -327,7 +323,7 @@ describe('flow control', () => {
     expect(peer.answers().at(-1)).toBe('1 headers grpc-status 0 end');
   });
 
-  it('tells a stream that its reader is slow, and when it has caught up', () => {
+  it('signals backpressure to a stream, and drained once the reader has caught up', () => {
     const peer = connect();
     peer.send(hello, settings([setting.initialWindowSize, 10]), headers(1, '/t.T/Stream'));
     const call = peer.calls[0]!;
@@ -343,7 +339,7 @@ describe('flow control', () => {
     expect(call.queuedBytes).toBe(0);
   });
 
-  it('G4: keeps nothing for a peer that does not read its answers', () => {
+  it('bounds its output for a peer that does not read', () => {
     const peer = connect();
     peer.send(hello);
     peer.wire.takes = false;
@@ -357,7 +353,7 @@ describe('flow control', () => {
 });
 
 describe('calls', () => {
-  it('cancels what a client resets', () => {
+  it('cancels a call that the client resets', () => {
     const peer = connect();
     peer.send(hello, headers(1, '/t.T/Stream'), frame(frameType.rstStream, 0, 1, uint32(8)));
     expect(peer.events).toEqual(['cancelled: context canceled']);
@@ -366,7 +362,7 @@ describe('calls', () => {
     expect(peer.answers().filter((line) => line.startsWith('1 '))).toEqual([]);
   });
 
-  it('refuses messages above the limit in the words of grpc-go', () => {
+  it("rejects messages above the limit with grpc-go's error", () => {
     const peer = connect();
     peer.send(hello, headers(1, '/t.T/Echo'), data(1, Uint8Array.from([0, ...uint32(2_200_010)]), false));
     const text = 'grpc: received message larger than max (2200010 vs. 2097152)';
@@ -381,7 +377,7 @@ describe('calls', () => {
     expect(peer.calls[0]!.cancelled).toBe(true);
   });
 
-  it('escapes what may not stand in a header', () => {
+  it('percent-encodes the status message', () => {
     const peer = connect();
     peer.send(hello, headers(1, '/t.T/Hold'), data(1, message('')));
     peer.calls[0]!.fail({ code: 3, message: 'ü 100%\n' });
@@ -389,7 +385,7 @@ describe('calls', () => {
     expect(peer.answers()).toContain(failed(1, 3, '%C3%BC 100%25%0A'));
   });
 
-  it('G4: bounds what unfinished requests take, and takes new ones when they are gone', () => {
+  it('bounds the memory of incomplete requests, and accepts new ones once they are gone', () => {
     const peer = connect();
     peer.send(hello);
     // Each stream sends all but the last bytes of a 1 MiB message.
