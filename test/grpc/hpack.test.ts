@@ -8,7 +8,7 @@ import { encodeHeaders } from '../../src/grpc/hpack-encoder.ts';
 import { staticTable } from '../../src/grpc/static-table.ts';
 
 const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text.replaceAll(' ', ''), 'hex'));
-/** A table of 256 bytes, as the examples of responses use it. */
+/** Sets the table size to 256 bytes, as the RFC's response examples do. */
 const table256 = hex('3f e1 01');
 
 function decodeAll(blocks: readonly Uint8Array[]): string[][] {
@@ -97,7 +97,7 @@ describe('HPACK (RFC 7541 appendix C)', () => {
   });
 
   it('forgets remembered blocks when the table changes', () => {
-    // 0xbe is the newest entry, whatever that is.
+    // 0xbe refers to the newest dynamic table entry.
     const insert = (value: string) => hex(`4001 61 01 ${Buffer.from(value).toString('hex')}`);
     const newest = hex('be');
     expect(decodeAll([insert('x'), newest, newest, insert('y'), newest])).toEqual([

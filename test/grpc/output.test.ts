@@ -4,11 +4,11 @@ import { describe, expect, it } from 'vitest';
 import { concatBytes } from '../../src/base/bytes.ts';
 import { Output } from '../../src/grpc/output.ts';
 
-/** A socket that reads what it was given late: whoever writes into that meanwhile is found out. */
+/** A socket that reads its data late, which exposes any overwriting of that data in the meantime. */
 class LateSocket {
   readonly #held: Uint8Array[] = [];
   readonly #read: Uint8Array[] = [];
-  /** Whether the next writes are read at once. */
+  /** Whether the next writes are read immediately. */
   quick = true;
 
   write(bytes: Uint8Array): void {
@@ -60,7 +60,7 @@ describe('Output', () => {
   it('hands over every byte in order, and writes into no slab that is still read', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        // Two that share the pools of slabs, as connections do.
+        // Two outputs share the slab pools, as connections do.
         const sockets = [new LateSocket(), new LateSocket()];
         const outputs = sockets.map((socket) => new Output(socket));
         const expected: Uint8Array[][] = [[], []];

@@ -11,7 +11,7 @@ import { World } from '../../sim/core/world.ts';
 import { engine } from '../sim/engine.ts';
 
 async function inWorld(seed: number, work: (a: Platform, b: Platform) => Promise<void>): Promise<void> {
-  // The cases themselves touch what simulated code may not.
+  // Disable the traps, because the tests themselves use APIs that simulated code may not.
   const world = new World({ seed, engine, loop: { traps: false } });
   const [a, b] = ['a', 'b'].map((user) => {
     const host = world.addHost(user, { identity: { user, groups: [] } });

@@ -4,13 +4,13 @@ import { encodeHeaders } from '../../src/grpc/hpack-encoder.ts';
 import { HpackDecoder } from '../../src/grpc/hpack-decoder.ts';
 import type { ByteStream } from '../../src/platform/streams.ts';
 
-/** A byte stream without a network: keeps what is written to it. */
+/** An in-memory byte stream that records what is written to it. */
 export class Recorder implements ByteStream {
   readonly remoteHost = '192.0.2.1';
   readonly chunks: Uint8Array[] = [];
-  /** What is kept are copies. */
+  /** Always true, because the recorded chunks are copies. */
   readonly isWrittenOut = true;
-  /** What `write` answers. */
+  /** The value that `write` returns. */
   takes = true;
   ended = false;
   destroyed = false;
@@ -110,7 +110,7 @@ export function data(id: number, payload: Uint8Array, endStream = true): Uint8Ar
   return frame(frameType.data, endStream ? flag.endStream : 0, id, payload);
 }
 
-/** What the frames of a server say about one stream: headers as text, DATA, resets. */
+/** Formats a server's HEADERS, DATA, RST_STREAM and GOAWAY frames as lines of text. */
 export function answersOf(frames: readonly Frame[]): string[] {
   const decoder = new HpackDecoder(1 << 20);
   const lines: string[] = [];
