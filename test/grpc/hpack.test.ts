@@ -91,12 +91,12 @@ describe('HPACK (RFC 7541 appendix C)', () => {
     );
   });
 
-  it('encodes values of any length, and leaves earlier blocks as they are', () => {
+  it('encodes values of any length without overwriting earlier blocks', () => {
     const fields = Array.from({ length: 2200 }, (_, length) => ['warning', 'x'.repeat(length)]);
     expect(decodeAll(fields.map(encodeHeaders))).toEqual(fields);
   });
 
-  it('forgets remembered blocks when the table changes', () => {
+  it('clears its block cache when the table changes', () => {
     // 0xbe refers to the newest dynamic table entry.
     const insert = (value: string) => hex(`4001 61 01 ${Buffer.from(value).toString('hex')}`);
     const newest = hex('be');
@@ -112,14 +112,14 @@ describe('HPACK (RFC 7541 appendix C)', () => {
   it.each([
     ['index 0', '80'],
     ['an index beyond the tables', 'be'],
-    ['a string that ends too late', '0003 6162'],
-    ['an endless integer', '7fff ffff ffff ffff'],
-    ['a table that was not offered', '3fe2 1f'],
-    ['a table size update behind a field', '8220'],
+    ['a string that extends past its block', '0003 6162'],
+    ['an overlong integer', '7fff ffff ffff ffff'],
+    ['a table size above the maximum', '3fe2 1f'],
+    ['a table size update after a field', '8220'],
     ['Huffman padding of more than seven bits', '0082 ffff 00'],
     ['Huffman padding that is not ones', '0081 18 00'],
     ['EOS in a Huffman string', '0084 ffff fffc 00'],
-  ])('refuses %s', (_name, block) => {
+  ])('rejects %s', (_name, block) => {
     expect(() => decodeAll([hex(block)])).toThrow(ConnectionError);
   });
 });

@@ -45,7 +45,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 describe('Output', () => {
-  it('makes one write of a short head and the long pieces behind it', () => {
+  it('combines a short head and the long pieces after it into one write', () => {
     const lengths: number[] = [];
     const output = new Output({ write: (bytes) => void lengths.push(bytes.length), isWrittenOut: true });
     output.bytes(new Uint8Array(100));
@@ -57,7 +57,7 @@ describe('Output', () => {
     expect(lengths).toEqual([240_100]);
   });
 
-  it('hands over every byte in order, and writes into no slab that is still read', () => {
+  it('writes every byte in order, and never overwrites a slab that is still being read', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         // Two outputs share the slab pools, as connections do.
@@ -80,7 +80,7 @@ describe('Output', () => {
     );
   });
 
-  it('takes a slab that was read for the next turn', () => {
+  it('reuses a slab once the sink has read it', () => {
     const arrays = new Set<ArrayBufferLike>();
     const socket = { write: (bytes: Uint8Array) => void arrays.add(bytes.buffer), isWrittenOut: true };
     const output = new Output(socket);
@@ -94,7 +94,7 @@ describe('Output', () => {
     expect(arrays.size).toBe(2);
   });
 
-  it('takes the slabs again that a socket reads late, as one with TLS does', () => {
+  it('reuses slabs that a socket reads late, as a TLS socket does', () => {
     const arrays = new Set<ArrayBufferLike>();
     const socket = { write: (bytes: Uint8Array) => void arrays.add(bytes.buffer), isWrittenOut: false };
     const output = new Output(socket);
@@ -109,7 +109,7 @@ describe('Output', () => {
     expect(arrays.size).toBe(1);
   });
 
-  it('hands over a long message in one piece', () => {
+  it('writes a long message in one piece', () => {
     const lengths: number[] = [];
     const output = new Output({
       write: ({ length: bytes }) => void lengths.push(bytes),

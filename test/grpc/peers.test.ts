@@ -128,7 +128,7 @@ describe('@grpc/grpc-js', () => {
     }
   };
 
-  it('calls, large and small, and reads what fails', () =>
+  it('makes small and large calls, and receives errors', () =>
     withClient(async (client) => {
       expect((await grpcJsUnary(client, 'Echo', 'hello')).toString()).toBe('hello');
       const long = 'x'.repeat(2_000_000);
@@ -164,7 +164,7 @@ describe('@grpc/grpc-js', () => {
 });
 
 describe('node:http2', () => {
-  it('asks plain HTTP on the same port', async () => {
+  it('sends plain HTTP requests to the same port', async () => {
     const session = connectHttp2(`http://127.0.0.1:${plain.address.port}`);
     const request = session.request({ ':path': '/health', ':method': 'POST' });
     request.end('body');
@@ -174,7 +174,7 @@ describe('node:http2', () => {
     session.close();
   });
 
-  it('is told each cookie by itself, as a client of HTTP/1.1 is', async () => {
+  it('receives each cookie separately, like an HTTP/1.1 client', async () => {
     const session = connectHttp2(`http://127.0.0.1:${plain.address.port}`);
     const [headers] = await once(session.request({ ':path': '/health' }).resume(), 'response');
     expect(headers).toMatchObject({ 'set-cookie': cookies });
@@ -194,7 +194,7 @@ describe('node:http2', () => {
     session.close();
   });
 
-  it('serves our client, whose headers and messages it understands', async () => {
+  it("understands our client's headers and messages", async () => {
     const peer = createHttp2Server();
     peer.on('stream', (stream) => {
       stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });
@@ -216,7 +216,7 @@ describe('our channel', () => {
   const to = (listener: Listener, tls: 'none' | 'mutual' | { ca: string; cert: string; key: string }) =>
     new GrpcChannel(platform, listener.address, { tls });
 
-  it('calls with and without TLS, and is known by its certificate', async () => {
+  it('calls with and without TLS, and is identified by its certificate', async () => {
     const asked = to(secure, 'mutual');
     const unknown = to(secure, { ca, cert: '', key: '' });
     const open = to(plain, 'none');
@@ -231,7 +231,7 @@ describe('our channel', () => {
     for (const channel of [asked, unknown, open, turnedAway]) channel.close();
   });
 
-  it('says of a failure whether the request may have been heard', async () => {
+  it('reports whether a failed request may have been received', async () => {
     const channel = to(plain, 'none');
     const failure = (work: Promise<unknown>) =>
       work.then(
@@ -284,7 +284,7 @@ describe('our channel', () => {
     channel.close();
   });
 
-  it('goes on with a new connection after the server drained the old one', async () => {
+  it('lets an open call finish while the server drains its connection', async () => {
     const own = new GrpcServer(platform, { methods });
     const listener = await platform.network.streams.listen({ host: '127.0.0.1', port: 0 }, own.accept);
     const channel = new GrpcChannel(platform, listener.address);

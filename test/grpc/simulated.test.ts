@@ -49,7 +49,7 @@ const methods = new Map<string, GrpcMethod>([
 ]);
 
 describe('gRPC in the simulator', () => {
-  it.each([1, 2, 3])('shares a port with HTTP, knows who calls, streams and drains (seed %i)', (seed) =>
+  it.each([1, 2, 3])('shares a port with HTTP, identifies the caller, streams and drains (seed %i)', (seed) =>
     inWorld(seed, async (a, b) => {
       const server = new GrpcServer(b, { methods });
       const answer = { status: 200, headers: {}, body: encodeUtf8('http') };
@@ -92,7 +92,7 @@ describe('gRPC in the simulator', () => {
     }),
   );
 
-  it('finds out by pings that the server fell silent', () =>
+  it('detects a silent server with keepalive pings', () =>
     inWorld(1, async (a, b) => {
       const listener = await b.network.streams.listen({ host: 'b', port: 0 }, () => ({
         data: () => {},
