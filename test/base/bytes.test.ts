@@ -22,15 +22,15 @@ it('isZero finds a single non-zero byte at any alignment', () => {
 });
 
 it('readAllBytes reads up to its limit, and closes a longer body', async () => {
-  let isLetGo = false;
+  let isClosed = false;
   async function* counting(until: number): AsyncGenerator<Uint8Array> {
     try {
       for (let next = 0; next < until; next++) yield new Uint8Array([next]);
     } finally {
-      isLetGo = true;
+      isClosed = true;
     }
   }
   expect([...(await readAllBytes(counting(Infinity), 3))]).toEqual([0, 1, 2, 3]);
-  expect(isLetGo).toBe(true);
+  expect(isClosed).toBe(true);
   expect([...(await readAllBytes(counting(3), 3))]).toEqual([0, 1, 2]);
 });

@@ -96,14 +96,14 @@ export class FakeApiServer {
     const [path = '', search = ''] = request.path.split('?');
     if (path === '/api' || path === '/apis') return json(200, discoveryOf(path));
     const query = new URLSearchParams(search);
-    const place = parsePath(path);
+    const parsed = parsePath(path);
     const body = (): Json => JSON.parse(decodeUtf8(request.body)) as Json;
-    if (place.name === undefined) {
+    if (parsed.name === undefined) {
       if (request.method === 'POST') return this.#create(path, body() as unknown as ApiObject);
-      if (query.get('watch') === 'true') return this.#watch(place.collection, place.namespace, query);
-      return this.#list(place.collection, place.namespace, query);
+      if (query.get('watch') === 'true') return this.#watch(parsed.collection, parsed.namespace, query);
+      return this.#list(parsed.collection, parsed.namespace, query);
     }
-    const target = place.subresource === undefined ? path : path.slice(0, path.lastIndexOf('/'));
+    const target = parsed.subresource === undefined ? path : path.slice(0, path.lastIndexOf('/'));
     const object = this.#objects.get(target);
     if (object === undefined) return failure(404, 'NotFound', `${target} not found`);
     if (request.method === 'GET') return json(200, object);
@@ -111,7 +111,7 @@ export class FakeApiServer {
     const sent = body();
     if (request.method === 'PATCH')
       return this.#update(target, object, mergePatch(object, sent) as Json, undefined);
-    return this.#update(target, object, sent, place.subresource);
+    return this.#update(target, object, sent, parsed.subresource);
   }
 
   #create(path: string, object: ApiObject): HttpResponse {
@@ -142,7 +142,11 @@ export class FakeApiServer {
     const after = subresource === 'status' ? { ...before, status: sent['status'] } : sent;
     const stored = this.#store(path, after as unknown as ApiObject);
     // Finish the deletion once the last finalizer is removed.
-    if (stored.metadata.deletionTimestamp !== undefined && !isFree(before) && isFree(stored))
+    if (
+      stored.metadata.deletionTimestamp !== undefined &&
+      !hasNoFinalizers(before) &&
+      hasNoFinalizers(stored)
+    )
       this.remove(path);
     return json(200, stored);
   }
@@ -161,7 +165,7 @@ export class FakeApiServer {
     }
     const bound =
       object.kind === 'Pod' && (object as ApiObject & { spec: Json }).spec['nodeName'] !== undefined;
-    if ((bound && options['gracePeriodSeconds'] !== 0) || !isFree(object)) {
+    if ((bound && options['gracePeriodSeconds'] !== 0) || !hasNoFinalizers(object)) {
       if (object.metadata.deletionTimestamp === undefined) {
         const metadata = { ...object.metadata, deletionTimestamp: '2026-11-23T00:00:00Z' };
         this.#store(path, { ...object, metadata });
@@ -204,9 +208,9 @@ export class FakeApiServer {
         return;
       }
       const changed = this.#changed.promise;
-      const news = this.#history.filter((change) => change.revision > seen);
+      const newChanges = this.#history.filter((change) => change.revision > seen);
       seen = this.#revision;
-      const lines = news
+      const lines = newChanges
         .filter(
           (change) => change.collection === collection && selects(change.event.object, namespace, query),
         )
@@ -274,7 +278,7 @@ function discoveryOf(root: '/api' | '/apis'): Json {
 }
 
 /** Reports whether the object has no finalizers. */
-function isFree(object: ApiObject): boolean {
+function hasNoFinalizers(object: ApiObject): boolean {
   const spec = (object as ApiObject & { spec?: { finalizers?: readonly string[] } }).spec;
   const own = object.kind === 'Namespace' ? (spec?.finalizers ?? []) : [];
   return (object.metadata.finalizers ?? []).length + own.length === 0;

@@ -35,11 +35,12 @@ describe('an informer', () => {
     const { platform, client, server, put } = setup();
     put('a', '1');
     const informer = createInformer(client, platform, configMaps);
-    const told: string[] = [];
+    const notified: string[] = [];
     informer.addHandler({
-      added: (object) => told.push(`added ${keyOf(object)}`),
-      updated: (before, after) => told.push(`updated ${before.data?.['value']} to ${after.data?.['value']}`),
-      deleted: (object) => told.push(`deleted ${keyOf(object)}`),
+      added: (object) => notified.push(`added ${keyOf(object)}`),
+      updated: (before, after) =>
+        notified.push(`updated ${before.data?.['value']} to ${after.data?.['value']}`),
+      deleted: (object) => notified.push(`deleted ${keyOf(object)}`),
     });
     const stop = new AbortController();
     const running = informer.run(stop.signal);
@@ -50,7 +51,7 @@ describe('an informer', () => {
     put('b');
     server.remove(pathOf('a'));
     await settle();
-    expect(told).toEqual(['added default/a', 'updated 1 to 2', 'added default/b', 'deleted default/a']);
+    expect(notified).toEqual(['added default/a', 'updated 1 to 2', 'added default/b', 'deleted default/a']);
     expect(informer.lister.list().map(keyOf)).toEqual(['default/b']);
     stop.abort();
     await running;
@@ -63,9 +64,9 @@ describe('an informer', () => {
     const stop = new AbortController();
     void informer.run(stop.signal);
     await informer.waitForSync();
-    const told: string[] = [];
-    informer.addHandler({ added: (object) => told.push(keyOf(object)) });
-    expect(told).toEqual(['default/a']);
+    const notified: string[] = [];
+    informer.addHandler({ added: (object) => notified.push(keyOf(object)) });
+    expect(notified).toEqual(['default/a']);
     stop.abort();
   });
 
@@ -89,17 +90,17 @@ describe('an informer', () => {
     const { platform, client, clock, http, server, put } = setup();
     for (const name of ['same', 'changed', 'gone', 'remade']) put(name, '1');
     const informer = createInformer(client, platform, configMaps);
-    const told: string[] = [];
+    const notified: string[] = [];
     const stop = new AbortController();
     void informer.run(stop.signal);
     await informer.waitForSync();
     await settle();
     informer.addHandler({
-      added: (object) => told.push(`added ${object.metadata.name}`),
-      updated: (_before, after) => told.push(`updated ${after.metadata.name}`),
-      deleted: (object) => told.push(`deleted ${object.metadata.name}`),
+      added: (object) => notified.push(`added ${object.metadata.name}`),
+      updated: (_before, after) => notified.push(`updated ${after.metadata.name}`),
+      deleted: (object) => notified.push(`deleted ${object.metadata.name}`),
     });
-    told.length = 0;
+    notified.length = 0;
     http.breakConnections(1);
     put('changed', '2');
     server.remove(pathOf('gone'));
@@ -108,7 +109,13 @@ describe('an informer', () => {
     put('new');
     server.compact();
     await clock.advance(5_000);
-    expect(told).toEqual(['deleted gone', 'updated changed', 'added new', 'deleted remade', 'added remade']);
+    expect(notified).toEqual([
+      'deleted gone',
+      'updated changed',
+      'added new',
+      'deleted remade',
+      'added remade',
+    ]);
     stop.abort();
   });
 
@@ -183,23 +190,23 @@ describe('an informer', () => {
       fc.asyncProperty(fc.array(step, { maxLength: 60 }), fc.integer(), async (steps, seed) => {
         const { platform, client, clock, http, server, put } = setup(seed);
         const informer = createInformer(client, platform, configMaps);
-        const told = new Map<string, ApiObject>();
+        const notified = new Map<string, ApiObject>();
         informer.addHandler({
           added(object) {
-            expect(told.has(keyOf(object))).toBe(false);
-            told.set(keyOf(object), object);
+            expect(notified.has(keyOf(object))).toBe(false);
+            notified.set(keyOf(object), object);
           },
           updated(before, after) {
-            expect(told.get(keyOf(after))).toBe(before);
+            expect(notified.get(keyOf(after))).toBe(before);
             expect(after.metadata.uid).toBe(before.metadata.uid);
             expect(Number(after.metadata.resourceVersion)).toBeGreaterThan(
               Number(before.metadata.resourceVersion),
             );
-            told.set(keyOf(after), after);
+            notified.set(keyOf(after), after);
           },
           deleted(object) {
-            expect(told.get(keyOf(object))?.metadata.uid).toBe(object.metadata.uid);
-            told.delete(keyOf(object));
+            expect(notified.get(keyOf(object))?.metadata.uid).toBe(object.metadata.uid);
+            notified.delete(keyOf(object));
           },
         });
         const stop = new AbortController();
@@ -216,7 +223,7 @@ describe('an informer', () => {
         }
         await clock.advance(60_000);
         expect(informer.lister.list()).toEqual(server.objects(collection));
-        expect([...told.values()].toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))).toEqual(
+        expect([...notified.values()].toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))).toEqual(
           informer.lister.list(),
         );
         stop.abort();

@@ -15,7 +15,7 @@ interface Peer {
   readonly calls: ServerCall[];
   readonly events: string[];
   send(...parts: readonly Uint8Array[]): void;
-  answers(): string[];
+  responses(): string[];
 }
 
 function connect(): Peer {
@@ -47,7 +47,7 @@ function connect(): Peer {
     calls,
     events,
     send: (...parts) => receiver.data(concatBytes(parts)),
-    answers: () => answersOf(wire.frames()),
+    responses: () => answersOf(wire.frames()),
   };
 }
 
@@ -61,7 +61,7 @@ const failed = (id: number, code: number, text: string) =>
   `${id} headers :status 200 content-type application/grpc grpc-status ${code} grpc-message ${text} end`;
 
 describe('a client session', () => {
-  const conversation = concatBytes([
+  const session = concatBytes([
     hello,
     headers(1, '/t.T/Echo'),
     data(1, message('one')),
@@ -96,13 +96,13 @@ describe('a client session', () => {
 
   const whole = (): string[] => {
     const peer = connect();
-    peer.send(conversation);
-    return peer.answers();
+    peer.send(session);
+    return peer.responses();
   };
 
   it('gets the expected responses', () => {
-    const answers = whole();
-    expect(answers).toEqual(
+    const responses = whole();
+    expect(responses).toEqual(
       expect.arrayContaining([
         ...ok(1, 'one'),
         '3 data a',
@@ -116,39 +116,36 @@ describe('a client session', () => {
         failed(11, 12, 'grpc: Decompressor is not installed for grpc-encoding "gzip"'),
       ]),
     );
-    expect(answers.some((line) => line.startsWith('goaway'))).toBe(false);
+    expect(responses.some((line) => line.startsWith('goaway'))).toBe(false);
   });
 
   it('gets the same responses regardless of chunk boundaries', () => {
     const expected = whole();
     fc.assert(
-      fc.property(
-        fc.array(fc.integer({ min: 1, max: conversation.length - 1 }), { maxLength: 40 }),
-        (cuts) => {
-          const peer = connect();
-          let from = 0;
-          for (const cut of [...cuts.toSorted((a, b) => a - b), conversation.length]) {
-            peer.send(conversation.subarray(from, cut));
-            from = cut;
-          }
-          expect(peer.answers()).toEqual(expected);
-        },
-      ),
+      fc.property(fc.array(fc.integer({ min: 1, max: session.length - 1 }), { maxLength: 40 }), (cuts) => {
+        const peer = connect();
+        let from = 0;
+        for (const cut of [...cuts.toSorted((a, b) => a - b), session.length]) {
+          peer.send(session.subarray(from, cut));
+          from = cut;
+        }
+        expect(peer.responses()).toEqual(expected);
+      }),
     );
     const peer = connect();
-    for (const byte of conversation) peer.send(Uint8Array.of(byte));
-    expect(peer.answers()).toEqual(expected);
+    for (const byte of session) peer.send(Uint8Array.of(byte));
+    expect(peer.responses()).toEqual(expected);
   });
 
   it('does not crash the server when it is corrupted', () => {
     fc.assert(
       fc.property(
-        fc.array(fc.tuple(fc.nat(conversation.length - 1), fc.integer({ min: 0, max: 255 })), {
+        fc.array(fc.tuple(fc.nat(session.length - 1), fc.integer({ min: 0, max: 255 })), {
           minLength: 1,
           maxLength: 8,
         }),
         (changes) => {
-          const bytes = conversation.slice();
+          const bytes = session.slice();
           for (const [at, value] of changes) bytes[at] = value;
           const peer = connect();
           peer.send(bytes);
@@ -273,7 +270,7 @@ describe('malformed frames', () => {
   it.each(cases)('%s ends the connection with code %i', (_name, code, parts) => {
     const peer = connect();
     peer.send(...parts);
-    const goaway = peer.answers().filter((line) => line.startsWith('goaway'));
+    const goaway = peer.responses().filter((line) => line.startsWith('goaway'));
     expect(goaway.length).toBe(1);
     expect(goaway[0]).toMatch(new RegExp(`^goaway ${code} `));
     expect(peer.wire.ended).toBe(true);
@@ -293,8 +290,8 @@ describe('malformed frames', () => {
   ] as const)('%s resets the stream with code %i', (_name, code, parts) => {
     const peer = connect();
     peer.send(hello, ...parts, headers(101, '/t.T/Echo'), data(101, message('alive')));
-    expect(peer.answers()).toContain(`1 reset ${code}`);
-    expect(peer.answers()).toEqual(expect.arrayContaining(ok(101, 'alive')));
+    expect(peer.responses()).toContain(`1 reset ${code}`);
+    expect(peer.responses()).toEqual(expect.arrayContaining(ok(101, 'alive')));
   });
 });
 
@@ -320,7 +317,7 @@ describe('flow control', () => {
     expect(sent()).toBe(65_535);
     peer.send(settings([setting.initialWindowSize, 0]), frame(frameType.windowUpdate, 0, 0, uint32(200_000)));
     expect(sent()).toBe(100_005);
-    expect(peer.answers().at(-1)).toBe('1 headers grpc-status 0 end');
+    expect(peer.responses().at(-1)).toBe('1 headers grpc-status 0 end');
   });
 
   it('signals backpressure to a stream, and drained once the reader has caught up', () => {
@@ -348,7 +345,7 @@ describe('flow control', () => {
     // After one write signals a full transport, only the resets beyond 4096 streams are sent, until their
     // rate limit is hit.
     expect(peer.wire.bytes).toBeLessThan(200_000);
-    expect(peer.answers().at(-1)).toMatch(/^goaway 11 /);
+    expect(peer.responses().at(-1)).toMatch(/^goaway 11 /);
   });
 });
 
@@ -359,21 +356,21 @@ describe('calls', () => {
     expect(peer.events).toEqual(['cancelled: context canceled']);
     expect(peer.calls[0]!.cancelled).toBe(true);
     peer.calls[0]!.send(new Uint8Array(3));
-    expect(peer.answers().filter((line) => line.startsWith('1 '))).toEqual([]);
+    expect(peer.responses().filter((line) => line.startsWith('1 '))).toEqual([]);
   });
 
   it("rejects messages above the limit with grpc-go's error", () => {
     const peer = connect();
     peer.send(hello, headers(1, '/t.T/Echo'), data(1, Uint8Array.from([0, ...uint32(2_200_010)]), false));
     const text = 'grpc: received message larger than max (2200010 vs. 2097152)';
-    expect(peer.answers()).toContain(failed(1, 8, text));
+    expect(peer.responses()).toContain(failed(1, 8, text));
   });
 
   it('ends a call when its deadline passes', async () => {
     const peer = connect();
     peer.send(hello, headers(1, '/t.T/Hold', ['grpc-timeout', '20m']), data(1, message('')));
     await platform.clock.sleep(60);
-    expect(peer.answers()).toContain(failed(1, 4, 'context deadline exceeded'));
+    expect(peer.responses()).toContain(failed(1, 4, 'context deadline exceeded'));
     expect(peer.calls[0]!.cancelled).toBe(true);
   });
 
@@ -382,7 +379,7 @@ describe('calls', () => {
     peer.send(hello, headers(1, '/t.T/Hold'), data(1, message('')));
     peer.calls[0]!.fail({ code: 3, message: 'ü 100%\n' });
     peer.send(frame(frameType.windowUpdate, 0, 0, uint32(1)));
-    expect(peer.answers()).toContain(failed(1, 3, '%C3%BC 100%25%0A'));
+    expect(peer.responses()).toContain(failed(1, 3, '%C3%BC 100%25%0A'));
   });
 
   it('bounds the memory of incomplete requests, and accepts new ones once they are gone', () => {
@@ -394,13 +391,13 @@ describe('calls', () => {
       peer.send(headers(id, '/t.T/Hold'), data(id, part, false));
       for (let i = 1; i < 64; i++) peer.send(data(id, new Uint8Array(16_384), false));
     };
-    const refused = () => peer.answers().filter((line) => line.includes('grpc-status 8')).length;
+    const rejectedCount = () => peer.responses().filter((line) => line.includes('grpc-status 8')).length;
     for (let id = 1; id < 200; id += 2) begin(id);
-    expect(refused()).toBeGreaterThan(30);
-    expect(refused()).toBeLessThan(40);
+    expect(rejectedCount()).toBeGreaterThan(30);
+    expect(rejectedCount()).toBeLessThan(40);
     for (let id = 1; id < 200; id += 2) peer.send(frame(frameType.rstStream, 0, id, uint32(8)));
-    const before = refused();
+    const before = rejectedCount();
     for (let id = 201; id < 301; id += 2) begin(id);
-    expect(refused()).toBe(before);
+    expect(rejectedCount()).toBe(before);
   });
 });
