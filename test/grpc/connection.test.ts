@@ -6,7 +6,7 @@ import { errorCode, flag, frameType, setting } from '../../src/grpc/frame.ts';
 import { GrpcServer } from '../../src/grpc/server.ts';
 import type { GrpcMethod, ServerCall } from '../../src/grpc/service.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
-import { answersOf, data, frame, headers, hello, message, Recorder, settings, uint32 } from './wire.ts';
+import { describeFrames, data, frame, headers, hello, message, Recorder, settings, uint32 } from './wire.ts';
 
 const platform = createOsPlatform({ hostname: 'test' });
 
@@ -47,7 +47,7 @@ function connect(): Peer {
     calls,
     events,
     send: (...parts) => receiver.data(concatBytes(parts)),
-    responses: () => answersOf(wire.frames()),
+    responses: () => describeFrames(wire.frames()),
   };
 }
 
@@ -339,7 +339,7 @@ describe('flow control', () => {
   it('bounds its output for a peer that does not read', () => {
     const peer = connect();
     peer.send(hello);
-    peer.wire.takes = false;
+    peer.wire.hasRoom = false;
     for (let id = 1; id < 20_000; id += 2)
       peer.send(headers(id, '/t.T/Echo'), data(id, message('x'.repeat(100))));
     // After one write signals a full transport, only the resets beyond 4096 streams are sent, until their

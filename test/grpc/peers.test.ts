@@ -221,14 +221,14 @@ describe('our channel', () => {
     const unknown = to(secure, { ca, cert: '', key: '' });
     const open = to(plain, 'none');
     const options = { metadata: { token: 't', 'x-bin': 'AQL/' } };
-    const who = async (channel: GrpcChannel) =>
+    const identify = async (channel: GrpcChannel) =>
       decodeUtf8(await channel.unary('/t.T/Who', new Uint8Array(0), options));
-    expect(await who(asked)).toBe('alice t 1.2.255');
-    expect(await who(unknown)).toBe('undefined t 1.2.255');
-    expect(await who(open)).toBe('undefined t 1.2.255');
-    const turnedAway = to(strict, { ca, cert: '', key: '' });
-    await expect(who(turnedAway)).rejects.toMatchObject({ code: 14 });
-    for (const channel of [asked, unknown, open, turnedAway]) channel.close();
+    expect(await identify(asked)).toBe('alice t 1.2.255');
+    expect(await identify(unknown)).toBe('undefined t 1.2.255');
+    expect(await identify(open)).toBe('undefined t 1.2.255');
+    const rejected = to(strict, { ca, cert: '', key: '' });
+    await expect(identify(rejected)).rejects.toMatchObject({ code: 14 });
+    for (const channel of [asked, unknown, open, rejected]) channel.close();
   });
 
   it('reports whether a failed request may have been received', async () => {
@@ -243,14 +243,14 @@ describe('our channel', () => {
       message: 'no: ü 100%',
       sent: true,
     });
-    const nobody = await platform.network.streams.listen({ host: '127.0.0.1', port: 0 }, () => ({
+    const closedListener = await platform.network.streams.listen({ host: '127.0.0.1', port: 0 }, () => ({
       data: () => {},
       drained: () => {},
       ended: () => {},
       closed: () => {},
     }));
-    await nobody.close();
-    const dead = new GrpcChannel(platform, nobody.address);
+    await closedListener.close();
+    const dead = new GrpcChannel(platform, closedListener.address);
     expect(await failure(dead.unary('/t.T/Echo', new Uint8Array(0)))).toMatchObject({
       code: 14,
       sent: false,

@@ -52,8 +52,8 @@ describe('gRPC in the simulator', () => {
   it.each([1, 2, 3])('shares a port with HTTP, identifies the caller, streams and drains (seed %i)', (seed) =>
     inWorld(seed, async (a, b) => {
       const server = new GrpcServer(b, { methods });
-      const answer = { status: 200, headers: {}, body: encodeUtf8('http') };
-      const listener = await b.network.http.serve({ host: 'b', port: 0 }, async () => answer, {
+      const response = { status: 200, headers: {}, body: encodeUtf8('http') };
+      const listener = await b.network.http.serve({ host: 'b', port: 0 }, async () => response, {
         tls: 'mutual',
         http2: server.accept,
       });

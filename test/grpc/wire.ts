@@ -11,13 +11,13 @@ export class Recorder implements ByteStream {
   /** Always true, because the recorded chunks are copies. */
   readonly isWrittenOut = true;
   /** The value that `write` returns. */
-  takes = true;
+  hasRoom = true;
   ended = false;
   destroyed = false;
 
   write(bytes: Uint8Array): boolean {
     this.chunks.push(bytes.slice());
-    return this.takes;
+    return this.hasRoom;
   }
 
   end(): void {
@@ -111,7 +111,7 @@ export function data(id: number, payload: Uint8Array, endStream = true): Uint8Ar
 }
 
 /** Formats a server's HEADERS, DATA, RST_STREAM and GOAWAY frames as lines of text. */
-export function answersOf(frames: readonly Frame[]): string[] {
+export function describeFrames(frames: readonly Frame[]): string[] {
   const decoder = new HpackDecoder(1 << 20);
   const lines: string[] = [];
   for (const { type, id, payload, flags } of frames) {
