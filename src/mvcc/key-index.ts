@@ -46,7 +46,7 @@ export class KeyHistory {
   /** The cache's reference bit: whether `record` was read since the last eviction pass. */
   recordUsed = false;
   /** The cached run that contains the newest record, if any (record-run.ts). */
-  run: RecordRun | undefined;
+  run: RecordRun<KeyHistory> | undefined;
 
   constructor(key: Key) {
     this.key = key;

@@ -34,7 +34,7 @@ export class RecordCache {
   #recordBytes = 0;
   #hand: Key = '';
   /** The runs, in the order in which the clock hand visits them. */
-  readonly #runs = new Set<RecordRun>();
+  readonly #runs = new Set<RecordRun<KeyHistory>>();
   #runBytes = 0;
 
   constructor(index: KeyIndex, bytesMax: number) {
@@ -81,7 +81,7 @@ export class RecordCache {
     leaf: LeafCursor<KeyHistory>,
     to: number,
     read: (history: KeyHistory) => Uint8Array,
-  ): RecordRun | undefined {
+  ): RecordRun<KeyHistory> | undefined {
     const { note } = leaf;
     if (note instanceof RecordRun && note.isFresh) {
       note.isUsed = true;
@@ -109,7 +109,7 @@ export class RecordCache {
   #buildRun(
     histories: readonly KeyHistory[],
     read: (history: KeyHistory) => Uint8Array,
-  ): RecordRun | undefined {
+  ): RecordRun<KeyHistory> | undefined {
     const builder = new RunBuilder();
     for (let i = 0; i < histories.length; i++) {
       const history = histories[i]!;
@@ -129,13 +129,13 @@ export class RecordCache {
     return built;
   }
 
-  #leaveRun(history: KeyHistory, run: RecordRun): void {
+  #leaveRun(history: KeyHistory, run: RecordRun<KeyHistory>): void {
     history.run = undefined;
     run.referrers--;
     if (run.referrers === 0) this.#removeRun(run);
   }
 
-  #removeRun(run: RecordRun): void {
+  #removeRun(run: RecordRun<KeyHistory>): void {
     this.#runs.delete(run);
     this.#runBytes -= sizeOf(run);
     run.release();
@@ -185,6 +185,6 @@ export class RecordCache {
   }
 }
 
-function sizeOf({ bytes, histories }: RecordRun): number {
+function sizeOf({ bytes, histories }: RecordRun<KeyHistory>): number {
   return overheadBytes + bytes.length + histories.length * overheadBytesInRun;
 }

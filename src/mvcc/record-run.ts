@@ -1,6 +1,5 @@
 import { emptyBytes } from '../base/bytes.ts';
 import { putVarint, varintBytes } from '../base/protobuf.ts';
-import type { KeyHistory } from './key-index.ts';
 import { decodeKey } from './key-value-codec.ts';
 import type { RangeRecords, RangeRuns } from './types.ts';
 
@@ -12,9 +11,9 @@ const kvsTag = 2 * 8 + 2;
  * assembled from a few runs, with no work per key. The bytes never change, and a newer record makes the run
  * stale.
  */
-export class RecordRun {
+export class RecordRun<History> {
   bytes: Uint8Array;
-  histories: readonly KeyHistory[];
+  histories: readonly History[];
   /** The end offset of each record. */
   readonly #ends: readonly number[];
   /** Whether every record is still the newest of its key. */
@@ -24,7 +23,7 @@ export class RecordRun {
   /** The number of histories that refer to this run, because their record in it is still their newest. */
   referrers: number;
 
-  constructor(bytes: Uint8Array, ends: readonly number[], histories: readonly KeyHistory[]) {
+  constructor(bytes: Uint8Array, ends: readonly number[], histories: readonly History[]) {
     this.bytes = bytes;
     this.#ends = ends;
     this.histories = histories;
@@ -57,7 +56,7 @@ export class RecordRun {
   }
 
   /** Returns the index of a history's record, trying `guess` first. */
-  indexOf(history: KeyHistory, guess: number): number {
+  indexOf(history: History, guess: number): number {
     return this.histories[guess] === history ? guess : this.histories.indexOf(history);
   }
 }
@@ -80,7 +79,7 @@ export class RunBuilder {
   }
 
   /** Adds record `i` of `run`. */
-  addFrom(run: RecordRun, i: number): void {
+  addFrom(run: RecordRun<unknown>, i: number): void {
     const { bytes } = run;
     const start = run.startOf(i);
     const end = run.startOf(i + 1);
@@ -110,7 +109,7 @@ export class RunBuilder {
     return bytes;
   }
 
-  finishRun(histories: readonly KeyHistory[]): RecordRun {
+  finishRun<History>(histories: readonly History[]): RecordRun<History> {
     return new RecordRun(this.finish(), this.#ends, histories);
   }
 }
