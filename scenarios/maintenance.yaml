@@ -3,7 +3,8 @@
 name: maintenance
 about: Maintenance does not interrupt writes, and the drained pods settle on other nodes.
 modes: [sim, real]
-cluster: {servers: 3, agents: 2}
+# Log segments are preallocated. They are small here, so that the full disk fails a write.
+cluster: {servers: 3, agents: 2, segment-bytes: 8192}
 objects:
   - file: manifests/hello.yaml
 workload:
@@ -14,8 +15,7 @@ timeline:
   - {when: {pods-running: {count: 3, labels: {app: hello}}}, upgrade: agent-1}
   - {at: +1s, uncordon: agent-1}
   - {at: +1s, disk: {host: 'follower[0]', full: true}, as: full}
-  # Longer than the backend's commit interval of five seconds, so that a write fails.
-  - {at: +6s, disk: {host: full, full: false}}
+  - {at: +4s, disk: {host: full, full: false}}
   - {at: +100ms, restart: full}
 expect:
   always: [election-safety, state-machine-safety, no-lost-ack, linearizable, watch-guarantees, no-double-bind, no-overcommit, no-hot-loop]
