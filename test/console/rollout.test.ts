@@ -56,7 +56,7 @@ describe('a rollout', () => {
         updateRevision: 'b',
       },
     });
-    expect(statefulSetRollout(set(0))).toMatchObject({ state: 'moving', updated: 1, desired: 3 });
+    expect(statefulSetRollout(set(0))).toMatchObject({ state: 'moving', updated: 1, wanted: 3 });
     expect(statefulSetRollout(set(2)).state).toBe('done');
   });
 });
