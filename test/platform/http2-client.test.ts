@@ -103,17 +103,17 @@ describe('requests that share a connection', () => {
   it('carry headers, and bodies larger than any window', async () => {
     const { address } = await serve((request, response) => {
       response.writeHead(201, {
-        told: `${request.method} ${request.url} ${String(request.headers['said'])}`,
+        echo: `${request.method} ${request.url} ${String(request.headers['input'])}`,
       });
       void text(request).then((body) => response.end(body));
     });
     const body = 'abcdefghi'.repeat(600_000);
-    const request = { method: 'PUT', path: '/a b', headers: { said: 'this' }, body: encodeUtf8(body) };
+    const request = { method: 'PUT', path: '/a b', headers: { input: 'this' }, body: encodeUtf8(body) };
     const response = await newHost().network.http.request(address, request, {
       tls: 'mutual',
       isShared: true,
     });
-    expect(response).toMatchObject({ status: 201, headers: { told: 'PUT /a%20b this' } });
+    expect(response).toMatchObject({ status: 201, headers: { echo: 'PUT /a%20b this' } });
     expect(decodeUtf8(await readAll(response)) === body).toBe(true);
   });
 

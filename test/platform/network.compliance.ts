@@ -345,12 +345,12 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
                 await a.clock.sleep(5);
               stream.destroy();
               if (received.text === '') return 'rejected';
-              return accepted[before]!.identity?.user ?? 'nobody';
+              return accepted[before]!.identity?.user ?? 'anonymous';
             };
             const wanted = clientCertificates !== 'none';
-            expect(await attempt('mutual')).toBe(wanted ? 'a' : 'nobody');
+            expect(await attempt('mutual')).toBe(wanted ? 'a' : 'anonymous');
             const anonymous = await attempt({ ca: tlsB.ca, cert: '', key: '' });
-            expect(anonymous).toBe(clientCertificates === 'required' ? 'rejected' : 'nobody');
+            expect(anonymous).toBe(clientCertificates === 'required' ? 'rejected' : 'anonymous');
             expect(accepted).toHaveLength(clientCertificates === 'required' ? 1 : 2);
             await listener.close();
           }),

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { must } from '../../src/base/assert.ts';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import { ProcessError } from '../../src/platform/errors.ts';
-import type { ChildProcess, ProcessSpec } from '../../src/platform/processes.ts';
+import type { ChildProcess, LaunchSpec, ProcessSpec } from '../../src/platform/processes.ts';
 import type { ProcessesWorld, Program } from './worlds.ts';
 
 interface Started {
@@ -176,7 +176,7 @@ export function processesCompliance(name: string, make: () => Promise<ProcessesW
     it('finds nothing if nothing was launched, and does not launch a missing program', () =>
       inWorld(async (world) => {
         const { processes, directory } = world;
-        const spec = { ...specOf(world, { does: 'run' }), folder: directory };
+        const spec: LaunchSpec = { ...specOf(world, { does: 'run' }), folder: directory };
         const failure = processes.launch({ ...spec, command: ['no-such-program'] });
         await expect(failure).rejects.toMatchObject({ code: 'ENOENT' });
         expect(await processes.find(directory)).toBeUndefined();
