@@ -202,7 +202,7 @@ export class SimulatedProcesses implements Processes {
           ended: ({ exitCode }) => launched.end({ exitCode, atMillis: clock.wallMillis() }),
         };
       });
-      this.#table.launched.set(spec.folder, launched);
+      this.#table.launched.set(spec.directory, launched);
       return new SimulatedKeptProcess(this.#incarnation, launched);
     });
   }

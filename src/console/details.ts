@@ -75,7 +75,10 @@ export class Details {
   }
 
   /** Renders a workload's rollout progress and, for a Deployment, its revisions, newest first. */
-  rollout({ desired, updated, ready, state }: Rollout, revisions: readonly ReplicaSet[]): readonly Child[] {
+  rollout(
+    { wanted: desired, updated, ready, state }: Rollout,
+    revisions: readonly ReplicaSet[],
+  ): readonly Child[] {
     return [
       propertyTable([
         ['State', state],

@@ -93,7 +93,7 @@ export function rolloutRows(
     ...rollouts.filter(({ state }) => state === 'done'),
   ];
   return ordered.slice(0, rowsMax).map((rollout) => {
-    const { kind, namespace, name, desired, updated, ready, state } = rollout;
+    const { kind, namespace, name, wanted: desired, updated, ready, state } = rollout;
     return row(
       selected !== undefined && isSameRollout(selected, rollout),
       element(

@@ -6,7 +6,7 @@ export interface Rollout {
   readonly namespace: string;
   readonly name: string;
   /** The desired number of pods. */
-  readonly desired: number;
+  readonly wanted: number;
   /** The number of pods with the newest template. */
   readonly updated: number;
   /** The number of available pods, with any template. */
@@ -23,7 +23,7 @@ export function deploymentRollout({ metadata, spec, status = {} }: Deployment): 
   const isDone = isSeen && updated >= desired && replicas <= updated && ready >= updated;
   const isStuck = status.conditions?.some(({ reason }) => reason === 'ProgressDeadlineExceeded') === true;
   const state = isDone ? 'done' : spec.paused === true ? 'paused' : isStuck ? 'stuck' : 'moving';
-  return { ...nameOf('Deployment', metadata), desired, updated, ready, state };
+  return { ...nameOf('Deployment', metadata), wanted: desired, updated, ready, state };
 }
 
 export function statefulSetRollout({ metadata, spec, status }: StatefulSet): Rollout {
@@ -34,7 +34,13 @@ export function statefulSetRollout({ metadata, spec, status }: StatefulSet): Rol
   const isSeen = (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
   const isDone =
     isSeen && ready >= desired && updated >= desired - (spec.updateStrategy?.rollingUpdate?.partition ?? 0);
-  return { ...nameOf('StatefulSet', metadata), desired, updated, ready, state: isDone ? 'done' : 'moving' };
+  return {
+    ...nameOf('StatefulSet', metadata),
+    wanted: desired,
+    updated,
+    ready,
+    state: isDone ? 'done' : 'moving',
+  };
 }
 
 export function daemonSetRollout({ metadata, status }: DaemonSet): Rollout {
@@ -43,7 +49,13 @@ export function daemonSetRollout({ metadata, status }: DaemonSet): Rollout {
   const ready = status?.numberAvailable ?? 0;
   const isSeen = (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
   const isDone = isSeen && updated >= desired && ready >= desired;
-  return { ...nameOf('DaemonSet', metadata), desired, updated, ready, state: isDone ? 'done' : 'moving' };
+  return {
+    ...nameOf('DaemonSet', metadata),
+    wanted: desired,
+    updated,
+    ready,
+    state: isDone ? 'done' : 'moving',
+  };
 }
 
 function nameOf(

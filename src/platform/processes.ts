@@ -31,7 +31,7 @@ export interface Processes {
 
 export interface LaunchSpec extends Pick<ProcessSpec, 'command' | 'environment' | 'workingDirectory'> {
   /** The absolute path of an existing directory that is used only for this program. */
-  readonly folder: string;
+  readonly directory: string;
   /**
    * Whether the command first sets up a sandbox for the program. It must report the result in one line on
    * file descriptor 3: `ready`, or `failed` and the reason. `launch` waits for that line. The command sees

@@ -140,7 +140,7 @@ export function processesCompliance(name: string, make: () => Promise<ProcessesW
       inWorld(async (world) => {
         const { processes } = world;
         const spec = specOf(world, { does: 'exit', code: 3, stdout: 'out\n', stderr: 'err' });
-        const first = await processes.launch({ ...spec, folder: world.directory });
+        const first = await processes.launch({ ...spec, directory: world.directory });
         first.release();
         const found = must(await processes.find(world.directory));
         expect(found).toMatchObject({ pid: first.pid, startId: first.startId });
@@ -158,7 +158,7 @@ export function processesCompliance(name: string, make: () => Promise<ProcessesW
         const { processes } = world;
         const launched = await processes.launch({
           ...specOf(world, { does: 'run' }),
-          folder: world.directory,
+          directory: world.directory,
         });
         await new Promise<void>((resolve) => {
           const check = async (): Promise<void> => {
@@ -176,7 +176,7 @@ export function processesCompliance(name: string, make: () => Promise<ProcessesW
     it('finds nothing if nothing was launched, and does not launch a missing program', () =>
       inWorld(async (world) => {
         const { processes, directory } = world;
-        const spec: LaunchSpec = { ...specOf(world, { does: 'run' }), folder: directory };
+        const spec: LaunchSpec = { ...specOf(world, { does: 'run' }), directory };
         const failure = processes.launch({ ...spec, command: ['no-such-program'] });
         await expect(failure).rejects.toMatchObject({ code: 'ENOENT' });
         expect(await processes.find(directory)).toBeUndefined();

@@ -40,7 +40,7 @@ export function statusText({ servers, work }: ClusterStatus): string {
     parts.push(
       truncatedTable(
         ['ROLLOUT', 'UPDATED', 'READY', 'DESIRED', 'STATE'],
-        rollouts.map(({ kind, namespace, name, updated, ready, desired: wanted, state }) => [
+        rollouts.map(({ kind, namespace, name, updated, ready, wanted, state }) => [
           `${kind} ${namespace}/${name}`,
           updated,
           ready,

@@ -235,8 +235,8 @@ export class EmbeddedRuntime implements Runtime {
     delete container.config;
     delete container.imageMounts;
     const sandbox = this.#sandbox(container.sandboxId);
-    const folder = this.#runDirectory(container);
-    await disk.makeDirectory(folder);
+    const runDirectory = this.#runDirectory(container);
+    await disk.makeDirectory(runDirectory);
     let program: DetachedProcess;
     try {
       const plan = await this.#plan(container, sandbox, { config, imageMounts });
@@ -247,7 +247,7 @@ export class EmbeddedRuntime implements Runtime {
       container.place = { ...place, ...(input !== undefined && { input }), ...(terminal && { terminal }) };
       await this.#save(sandbox);
       program = await processes.launch({
-        folder,
+        directory: runDirectory,
         ...launch,
         // A terminal needs an open stdin, because end of file would close the session.
         hasInput: terminal || input !== undefined,

@@ -56,7 +56,7 @@ export async function probeIsolation(
   try {
     const prepared = await isolation.prepare(plan);
     place = prepared.place;
-    const program = await processes.launch({ folder: directory, ...prepared.launch });
+    const program = await processes.launch({ directory, ...prepared.launch });
     try {
       const output = await readMarker(isolation, place, program).catch(messageOf);
       return output === marker ? {} : { exec: output };

@@ -27,7 +27,7 @@ interface Report {
 
 /** Starts a program under its own shim (see shim.ts). */
 export async function launch(spec: LaunchSpec): Promise<DetachedProcess> {
-  const { folder: directory, command, prepares = false } = spec;
+  const { directory, command, prepares = false } = spec;
   await requireProgram(spec);
   const reported = deferred<Report | undefined>();
   const check = async (hasEnded: boolean): Promise<void> => {
@@ -84,7 +84,7 @@ export async function findLaunched(directory: string): Promise<DetachedProcess |
 }
 
 function startShim(spec: LaunchSpec, prepares: boolean) {
-  const { folder: directory, command, environment, workingDirectory, hasInput = false } = spec;
+  const { directory, command, environment, workingDirectory, hasInput = false } = spec;
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
   const place = [workingDirectory, String(variables.length), String(prepares)];
   const shim = spawn('sh', ['-c', 'eval "$DRYDOCK_SHIM"', 'drydock-shim', ...place, ...command], {
