@@ -5,7 +5,9 @@ type Ip = readonly number[];
 
 const mapped: Ip = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
 
-/** Returns undefined for an invalid address. Accepts leading zeros as decimal, because old clients send them. */
+/**
+ * Returns undefined for an invalid address. Accepts leading zeros as decimal, because old clients send them.
+ */
 export function parseIp(text: string): Ip | undefined {
   return text.includes(':') ? parseIpV6(text) : parseIpV4(text);
 }

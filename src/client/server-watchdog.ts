@@ -78,7 +78,9 @@ export class ServerWatchdog {
     return this.#receivedAtMillis + watchQuietMillis;
   }
 
-  /** An alarm that is set too early is kept and set again when it fires, so that most requests cost no timer. */
+  /**
+   * An alarm that is set too early is kept and set again when it fires, so that most requests cost no timer.
+   */
   #arm(): void {
     const dueMillis = this.#probeDueMillis();
     if (this.#isProbing || dueMillis >= (this.#alarm?.dueMillis ?? Infinity)) return;

@@ -57,7 +57,8 @@ export class HttpExchange implements StreamOwner {
       return;
     }
     if (!this.#stream.connection.reserve(bytes.length)) {
-      // The connection holds too many unfinished requests. This one was not processed, so the client may retry it.
+      // The connection holds too many unfinished requests. This one was not processed, so the client may
+      // retry it.
       this.#abandon();
       this.#stream.reset(errorCode.refusedStream);
       return;

@@ -25,7 +25,9 @@ export const grpcCode = {
 export interface GrpcStatus {
   readonly code: number;
   readonly message: string;
-  /** The bug that ended the call. The call that receives this status contains it. It never reaches the client. */
+  /**
+   * The bug that ended the call. The call that receives this status contains it. It never reaches the client.
+   */
   readonly exception?: unknown;
 }
 

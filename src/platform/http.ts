@@ -50,8 +50,9 @@ export interface HttpServeOptions {
    */
   readonly examinesCertificates?: boolean;
   /**
-   * Whether a request whose body exceeds `requestBodyBytesMax` reaches the handler, with `isBodyTooLarge` set, so
-   * that the handler can reject it in its own error format. By default the server responds with a plain-text 413.
+   * Whether a request whose body exceeds `requestBodyBytesMax` reaches the handler, with `isBodyTooLarge`
+   * set, so that the handler can reject it in its own error format. By default the server responds with a
+   * plain-text 413.
    */
   readonly reportsLargeBodies?: boolean;
 }
@@ -118,8 +119,8 @@ export const internalErrorResponse = {
 } satisfies HttpResponse;
 
 /**
- * An exception from a handler is a bug. The server contains it and responds with 500, or breaks the response if
- * that has begun. `iterator.return` of a response body reports that the client left.
+ * An exception from a handler is a bug. The server contains it and responds with 500, or breaks the response
+ * if that has begun. `iterator.return` of a response body reports that the client left.
  */
 export type HttpHandler = (request: HttpServerRequest) => Promise<HttpResponse>;
 

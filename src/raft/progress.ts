@@ -119,11 +119,11 @@ export class Progress {
   }
 
   /**
-   * Handles the rejection of a probe at `match`, and returns whether this was one. The follower has lost entries
-   * that it acknowledged, or the rejection is a late duplicate; the reaction is safe in both cases.
+   * Handles the rejection of a probe at `match`, and returns whether this was one. The follower has lost
+   * entries that it acknowledged, or the rejection is a late duplicate; the reaction is safe in both cases.
    *
-   * The lost entries no longer count toward a commit. `match` does not fall below `committed`, so that the next
-   * heartbeat carries a commit index that the follower lacks, which stops it. The next probe waits for a
+   * The lost entries no longer count toward a commit. `match` does not fall below `committed`, so that the
+   * next heartbeat carries a commit index that the follower lacks, which stops it. The next probe waits for a
    * heartbeat response, because the follower would reject an immediate one again, without end.
    */
   lostAcknowledged(rejected: Index, hint: Index, committed: Index): boolean {

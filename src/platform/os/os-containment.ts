@@ -1,7 +1,9 @@
 import { noContainment, type Containment, type ContainmentSite } from '../containment.ts';
 import type { Logger } from '../logger.ts';
 
-/** A client that repeats a failing request must not fill the log: each site logs this many stacks per window. */
+/**
+ * A client that repeats a failing request must not fill the log: each site logs this many stacks per window.
+ */
 const stacksPerWindowMax = 20;
 const windowMillis = 60_000;
 
@@ -38,9 +40,9 @@ export function createOsContainment(logger: Logger): Containment {
 }
 
 /**
- * Keeps the process running after an unhandled rejection, which has ended one asynchronous operation and nothing
- * else. It affects the calling thread only, so a store member's thread still stops. An exception thrown by a
- * callback still ends the process, because it may have interrupted Node's own code.
+ * Keeps the process running after an unhandled rejection, which has ended one asynchronous operation and
+ * nothing else. It affects the calling thread only, so a store member's thread still stops. An exception
+ * thrown by a callback still ends the process, because it may have interrupted Node's own code.
  */
 export function containUnhandledRejections(): void {
   process.on('unhandledRejection', (error) => {
