@@ -75,14 +75,11 @@ export class Details {
   }
 
   /** Renders a workload's rollout progress and, for a Deployment, its revisions, newest first. */
-  rollout(
-    { wanted: desired, updated, ready, state }: Rollout,
-    revisions: readonly ReplicaSet[],
-  ): readonly Child[] {
+  rollout({ wanted, updated, ready, state }: Rollout, revisions: readonly ReplicaSet[]): readonly Child[] {
     return [
       propertyTable([
         ['State', state],
-        ['Desired', `${desired}`],
+        ['Desired', `${wanted}`],
         ['Updated', `${updated}`],
         ['Ready', `${ready}`],
       ]),
@@ -97,7 +94,7 @@ export class Details {
                 `#${metadata.annotations?.['deployment.kubernetes.io/revision'] ?? '?'}`,
                 (spec.template?.spec.containers ?? []).map(({ image }) => image ?? '').join(', '),
                 `${status?.readyReplicas ?? 0}/${status?.replicas ?? 0}`,
-                bar(desired, status?.replicas ?? 0, status?.readyReplicas ?? 0),
+                bar(wanted, status?.replicas ?? 0, status?.readyReplicas ?? 0),
               ]),
             ),
           ]),

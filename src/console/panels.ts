@@ -93,7 +93,7 @@ export function rolloutRows(
     ...rollouts.filter(({ state }) => state === 'done'),
   ];
   return ordered.slice(0, rowsMax).map((rollout) => {
-    const { kind, namespace, name, wanted: desired, updated, ready, state } = rollout;
+    const { kind, namespace, name, wanted, updated, ready, state } = rollout;
     return row(
       selected !== undefined && isSameRollout(selected, rollout),
       element(
@@ -102,8 +102,8 @@ export function rolloutRows(
         objectLink(namespace, name, () => select({ kind: 'rollout', rollout })),
         element('div', { className: 'note' }, kind),
       ),
-      element('td', {}, bar(desired, updated, ready)),
-      element('td', { className: 'number' }, `${ready}/${desired}`),
+      element('td', {}, bar(wanted, updated, ready)),
+      element('td', { className: 'number' }, `${ready}/${wanted}`),
       element('td', { className: `state ${state}` }, state === 'done' ? '' : state),
     );
   });
@@ -114,13 +114,12 @@ export function isSameRollout(a: Rollout, b: Rollout): boolean {
 }
 
 /** Renders a progress bar of the updated and ready replicas, relative to the desired number. */
-export function bar(desired: number, updated: number, ready: number): HTMLElement {
-  const percent = (count: number): string =>
-    `${desired === 0 ? 100 : Math.min(100, (100 * count) / desired)}%`;
+export function bar(wanted: number, updated: number, ready: number): HTMLElement {
+  const percent = (count: number): string => `${wanted === 0 ? 100 : Math.min(100, (100 * count) / wanted)}%`;
   const [updatedBar, readyBar] = [element('i'), element('i')];
   updatedBar.style.width = percent(updated);
   readyBar.style.width = percent(Math.min(ready, updated));
-  const label = `${updated} of ${desired} updated, ${ready} ready`;
+  const label = `${updated} of ${wanted} updated, ${ready} ready`;
   return element(
     'span',
     { className: 'bar', role: 'img', 'aria-label': label, title: label },

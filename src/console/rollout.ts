@@ -5,7 +5,7 @@ export interface Rollout {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
-  /** The desired number of pods. */
+  /** The desired number of pods. `drydock status --json` exposes these field names. */
   readonly wanted: number;
   /** The number of pods with the newest template. */
   readonly updated: number;
@@ -17,26 +17,26 @@ export interface Rollout {
 
 /** Computes a Deployment's progress by the rules of `kubectl rollout status`. */
 export function deploymentRollout({ metadata, spec, status = {} }: Deployment): Rollout {
-  const desired = spec.replicas ?? 1;
+  const wanted = spec.replicas ?? 1;
   const { updatedReplicas: updated = 0, availableReplicas: ready = 0, replicas = 0 } = status;
   const isSeen = (status.observedGeneration ?? 0) >= (metadata.generation ?? 0);
-  const isDone = isSeen && updated >= desired && replicas <= updated && ready >= updated;
+  const isDone = isSeen && updated >= wanted && replicas <= updated && ready >= updated;
   const isStuck = status.conditions?.some(({ reason }) => reason === 'ProgressDeadlineExceeded') === true;
   const state = isDone ? 'done' : spec.paused === true ? 'paused' : isStuck ? 'stuck' : 'moving';
-  return { ...nameOf('Deployment', metadata), wanted: desired, updated, ready, state };
+  return { ...nameOf('Deployment', metadata), wanted, updated, ready, state };
 }
 
 export function statefulSetRollout({ metadata, spec, status }: StatefulSet): Rollout {
-  const desired = spec.replicas ?? 1;
+  const wanted = spec.replicas ?? 1;
   const ready = status?.readyReplicas ?? 0;
   const isOneRevision = status?.currentRevision === status?.updateRevision;
   const updated = isOneRevision ? (status?.replicas ?? 0) : (status?.updatedReplicas ?? 0);
   const isSeen = (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
   const isDone =
-    isSeen && ready >= desired && updated >= desired - (spec.updateStrategy?.rollingUpdate?.partition ?? 0);
+    isSeen && ready >= wanted && updated >= wanted - (spec.updateStrategy?.rollingUpdate?.partition ?? 0);
   return {
     ...nameOf('StatefulSet', metadata),
-    wanted: desired,
+    wanted,
     updated,
     ready,
     state: isDone ? 'done' : 'moving',
@@ -44,14 +44,14 @@ export function statefulSetRollout({ metadata, spec, status }: StatefulSet): Rol
 }
 
 export function daemonSetRollout({ metadata, status }: DaemonSet): Rollout {
-  const desired = status?.desiredNumberScheduled ?? 0;
+  const wanted = status?.desiredNumberScheduled ?? 0;
   const updated = status?.updatedNumberScheduled ?? 0;
   const ready = status?.numberAvailable ?? 0;
   const isSeen = (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
-  const isDone = isSeen && updated >= desired && ready >= desired;
+  const isDone = isSeen && updated >= wanted && ready >= wanted;
   return {
     ...nameOf('DaemonSet', metadata),
-    wanted: desired,
+    wanted,
     updated,
     ready,
     state: isDone ? 'done' : 'moving',

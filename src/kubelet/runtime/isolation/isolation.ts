@@ -97,7 +97,7 @@ export interface ImageMount {
 }
 
 export interface PreparedContainer {
-  readonly launch: Pick<LaunchSpec, 'command' | 'environment' | 'workingDirectory' | 'prepares' | 'hasInput'>;
+  readonly launch: Omit<LaunchSpec, 'directory'>;
   readonly place: ContainerHandle;
 }
 

@@ -136,14 +136,14 @@ function logFieldsOf({ method, url = '' }: IncomingMessage): LogFields {
 function serverRequestOf(request: IncomingMessage, body: Body, response: ServerResponse): HttpServerRequest {
   const identity = peerIdentity(request.socket);
   const repeated = repeatedHeaders(request);
-  let left: AbortSignal | undefined;
+  let signal: AbortSignal | undefined;
   return {
     method: must(request.method),
     path: must(request.url),
     headers: flatHeaders(request.headers),
     body: body === 'too-large' ? emptyBytes : body,
     remoteHost: request.socket.remoteAddress ?? '',
-    disconnectSignal: () => (left ??= disconnectSignalOf(response)),
+    disconnectSignal: () => (signal ??= disconnectSignalOf(response)),
     identity,
     ...(repeated !== undefined && { repeated }),
     ...(body === 'too-large' && { isBodyTooLarge: true }),
@@ -204,10 +204,10 @@ function destroy(this: ServerResponse): void {
 /** Streams the body with backpressure, and closes its iterator as soon as the client disconnects. */
 async function stream(response: ServerResponse, body: AsyncIterable<Uint8Array>): Promise<void> {
   const iterator = body[Symbol.asyncIterator]();
-  const client = { left: false, ready: (): void => {} };
+  const client = { isGone: false, ready: (): void => {} };
   const onDisconnect = (): void => {
-    if (client.left || response.writableFinished) return;
-    client.left = true;
+    if (client.isGone || response.writableFinished) return;
+    client.isGone = true;
     client.ready();
     // Close the iterator now, because an idle watch may never produce another chunk.
     void iterator.return?.();
@@ -218,19 +218,19 @@ async function stream(response: ServerResponse, body: AsyncIterable<Uint8Array>)
   // Send the head immediately, because a watch may wait a long time for its first event.
   else response.flushHeaders();
   try {
-    while (!client.left) {
+    while (!client.isGone) {
       const next = await iterator.next();
       if (next.done === true) break;
-      if (client.left || response.write(next.value)) continue;
+      if (client.isGone || response.write(next.value)) continue;
       await new Promise<void>((resolve) => {
         client.ready = resolve;
       });
     }
-    if (!client.left) response.end();
+    if (!client.isGone) response.end();
   } catch (error) {
     // The body's source (a proxied stream or a file) failed, so break the client's connection too.
     if (!(error instanceof NetworkError || error instanceof DiskError)) throw error;
-    client.left = true;
+    client.isGone = true;
     response.destroy();
   }
 }
