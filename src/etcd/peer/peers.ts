@@ -161,7 +161,7 @@ export class Peers {
         if (snapshot !== undefined) snapshot.message(message);
         else if (from !== undefined) {
           if (isPeerMessage(message)) this.#options.receive(from, unpack(message));
-          else reject(rejectionOf('it sends what no member says'));
+          else reject(rejectionOf('malformed peer message'));
         } else if (isObject(message) && message['type'] === 'members') link.send(this.#options.listMembers());
         else {
           const hello: Partial<Hello> = isObject(message) ? message : {};
@@ -188,25 +188,25 @@ export class Peers {
   #validateHello(hello: Partial<Hello>, user: string | undefined): Rejection | undefined {
     // A rejection quotes these fields, and converting an arbitrary object to a string can throw.
     const isReadable = ![hello.protocol, hello.clusterId, hello.memberId].some(isObject);
-    if (hello.type !== 'hello' || !isReadable) return rejectionOf('it does not say who it is');
+    if (hello.type !== 'hello' || !isReadable) return rejectionOf('missing or malformed handshake');
     if (hello.protocol !== peerProtocol) {
-      return rejectionOf(`it speaks ${String(hello.protocol)}, this member ${peerProtocol}`);
+      return rejectionOf(`peer protocol mismatch: got ${String(hello.protocol)}, expected ${peerProtocol}`);
     }
     if (hello.clusterId !== this.#options.clusterId) {
-      return rejectionOf(`it is of cluster ${hello.clusterId}, this is ${this.#options.clusterId}`);
+      return rejectionOf(`cluster ID mismatch: got ${hello.clusterId}, expected ${this.#options.clusterId}`);
     }
     const id = hello.memberId;
-    if (id === undefined) return rejectionOf('it does not say which member it is');
+    if (id === undefined) return rejectionOf('handshake has no member ID');
     if (this.#options.isRemoved(id)) {
-      return rejectionOf(`member ${id} has been removed from the cluster for good`, true);
+      return rejectionOf(`member ${id} has been permanently removed from the cluster`, true);
     }
     const peer = this.#options.peer(id);
     if (peer === undefined) {
       this.#options.unknownPeer(id);
-      return rejectionOf(`member ${id} is not known here`);
+      return rejectionOf(`unknown member ${id}`);
     }
     if (peer.user !== undefined && peer.user !== user) {
-      return rejectionOf(`it claims to be member ${id} with the certificate of ${user ?? 'nobody'}`);
+      return rejectionOf(`certificate of ${user ?? 'an anonymous peer'} does not match member ${id}`);
     }
     return undefined;
   }

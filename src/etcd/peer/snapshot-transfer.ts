@@ -156,14 +156,14 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Receive
     if (finished) return;
     // Rejects a malformed part, any part before `begin`, and a second `begin`.
     if (!isTransferMessage(part) || (part.type === 'begin') !== (message === undefined)) {
-      reject('it sends what no member says');
+      reject('malformed peer message');
       return;
     }
     switch (part.type) {
       case 'begin':
         message = part.message;
         backend = await options.open(message.snapshot.metadata.index);
-        if (backend === undefined) reject('another snapshot is on its way to this member');
+        if (backend === undefined) reject('this member is already receiving a snapshot');
         return;
       case 'records':
         for (let i = 0; i < part.records.length; i += 3) {
@@ -181,7 +181,7 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Receive
         return;
       case 'end':
         if (part.count !== count || part.crc !== crc) {
-          const reason = `a snapshot came damaged: ${count} of ${part.count} records, checksum ${crc} for ${part.crc}`;
+          const reason = `received a corrupt snapshot: ${count} of ${part.count} records, checksum ${crc} instead of ${part.crc}`;
           reject(reason);
           return;
         }

@@ -332,7 +332,7 @@ describe('a store of three members', () => {
     });
     await cluster.until('the link to close', () => ended !== '');
     expect(response).toMatchObject({
-      reason: expect.stringContaining('with the certificate of system:node:agent-1'),
+      reason: expect.stringContaining('certificate of system:node:agent-1 does not match member'),
     });
     await cluster.world.run({ forMillis: 2000 });
     expect(cluster.member(leader)!.status().raftTerm).toBe(term);
