@@ -25,6 +25,8 @@ export class ConfChanges {
     const { clock, hasLeader, propose, timeoutMillis } = this.#options;
     return new Promise((resolve, reject) => {
       const key = keyOf(change);
+      // Replacing the pending entry would leave its caller without a response.
+      if (this.#pending.has(key)) return reject(tooManyRequestsError());
       const timer = clock.setTimer(timeoutMillis, () => {
         if (this.#pending.delete(key)) reject(timeoutError());
       });
