@@ -1,5 +1,6 @@
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
+import { parseDurationMillis } from '../../base/duration.ts';
 import { isMap, listOf, type JsonMap } from '../../api/formats/json.ts';
 import { parseUrl } from '../../api/formats/url.ts';
 import type { LeaderElectionTiming } from '../../client/leader-elector.ts';
@@ -42,19 +43,12 @@ const map: Decoder<JsonMap> = (value, field) => {
   return value;
 };
 
-const unitMillis = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000 } as const;
-
-/** Decodes a Go duration, such as `1m30s`, to milliseconds. */
+/** Decodes a non-negative Go duration, such as `1m30s`, to milliseconds. */
 const duration: Decoder<number> = (value, field) => {
-  const parts = typeof value === 'string' ? [...value.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/g)] : [];
-  if (value === '0') return 0;
-  if (parts.length === 0 || parts.map(([part]) => part).join('') !== value) {
+  const millis = typeof value === 'string' ? parseDurationMillis(value) : undefined;
+  if (millis === undefined || millis < 0) {
     throw new ConfigurationError(field, 'must be a duration like 15s or 1m30s');
   }
-  let millis = 0;
-  // The pattern matches only these units.
-  for (const [, amount, unit] of parts)
-    millis += Number(amount) * unitMillis[unit as keyof typeof unitMillis];
   return millis;
 };
 
