@@ -24,7 +24,7 @@ export type Input = { readonly atMillis: number } & (
   | ObjectInput
   /** Requests a scheduling cycle for the next pod. */
   | { readonly type: 'decide' }
-  /** The result of a `bind` action. */
+  /** The results of a `bind` action: the binding succeeded or failed. */
   | { readonly type: 'bound'; readonly uid: string }
   | { readonly type: 'binding-failed'; readonly uid: string }
   /** The extenders' response to an `ask` action. */
@@ -48,7 +48,7 @@ export type ObjectInput = {
 export type Action =
   /** Bind the pod, then reply with `bound` or `binding-failed`. `pod.devices` are its assigned devices. */
   | { readonly type: 'bind'; readonly pod: PodView; readonly node: string }
-  /** No effect is needed: a Permit plugin makes the pod wait while it keeps its reserved node. */
+  /** Requires no API call: a Permit plugin makes the pod wait, and the pod keeps its reserved node. */
   | { readonly type: 'hold'; readonly pod: PodView }
   /** Report why the pod is unschedulable. */
   | {
@@ -72,7 +72,7 @@ export interface CoreOptions {
   /** Seed for random tie-breaking. */
   readonly seed: number;
   readonly backoff?: BackoffTiming;
-  /** Reports whether the extenders must be called for a pod. */
+  /** Reports whether the extenders must be called for a pod. By default they are never called. */
   readonly asksExtenders?: (pod: PodView) => boolean;
   readonly onDecision?: (record: DecisionRecord) => void;
   /**
@@ -156,7 +156,7 @@ export class SchedulerCore {
             return this.#helps(event, shape, rejectors);
           } catch (error) {
             this.#contain(error, undefined);
-            // As in kube-scheduler, a failed hint counts as helpful.
+            // As in kube-scheduler, a hint that throws requeues the pods.
             return true;
           }
         },
@@ -434,7 +434,10 @@ export class SchedulerCore {
     ];
   }
 
-  /** One node that makes a plugin throw must not keep every pod from the other nodes. */
+  /**
+   * Decides on a node. If a plugin throws, retries without the nodes for which it throws, so that one bad
+   * node cannot block every pod.
+   */
   #decideAmongWorkingNodes(pod: PodView, options: DecideOptions): Decision {
     const cycle = this.#cycleOf(pod);
     try {

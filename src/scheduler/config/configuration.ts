@@ -224,7 +224,7 @@ function profileOf(
   warnings: Set<string>,
 ): Profile {
   const selection = {
-    // Default to the behavior of kube-scheduler.
+    // The defaults match kube-scheduler.
     tieBreak: profile.tieBreak ?? common.tieBreak ?? 'kube',
     seed: profile.seed ?? common.seed ?? 0,
     sampling: samplingOf(profile, field) ?? samplingOf(common, '') ?? 'adaptive',

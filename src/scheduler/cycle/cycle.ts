@@ -47,7 +47,7 @@ export interface Scheduled {
 
 /** The details behind the choice of a node. */
 export interface Explanation {
-  /** The weighted sum of every feasible node, in the order found. */
+  /** The total weighted score of each feasible node, in the order in which the nodes were found. */
   readonly scores: readonly NodeScore[];
   /** The nodes with the best score, in the same order. */
   readonly ties: readonly string[];
@@ -134,8 +134,8 @@ export class SchedulingCycle implements QueueRules {
   readonly #evaluators = new Map<PodShape, NodeEvaluator>();
   readonly #seenOnce = new Set<PodShape>();
   /**
-   * Results of shapes that had no feasible node last time. That is probably still true, and checking only the
-   * changed nodes confirms it faster than a full pass.
+   * Evaluators of shapes that had no feasible node in their last cycle. That is probably still true, and
+   * checking only the changed nodes confirms it faster than a full pass.
    */
   readonly #lastInfeasible = new WeakSet<NodeEvaluator>();
   /** Whether each node's score is independent of all other nodes. */

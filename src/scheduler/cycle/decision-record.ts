@@ -16,7 +16,7 @@ const defaultBounds: RecordBounds = { scoredMax: 8, rejectedMax: 8 };
 export interface DecisionRecord {
   /** Sequence number of the decision within one scheduler. */
   readonly number: number;
-  /** Time by the scheduler's clock, whose origin is arbitrary. */
+  /** Time of the decision on the scheduler's monotonic clock, whose origin is arbitrary. */
   readonly atMillis: number;
   /** Generation of the snapshot. */
   readonly generation: number;
