@@ -18,7 +18,10 @@ export function isExpectedFailure(error: unknown): error is Error {
   );
 }
 
-/** Returns the message of an expected failure. Rethrows a bug, which the enclosing unit of work contains. */
+/**
+ * Returns the message of an expected failure. Rethrows any other exception, for `containFailure` to handle
+ * further up.
+ */
 export function problemOf(error: unknown): string {
   if (isExpectedFailure(error)) return error.message;
   throw error;

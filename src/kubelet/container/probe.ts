@@ -21,7 +21,10 @@ export function probeTiming(probe: Probe): ProbeTiming {
   };
 }
 
-/** Counts consecutive outcomes and changes the verdict when they reach the success or failure threshold. */
+/**
+ * Counts consecutive outcomes and changes the probe's result when they reach the success or failure
+ * threshold.
+ */
 export class ProbeVerdict {
   readonly #successThreshold: number;
   readonly #failureThreshold: number;
@@ -29,7 +32,7 @@ export class ProbeVerdict {
   #streak = 0;
   #value: boolean;
 
-  /** `initial` is the verdict before the first probe: normally false for readiness and true for liveness. */
+  /** `initial` is the result before the first probe: normally false for readiness and true for liveness. */
   constructor(probe: Probe, initial: boolean) {
     this.#successThreshold = probe.successThreshold ?? 1;
     this.#failureThreshold = probe.failureThreshold ?? 3;
@@ -40,7 +43,7 @@ export class ProbeVerdict {
     return this.#value;
   }
 
-  /** Records an outcome and reports whether the verdict changed. */
+  /** Records an outcome and reports whether the result changed. */
   record(outcome: ProbeOutcome): boolean {
     if (outcome === 'unknown') return false;
     this.#streak = outcome === this.#last ? this.#streak + 1 : 1;

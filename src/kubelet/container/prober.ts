@@ -14,7 +14,7 @@ export interface ProbeCount {
 }
 
 export interface ProbeListener {
-  /** Called when the verdict of any probe changes. */
+  /** Called when the result of any probe changes. */
   changed(): void;
   /** Called when a probe starts to fail or cannot be run. */
   failed(kind: ProbeKind, message: string): void;
@@ -45,7 +45,7 @@ export class ContainerProber {
   readonly #readiness: ProbeVerdict | undefined;
   readonly #liveness: ProbeVerdict | undefined;
   /**
-   * Two verdicts of the startup probe: whether it has succeeded, and whether it is still below its failure
+   * Two results of the startup probe: whether it has succeeded, and whether it is still below its failure
    * threshold.
    */
   readonly #startup: readonly [ProbeVerdict, ProbeVerdict] | undefined;

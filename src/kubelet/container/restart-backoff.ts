@@ -25,7 +25,7 @@ export class RestartBackoff {
   }
 
   /**
-   * Returns when the container `key`, which exited at `endedAtMillis`, may restart, and the delay that was
+   * Returns when the container `key`, which exited at `exitedAtMillis`, may restart, and the delay that was
    * applied.
    */
   readyAt(key: string, endedAtMillis: number): { readonly atMillis: number; readonly delayMillis: number } {
@@ -34,7 +34,7 @@ export class RestartBackoff {
     return { atMillis: endedAtMillis + delayMillis, delayMillis };
   }
 
-  /** Records that the container `key`, which exited at `endedAtMillis`, was restarted at `nowMillis`. */
+  /** Records that the container `key`, which exited at `exitedAtMillis`, was restarted at `nowMillis`. */
   restarted(key: string, endedAtMillis: number, nowMillis: number): void {
     const { initialMillis, maxMillis } = this.#limits;
     const streak = this.#streakAt(key, endedAtMillis);

@@ -16,7 +16,8 @@ const logBytesMax = 2048;
 const fileMode = 0o666;
 
 /**
- * The directory for the message files. It has another name if one of the pod's volumes needs the usual one.
+ * Returns the directory for the message files: `messages`, or `termination.messages` if the pod has a volume
+ * named `messages`.
  */
 export function messagesDirectoryOf(podDirectory: string, { spec }: Pod): string {
   const volumes = (spec.volumes ?? []) as readonly { readonly name: string }[];

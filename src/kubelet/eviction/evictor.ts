@@ -42,7 +42,7 @@ interface EvictionTrigger extends Shortage {
 /** A hard eviction allows one second between SIGTERM and SIGKILL. */
 const hardGraceMillis = 1_000;
 const softGracePeriodSeconds = 90;
-/** Names this loop in the log of contained exceptions. */
+/** The task name under which this loop's unexpected exceptions are logged. */
 const task = 'eviction';
 const memoryTaint = 'node.kubernetes.io/memory-pressure';
 
@@ -197,8 +197,8 @@ export class Evictor {
   }
 
   /**
-   * The disk usage of running containers, by pod uid. Empty if the runtime fails, so that other checks
-   * proceed.
+   * Returns the disk usage of running containers, by pod UID. The result is empty if the runtime fails, so
+   * that other checks proceed.
    */
   async #containerStorage(): Promise<ReadonlyMap<string, readonly ContainerStorage[]>> {
     try {
