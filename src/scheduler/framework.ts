@@ -205,7 +205,7 @@ export const nodeScoreMax = 100;
 export const unschedulable = (...reasons: string[]): Rejection => ({ reasons, unresolvable: false });
 export const unresolvable = (...reasons: string[]): Rejection => ({ reasons, unresolvable: true });
 
-/** How to choose among nodes with the same best score. It is a separate factor in every experiment. */
+/** How to choose among nodes with the same best score. Benchmarks vary it independently of the policy. */
 export const tieBreaks = [
   /** The first node found. */
   'first',

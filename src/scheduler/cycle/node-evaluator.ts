@@ -81,7 +81,7 @@ export interface NodeEvaluator {
 /** Nodes partitioned by the filters, in input order. */
 export interface Survey {
   readonly feasible: readonly NodeView[];
-  /** Computed lazily. */
+  /** The rejected nodes. May be computed lazily. */
   readonly refused: RejectedNodeSet;
 }
 
@@ -260,7 +260,8 @@ export class CachingEvaluator implements NodeEvaluator {
       for (const [scorer, scores] of this.#scores.entries()) scores[slot] = this.#fresh.scoreOf(scorer, node);
       this.#sums[slot] = this.#fresh.sumOf(node);
     }
-    // Last, so that a node for which a plugin threw is evaluated again instead of passing as feasible.
+    // Record the generation last, so that a node for which a plugin threw is evaluated again instead of
+    // passing as feasible.
     this.#generations[slot] = generation;
   }
 

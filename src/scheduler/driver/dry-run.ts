@@ -97,12 +97,13 @@ async function listAll(client: ApiClient): Promise<ClusterState> {
   return { nodes: nodes.items, pods: pods.items };
 }
 
-/** Longer than any dry run takes. */
+/** How long a stub watch blocks. It is longer than any dry run takes. */
 const foreverMillis = 2 ** 40;
 
 /**
- * A client for informers that list once. Its watches report nothing and hold no connection, because a browser has
- * only six. `failed` receives the error of a list, which an informer would retry forever.
+ * Returns a client for informers that list once. Its watches report nothing and hold no connection, because a
+ * browser allows only six per host. `onListError` receives the error of a list, which an informer would retry
+ * forever.
  */
 function listOnlyClient(client: ApiClient, { clock }: Platform, failed: (error: unknown) => void): ApiClient {
   return {

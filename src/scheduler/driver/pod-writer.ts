@@ -80,7 +80,7 @@ export class PodWriter {
   }
 
   /**
-   * Records an event under the profile name of `decided`, because kube-scheduler has one recorder per
+   * Records an event under the profile name of `scheduledPod`, because kube-scheduler has one recorder per
    * profile.
    */
   #recordEvent(

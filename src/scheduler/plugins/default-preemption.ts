@@ -41,7 +41,7 @@ type CandidateCache = (
 /** Counts the placed pods by priority. */
 class Priorities implements PodIndex {
   readonly #counts = new Map<number, number>();
-  /** Infinity when there are no pods. */
+  /** The lowest priority of any placed pod, or Infinity if there are no pods. */
   lowest = Infinity;
 
   podMoved({ shape: { priority } }: PodView, _node: NodeView, by: 1 | -1): void {
