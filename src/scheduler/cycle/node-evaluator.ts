@@ -189,7 +189,9 @@ export function withHighest(
 /** Returns `score`. @throws AssertionError unless it is an integer from 0 to `nodeScoreMax` */
 export function inRange(score: number, { name }: Plugin): number {
   if (score >= 0 && score <= nodeScoreMax && Math.trunc(score) === score) return score;
-  throw new AssertionError(`${name} scores ${score}: not an integer from 0 to ${nodeScoreMax}`);
+  throw new AssertionError(
+    `plugin ${name} returned invalid score ${score}: expected an integer from 0 to ${nodeScoreMax}`,
+  );
 }
 
 /**
