@@ -80,7 +80,7 @@ function scheduleLastPod(
   for (const [i, other] of others.entries()) cache.assume(other, nodeOf(i));
   deepFreeze(must(pod).shape);
   const profile = { ...scoredBy(plugin.name, plugin), sampling: 'all' as const };
-  return new SchedulingCycle(profile, () => 0).decide(must(pod), cache.snapshot(), { explains: true });
+  return new SchedulingCycle(profile, () => 0).decide(must(pod), cache.snapshot(), { explain: true });
 }
 
 function chooseNode(plugin: Plugin, { pod, nodes }: PolicyExample): string | undefined {

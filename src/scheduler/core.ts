@@ -6,7 +6,7 @@ import { SchedulerCache } from './state/cache.ts';
 import type { ObjectKinds } from './state/cluster-objects.ts';
 import { SchedulingCycle, type DecideOptions, type Decision, type Scheduled } from './cycle/cycle.ts';
 import type { DecisionRecord } from './cycle/decision-record.ts';
-import { recordOf } from './cycle/decision-record.ts';
+import { buildDecisionRecord } from './cycle/decision-record.ts';
 import { pluginsOf, type ExtenderResults } from './extenders/extender-results.ts';
 import type { ClusterEvent, Nomination, Plugin, Profile, QueuedPod, Rejection } from './framework.ts';
 import { Gangs, gangOf, gangScheduling, helpsGang } from './cycle/gang.ts';
@@ -73,7 +73,7 @@ export interface CoreOptions {
   readonly seed: number;
   readonly backoff?: BackoffTiming;
   /** Reports whether the extenders must be called for a pod. By default they are never called. */
-  readonly asksExtenders?: (pod: PodView) => boolean;
+  readonly needsExtenders?: (pod: PodView) => boolean;
   readonly onDecision?: (record: DecisionRecord) => void;
   /**
    * Receives an exception from a scheduling cycle or a queueing hint. If it returns, the pods concerned are retried
@@ -86,15 +86,15 @@ export interface CoreOptions {
 export const internalErrorMessage = "internal error: see the scheduler's log";
 
 /** A pod with a reserved node. */
-interface Placed {
+interface ReservedPod {
   readonly entry: QueuedPod;
   readonly node: string;
   readonly devices: readonly number[];
   /** Set while the pod waits at Permit: the plugin that holds it, and the timeout. */
-  readonly waits?: { readonly plugin: string; readonly untilMillis: number };
+  readonly permitWait?: { readonly plugin: string; readonly untilMillis: number };
 }
 
-interface Failed {
+interface FailedPod {
   readonly entry: QueuedPod;
   readonly message: string;
   readonly rejectors: ReadonlySet<string>;
@@ -106,7 +106,7 @@ interface Attempt {
   readonly entries: readonly QueuedPod[];
   /** Minimum number of these pods that must be placed. */
   readonly needed: number;
-  readonly answers: Map<string, ExtenderResults>;
+  readonly extenderResults: Map<string, ExtenderResults>;
 }
 
 /**
@@ -130,20 +130,20 @@ export class SchedulerCore {
   /** This scheduler's unbound pods by uid, as last observed in the API. */
   readonly #pending = new Map<string, PodView>();
   /** Pods with a reserved node whose binding is not yet confirmed. */
-  readonly #placed = new Map<string, Placed>();
+  readonly #placed = new Map<string, ReservedPod>();
   #attempt: Attempt | undefined;
-  #decisions = 0;
+  #decisionCount = 0;
   /**
    * The entries that the current cycle took from the queue, and the uids of the pods that it reserved or
    * permitted.
    */
-  #taken: readonly QueuedPod[] = [];
-  #granted: string[] = [];
+  #popped: readonly QueuedPod[] = [];
+  #reservedUids: string[] = [];
 
   constructor(options: CoreOptions) {
     const { profiles, seed, backoff } = options;
     this.#options = options;
-    this.#cycles = cyclesOf(profiles, seed);
+    this.#cycles = createCycles(profiles, seed);
     const [first] = this.#cycles.values();
     assert(first !== undefined, 'a scheduler needs at least one profile');
     this.#queue = new SchedulingQueue(
@@ -167,20 +167,20 @@ export class SchedulerCore {
 
   /** Switches to other profiles with the same schedulerNames. The queue keeps its order. */
   useProfiles(profiles: ReadonlyMap<string, Profile>): void {
-    this.#cycles = cyclesOf(profiles, this.#options.seed);
+    this.#cycles = createCycles(profiles, this.#options.seed);
   }
 
   /** Reports whether this scheduler has a profile for `schedulerName`. */
-  isOurs(schedulerName: string): boolean {
+  hasProfile(schedulerName: string): boolean {
     return this.#cycles.has(schedulerName);
   }
 
   /** Number of pods in the queue. */
-  get waitingCount(): number {
+  get pendingCount(): number {
     return this.#queue.size;
   }
 
-  waitingCounts(): QueueCounts {
+  pendingCounts(): QueueCounts {
     return this.#queue.counts();
   }
 
@@ -192,7 +192,8 @@ export class SchedulerCore {
   nextWakeMillis(): number | undefined {
     if (this.#attempt !== undefined) return undefined;
     let next = this.#queue.nextWakeMillis() ?? Infinity;
-    for (const { waits } of this.#placed.values()) next = Math.min(next, waits?.untilMillis ?? Infinity);
+    for (const { permitWait: waits } of this.#placed.values())
+      next = Math.min(next, waits?.untilMillis ?? Infinity);
     return next === Infinity ? undefined : next;
   }
 
@@ -223,14 +224,14 @@ export class SchedulerCore {
         this.#onPodDelete(this.#views.of(input.pod), now);
         return [];
       case 'decide':
-        return this.#cycle(() => this.#decide(now), now);
+        return this.#runCycle(() => this.#decide(now), now);
       case 'extended':
-        return this.#cycle(() => this.#onExtenderResponse(input.answer, now), now);
+        return this.#runCycle(() => this.#onExtenderResponse(input.answer, now), now);
       case 'bound':
         this.#placed.delete(input.uid);
         return [];
       case 'binding-failed':
-        this.#bindingFailed(input.uid, now);
+        this.#onBindingFailed(input.uid, now);
         return [];
     }
   }
@@ -248,13 +249,13 @@ export class SchedulerCore {
   }
 
   /** Runs a scheduling cycle. An exception that belongs to no pod propagates, because a retry would repeat it. */
-  #cycle(run: () => readonly Action[], now: number): readonly Action[] {
-    this.#taken = this.#attempt?.entries ?? [];
-    this.#granted = [];
+  #runCycle(run: () => readonly Action[], now: number): readonly Action[] {
+    this.#popped = this.#attempt?.entries ?? [];
+    this.#reservedUids = [];
     try {
       return run();
     } catch (error) {
-      const [first] = this.#taken;
+      const [first] = this.#popped;
       if (first === undefined) throw error;
       this.#contain(error, first.pod.key);
       return this.#undoCycle(now);
@@ -267,8 +268,8 @@ export class SchedulerCore {
    */
   #undoCycle(now: number): readonly Action[] {
     this.#attempt = undefined;
-    const entries = new Map(this.#taken.map((entry) => [entry.pod.uid, entry]));
-    for (const uid of this.#granted) {
+    const entries = new Map(this.#popped.map((entry) => [entry.pod.uid, entry]));
+    for (const uid of this.#reservedUids) {
       const placed = this.#placed.get(uid);
       if (placed === undefined) continue;
       entries.set(uid, placed.entry);
@@ -296,11 +297,11 @@ export class SchedulerCore {
       this.#gangs.placed(view);
       const isChange = this.#cache.confirm(view) || this.#placed.has(uid);
       // Another scheduler bound the pod to a different node, so the assumed resources are free again.
-      if (assumedOn !== undefined && assumedOn !== nodeName) this.#onPodLeft(view, assumedOn, now);
+      if (assumedOn !== undefined && assumedOn !== nodeName) this.#onPodRemovedFromNode(view, assumedOn, now);
       if (isChange) this.#emit({ type: 'pod-placed', pod: view }, now);
     } else if (view.terminating) {
-      this.#stopWaiting(view);
-    } else if (this.isOurs(view.shape.schedulerName)) {
+      this.#removePending(view);
+    } else if (this.hasProfile(view.shape.schedulerName)) {
       this.#enqueue(view, now);
     }
   }
@@ -318,7 +319,7 @@ export class SchedulerCore {
     this.#queue.add(pod, now);
   }
 
-  #stopWaiting(pod: PodView): void {
+  #removePending(pod: PodView): void {
     this.#queue.remove(pod.uid);
     this.#pending.delete(pod.uid);
     if (!this.#cache.has(pod.uid)) this.#gangs.gone(pod);
@@ -326,26 +327,26 @@ export class SchedulerCore {
   }
 
   #onPodDelete(pod: PodView, now: number): void {
-    this.#stopWaiting(pod);
+    this.#removePending(pod);
     const nodeName = this.#cache.nodeOf(pod.uid);
     if (nodeName === undefined) return;
     this.#cache.remove(pod.uid);
     this.#gangs.gone(pod);
-    this.#onPodLeft(pod, nodeName, now);
+    this.#onPodRemovedFromNode(pod, nodeName, now);
   }
 
-  #onPodLeft(pod: PodView, nodeName: string, now: number): void {
+  #onPodRemovedFromNode(pod: PodView, nodeName: string, now: number): void {
     this.#emit({ type: 'pod-left', pod, node: this.#cache.node(nodeName) }, now);
   }
 
-  #bindingFailed(uid: string, now: number): void {
+  #onBindingFailed(uid: string, now: number): void {
     const placed = this.#placed.get(uid);
     if (placed === undefined) return;
     this.#unreserve(placed);
     const pod = this.#pending.get(uid);
     if (pod !== undefined) this.#queue.returnFailed({ ...placed.entry, pod }, now);
     // The assumed resources are free again, which may help other pods.
-    this.#onPodLeft(placed.entry.pod, placed.node, now);
+    this.#onPodRemovedFromNode(placed.entry.pod, placed.node, now);
   }
 
   #decide(now: number): readonly Action[] {
@@ -354,15 +355,16 @@ export class SchedulerCore {
     if (expired.length > 0) return expired;
     const entry = this.#queue.pop(now);
     if (entry === undefined) return [];
-    this.#taken = [entry];
+    this.#popped = [entry];
     const gang = gangOf(entry.pod.shape);
     if (gang === undefined)
-      return this.#callExtenders({ entries: [entry], needed: 1, answers: new Map() }, now);
+      return this.#callExtenders({ entries: [entry], needed: 1, extenderResults: new Map() }, now);
     const { waiting, needed } = this.#gangs.state(gang);
     const others = waiting.filter(({ uid }) => uid !== entry.pod.uid).map(({ uid }) => this.#queue.take(uid));
     const entries = [entry, ...others.filter((each) => each !== undefined)];
-    this.#taken = entries;
-    if (entries.length >= needed) return this.#callExtenders({ entries, needed, answers: new Map() }, now);
+    this.#popped = entries;
+    if (entries.length >= needed)
+      return this.#callExtenders({ entries, needed, extenderResults: new Map() }, now);
     const message = `group ${gang.key} waits for ${needed - entries.length} more of at least ${gang.podCountMin} pods`;
     return entries.flatMap((each) =>
       this.#reject({ entry: each, message, rejectors: new Set([gangScheduling]) }, now),
@@ -371,10 +373,10 @@ export class SchedulerCore {
 
   /** Calls the extenders for one pod at a time. Once all have responded, places the pods. */
   #callExtenders(attempt: Attempt, now: number): readonly Action[] {
-    const { asksExtenders } = this.#options;
+    const { needsExtenders: asksExtenders } = this.#options;
     for (const entry of asksExtenders === undefined ? [] : attempt.entries) {
       const { pod } = entry;
-      if (attempt.answers.has(pod.uid) || !asksExtenders!(pod)) continue;
+      if (attempt.extenderResults.has(pod.uid) || !asksExtenders!(pod)) continue;
       const nodes = this.#cycleOf(pod).feasible(pod, this.snapshot());
       // With no feasible node, skip the extenders and let the filters report the reason.
       if (nodes.length === 0) continue;
@@ -386,17 +388,17 @@ export class SchedulerCore {
     return this.#place(attempt, now);
   }
 
-  #onExtenderResponse(answer: ExtenderResults, now: number): readonly Action[] {
+  #onExtenderResponse(results: ExtenderResults, now: number): readonly Action[] {
     const attempt = must(this.#attempt, 'received an extender response without a pending request');
-    const { pod } = must(attempt.entries.find(({ pod: { uid } }) => !attempt.answers.has(uid)));
-    attempt.answers.set(pod.uid, answer);
-    if (answer.error === undefined) return this.#callExtenders(attempt, now);
+    const { pod } = must(attempt.entries.find(({ pod: { uid } }) => !attempt.extenderResults.has(uid)));
+    attempt.extenderResults.set(pod.uid, results);
+    if (results.error === undefined) return this.#callExtenders(attempt, now);
     this.#attempt = undefined;
     for (const entry of attempt.entries) {
       const waiting = this.#pending.get(entry.pod.uid);
       if (waiting !== undefined) this.#queue.returnFailed({ ...entry, pod: waiting }, now);
     }
-    return [{ type: 'reject', pod, message: answer.error, nominatedNode: undefined }];
+    return [{ type: 'reject', pod, message: results.error, nominatedNode: undefined }];
   }
 
   #isBeingDecided(uid: string): boolean {
@@ -407,14 +409,14 @@ export class SchedulerCore {
    * Places the pods in turn, each seeing the earlier reservations. Rolls back unless at least `needed` pods
    * fit.
    */
-  #place({ entries, needed, answers }: Attempt, now: number): readonly Action[] {
-    const placed: Placed[] = [];
-    const failed: Failed[] = [];
+  #place({ entries, needed, extenderResults: answers }: Attempt, now: number): readonly Action[] {
+    const placed: ReservedPod[] = [];
+    const failed: FailedPod[] = [];
     for (const entry of entries) {
       // The pod may have been deleted while the extenders were being called.
       if (!this.#pending.has(entry.pod.uid)) continue;
-      const answer = answers.get(entry.pod.uid);
-      const decision = this.#decideOn(entry, answer, now);
+      const results = answers.get(entry.pod.uid);
+      const decision = this.#decideOn(entry, results, now);
       const outcome =
         decision.type === 'scheduled' ? this.#reserve(entry, decision) : toFailed(entry, decision);
       if ('node' in outcome) placed.push(outcome);
@@ -438,13 +440,13 @@ export class SchedulerCore {
    * Decides on a node. If a plugin throws, retries without the nodes for which it throws, so that one bad
    * node cannot block every pod.
    */
-  #decideAmongWorkingNodes(pod: PodView, options: DecideOptions): Decision {
+  #decideSkippingFailingNodes(pod: PodView, options: DecideOptions): Decision {
     const cycle = this.#cycleOf(pod);
     try {
       return cycle.decide(pod, this.snapshot(), options);
     } catch (error) {
       if (this.#options.contain === undefined) throw error;
-      const decision = cycle.decide(pod, this.snapshot(), { ...options, skipsFailingNodes: true });
+      const decision = cycle.decide(pod, this.snapshot(), { ...options, skipFailingNodes: true });
       // The pod itself may be the cause, so it is retried with backoff instead of waiting for an event.
       if (decision.type !== 'scheduled') throw error;
       this.#options.contain(error, pod.key);
@@ -452,14 +454,17 @@ export class SchedulerCore {
     }
   }
 
-  #decideOn({ pod }: QueuedPod, answer: ExtenderResults | undefined, now: number): Decision {
+  #decideOn({ pod }: QueuedPod, results: ExtenderResults | undefined, now: number): Decision {
     const { onDecision } = this.#options;
-    const also = answer === undefined ? [] : pluginsOf(answer);
-    const decision = this.#decideAmongWorkingNodes(pod, { also, explains: onDecision !== undefined });
-    this.#decisions++;
+    const extraPlugins = results === undefined ? [] : pluginsOf(results);
+    const decision = this.#decideSkippingFailingNodes(pod, {
+      extraPlugins,
+      explain: onDecision !== undefined,
+    });
+    this.#decisionCount++;
     onDecision?.(
-      recordOf(pod, decision, {
-        number: this.#decisions,
+      buildDecisionRecord(pod, decision, {
+        number: this.#decisionCount,
         atMillis: now,
         generation: this.#cache.generation,
         nodeCount: this.snapshot().nodes.length,
@@ -469,14 +474,14 @@ export class SchedulerCore {
   }
 
   /** Assumes the pod on its node and runs the Reserve plugins. */
-  #reserve(entry: QueuedPod, { node: name, devices }: Scheduled): Placed | Failed {
+  #reserve(entry: QueuedPod, { node: name, devices }: Scheduled): ReservedPod | FailedPod {
     const { pod } = entry;
     const node = must(this.#cache.node(name));
     this.#cache.assume(pod, name, devices);
     this.#gangs.placed(pod);
     const placed = { entry, node: name, devices };
     this.#placed.set(pod.uid, placed);
-    this.#granted.push(pod.uid);
+    this.#reservedUids.push(pod.uid);
     for (const plugin of this.#pluginsOf(pod)) {
       const rejection = plugin.reserve?.(pod, node);
       if (rejection === undefined) continue;
@@ -486,7 +491,7 @@ export class SchedulerCore {
     return placed;
   }
 
-  #unreserve({ entry: { pod }, node }: Placed): void {
+  #unreserve({ entry: { pod }, node }: ReservedPod): void {
     this.#placed.delete(pod.uid);
     this.#cache.forget(pod.uid);
     for (const plugin of this.#pluginsOf(pod).toReversed()) plugin.unreserve?.(pod, node);
@@ -498,34 +503,34 @@ export class SchedulerCore {
    * Runs Permit for a newly placed pod, and again for the waiting pods, because they may be waiting for this
    * one.
    */
-  #permit(placed: Placed, now: number): readonly Action[] {
-    const held = [...this.#placed.values()].filter(({ waits }) => waits !== undefined);
+  #permit(placed: ReservedPod, now: number): readonly Action[] {
+    const held = [...this.#placed.values()].filter(({ permitWait: waits }) => waits !== undefined);
     const actions = [...this.#permitOne(placed, held, now)];
     for (const each of held) {
       const others = [...held.filter((other) => other !== each), placed];
-      const further = this.#permitOne(each, others, now);
-      if (further[0]?.type !== 'hold') actions.push(...further);
+      const permitActions = this.#permitOne(each, others, now);
+      if (permitActions[0]?.type !== 'hold') actions.push(...permitActions);
     }
     return actions;
   }
 
-  #permitOne(placed: Placed, others: readonly Placed[], now: number): readonly Action[] {
-    const { entry, node, devices, waits } = placed;
-    this.#granted.push(entry.pod.uid);
+  #permitOne(placed: ReservedPod, others: readonly ReservedPod[], now: number): readonly Action[] {
+    const { entry, node, devices, permitWait: waits } = placed;
+    this.#reservedUids.push(entry.pod.uid);
     const waiting = others.map((other) => other.entry.pod);
     for (const plugin of this.#pluginsOf(entry.pod)) {
       const permission = plugin.permit?.(entry.pod, node, waiting);
       if (permission === undefined) continue;
       if ('reasons' in permission) {
         this.#unreserve(placed);
-        this.#onPodLeft(entry.pod, node, now);
+        this.#onPodRemovedFromNode(entry.pod, node, now);
         return this.#reject(rejectedBy(entry, plugin, permission), now);
       }
       const untilMillis = waits?.untilMillis ?? now + permission.waitMillis;
       if (waits === undefined) this.#queue.hold(entry);
       this.#placed.set(entry.pod.uid, {
         ...placed,
-        waits: { plugin: plugin.name, untilMillis },
+        permitWait: { plugin: plugin.name, untilMillis },
       });
       return [{ type: 'hold', pod: entry.pod }];
     }
@@ -536,29 +541,29 @@ export class SchedulerCore {
   #expirePermits(now: number): readonly Action[] {
     const actions: Action[] = [];
     for (const placed of this.#placed.values()) {
-      if (placed.waits === undefined || placed.waits.untilMillis > now) continue;
-      const { entry, node, waits } = placed;
+      if (placed.permitWait === undefined || placed.permitWait.untilMillis > now) continue;
+      const { entry, node, permitWait: waits } = placed;
       this.#unreserve(placed);
-      this.#onPodLeft(entry.pod, node, now);
+      this.#onPodRemovedFromNode(entry.pod, node, now);
       const message = `timed out waiting for permit plugin ${waits.plugin}`;
       actions.push(...this.#reject({ entry, message, rejectors: new Set([waits.plugin]) }, now));
     }
     return actions;
   }
 
-  #reject(failed: Failed, now: number): readonly Action[] {
+  #reject(failed: FailedPod, now: number): readonly Action[] {
     const { entry, rejectors, decision } = failed;
     const { uid } = entry.pod;
     const waiting = this.#pending.get(uid);
     if (waiting === undefined) return [];
     // The API may not reflect the previous nomination yet.
     const pod = { ...waiting, nominatedNode: entry.pod.nominatedNode ?? waiting.nominatedNode };
-    const room =
-      decision === undefined ? undefined : this.#cycleOf(pod).makeRoom(pod, this.snapshot(), decision);
-    const nominatedNode = room?.node;
+    const nomination =
+      decision === undefined ? undefined : this.#cycleOf(pod).runPostFilters(pod, this.snapshot(), decision);
+    const nominatedNode = nomination?.node;
     this.#cache.nominate(pod, nominatedNode);
     this.#queue.returnUnschedulable({ ...entry, pod: { ...pod, nominatedNode } }, now, rejectors);
-    const evictions = room === undefined ? [] : this.#preempt(pod, room, now);
+    const evictions = nomination === undefined ? [] : this.#preempt(pod, nomination, now);
     const rejection: Action = {
       type: 'reject',
       pod,
@@ -579,13 +584,16 @@ export class SchedulerCore {
     const actions: Action[] = [];
     const toEvict = victims.filter(({ uid, terminating }) => {
       const placed = this.#placed.get(uid);
-      if (placed?.waits === undefined) return !terminating;
+      if (placed?.permitWait === undefined) return !terminating;
       // This victim is only waiting at Permit, so requeue it instead of evicting it.
       this.#unreserve(placed);
-      this.#onPodLeft(placed.entry.pod, node, now);
+      this.#onPodRemovedFromNode(placed.entry.pod, node, now);
       const message = 'preempted by a pod of higher priority';
       actions.push(
-        ...this.#reject({ entry: placed.entry, message, rejectors: new Set([placed.waits.plugin]) }, now),
+        ...this.#reject(
+          { entry: placed.entry, message, rejectors: new Set([placed.permitWait.plugin]) },
+          now,
+        ),
       );
       return false;
     });
@@ -606,7 +614,7 @@ export class SchedulerCore {
   }
 }
 
-function toFailed(entry: QueuedPod, decision: Extract<Decision, { type: 'unschedulable' }>): Failed {
+function toFailed(entry: QueuedPod, decision: Extract<Decision, { type: 'unschedulable' }>): FailedPod {
   return {
     entry,
     get message() {
@@ -617,12 +625,12 @@ function toFailed(entry: QueuedPod, decision: Extract<Decision, { type: 'unsched
   };
 }
 
-function rejectedBy(entry: QueuedPod, { name }: Plugin, { reasons }: Rejection): Failed {
+function rejectedBy(entry: QueuedPod, { name }: Plugin, { reasons }: Rejection): FailedPod {
   return { entry, message: reasons.join(', '), rejectors: new Set([name]) };
 }
 
 /** Creates one cycle per schedulerName. They share one random stream. */
-function cyclesOf(profiles: ReadonlyMap<string, Profile>, seed: number): Map<string, SchedulingCycle> {
+function createCycles(profiles: ReadonlyMap<string, Profile>, seed: number): Map<string, SchedulingCycle> {
   const random = seededIntegers(seed);
   return new Map([...profiles].map(([name, profile]) => [name, new SchedulingCycle(profile, random)]));
 }

@@ -178,13 +178,13 @@ class SchedulingTerm {
       ...options,
       ...((record ?? onDecision) !== undefined && { onDecision: onDecisionToo }),
       ...(extenders !== undefined && {
-        asksExtenders: ({ shape }) => needsExtenders(extenders, shape),
+        needsExtenders: ({ shape }) => needsExtenders(extenders, shape),
       }),
       profiles: this.#profiles,
       seed,
       contain: (error, pod) => platform.containment.contain('scheduling-cycle', error, { pod }),
     });
-    if (options.metrics !== undefined) options.metrics.pending = () => this.#core.waitingCounts();
+    if (options.metrics !== undefined) options.metrics.pending = () => this.#core.pendingCounts();
     this.#client = createFencedClient(options.client, signal, fencingToken);
     this.#pods = createInformer(this.#client, platform, resources.pods);
     this.#nodes = createInformer(this.#client, platform, resources.nodes);

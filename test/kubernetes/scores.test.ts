@@ -80,7 +80,7 @@ describe('the real kube-scheduler', requires('kubernetes'), () => {
         await eventually('kube-scheduler decides', 60_000, () =>
           linesOfPod().some(({ plugin }) => plugin === undefined),
         );
-        const findings = findingsOf(cycle.decide(views.of(pod), cache.snapshot(), { explains: true }));
+        const findings = findingsOf(cycle.decide(views.of(pod), cache.snapshot(), { explain: true }));
         expect(findings, JSON.stringify(pod.spec)).toEqual(findingsIn(linesOfPod()));
         scoreCount += findings.scores.size;
         if (findings.nodes.size === 0) {

@@ -3,14 +3,14 @@ import { parse } from 'yaml';
 
 import { ConfigurationError, type Plugin } from '../../src/scheduler/framework.ts';
 import {
-  schedulerConfiguration,
+  parseSchedulerConfiguration,
   type SchedulerConfiguration,
 } from '../../src/scheduler/config/configuration.ts';
 import { defaultPlugins } from '../../src/scheduler/plugins/registry.ts';
 import { nodeInfo, view } from './objects.ts';
 
 const configured = (yaml: string): SchedulerConfiguration =>
-  schedulerConfiguration(
+  parseSchedulerConfiguration(
     parse(`apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n${yaml}`),
   );
 

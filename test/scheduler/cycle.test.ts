@@ -24,7 +24,7 @@ function decide(
   profile: Profile,
   randomInteger: (bound: number) => number = never,
 ): Decision {
-  return new SchedulingCycle(profile, randomInteger).decide(pod, snapshot, { explains: true });
+  return new SchedulingCycle(profile, randomInteger).decide(pod, snapshot, { explain: true });
 }
 
 describe('schedulePod', () => {
@@ -140,7 +140,7 @@ describe('schedulePod', () => {
           for (const pod of pods.map((each) => views.of(each))) {
             const expected = decideNaively(pod, cache.snapshot(), profile);
             const decision = cycle.decide(pod, cache.snapshot());
-            const explained = explaining.decide(pod, cache.snapshot(), { explains: true });
+            const explained = explaining.decide(pod, cache.snapshot(), { explain: true });
             if (expected === undefined) expect(decision.type).toBe('unschedulable');
             else expect(explained).toMatchObject({ node: expected.ties[0], explanation: expected });
             const { type, node: taken } = { node: undefined, ...explained };

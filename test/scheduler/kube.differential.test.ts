@@ -159,7 +159,7 @@ function compare(
       }
     }
   }
-  const decision = cycle.decide(view, snapshot, { explains: true });
+  const decision = cycle.decide(view, snapshot, { explain: true });
   const best = Math.max(...totals.values());
   const ties = feasible.filter((node) => totals.get(node) === best).map(({ metadata }) => metadata.name);
   // When kube-scheduler restricts the candidates by name, they come in the order of those names.

@@ -85,7 +85,7 @@ describe.each([...plugins])('%s', (_, plugin) => {
 
 describe.each(policies)('$name', (policy) => {
   const decide = ({ pod, snapshot }: Situation) =>
-    new SchedulingCycle(policy, () => 0).decide(pod, snapshot, { explains: true });
+    new SchedulingCycle(policy, () => 0).decide(pod, snapshot, { explain: true });
 
   it('decides the same for the same input', () => {
     fc.assert(

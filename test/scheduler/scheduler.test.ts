@@ -114,7 +114,7 @@ function expectReplayMatches(
 ): void {
   const rehearing = new RecordingReplayer({
     profiles: new Map([['default-scheduler', defaultPolicy]]),
-    asksExtenders: ({ shape }) => needsExtenders(extenders, shape),
+    needsExtenders: ({ shape }) => needsExtenders(extenders, shape),
   });
   const choices = recording.map((line) => rehearing.replay(line)).filter((choice) => choice !== undefined);
   expect(choices.map(({ second }) => second)).toEqual(choices.map(({ first }) => first));

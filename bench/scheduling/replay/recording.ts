@@ -42,7 +42,7 @@ export async function replayRecording(
   const replayer = new RecordingReplayer({
     profiles,
     backoff,
-    ...(extenders.length > 0 && { asksExtenders: ({ shape }) => needsExtenders(extenders, shape) }),
+    ...(extenders.length > 0 && { needsExtenders: ({ shape }) => needsExtenders(extenders, shape) }),
   });
   const logs = [new DecisionLog(), new DecisionLog()] as const;
   const examples: ChangedDecision[] = [];

@@ -3,7 +3,7 @@ import { dirname, resolve } from 'node:path';
 import { parse, YAMLParseError } from 'yaml';
 
 import {
-  schedulerConfiguration,
+  parseSchedulerConfiguration,
   type ExtenderConfiguration,
   type SchedulerConfiguration,
 } from '../../scheduler/config/configuration.ts';
@@ -57,7 +57,7 @@ export function readConfigurationOrPolicy(
 
 function parseConfiguration(source: string, value: unknown): SchedulerConfiguration {
   try {
-    return schedulerConfiguration(value);
+    return parseSchedulerConfiguration(value);
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
     const where = error.field === '' ? source : `${source}: ${error.field}`;

@@ -22,30 +22,34 @@ export class Deadline {
   /**
    * Polls `reached` until it returns true. API and network errors are reported through `detail` and retried.
    */
-  async until(what: string, detail: (text: string) => void, reached: () => Promise<boolean>): Promise<void> {
-    let latest = '';
+  async until(
+    description: string,
+    detail: (text: string) => void,
+    condition: () => Promise<boolean>,
+  ): Promise<void> {
+    let lastError = '';
     for (;;) {
       try {
-        if (await reached()) return;
+        if (await condition()) return;
       } catch (error) {
         if (error instanceof UserError || !(error instanceof Error)) throw error;
         if (error.name !== 'NetworkError' && error.name !== 'ApiError') throw error;
-        latest = error.message;
-        detail(latest);
+        lastError = error.message;
+        detail(lastError);
       }
       if (this.#signal.aborted)
-        throw new UserError(`interrupted while waiting for ${what}`, { exitCode: 130 });
-      const dead = this.#children.all.find((child) => child.exitStatus !== undefined);
-      if (dead !== undefined) {
-        const fatalError = fatalErrorOf(dead);
-        if (fatalError !== undefined) throw new UserError(`${dead.name} failed: ${fatalError}`);
+        throw new UserError(`interrupted while waiting for ${description}`, { exitCode: 130 });
+      const exited = this.#children.all.find((child) => child.exitStatus !== undefined);
+      if (exited !== undefined) {
+        const fatalError = fatalErrorOf(exited);
+        if (fatalError !== undefined) throw new UserError(`${exited.name} failed: ${fatalError}`);
         throw new UserError(
-          `${dead.name} exited (${dead.exitStatus}) while waiting for ${what}; last lines of ${dead.logFile}:\n${tailOf(dead)}`,
+          `${exited.name} exited (${exited.exitStatus}) while waiting for ${description}; last lines of ${exited.logFile}:\n${tailOf(exited)}`,
         );
       }
       if (performance.now() > this.#endsAt) {
         throw new UserError(
-          `timed out after ${this.#seconds} s waiting for ${what}${latest === '' ? '' : ` (last error: ${latest})`}: see the logs in ${resolve(this.#children.all[0]?.logFile ?? '.', '..')}`,
+          `timed out after ${this.#seconds} s waiting for ${description}${lastError === '' ? '' : ` (last error: ${lastError})`}: see the logs in ${resolve(this.#children.all[0]?.logFile ?? '.', '..')}`,
         );
       }
       await new Promise((resume) => {

@@ -9,7 +9,7 @@ import { ConfigurationError, type Plugin, type Profile, type Sampling, tieBreaks
 import { gpuShare } from '../plugins/gpu-share.ts';
 import { plugins } from '../plugins/registry.ts';
 import { policies } from '../policies/registry.ts';
-import { extensionPoints, pluginsOfProfile, type PluginSet } from './plugin-sets.ts';
+import { extensionPoints, resolvePlugins, type PluginSet } from './plugin-sets.ts';
 import type { BackoffTiming } from '../queue.ts';
 
 /** A parsed and validated KubeSchedulerConfiguration. */
@@ -37,7 +37,7 @@ export interface LeaderElection {
   readonly name: string;
 }
 
-const anything: Decoder<unknown> = (value) => value;
+const anyValue: Decoder<unknown> = (value) => value;
 const map: Decoder<JsonMap> = (value, field) => {
   if (!isMap(value)) throw new ConfigurationError(field, 'must be a map');
   return value;
@@ -63,7 +63,7 @@ const percent = integer(0, 100);
 const positive = integer(1, Number.MAX_SAFE_INTEGER);
 
 /** Fields for sampling and tie-breaking. All but `percentageOfNodesToScore` are drydock extensions. */
-const choices = {
+const selectionFields = {
   percentageOfNodesToScore: percent,
   sampling: ((value, field) =>
     typeof value === 'number'
@@ -84,7 +84,7 @@ const profileFields = fields({
   pluginConfig: list(fields({ name: text, args: map })),
   /** A drydock extension: selects a policy from policies/registry.ts instead of listing plugins. */
   policy: text,
-  ...choices,
+  ...selectionFields,
 });
 
 const extenderFields = fields({
@@ -126,7 +126,7 @@ const ignoredFields: Readonly<Record<string, string>> = {
 const configurationFields = fields({
   apiVersion: oneOf('kubescheduler.config.k8s.io/v1'),
   kind: oneOf('KubeSchedulerConfiguration'),
-  metadata: anything,
+  metadata: anyValue,
   parallelism: positive,
   leaderElection: fields({
     leaderElect: bool,
@@ -141,8 +141,8 @@ const configurationFields = fields({
     kubeconfig: text,
     acceptContentTypes: text,
     contentType: text,
-    qps: anything,
-    burst: anything,
+    qps: anyValue,
+    burst: anyValue,
   }),
   enableProfiling: bool,
   enableContentionProfiling: bool,
@@ -151,11 +151,11 @@ const configurationFields = fields({
   podMaxBackoffSeconds: positive,
   profiles: list(profileFields),
   extenders: list(extenderFields),
-  ...choices,
+  ...selectionFields,
 });
 
 /** Parses a KubeSchedulerConfiguration. @throws ConfigurationError naming the first invalid field */
-export function schedulerConfiguration(value: unknown): SchedulerConfiguration {
+export function parseSchedulerConfiguration(value: unknown): SchedulerConfiguration {
   const decoded = configurationFields(value, '');
   if (decoded.apiVersion === undefined) throw new ConfigurationError('apiVersion', 'is missing');
   if (decoded.kind === undefined) throw new ConfigurationError('kind', 'is missing');
@@ -178,7 +178,7 @@ export function schedulerConfiguration(value: unknown): SchedulerConfiguration {
     if (byName.has(name)) throw new ConfigurationError(`${field}.schedulerName`, `duplicate profile ${name}`);
     byName.set(
       name,
-      profileOf(name, withExtenderResourcesIgnored(profile, extenders), decoded, field, warnings),
+      buildProfile(name, withExtenderResourcesIgnored(profile, extenders), decoded, field, warnings),
     );
   }
   checkSameQueueSort([...byName.values()]);
@@ -216,7 +216,7 @@ function withExtenderResourcesIgnored(
   };
 }
 
-function profileOf(
+function buildProfile(
   name: string,
   profile: Decoded<typeof profileFields>,
   common: Decoded<typeof configurationFields>,
@@ -229,20 +229,20 @@ function profileOf(
     seed: profile.seed ?? common.seed ?? 0,
     sampling: samplingOf(profile, field) ?? samplingOf(common, '') ?? 'adaptive',
   } as const;
-  if (profile.policy !== undefined) return { ...policyNamed(profile, field), name, ...selection };
+  if (profile.policy !== undefined) return { ...lookUpPolicy(profile, field), name, ...selection };
   const configured = new Map<string, Plugin>();
   for (const [i, { name: plugin = '', args = {} }] of (profile.pluginConfig ?? []).entries()) {
     const path = `${field}.pluginConfig[${i}]`;
     if (configured.has(plugin))
       throw new ConfigurationError(`${path}.name`, `duplicate configuration for plugin ${plugin}`);
-    const created = configuredPlugin(plugin, args, path, warnings);
+    const created = configurePlugin(plugin, args, path, warnings);
     if (created !== undefined) configured.set(plugin, created);
   }
-  const entries = pluginsOfProfile(profile.plugins ?? {}, configured, `${field}.plugins`, warnings);
+  const entries = resolvePlugins(profile.plugins ?? {}, configured, `${field}.plugins`, warnings);
   return { name, plugins: [...entries, { plugin: gpuShare, weight: 0 }], ...selection };
 }
 
-function policyNamed(
+function lookUpPolicy(
   { policy: name, plugins: sets, pluginConfig }: Decoded<typeof profileFields>,
   field: string,
 ): Profile {
@@ -272,7 +272,7 @@ function samplingOf(
 }
 
 /** Creates a plugin with the given arguments. Returns undefined, with a warning, if it is not implemented. */
-function configuredPlugin(
+function configurePlugin(
   name: string,
   { apiVersion, kind, ...args }: JsonMap,
   field: string,

@@ -38,7 +38,7 @@ const methodsAt = {
   postBind: ['postBind'],
 } as const satisfies Partial<Record<ExtensionPoint, readonly (keyof Plugin)[]>>;
 
-type DecidingPoint = keyof typeof methodsAt;
+type ConfigurablePoint = keyof typeof methodsAt;
 
 interface NamedPlugin {
   readonly name?: string;
@@ -73,7 +73,7 @@ const unimplementedPlugins: ReadonlySet<string> = new Set([
  *
  * @throws ConfigurationError
  */
-export function pluginsOfProfile(
+export function resolvePlugins(
   sets: PluginSets,
   configured: ReadonlyMap<string, Plugin>,
   field: string,
@@ -81,7 +81,7 @@ export function pluginsOfProfile(
 ): Profile['plugins'] {
   for (const [point, set] of Object.entries(sets)) checkNames(set ?? {}, `${field}.${point}`, warnings);
   const defaults = Object.entries(plugins).map(([name, { weight }]): WeightedName => ({ name, weight }));
-  const common = merged(defaults, sets['multiPoint'] ?? {});
+  const common = mergePluginSet(defaults, sets['multiPoint'] ?? {});
   const created = new Map<string, Plugin>();
   const pluginNamed = (name: string): Plugin => {
     const plugin = configured.get(name) ?? created.get(name) ?? plugins[name as keyof typeof plugins].make();
@@ -90,11 +90,11 @@ export function pluginsOfProfile(
   };
   const entries: { plugin: Plugin; weight: number }[] = [];
   for (const [point, methods] of Object.entries(methodsAt)) {
-    const chosen = atPoint(common, sets[point] ?? {});
+    const chosen = pluginsAtPoint(common, sets[point] ?? {});
     const active = chosen.filter(({ name }) =>
       methods.some((method) => pluginNamed(name)[method] !== undefined),
     );
-    checkPoint(point as DecidingPoint, active, `${field}.${point}`);
+    checkPoint(point as ConfigurablePoint, active, `${field}.${point}`);
     for (const { name, weight } of active) {
       entries.push({ plugin: restrictTo(pluginNamed(name), methods), weight });
     }
@@ -125,8 +125,8 @@ function checkNames({ enabled = [], disabled = [] }: PluginSet, field: string, w
 /**
  * Applies `set` to the defaults. A default that is enabled again keeps its position and takes the new weight.
  */
-function merged(defaults: readonly WeightedName[], set: PluginSet): readonly WeightedName[] {
-  const enabled = chosenOf(set);
+function mergePluginSet(defaults: readonly WeightedName[], set: PluginSet): readonly WeightedName[] {
+  const enabled = enabledPlugins(set);
   const kept = defaults
     .filter(({ name }) => !isDisabled(set, name))
     .map((each) => enabled.find(({ name }) => name === each.name) ?? each);
@@ -137,8 +137,8 @@ function merged(defaults: readonly WeightedName[], set: PluginSet): readonly Wei
  * Orders the plugins at one point: overrides of multiPoint plugins, the other multiPoint plugins, then the
  * rest.
  */
-function atPoint(common: readonly WeightedName[], set: PluginSet): readonly WeightedName[] {
-  const enabled = chosenOf(set);
+function pluginsAtPoint(common: readonly WeightedName[], set: PluginSet): readonly WeightedName[] {
+  const enabled = enabledPlugins(set);
   const isCommon = ({ name }: WeightedName): boolean => common.some((each) => each.name === name);
   return [
     ...enabled.filter(isCommon),
@@ -147,7 +147,7 @@ function atPoint(common: readonly WeightedName[], set: PluginSet): readonly Weig
   ];
 }
 
-function chosenOf({ enabled = [] }: PluginSet): readonly WeightedName[] {
+function enabledPlugins({ enabled = [] }: PluginSet): readonly WeightedName[] {
   return enabled
     .filter(({ name = '' }) => !unimplementedPlugins.has(name))
     .map(({ name = '', weight = 0 }) => ({ name, weight: weight === 0 ? 1 : weight }));
@@ -157,7 +157,7 @@ function isDisabled({ disabled = [] }: PluginSet, plugin: string): boolean {
   return disabled.some(({ name }) => name === '*' || name === plugin);
 }
 
-function checkPoint(point: DecidingPoint, active: readonly WeightedName[], field: string): void {
+function checkPoint(point: ConfigurablePoint, active: readonly WeightedName[], field: string): void {
   if (point === 'queueSort' && active.length !== 1) {
     throw new ConfigurationError(field, `exactly one plugin must sort the queue, not ${active.length}`);
   }

@@ -99,11 +99,11 @@ const seenOnceMax = 10_000;
 
 export interface DecideOptions {
   /** Additional plugins for this pod only, which carry the extenders' results. */
-  readonly also?: Profile['plugins'];
+  readonly extraPlugins?: Profile['plugins'];
   /** Whether to include an Explanation. This makes the cycle several times more expensive. */
-  readonly explains?: boolean;
+  readonly explain?: boolean;
   /** Rejects the nodes for which a `filter` or `score` throws, instead of throwing. Slower. Defaults to false. */
-  readonly skipsFailingNodes?: boolean;
+  readonly skipFailingNodes?: boolean;
 }
 
 type Weighted<P> = { readonly plugin: P; readonly weight: number };
@@ -168,7 +168,11 @@ export class SchedulingCycle implements QueueRules {
   decide(
     pod: PodView,
     snapshot: NodeSnapshot,
-    { also = [], explains = false, skipsFailingNodes = false }: DecideOptions = {},
+    {
+      extraPlugins: also = [],
+      explain: explains = false,
+      skipFailingNodes: skipsFailingNodes = false,
+    }: DecideOptions = {},
   ): Decision {
     const evaluator = skipsFailingNodes
       ? new TolerantEvaluator(pod.shape, this.#filters, this.#scorers)
@@ -178,11 +182,11 @@ export class SchedulingCycle implements QueueRules {
       const best = evaluator.best(snapshot.nodes);
       if (best.length > 0) return this.#scheduled(pod, best);
     }
-    const found = this.#filter(pod, snapshot, evaluator, filters);
-    const { feasible } = found;
+    const filtered = this.#filter(pod, snapshot, evaluator, filters);
+    const { feasible } = filtered;
     if (feasible.length === 0) {
       const everywhere = filters.find(({ filter }) => filter.everywhere !== undefined)?.filter.everywhere;
-      return new LazyUnschedulable(snapshot.nodes.length, found, everywhere);
+      return new LazyUnschedulable(snapshot.nodes.length, filtered, everywhere);
     }
     const parts: ScorePart[] | undefined = explains ? [] : undefined;
     const totals = this.#score(pod, feasible, snapshot, evaluator, also, parts);
@@ -191,7 +195,7 @@ export class SchedulingCycle implements QueueRules {
     if (parts === undefined) return decision;
     const scores = feasible.map(({ name }, i) => ({ node: name, score: totals[i]! }));
     const ties = best.map(({ name }) => name);
-    return { ...decision, explanation: { scores, ties, rejected: rejectedOf(found), parts } };
+    return { ...decision, explanation: { scores, ties, rejected: rejectedOf(filtered), parts } };
   }
 
   #scheduled({ shape }: PodView, best: readonly NodeView[]): Scheduled {
@@ -205,8 +209,8 @@ export class SchedulingCycle implements QueueRules {
    */
   #isNodeLocal(filters: readonly CycleFilter[], snapshot: NodeSnapshot): boolean {
     const count = snapshot.nodes.length;
-    const seesAll = feasibleNodesWanted(this.#profile.sampling, count) === count;
-    return seesAll && filters.length === 0 && !snapshot.isRoomMade();
+    const evaluatesAllNodes = feasibleNodesWanted(this.#profile.sampling, count) === count;
+    return evaluatesAllNodes && filters.length === 0 && !snapshot.isRoomMade();
   }
 
   /**
@@ -222,7 +226,11 @@ export class SchedulingCycle implements QueueRules {
   }
 
   /** Runs the PostFilter plugins, which try to make room for an unschedulable pod. */
-  makeRoom(pod: PodView, snapshot: NodeSnapshot, { resolvable }: Unschedulable): Nomination | undefined {
+  runPostFilters(
+    pod: PodView,
+    snapshot: NodeSnapshot,
+    { resolvable }: Unschedulable,
+  ): Nomination | undefined {
     if (this.#postFilters.length === 0) return undefined;
     const filters = this.#cycleFilters(pod, snapshot, []);
     const trial: Trial = {
@@ -263,8 +271,8 @@ export class SchedulingCycle implements QueueRules {
     let isLocal = false;
     for (const { plugin } of this.#profile.plugins) {
       if (!rejectors.has(plugin.name)) continue;
-      const asksNodeOnly = plugin.filter !== undefined && plugin.preFilter === undefined;
-      if (plugin.helps === undefined && asksNodeOnly) isLocal = true;
+      const isNodeLocalFilter = plugin.filter !== undefined && plugin.preFilter === undefined;
+      if (plugin.helps === undefined && isNodeLocalFilter) isLocal = true;
       else if (plugin.helps?.(event, shape) !== false) return true;
     }
     const node = event.type === 'node-changed' || event.type === 'pod-left' ? event.node : undefined;
@@ -278,13 +286,13 @@ export class SchedulingCycle implements QueueRules {
       this.#evaluators.set(shape, cached);
       return cached;
     }
-    const fresh = new DirectEvaluator(shape, this.#filters, this.#scorers);
+    const direct = new DirectEvaluator(shape, this.#filters, this.#scorers);
     if (!this.#seenOnce.delete(shape)) {
       if (this.#seenOnce.size >= seenOnceMax) this.#seenOnce.clear();
       this.#seenOnce.add(shape);
-      return fresh;
+      return direct;
     }
-    const caching = new CachingEvaluator(fresh, this.#scorers.length);
+    const caching = new CachingEvaluator(direct, this.#scorers.length);
     if (this.#evaluators.size >= cachedShapesMax)
       this.#evaluators.delete(must(this.#evaluators.keys().next().value));
     this.#evaluators.set(shape, caching);
@@ -312,46 +320,46 @@ export class SchedulingCycle implements QueueRules {
       this.#nextNode = snapshot.nodes.length;
       return evaluator.survey(snapshot.nodes);
     }
-    const refusalOf = (node: NodeView): PluginRejection | undefined =>
+    const rejectionOf = (node: NodeView): PluginRejection | undefined =>
       evaluator.refusalOf(node) ??
       firstRejection(filters, node) ??
-      (node.nominated.length > 0 ? this.#refusalBesideNominated(pod, node, filters) : undefined);
+      (node.nominated.length > 0 ? this.#rejectionWithNominatedPods(pod, node, filters) : undefined);
     // Try the nominated node first. If it fits, no other node is evaluated.
     const nominated = pod.nominatedNode === undefined ? undefined : snapshot.node(pod.nominatedNode);
-    if (nominated !== undefined && refusalOf(nominated) === undefined) {
-      return { feasible: [nominated], refused: none };
+    if (nominated !== undefined && rejectionOf(nominated) === undefined) {
+      return { feasible: [nominated], refused: noRejectedNodes };
     }
     if (filters.length === 0 && this.#lastInfeasible.has(evaluator)) {
-      const survey = evaluator.survey(snapshot.nodes);
-      if (survey.feasible.length === 0) return survey;
+      const partition = evaluator.survey(snapshot.nodes);
+      if (partition.feasible.length === 0) return partition;
       this.#lastInfeasible.delete(evaluator);
     }
     const candidates = candidatesOf(filters, snapshot);
     const { nodes } = candidates;
-    const wanted = feasibleNodesWanted(this.#profile.sampling, nodes.length);
-    const start = wanted < nodes.length ? this.#nextNode % nodes.length : 0;
+    const numNodesToFind = feasibleNodesWanted(this.#profile.sampling, nodes.length);
+    const start = numNodesToFind < nodes.length ? this.#nextNode % nodes.length : 0;
     const feasible: NodeView[] = [];
     const infeasible: NodeView[] = [];
-    const refusals: PluginRejection[] = [];
+    const rejections: PluginRejection[] = [];
     let evaluated = 0;
-    for (; evaluated < nodes.length && feasible.length < wanted; evaluated++) {
+    for (; evaluated < nodes.length && feasible.length < numNodesToFind; evaluated++) {
       const at = start + evaluated;
       const node = nodes[at < nodes.length ? at : at - nodes.length]!;
-      const refusal = refusalOf(node);
+      const refusal = rejectionOf(node);
       if (refusal === undefined) {
         feasible.push(node);
       } else {
         infeasible.push(node);
-        refusals.push(refusal);
+        rejections.push(refusal);
       }
     }
     this.#nextNode = start + evaluated;
     if (feasible.length === 0) this.#lastInfeasible.add(evaluator);
     return {
       feasible,
-      refused: new RejectedNodeSet(infeasible, refusals),
-      get left() {
-        return candidates.left;
+      refused: new RejectedNodeSet(infeasible, rejections),
+      get excluded() {
+        return candidates.excluded;
       },
     };
   }
@@ -360,15 +368,15 @@ export class SchedulingCycle implements QueueRules {
    * Checks that the pod also fits with the node's nominated pods added (kube:
    * RunFilterPluginsWithNominatedPods).
    */
-  #refusalBesideNominated(
+  #rejectionWithNominatedPods(
     pod: PodView,
     node: NodeView,
     filters: readonly CycleFilter[],
   ): PluginRejection | undefined {
-    const rivals = competingNominees(pod, node);
-    if (rivals.length === 0) return undefined;
+    const nominees = competingNominees(pod, node);
+    if (nominees.length === 0) return undefined;
     const trial = new NodeTrial(node, pod.shape, this.#filters, filters);
-    for (const rival of rivals) trial.putBack(rival);
+    for (const nominee of nominees) trial.putBack(nominee);
     const refusal = trial.refusal();
     trial.undo();
     return refusal;
@@ -418,14 +426,14 @@ export class SchedulingCycle implements QueueRules {
 
 interface Filtered extends Survey {
   /** Nodes that a PreFilter excluded by name. Computed lazily. */
-  readonly left?: RejectedNodeSet;
+  readonly excluded?: RejectedNodeSet;
 }
 
-const none = new RejectedNodeSet([], []);
+const noRejectedNodes = new RejectedNodeSet([], []);
 
-function rejectedOf({ refused, left = none }: Filtered): readonly Rejected[] {
-  const { nodes, refusals } = refused.with(left);
-  return nodes.map((node, i) => ({ node, refusal: refusals[i]! }));
+function rejectedOf({ refused, excluded: left = noRejectedNodes }: Filtered): readonly Rejected[] {
+  const { nodes, refusals: rejections } = refused.with(left);
+  return nodes.map((node, i) => ({ node, refusal: rejections[i]! }));
 }
 
 /** Returns the plugins that implement an extension point. */
@@ -433,9 +441,9 @@ function withPoint<K extends keyof Plugin>(
   plugins: Profile['plugins'],
   point: K,
 ): readonly Weighted<Plugin & Required<Pick<Plugin, K>>>[] {
-  const takesPart = (entry: Weighted<Plugin>): entry is Weighted<Plugin & Required<Pick<Plugin, K>>> =>
+  const implementsPoint = (entry: Weighted<Plugin>): entry is Weighted<Plugin & Required<Pick<Plugin, K>>> =>
     entry.plugin[point] !== undefined;
-  return plugins.filter(takesPart);
+  return plugins.filter(implementsPoint);
 }
 
 /** Returns the other pods that are nominated for the node and have at least this pod's priority. */
@@ -448,20 +456,20 @@ function competingNominees(pod: PodView, node: NodeView): readonly PodView[] {
 interface Candidates {
   readonly nodes: readonly NodeView[];
   /** The nodes that a PreFilter excluded. */
-  readonly left: RejectedNodeSet;
+  readonly excluded: RejectedNodeSet;
 }
 
 /** Returns the intersection of the node sets that the PreFilters selected, or all nodes if none did. */
 function candidatesOf(filters: readonly CycleFilter[], snapshot: NodeSnapshot): Candidates {
   const restricting = filters.filter(({ filter }) => filter.nodeNames !== undefined);
-  if (restricting.length === 0) return { nodes: snapshot.nodes, left: none };
+  if (restricting.length === 0) return { nodes: snapshot.nodes, excluded: noRejectedNodes };
   const [first, ...others] = restricting.map(({ filter }) => must(filter.nodeNames));
   const names = [...must(first)].filter((name) => others.every((each) => each.has(name)));
   const nodes = names.map((name) => snapshot.node(name)).filter((node) => node !== undefined);
   return {
     nodes,
     // Computed lazily, because most pods fit one of the few selected nodes.
-    get left() {
+    get excluded() {
       const plugins = restricting.map(({ plugin }) => plugin);
       const refusal = {
         plugin: must(plugins[0]),
@@ -484,23 +492,23 @@ function candidatesOf(filters: readonly CycleFilter[], snapshot: NodeSnapshot): 
 class LazyUnschedulable implements Unschedulable {
   readonly type = 'unschedulable';
   readonly #nodeCount: number;
-  readonly #found: Filtered;
+  readonly #filtered: Filtered;
   readonly #everywhere: Rejection | undefined;
   #all: RejectedNodeSet | undefined;
 
-  constructor(nodeCount: number, found: Filtered, everywhere: Rejection | undefined) {
+  constructor(nodeCount: number, filtered: Filtered, everywhere: Rejection | undefined) {
     this.#nodeCount = nodeCount;
-    this.#found = found;
+    this.#filtered = filtered;
     this.#everywhere = everywhere;
   }
 
-  get #refused(): RejectedNodeSet {
-    const { refused, left = none } = this.#found;
+  get #rejectedNodes(): RejectedNodeSet {
+    const { refused, excluded: left = noRejectedNodes } = this.#filtered;
     return (this.#all ??= refused.with(left));
   }
 
   get rejected(): readonly Rejected[] {
-    return rejectedOf(this.#found);
+    return rejectedOf(this.#filtered);
   }
 
   get message(): string {
@@ -510,15 +518,15 @@ class LazyUnschedulable implements Unschedulable {
   }
 
   get reasons(): ReadonlyMap<string, number> {
-    return this.#refused.reasons;
+    return this.#rejectedNodes.reasons;
   }
 
   get rejectors(): ReadonlyMap<string, number> {
-    return this.#refused.rejectors;
+    return this.#rejectedNodes.rejectors;
   }
 
   get resolvable(): readonly NodeView[] {
-    return this.#refused.resolvable;
+    return this.#rejectedNodes.resolvable;
   }
 }
 

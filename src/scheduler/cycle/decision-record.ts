@@ -57,29 +57,33 @@ export interface RejectedNodes {
   readonly nodes: readonly string[];
 }
 
-export function recordOf(
+export function buildDecisionRecord(
   { key, uid, shape }: PodView,
   decision: Decision,
-  when: Pick<DecisionRecord, 'number' | 'atMillis' | 'generation' | 'nodeCount'>,
+  context: Pick<DecisionRecord, 'number' | 'atMillis' | 'generation' | 'nodeCount'>,
   { scoredMax, rejectedMax }: RecordBounds = defaultBounds,
 ): DecisionRecord {
-  const common = { ...when, scheduler: shape.schedulerName, pod: key, uid };
+  const common = { ...context, scheduler: shape.schedulerName, pod: key, uid };
   if (decision.type === 'unschedulable') {
-    const rejected = groupsOf(decision.rejected, rejectedMax);
+    const rejected = groupRejections(decision.rejected, rejectedMax);
     return { ...common, node: null, feasibleCount: 0, tieCount: 0, scored: [], rejected };
   }
   const { node } = decision;
   const explanation = must(decision.explanation, 'a recorded decision must have an explanation');
   const { scores, ties } = explanation;
-  const rejected = groupsOf(explanation.rejected, rejectedMax);
-  const scored = bestOf(node, explanation, scoredMax);
+  const rejected = groupRejections(explanation.rejected, rejectedMax);
+  const scored = topScoredNodes(node, explanation, scoredMax);
   return { ...common, node, feasibleCount: scores.length, tieCount: ties.length, scored, rejected };
 }
 
-function bestOf(node: string, { parts, scores }: Explanation, countMax: number): readonly ScoredNode[] {
-  const taken = scores.findIndex((each) => each.node === node);
+function topScoredNodes(
+  node: string,
+  { parts, scores }: Explanation,
+  countMax: number,
+): readonly ScoredNode[] {
+  const selected = scores.findIndex((each) => each.node === node);
   const isBefore = (a: number, b: number): boolean =>
-    a === taken || (b !== taken && scores[a]!.score > scores[b]!.score);
+    a === selected || (b !== selected && scores[a]!.score > scores[b]!.score);
   // Only a few of thousands of nodes are needed, so keep a short sorted list instead of sorting all.
   const best: number[] = [];
   for (let i = 0; i < scores.length; i++) {
@@ -94,7 +98,7 @@ function bestOf(node: string, { parts, scores }: Explanation, countMax: number):
   }));
 }
 
-function groupsOf(rejected: readonly Rejected[], namedMax: number): readonly RejectedNodes[] {
+function groupRejections(rejected: readonly Rejected[], namedMax: number): readonly RejectedNodes[] {
   const groups = new Map<
     string,
     { plugin: string; reasons: readonly string[]; nodes: string[]; count: number }

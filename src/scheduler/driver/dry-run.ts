@@ -11,7 +11,7 @@ import { runTogether } from '../../client/run-together.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { SchedulerCache } from '../state/cache.ts';
 import { SchedulingCycle } from '../cycle/cycle.ts';
-import { recordOf, type DecisionRecord } from '../cycle/decision-record.ts';
+import { buildDecisionRecord, type DecisionRecord } from '../cycle/decision-record.ts';
 import type { Profile } from '../framework.ts';
 import { objectInformers } from './object-informers.ts';
 import { PodViews } from '../state/pod-view.ts';
@@ -75,8 +75,8 @@ export async function dryRunSchedule(
   const { nominatedNodeName: _nominated, ...status } = pod.status ?? {};
   const view = views.of({ ...pod, spec, status });
   const cycle = new SchedulingCycle({ ...profile, sampling: 'all' }, () => 0);
-  const decision = cycle.decide(view, cache.snapshot(), { explains: true });
-  return recordOf(
+  const decision = cycle.decide(view, cache.snapshot(), { explain: true });
+  return buildDecisionRecord(
     view,
     decision,
     {
