@@ -58,7 +58,7 @@ export interface BridgeNetworkOptions {
   readonly bridge?: Name;
   /** Runs commands in the network namespace that contains the bridge. */
   readonly commands: NetworkCommands;
-  /** Receives warnings about settings of a pod that were skipped. */
+  /** Receives warnings about pod settings that were skipped as invalid. */
   readonly logger?: Pick<Logger, 'warn'>;
 }
 
@@ -381,7 +381,10 @@ export class BridgeNetwork implements PodNetwork {
   }
 }
 
-/** A locally administered address that depends only on the CIDR, so that concurrent CNI calls agree on it. */
+/**
+ * Returns a locally administered MAC address that depends only on the CIDR, so that concurrent CNI calls
+ * agree on it.
+ */
 function macOf({ cidr }: AddressBlock): MacAddress {
   const bytes = (fnv1a32(cidr) >>> 0).toString(16).padStart(8, '0').replaceAll(/../g, ':$&');
   return must(parseMacAddress(`02:dd${bytes}`));

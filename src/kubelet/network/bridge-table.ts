@@ -8,8 +8,9 @@ import type { AddressBlock } from './address-block.ts';
 const masqueradeMark = cmd`0x2000`;
 
 /**
- * The nftables table of a bridge. It forwards host ports to pods, and masquerades what pods send out of the
- * cluster. Applying it again keeps the elements of its maps and sets.
+ * Returns the script that creates a bridge's nftables table. The table forwards host ports to pods and
+ * masquerades pod traffic that leaves the cluster. Applying the script again keeps the elements of its maps
+ * and sets.
  */
 export function bridgeTable(bridge: Name, block: AddressBlock): CommandText {
   const { table, address, loopback } = familyOf(block.cidr);

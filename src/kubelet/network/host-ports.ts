@@ -93,8 +93,8 @@ function elementOf(bridge: Name, podIP: IpAddress, port: ParsedHostPort): Comman
 }
 
 /**
- * `listed` is the output of `nft --json list map`. A key consists of an optional address, a protocol and a
- * port.
+ * Returns the keys of the map elements that forward to `podIP`. `listed` is the output of `nft --json list
+ * map`. A key consists of an optional address, a protocol and a port.
  */
 function keysLeadingTo(podIP: IpAddress, listed: string): readonly (readonly CommandValue[])[] {
   const { nftables } = JSON.parse(listed) as { nftables: readonly { map?: ListedMap }[] };

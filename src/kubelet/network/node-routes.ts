@@ -101,8 +101,9 @@ export class NodeRoutes {
 }
 
 /**
- * The routes to a node's pods. There are none to this node itself, or for a family in which the node has no
- * address yet. A node writes its own Node object, so unusable values are left out and appended to `skipped`.
+ * Returns the routes to a node's pods. There are none to this node itself, or for a family in which the node
+ * has no address yet. Nodes write their own Node objects, so invalid values are omitted and appended to
+ * `skipped`.
  */
 export function routesTo(
   node: Node,

@@ -47,7 +47,9 @@ export async function replaceRoutes(
   return problems;
 }
 
-/** `ip` prints a host route without its length, and the empty prefix as `default`. */
+/**
+ * Parses a route destination. `ip` prints a host route without its length, and the empty prefix as `default`.
+ */
 function parseDestination(text: string, family: IpFamily): IpPrefix | undefined {
   if (text === 'default') return parseIpPrefix(family === 'IPv4' ? '0.0.0.0/0' : '::/0');
   const address = parseIpAddress(text);

@@ -32,7 +32,7 @@ const ready: NodeConditionState = {
 };
 
 /**
- * Returns the status to report. Besides Ready, it includes only the conditions in `verdicts`, because the
+ * Returns the status to report. Besides Ready, it includes only the conditions in `measured`, because the
  * kubelet does not report what it has not measured.
  */
 export function nodeStatus(

@@ -152,8 +152,8 @@ export function planPod(view: PodView): PodPlan {
   }
 
   if (view.finished) {
-    // Its address is freed. Its logs stay until it is deleted, unless it was evicted: then its disk space is
-    // freed.
+    // Stopping the sandbox releases the pod's IP and retains its logs. An evicted pod's sandbox is removed
+    // instead, to free disk space.
     const actions: PodAction[] = [...stopAll];
     if (running.length > 0 || sandbox === undefined) return plan(actions);
     if (isEvictionRecorded(pod)) actions.push({ type: 'removeSandbox' });

@@ -94,7 +94,10 @@ export class PodAdmission {
   }
 }
 
-/** Returns why no node runs this pod, whatever its priority, or undefined. */
+/**
+ * Returns why the pod's names or sysctls are unsafe, or undefined. This check also applies to static and
+ * critical pods.
+ */
 export function checkPodSafety(pod: Pod): PodFailure | undefined {
   const failure = checkPodNames(pod) ?? checkSysctls(pod.spec);
   return failure && rejected(failure);

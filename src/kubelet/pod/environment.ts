@@ -121,7 +121,7 @@ function valueOf(
 
 const variablePattern = /\$\$|\$\(([^()]*)\)/g;
 
-/** The names in the `$(NAME)` references of `text`. */
+/** Returns the names in the `$(NAME)` references of `text`. */
 export function variablesIn(text: string): readonly string[] {
   return [...text.matchAll(variablePattern)].flatMap(([, name]) => name ?? []);
 }
