@@ -7,7 +7,8 @@ import type { PodShape, PodView } from './state/pod-view.ts';
  */
 const unschedulableMillisMax = 300_000;
 /**
- * Maximum number of events retained for an in-flight pod. Beyond it, the pod is assumed to have been helped.
+ * Maximum number of events retained for an in-flight pod. Beyond it, the pod is requeued as if one of them
+ * had made it schedulable.
  */
 const eventsHeldMax = 1000;
 

@@ -10,12 +10,12 @@ export interface AffinityTerm {
   readonly topologyKey: string;
   readonly namespaces: readonly string[];
   readonly namespaceSelector: LabelSelector | undefined;
-  /** If undefined, no pod matches. */
+  /** The selector of the matching pods. If undefined, no pod matches. */
   readonly selector: LabelSelector | undefined;
 }
 
 export interface WeightedTerm extends AffinityTerm {
-  /** Negative for anti-affinity. */
+  /** The term's weight, which is negative for anti-affinity. */
   readonly weight: number;
 }
 

@@ -7,7 +7,7 @@ import type { PodShape } from '../state/pod-view.ts';
 /** A resource to score, as specified in a KubeSchedulerConfiguration. */
 export interface ResourceSpec {
   readonly name: string;
-  /** From 1 to 100. Defaults to 1. */
+  /** The resource's scoring weight, from 1 to 100. Defaults to 1. */
   readonly weight?: number;
 }
 

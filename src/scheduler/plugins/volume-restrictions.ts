@@ -40,8 +40,8 @@ export const volumeRestrictions: Plugin = {
     switch (event.type) {
       case 'pod-left': {
         const { shape, claims } = event.pod;
-        // Claims are namespaced, but disks are not. kube-scheduler wakes no pods in other namespaces, which
-        // then wait for minutes.
+        // Claims are namespaced, but disks are not. kube-scheduler does not requeue pods of other namespaces
+        // here, so they wait for minutes; drydock does.
         return areInConflict(disks, shape.disks) || (shape.namespace === namespace && claims.length > 0);
       }
       case 'node-changed':

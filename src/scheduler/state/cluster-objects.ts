@@ -13,9 +13,9 @@ export interface ObjectKinds {
   readonly services: Labels;
   /** Selector of a workload, keyed by `kind/namespace/name`. */
   readonly owners: LabelSelector;
-  /** Keyed by `namespace/name`. */
+  /** PodDisruptionBudgets, keyed by `namespace/name`. */
   readonly disruptionBudgets: DisruptionBudget;
-  /** Keyed by `namespace/name`. */
+  /** PersistentVolumeClaims, keyed by `namespace/name`. */
   readonly claims: PersistentVolumeClaim;
   readonly volumes: PersistentVolume;
   readonly storageClasses: StorageClass;
@@ -25,7 +25,7 @@ export interface ObjectKinds {
 
 /** The current allowance of a PodDisruptionBudget. */
 export interface DisruptionBudget {
-  /** An empty selector matches no pods. */
+  /** The budget's selector. An empty selector matches no pods. */
   readonly selector: LabelSelector;
   readonly disruptionsAllowed: number;
   /** Names of pods whose disruption has already been counted. */
