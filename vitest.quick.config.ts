@@ -71,7 +71,7 @@ const slow = [
   'sim/any-object.test.ts',
   'sim/checkers-workloads.test.ts',
   'sim/found.test.ts',
-  'sim/scenario-mistakes.test.ts',
+  'sim/scenario-errors.test.ts',
   'sim/scenarios.test.ts',
   'sim/swarm.test.ts',
   'skip-reporter.test.ts',

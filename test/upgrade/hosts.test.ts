@@ -23,10 +23,12 @@ it(
     const installed = [process.execPath, programs.released];
     const cluster = new TestCluster(server, installed);
     await cluster.startServer(server);
-    const client = cluster.client(server);
+    const client = cluster.clientAt([{ host: '127.0.0.1', port: await server.forwardPort(6443) }], 30_000);
     // `ready` waits for a log line that the release words differently, so wait for the node instead.
     cluster.launchAgent(agent).ready.catch(() => {});
-    await vi.waitUntil(async () => (await client.resource(nodes).list()).items.some(isNodeUsable), polling);
+    await vi.waitFor(async () => {
+      expect((await client.resource(nodes).list()).items.map(isNodeUsable)).toEqual([true]);
+    }, polling);
     const createConfigMap = (name: string) =>
       client.resource(configMaps).create({ metadata: { name }, data: { name } }, namespace);
     const saved = await createConfigMap('saved');
