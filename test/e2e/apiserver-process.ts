@@ -102,7 +102,7 @@ export class ApiServerProcess {
   }
 
   /** Sends a request as `admin`. The content type is JSON unless `headers` override it. */
-  ask(
+  request(
     method: string,
     path: string,
     body?: unknown,
@@ -140,8 +140,8 @@ export class ApiServerProcess {
   /**
    * Sends a request that must succeed and returns the response body. Throws the server's message otherwise.
    */
-  async demand(...args: Parameters<ApiServerProcess['ask']>): Promise<JsonMap> {
-    const { status, body } = await this.ask(...args);
+  async requestOk(...args: Parameters<ApiServerProcess['request']>): Promise<JsonMap> {
+    const { status, body } = await this.request(...args);
     if (status >= 300) throw new Error(`${args[0]} ${args[1]}: ${status} ${String(body['message'])}`);
     return body;
   }

@@ -43,10 +43,10 @@ it('keeps drydock apiserver serving after an unhandled rejection and a body that
   onTestFinished(() => api.close());
   process.kill(api.pid, 'SIGUSR2');
   await vi.waitFor(() => expect(api.output).toContain('TypeError: injected'), { timeout: 20_000 });
-  const large = await api.ask('POST', '/api/v1/namespaces/default/configmaps', {
+  const large = await api.request('POST', '/api/v1/namespaces/default/configmaps', {
     data: { a: 'x'.repeat(4 << 20) },
   });
   expect(large.body).toMatchObject({ kind: 'Status', code: 413, reason: 'RequestEntityTooLarge' });
-  const metrics = await api.ask('GET', '/metrics');
+  const metrics = await api.request('GET', '/metrics');
   expect(metrics.body.message).toContain('drydock_contained_exceptions_total{site="background-task"} 1');
 }, 120_000);

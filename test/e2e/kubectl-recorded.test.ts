@@ -11,7 +11,6 @@ import { findDifferences, readRecordedCommands, parseRequests } from './recorded
 /** A recording of 88 kubectl 1.35 commands against a real kube-apiserver. */
 const summary = resolve(referenceData, 'kubernetes/recorded/SUMMARY-kubectl-1.35.md');
 const kubectl = findCachedTool('kubectl');
-const present = areMet('reference-data');
 
 const manifest = (image: string, value: string): string => `
 apiVersion: apps/v1
@@ -85,22 +84,12 @@ const running = {
 };
 
 /** Commands that cannot be compared, because their recorded requests depend on controllers or a kubelet. */
-const without = (what: string, ...names: readonly string[]) =>
-  names.map((name) => [name, `without ${what}`] as const);
-const needsCluster: ReadonlyMap<string, string> = new Map([
-  ...without(
-    'a kubelet',
-    'logs',
-    'logs-follow',
-    'exec',
-    'port-forward',
-    'attach',
-    'cp',
-    'run-rm',
-    'evict-like',
-  ),
-  ...without('controllers', 'apply-ssa', 'rollout-undo', 'drain', 'delete-all', 'as', 'kustomize-prune'),
-]);
+const needsCluster: ReadonlySet<string> = new Set(
+  [
+    ['logs', 'logs-follow', 'exec', 'port-forward', 'attach', 'cp', 'run-rm', 'evict-like'],
+    ['apply-ssa', 'rollout-undo', 'drain', 'delete-all', 'as', 'kustomize-prune'],
+  ].flat(),
+);
 
 describe('kubectl', requires('kubectl', 'reference-data'), () => {
   let server: ApiServerProcess;
@@ -140,14 +129,22 @@ describe('kubectl', requires('kubectl', 'reference-data'), () => {
   afterAll(() => server?.close());
 
   // The commands run in recorded order, because each depends on the state that the previous ones left.
-  for (const { name, args, requests } of present ? readRecordedCommands(summary) : []) {
-    const why = needsCluster.get(name.slice(3));
-    it(`asks the same and hears the same: ${name}${why === undefined ? '' : ` (${why})`}`, () => {
+  // A command that cannot be compared is not a test. It runs for its effects before the next one that is.
+  const commands = areMet('reference-data') ? readRecordedCommands(summary) : [];
+  const uncompared: (readonly string[])[] = [];
+  for (const { name, args, requests } of commands) {
+    if (needsCluster.has(name.slice(3))) {
+      uncompared.push(args);
+      continue;
+    }
+    const setup = uncompared.splice(0);
+    it(`sends the recorded requests and gets the recorded statuses: ${name}`, { timeout: 120_000 }, () => {
+      for (const earlier of setup) run(earlier);
       const input = name.startsWith('82')
         ? 'apiVersion: v1\nkind: Service\nmetadata: {name: BAD_NAME}\nspec: {}\n'
         : undefined;
       const { stderr } = run(['-v=6', ...args], input);
-      if (why === undefined) expect(findDifferences(requests, parseRequests(stderr)), stderr).toEqual([]);
+      expect(findDifferences(requests, parseRequests(stderr)), stderr).toEqual([]);
     });
   }
 });

@@ -297,7 +297,7 @@ describe('kubectl', requires('kubectl'), () => {
     expect(readFileSync(join(cluster.directory, 'back')).equals(bytes)).toBe(true);
     await follow(['attach', 'solo'], /tick/);
     const server =
-      "require('node:http').createServer((_, answer) => answer.end('reached')).listen(8080, process.env.POD_IP)";
+      "require('node:http').createServer((_, response) => response.end('reached')).listen(8080, process.env.POD_IP)";
     const served = {
       ...solo,
       metadata: { name: 'served' },

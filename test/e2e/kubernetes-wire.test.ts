@@ -13,11 +13,13 @@ import { ApiServerProcess } from './apiserver-process.ts';
  */
 const cases = resolve(referenceData, 'kubernetes/wire');
 
-/**
- * Answers that are the real server's. The other two of 577 cannot be had: one is Kubernetes' own description of a field, word for word; the other
- * shows a role that somebody had made on the server that was asked.
- */
-const equalAnswersMin = 575;
+const caseCount = 577;
+
+/** The only cases whose response may differ from the recording, each with the reason. */
+const knownDifferences = {
+  'oas-core-hash-get': 'the response contains Kubernetes’ own description of a field, verbatim',
+  'rev-ssrr-crew': 'the response shows a role that had been created manually on the recorded server',
+};
 
 describe('the recorded responses of a real kube-apiserver', requires('reference-data'), () => {
   let server: ApiServerProcess;
@@ -43,12 +45,13 @@ describe('the recorded responses of a real kube-apiserver', requires('reference-
       child.once('exit', done);
     });
 
-  it(`are ours in at least ${equalAnswersMin} cases`, async () => {
-    const answers = server.path('answers.jsonl');
-    expect(await runScript('run.mjs', [server.url, server.directory, answers], 'run.txt')).toBe(0);
-    await runScript('compare.mjs', [answers], 'compare.txt');
+  it('equal drydock’s, except for exactly the known differences', async () => {
+    const responses = server.path('responses.jsonl');
+    expect(await runScript('run.mjs', [server.url, server.directory, responses], 'run.txt')).toBe(0);
+    await runScript('compare.mjs', [responses], 'compare.txt');
     const report = readFileSync(server.path('compare.txt'), 'utf8');
-    const equal = Number(/^(\d+) of \d+ wire cases/m.exec(report)?.[1]);
-    expect(equal, report).toBeGreaterThanOrEqual(equalAnswersMin);
+    const differing = [...report.matchAll(/^FAIL (.*?): /gm)].map(([, id]) => id);
+    expect(differing.toSorted(), report).toEqual(Object.keys(knownDifferences).toSorted());
+    expect(report).toContain(`\n${caseCount - differing.length} of ${caseCount} wire cases`);
   }, 300_000);
 });

@@ -27,8 +27,8 @@ describe('pods/proxy to a real HTTPS server', () => {
     );
     await once(pod.listen(0, '127.0.0.1'), 'listening');
     const spec = { containers: [{ name: 'main', image: 'host' }] };
-    const created = await api.demand('POST', pods, { metadata: { name: 'web' }, spec });
-    await api.demand('PUT', `${pods}/web/status`, { ...created, status: { podIP: '127.0.0.1' } });
+    const created = await api.requestOk('POST', pods, { metadata: { name: 'web' }, spec });
+    await api.requestOk('PUT', `${pods}/web/status`, { ...created, status: { podIP: '127.0.0.1' } });
     path = `${pods}/https:web:${(pod.address() as AddressInfo).port}/proxy`;
   }, 60_000);
 
@@ -38,7 +38,7 @@ describe('pods/proxy to a real HTTPS server', () => {
   });
 
   it('does not verify the pod’s certificate', async () => {
-    expect((await api.ask('GET', `${path}/`)).status).toBe(200);
+    expect((await api.request('GET', `${path}/`)).status).toBe(200);
   });
 
   it('relays a WebSocket', async () => {
@@ -55,6 +55,6 @@ describe('pods/proxy to a real HTTPS server', () => {
   });
 
   it('returns 503 if the pod switches protocols without an upgrade request', async () => {
-    expect((await api.ask('GET', `${path}/switch`)).status).toBe(503);
+    expect((await api.request('GET', `${path}/switch`)).status).toBe(503);
   });
 });

@@ -30,7 +30,7 @@ describe('drydock scheduler', () => {
     const flags = ['--kubeconfig', server.path('kubeconfig'), '--secure-port=0', '--leader-elect=false'];
     scheduler = spawn(
       process.execPath,
-      [drydock, 'scheduler', ...flags, '--recording', server.path('heard')],
+      [drydock, 'scheduler', ...flags, '--recording', server.path('recording')],
       {
         stdio: 'ignore',
       },
@@ -45,7 +45,7 @@ describe('drydock scheduler', () => {
   const replay = async (...more: string[]): Promise<Record<string, unknown>> => {
     const { stdout } = await runCommand(
       process.execPath,
-      [drydock, 'bench', 'again', server.path('heard'), '--json', ...more],
+      [drydock, 'bench', 'again', server.path('recording'), '--json', ...more],
       server.directory,
     );
     return JSON.parse(stdout) as Record<string, unknown>;

@@ -48,17 +48,17 @@ describe('WebSockets', { timeout: 30_000 }, () => {
    */
   function open(path: string, protocols: string[], options = asAdministrator) {
     const socket = new WebSocket(`${config.getCurrentCluster()!.server}${path}`, protocols, options);
-    const heard: string[] = [];
+    const received: string[] = [];
     socket.on('message', (data: Buffer, isBinary) =>
-      heard.push(isBinary ? `bytes ${data.toString('latin1')}` : data.toString()),
+      received.push(isBinary ? `bytes ${data.toString('latin1')}` : data.toString()),
     );
-    return { socket, heard };
+    return { socket, received };
   }
 
   async function readAllMessages(path: string, protocols: string[]): Promise<readonly string[]> {
-    const { socket, heard } = open(path, protocols);
+    const { socket, received } = open(path, protocols);
     await once(socket, 'close');
-    return heard;
+    return received;
   }
 
   it('run a command for client-node', async () => {
@@ -89,11 +89,11 @@ describe('WebSockets', { timeout: 30_000 }, () => {
     expect((await readAllMessages(exec('exit 3'), [])).at(-1)).toContain(
       'bytes \x03command terminated with non-zero exit code',
     );
-    const { socket, heard } = open(`${exec('head -n 1')}&stdin=1`, ['base64.channel.k8s.io']);
+    const { socket, received } = open(`${exec('head -n 1')}&stdin=1`, ['base64.channel.k8s.io']);
     await once(socket, 'open');
     socket.send(`0${btoa('hi\n')}`);
     await once(socket, 'close');
-    expect(heard).toEqual(['1', `1${btoa('hi\n')}`]);
+    expect(received).toEqual(['1', `1${btoa('hi\n')}`]);
   });
 
   it('forward a port for client-node', async () => {
@@ -125,9 +125,9 @@ describe('WebSockets', { timeout: 30_000 }, () => {
     const names = (await readAllMessages(path, [])).map((text) => JSON.parse(text).object.metadata.name);
     expect(names).toEqual(items.map(({ metadata }) => metadata!.name));
     const headers = { accept: 'application/vnd.kubernetes.protobuf' };
-    const { socket, heard } = open(path, [], { ...asAdministrator, headers });
+    const { socket, received } = open(path, [], { ...asAdministrator, headers });
     await once(socket, 'close');
-    expect(heard.map((message) => message.slice(0, 13))).toEqual(items.map(() => 'bytes \x0a\x05ADDED'));
+    expect(received.map((message) => message.slice(0, 13))).toEqual(items.map(() => 'bytes \x0a\x05ADDED'));
   });
 
   it('accept a bearer token as a subprotocol, as browsers send it, and never echo it', async () => {

@@ -21,17 +21,17 @@ import { TestCluster, Writer } from './test-cluster.ts';
 import type { Output, TestHost } from '../../sim/live/test-hosts/test-host.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 
-const greeter = `require('node:http').createServer((_, answer) => answer.end('welcome')).listen(8080)`;
+const greeter = `require('node:http').createServer((_, response) => response.end('welcome')).listen(8080)`;
 /** Requests a Service by name over a new connection every 100 ms, and prints each result as JSON. */
 const poller = `
   const { get } = require('node:http');
-  const knock = () => {
-    const hear = (what) => { console.log(JSON.stringify(String(what))); setTimeout(knock, 100); };
-    get({ host: 'door', timeout: 500, agent: false }, (answer) => answer.on('data', hear))
+  const poll = () => {
+    const report = (what) => { console.log(JSON.stringify(String(what))); setTimeout(poll, 100); };
+    get({ host: 'door', timeout: 500, agent: false }, (response) => response.on('data', report))
       .on('timeout', function () { this.destroy(new Error('silence')); })
-      .on('error', ({ message }) => hear(message));
+      .on('error', ({ message }) => report(message));
   };
-  knock();`;
+  poll();`;
 
 /**
  * The documented bound is 3 s. The test prints the actual gap, and allows more because other tests load the
@@ -167,7 +167,7 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
       expect(await run(command, 'said and done')).toMatchObject({ code: 7, stdout: 'said and done' });
       const forward = h1.start(kubectl!, [...flags, 'port-forward', 'talker', '9080:8080']);
       await forward.waitForOutput('Forwarding from 127.0.0.1:9080');
-      const fetchScript = `fetch('http://127.0.0.1:9080').then((answer) => answer.text()).then(console.log)`;
+      const fetchScript = `fetch('http://127.0.0.1:9080').then((response) => response.text()).then(console.log)`;
       expect(await h1.run('node', ['-e', fetchScript])).toMatchObject({ stdout: 'welcome\n' });
       const { stdout } = await cluster.run(h2, 'status');
       expect(stdout).toMatch(/tunnels.*: h4$/m);

@@ -108,7 +108,7 @@ describe(suiteName, { ...requires('test-hosts', 'containerd'), timeout: 3 * mill
     const flags = ['--kubeconfig', '/var/lib/drydock/server/kubeconfig'];
     const forward = server.start(findTool('kubectl')!, [...flags, 'port-forward', 'web', '8081']);
     await forward.waitForOutput('Forwarding from 127.0.0.1');
-    const fetchScript = `fetch('http://127.0.0.1:8081').then((answer) => answer.text()).then(console.log)`;
+    const fetchScript = `fetch('http://127.0.0.1:8081').then((response) => response.text()).then(console.log)`;
     expect(await server.run('node', ['-e', fetchScript])).toMatchObject({ stdout: 'ahoy\n' });
     await forward.stop();
   });

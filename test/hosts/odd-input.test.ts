@@ -63,7 +63,7 @@ describe('the server and the agent survive', requires('test-hosts'), () => {
       'kubeconfig',
       server.pathOf('/var/lib/drydock/server/kubeconfig'),
     );
-    const { http } = createOsPlatform({ hostname: 'people', tls: { ca, ...own } }).network;
+    const { http } = createOsPlatform({ hostname: 'client', tls: { ca, ...own } }).network;
     return http.request(apiAddress, { method, path, headers: {}, body: encodeUtf8(body) }, { tls: 'mutual' });
   }
 

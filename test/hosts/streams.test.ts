@@ -25,8 +25,8 @@ serve(82, '0.0.0.0', (s) => setTimeout(() => s.destroy(), 700));`;
 /** Sends a number of bytes to a port, and prints how many came back. */
 const visitor = `
 const [port, length] = process.argv.slice(1).map(Number);
-let heard = 0;
-net.connect(port, '127.0.0.1').on('data', (b) => (heard += b.length)).on('error', () => {}).on('close', () => console.log(heard)).end(Buffer.alloc(length));`;
+let received = 0;
+net.connect(port, '127.0.0.1').on('data', (b) => (received += b.length)).on('error', () => {}).on('close', () => console.log(received)).end(Buffer.alloc(length));`;
 
 /**
  * Writes until its output has blocked for 300 ms, so that every buffer on the path is full when it exits.

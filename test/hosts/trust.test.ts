@@ -15,15 +15,15 @@ import { TestCluster } from './test-cluster.ts';
 const namespace = 'default';
 const millisMax = 60_000;
 const agentData = '/var/lib/drydock/agent';
-const greeter = `require('node:http').createServer((_, answer) => answer.end('"welcome"')).listen(8080)`;
+const greeter = `require('node:http').createServer((_, response) => response.end('"welcome"')).listen(8080)`;
 
 /** An aggregated API server that accepts only clients of the given CA, and reports what it sees of a request. */
 const extension = `
   const { CERT: cert, KEY: key, CA: ca, KUBERNETES_SERVICE_HOST: api } = process.env;
-  require('node:https').createServer({ cert, key, ca, requestCert: true }, ({ socket, headers }, answer) => {
+  require('node:https').createServer({ cert, key, ca, requestCert: true }, ({ socket, headers }, response) => {
     const seen = { proxy: socket.getPeerCertificate().subject.CN, user: headers['x-remote-user'], api };
-    answer.setHeader('content-type', 'application/json');
-    answer.end(JSON.stringify({ kind: 'APIResourceList', resources: [], seen }));
+    response.setHeader('content-type', 'application/json');
+    response.end(JSON.stringify({ kind: 'APIResourceList', resources: [], seen }));
   }).listen(8443);`;
 
 describe('trust between hosts', { ...requires('test-hosts'), timeout: 3 * millisMax }, () => {

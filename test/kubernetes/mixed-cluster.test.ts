@@ -29,7 +29,7 @@ describe.each(isThorough ? mixtures : mixtures.slice(0, 1))(
       cluster.kubectl('--namespace=shop', ...args);
     const waitForResponse = (url: string): Promise<number> =>
       eventually(`${url} responds`, 60_000, async () => {
-        const script = `fetch('${url}', { signal: AbortSignal.timeout(2000) }).then((answer) => answer.text()).then(console.log)`;
+        const script = `fetch('${url}', { signal: AbortSignal.timeout(2000) }).then((response) => response.text()).then(console.log)`;
         return (await host.run(process.execPath, ['-e', script])).stdout === 'ahoy\n';
       });
 

@@ -70,7 +70,7 @@ describe('the real kube-scheduler', requires('kubernetes'), () => {
       const views = new PodViews();
       const placed: Pod[] = [];
       const remove = async (pod: Pod): Promise<void> => {
-        await server.demand('DELETE', `${pathOf(pod)}?gracePeriodSeconds=0`);
+        await server.requestOk('DELETE', `${pathOf(pod)}?gracePeriodSeconds=0`);
         cache.remove(pod.metadata.uid);
       };
       let scoreCount = 0;
@@ -87,7 +87,7 @@ describe('the real kube-scheduler', requires('kubernetes'), () => {
           await remove(pod);
           continue;
         }
-        cache.confirm(views.of((await server.demand('GET', pathOf(pod))) as unknown as Pod));
+        cache.confirm(views.of((await server.requestOk('GET', pathOf(pod))) as unknown as Pod));
         if (placed.push(pod) > placedMax) await remove(placed.shift()!);
       }
       expect(scoreCount).toBeGreaterThan(podCount);
@@ -112,11 +112,11 @@ async function populateCluster(server: ApiServerProcess, seed: number): Promise<
       spec: { ...spec, taints: spec.taints?.slice(0, 1) },
       status: { ...status, images },
     };
-    cache.setNode((await server.demand('POST', '/api/v1/nodes', node)) as unknown as Node);
+    cache.setNode((await server.requestOk('POST', '/api/v1/nodes', node)) as unknown as Node);
   }
   const [labels, selector] = [{ team: 'x' }, { app: 'web' }];
-  await server.demand('POST', '/api/v1/namespaces', { metadata: { name: 'prod', labels } });
-  await server.demand('POST', '/api/v1/namespaces/default/services', {
+  await server.requestOk('POST', '/api/v1/namespaces', { metadata: { name: 'prod', labels } });
+  await server.requestOk('POST', '/api/v1/namespaces/default/services', {
     metadata: { name: 'web' },
     spec: { selector, clusterIP: 'None' },
   });
@@ -135,7 +135,7 @@ async function* validPods(server: ApiServerProcess, seed: number): AsyncGenerato
   let count = 0;
   for (const make of fc.sample(unnamedPod, { seed, numRuns: 20 * podCount, unbiased: true })) {
     const { metadata, spec } = make(`pod-${count}`);
-    const { status, body } = await server.ask('POST', `/api/v1/namespaces/${metadata.namespace}/pods`, {
+    const { status, body } = await server.request('POST', `/api/v1/namespaces/${metadata.namespace}/pods`, {
       metadata: { ...metadata, resourceVersion: '' },
       spec: {
         ...spec,

@@ -62,26 +62,26 @@ describe('one store shared by both API servers', requires('kubernetes'), () => {
       const server = await ApiServerProcess.start(optionsOf(writer));
       onTestFinished(() => server.close());
       const create = ({ collection, object }: Specimen): Promise<JsonMap> =>
-        server.demand('POST', collection, object);
+        server.requestOk('POST', collection, object);
       for (const specimen of objects) await create(specimen);
       const widget = { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name: 'w' }, b: [1] };
       await eventually(
         'widgets are served',
         30_000,
-        async () => (await server.ask('POST', widgets, widget)).status === 201,
+        async () => (await server.request('POST', widgets, widget)).status === 201,
       );
       const paths = [`${widgets}/w`, ...objects.map(({ collection, name }) => `${collection}/${name}`)];
-      const written = await Promise.all(paths.map((path) => server.demand('GET', path)));
+      const written = await Promise.all(paths.map((path) => server.requestOk('GET', path)));
 
       await server.replace(optionsOf(reader));
       for (const [index, path] of paths.entries()) {
         expect
-          .soft(lastingPart(await server.demand('GET', path)), path)
+          .soft(lastingPart(await server.requestOk('GET', path)), path)
           .toEqual(lastingPart(written[index]!));
       }
       await expect.soft(create(serviceWith('same-address', address))).rejects.toThrow('already allocated');
       await expect.soft(create(serviceWith('same-port', port))).rejects.toThrow('already allocated');
-      await server.demand('DELETE', '/api/v1/namespaces/default/services/holder');
+      await server.requestOk('DELETE', '/api/v1/namespaces/default/services/holder');
       await create(serviceWith('heir', { ...address, ...port }));
     },
   );

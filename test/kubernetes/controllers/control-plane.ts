@@ -27,7 +27,7 @@ export class ControlPlane {
       flags: ['--disable-admission-plugins=ServiceAccount,TaintNodesByCondition'],
     });
     for (const name of ['north', 'south']) {
-      await server.demand('POST', '/api/v1/nodes', {
+      await server.requestOk('POST', '/api/v1/nodes', {
         metadata: { name, labels: { 'topology.kubernetes.io/zone': name } },
         status: { conditions: [{ type: 'Ready', status: 'True' }] },
       });
@@ -52,7 +52,7 @@ export class ControlPlane {
   }
 
   async createNamespace(namespace: string): Promise<void> {
-    await this.#server.demand('POST', '/api/v1/namespaces', { metadata: { name: namespace } });
+    await this.#server.requestOk('POST', '/api/v1/namespaces', { metadata: { name: namespace } });
   }
 
   async runStep(step: Step, namespace: string): Promise<void> {
@@ -65,10 +65,12 @@ export class ControlPlane {
     }
     const { collection, object } = specimenOf('apply' in step ? step.apply : step.delete, 'a', namespace);
     if ('delete' in step)
-      await this.#server.demand('DELETE', `${collection}/a`, { propagationPolicy: step.propagationPolicy });
-    else if ((await this.#server.ask('GET', `${collection}/a`)).status === 404)
-      await this.#server.demand('POST', collection, object);
-    else await this.#server.demand('PATCH', `${collection}/a`, object, mergePatch);
+      await this.#server.requestOk('DELETE', `${collection}/a`, {
+        propagationPolicy: step.propagationPolicy,
+      });
+    else if ((await this.#server.request('GET', `${collection}/a`)).status === 404)
+      await this.#server.requestOk('POST', collection, object);
+    else await this.#server.requestOk('PATCH', `${collection}/a`, object, mergePatch);
   }
 
   /**
@@ -80,9 +82,9 @@ export class ControlPlane {
       const { name, uid, deletionTimestamp } = pod.metadata;
       if (deletionTimestamp !== undefined) {
         if (pod.status?.phase === 'Running') await this.#terminate(pod, 137);
-        await this.#server.ask('DELETE', pathOf(pod), { gracePeriodSeconds: 0, preconditions: { uid } });
+        await this.#server.request('DELETE', pathOf(pod), { gracePeriodSeconds: 0, preconditions: { uid } });
       } else if (pod.status?.phase === 'Pending') {
-        await this.#server.ask('POST', `${pathOf(pod)}/binding`, {
+        await this.#server.request('POST', `${pathOf(pod)}/binding`, {
           metadata: { name, uid },
           target: { name: nodeOf(pod) ?? 'north' },
         });
@@ -96,7 +98,7 @@ export class ControlPlane {
 
   /** Lists the objects of the apiVersion and kind in `type`. */
   async list(type: JsonMap, namespace: string): Promise<readonly ApiObject[]> {
-    const { items } = await this.#server.demand('GET', specimenOf(type, '', namespace).collection);
+    const { items } = await this.#server.requestOk('GET', specimenOf(type, '', namespace).collection);
     return (items as readonly ApiObject[]).map((item) => ({ ...item, kind: String(type['kind']) }));
   }
 
@@ -121,7 +123,7 @@ export class ControlPlane {
       { type: 'Ready', status: isReady ? 'True' : 'False', lastTransitionTime: formatTime(Date.now()) },
     ];
     const patch = { metadata: { uid: pod.metadata.uid }, status: { ...more, conditions } };
-    await this.#server.ask('PATCH', `${pathOf(pod)}/status`, patch, mergePatch);
+    await this.#server.request('PATCH', `${pathOf(pod)}/status`, patch, mergePatch);
   }
 }
 

@@ -3,61 +3,68 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { equalJson } from '../../../src/api/formats/json.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { requires } from '../../requirements.ts';
-import { unexplained } from '../known-differences.ts';
+import { KnownDifferences, type Difference } from '../known-differences.ts';
 import { runHistory, type StepResult } from './history.ts';
-import { known } from './known-differences.ts';
 import { templates } from './templates.ts';
 
 const historiesOfEachKind = 20;
 const stepsMax = 20;
+/** Fewer than the maximum, because a history ends at a known difference in the stored object. */
+const expectedSteps = 6304;
 
-function saidOnlyIn({ response: answer, state }: StepResult, other: StepResult): readonly string[] {
+function findUniqueStatements({ response, state }: StepResult, other: StepResult): readonly string[] {
   const shared = new Set([...other.response, ...other.state]);
-  return [...answer, ...state].filter((line) => !shared.has(line));
+  return [...response, ...state].filter((line) => !shared.has(line));
 }
 
 describe(
-  'an object that several managers write has the same history in a real kube-apiserver',
+  'an object with several field managers has the same history as in kube-apiserver',
   requires('thorough', 'kubernetes'),
   () => {
-    let real: ApiServerProcess;
-    let ours: ApiServerProcess;
-    const counts = { steps: 0, parted: 0 };
+    let upstream: ApiServerProcess;
+    let drydock: ApiServerProcess;
+    const known = new KnownDifferences('histories');
+    let stepCount = 0;
 
     beforeAll(async () => {
       const flags = [
         '--disable-admission-plugins=ServiceAccount',
         '--service-cluster-ip-range=10.96.0.0/16,fd00:10:96::/112',
       ];
-      ours = await ApiServerProcess.start({ flags });
-      real = await ApiServerProcess.start({ flavour: 'kubernetes', flags });
+      drydock = await ApiServerProcess.start({ flags });
+      upstream = await ApiServerProcess.start({ flavour: 'kubernetes', flags });
     }, 150_000);
 
-    afterAll(async () => {
-      console.log(`${counts.steps} steps; ${counts.parted} histories ended early, at a known difference`);
-      await Promise.all([real?.close(), ours?.close()]);
-    }, 90_000);
+    afterAll(() => Promise.all([upstream?.close(), drydock?.close()]), 90_000);
 
-    it.for(templates)('if it is a $resource.kind', { timeout: 300_000 }, async (wish) => {
+    it.for(templates)('for a $resource.kind', { timeout: 300_000 }, async (template) => {
+      const results: (Difference & { sent: string })[] = [];
       for (let seed = 0; seed < historiesOfEachKind; seed++) {
-        const name = `${wish.name}-${seed}`;
-        const [theirs, mine] = [runHistory(real, { ...wish, name }), runHistory(ours, { ...wish, name })];
+        const name = `${template.name}-${seed}`;
+        const histories = [upstream, drydock].map((server) => runHistory(server, { ...template, name }));
         for (let step = 0; step < stepsMax; step++) {
-          const [{ value: one }, { value: other }] = await Promise.all([theirs.next(), mine.next()]);
-          const { request: question } = one;
-          const difference = { question, real: saidOnlyIn(one, other), ours: saidOnlyIn(other, one) };
-          expect(unexplained(difference, known), `${name}, step ${step}`).toEqual({
-            question,
-            real: [],
-            ours: [],
+          const [{ value: theirs }, { value: ours }] = await Promise.all(
+            histories.map((history) => history.next()),
+          );
+          results.push({
+            request: `${name} step ${step}`,
+            // A failure prints this field, but it does not identify the case: it contains server-generated values.
+            sent: theirs.request,
+            upstream: findUniqueStatements(theirs, ours),
+            drydock: findUniqueStatements(ours, theirs),
           });
-          counts.steps++;
-          if (equalJson(one.state.toSorted(), other.state.toSorted())) continue;
-          // Of different objects all that follows would differ.
-          counts.parted++;
-          break;
+          // Once the stored objects differ, all later steps would differ too.
+          if (!equalJson(theirs.state.toSorted(), ours.state.toSorted())) break;
         }
       }
+      stepCount += results.length;
+      known.expectExactly(template.resource.kind, results);
+    });
+
+    it('in the expected number of steps, with known differences only for existing kinds', () => {
+      expect(stepCount).toBe(expectedSteps);
+      const kinds = new Set(templates.map(({ resource }) => resource.kind));
+      expect(known.cases.filter(({ group }) => !kinds.has(group))).toEqual([]);
     });
   },
 );

@@ -22,15 +22,15 @@ export async function* runHistory(
 ): AsyncGenerator<StepResult, never> {
   const path = `${template.collection}/${template.name}`;
   const send = ({ method, suffix, type, body }: Step): Promise<ApiResponse> =>
-    server.ask(method, path + suffix, body, { 'content-type': `application/${type}` });
+    server.request(method, path + suffix, body, { 'content-type': `application/${type}` });
   let before: JsonMap = {};
   for (let second = 0; ; second++) {
     const step = generateStep(template, before, new RandomStream(`${template.name}/${second}`));
     const response = await send(step);
-    const { status, body } = await server.ask('GET', path);
+    const { status, body } = await server.request('GET', path);
     const after = status === 404 ? {} : body;
     yield {
-      request: `${template.resource.kind} ${step.method} ${step.suffix} ${JSON.stringify(step.body)}${status === 404 ? ' gone' : ''}`,
+      request: `${template.resource.kind} ${step.method} ${step.suffix} ${JSON.stringify(step.body)}`,
       response: [String(response.status), ...statementsOf(response)],
       state: [
         ...valuesOf(after, 'stored').map(maskVolatile),

@@ -4,8 +4,9 @@ import { mutationsOf, nearMutationsOf } from '../../api/specimens/mutations.ts';
 import { specimens, specimensWithStatus } from '../../api/specimens/specimens.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { requires } from '../../requirements.ts';
-import { compare, type Difference } from './comparison.ts';
-import { unexplained } from '../known-differences.ts';
+import { isThorough } from '../../thorough.ts';
+import { KnownDifferences, type Difference } from '../known-differences.ts';
+import { compare } from './comparison.ts';
 
 /** Feature gates that are off in 1.34 and always on in drydock. */
 const features =
@@ -15,42 +16,37 @@ const features =
     /\s+/,
   );
 
-const differs = ({ real, ours }: Difference): boolean => real.length + ours.length > 0;
+/** The totals guard against a change that silently compares fewer requests. */
+const expectedRequests = isThorough ? 108_376 : 2142;
 
-describe('a real kube-apiserver answers the same', requires('kubernetes'), () => {
-  let real: ApiServerProcess;
-  let ours: ApiServerProcess;
-  const counts = { asked: 0, equal: 0, opposite: 0 };
+describe('drydock responds like kube-apiserver', requires('kubernetes'), () => {
+  let upstream: ApiServerProcess;
+  let drydock: ApiServerProcess;
+  const known = new KnownDifferences('responses');
+  let requestCount = 0;
 
   beforeAll(async () => {
     // With these plugins, a response would depend on when a cache observes an earlier specimen.
     const flags = ['--disable-admission-plugins=ServiceAccount,ResourceQuota,LimitRanger'];
     const gates = `--feature-gates=${features.map((name) => `${name}=true`).join(',')}`;
-    ours = await ApiServerProcess.start({ flags });
-    real = await ApiServerProcess.start({ flavour: 'kubernetes', flags: [...flags, gates] });
+    drydock = await ApiServerProcess.start({ flags });
+    upstream = await ApiServerProcess.start({ flavour: 'kubernetes', flags: [...flags, gates] });
   }, 150_000);
 
-  afterAll(async () => {
-    console.log(
-      `${counts.asked} questions: ${counts.equal} equal answers; ${counts.opposite} times only one of the servers refused`,
-    );
-    await Promise.all([real?.close(), ours?.close()]);
-  }, 90_000);
+  afterAll(() => Promise.all([upstream?.close(), drydock?.close()]), 90_000);
 
-  it.each([...specimens, ...specimensWithStatus])(
-    'to mutations of $name',
-    { timeout: 900_000 },
-    async (specimen) => {
-      const found: Difference[] = [];
-      const mutate = specimensWithStatus.includes(specimen) ? nearMutationsOf : mutationsOf;
-      const mutations = mutate(specimen.object, specimen.resource.schema);
-      for await (const difference of compare(real, ours, specimen, mutations)) {
-        counts.asked++;
-        if (differs(difference)) found.push(unexplained(difference));
-        else counts.equal++;
-        if ([...difference.real, ...difference.ours].includes('accepted')) counts.opposite++;
-      }
-      expect(found.filter(differs)).toEqual([]);
-    },
-  );
+  const all = [...specimens, ...specimensWithStatus];
+  it.each(all)('to mutations of $name', { timeout: 1_800_000 }, async (specimen) => {
+    const results: Difference[] = [];
+    const mutate = specimensWithStatus.includes(specimen) ? nearMutationsOf : mutationsOf;
+    const mutations = mutate(specimen.object, specimen.resource.schema);
+    for await (const result of compare(upstream, drydock, specimen, mutations)) results.push(result);
+    requestCount += results.length;
+    known.expectExactly(specimen.name, results, { isSample: !isThorough });
+  });
+
+  it('to the expected number of requests, with known differences only for existing specimens', () => {
+    expect(requestCount).toBe(expectedRequests);
+    expect(known.cases.filter(({ group }) => !all.some(({ name }) => name === group))).toEqual([]);
+  });
 });

@@ -33,8 +33,18 @@ export function statementsOf({ status, warnings, body }: ApiResponse): ReadonlyS
   return new Set(lines.map((line) => maskVolatile(line.split('\n')[0]!)));
 }
 
+/** Most lines recur in every response, and masking them dominates the CPU time of a comparison. */
+const maskedLines = new Map<string, string>();
+const maskedLinesMax = 50_000;
+
 export function maskVolatile(line: string): string {
-  return volatileValues.reduce((text, [pattern, name]) => text.replace(pattern, name), line);
+  let masked = maskedLines.get(line);
+  if (masked === undefined) {
+    if (maskedLines.size === maskedLinesMax) maskedLines.clear();
+    masked = volatileValues.reduce((text, [pattern, name]) => text.replace(pattern, name), line);
+    maskedLines.set(line, masked);
+  }
+  return masked;
 }
 
 /** Returns a line such as `.spec.ports.0.port = 80` for each leaf of `value`, prefixed with `path`. */

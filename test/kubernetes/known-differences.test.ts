@@ -1,0 +1,96 @@
+import { describe, expect, it } from 'vitest';
+
+import { KnownDifferences, reasons, toCase, type Difference } from './known-differences.ts';
+
+// These totals may only be lowered. `opposite` counts the requests that only one of the servers accepts.
+describe.each([
+  ['responses', { cases: 7152, opposite: 997 }],
+  ['histories', { cases: 114, opposite: 0 }],
+  ['custom', { cases: 737, opposite: 101 }],
+] as const)('the known differences of %s', (suite, totals) => {
+  const { cases } = new KnownDifferences(suite);
+
+  it('have the expected totals', () => {
+    const opposite = cases.filter(
+      ({ upstream, drydock }) => upstream === 'accepted' || drydock === 'accepted',
+    );
+    expect({ cases: cases.length, opposite: opposite.length }).toEqual(totals);
+  });
+
+  it('each have a reason', () => {
+    expect(cases.filter(({ reason }) => !Object.hasOwn(reasons, reason))).toEqual([]);
+  });
+});
+
+describe('a comparison with the known differences', () => {
+  const known = new KnownDifferences('responses');
+  const compareSample = (group: string, result: Difference) =>
+    known.compare(group, [result], { isSample: true });
+  const accepted = ['accepted'];
+
+  it.each([
+    [
+      'service-16',
+      'create Service spec.ports.0.nodePort = -1',
+      ['422 spec.ports[0].nodePort: Invalid value: -1'],
+      accepted,
+    ],
+    [
+      'configmap-11',
+      'update ConfigMap metadata.resourceVersion = "1"',
+      ['409 the object has been modified'],
+      accepted,
+    ],
+    [
+      'widgets.example.com',
+      'create CustomResourceDefinition spec.group = ""',
+      ['422 spec.group: Required value'],
+      ['500 Internal error'],
+    ],
+    [
+      'pod-0',
+      'create Pod spec.bogus = 1',
+      ['400 strict decoding error: unknown field "spec.bogus"'],
+      accepted,
+    ],
+  ])('rejects an invented difference in %s: %s', (group, request, upstream, drydock) => {
+    const difference = { request, upstream, drydock };
+    expect(compareSample(group, difference).unlisted).toEqual([difference]);
+  });
+
+  const listed = {
+    request: 'create Pod spec.initContainers.0.lifecycle.stopSignal = "SIGXCPU"',
+    upstream: accepted,
+    drydock: [
+      '422 spec.initContainers[0].lifecycle: Forbidden: may not be set for init containers without restartPolicy=Always',
+    ],
+  };
+  const listedCase = { ...toCase('pod-0', listed), reason: 'gated-field' };
+
+  it('accepts a listed case', () => {
+    expect(compareSample('pod-0', listed)).toEqual({ unlisted: [], unused: [] });
+  });
+
+  it.each([
+    ['another message', { drydock: ['422 spec: Forbidden'] }],
+    ['an additional cause', { drydock: [...listed.drydock, '422 spec: Forbidden'] }],
+    ['another upstream result', { upstream: ['422 spec: Forbidden'] }],
+  ])('rejects a listed request with %s', (_, change) => {
+    const changed = { ...listed, ...change };
+    expect(compareSample('pod-0', changed)).toEqual({ unlisted: [changed], unused: [listedCase] });
+  });
+
+  it('rejects a listed difference in another group', () => {
+    expect(compareSample('podtemplate-1', listed).unlisted).toEqual([listed]);
+  });
+
+  it('reports a listed case that no longer differs', () => {
+    const equal = { ...listed, upstream: [], drydock: [] };
+    expect(compareSample('pod-0', equal)).toEqual({ unlisted: [], unused: [listedCase] });
+  });
+
+  it('reports a listed case whose request was not sent, unless the results are a sample', () => {
+    expect(known.compare('pod-0', []).unused).toContainEqual(listedCase);
+    expect(known.compare('pod-0', [], { isSample: true }).unused).toEqual([]);
+  });
+});
