@@ -13,7 +13,7 @@ const loopback = [
 
 /**
  * Returns a pod's /etc/hosts, with its own addresses and hostAliases. A host-network pod gets the node's file
- * (`nodesFile`) plus the aliases.
+ * (`nodeHostsFile`) plus the aliases.
  */
 export function hostsFileOf(
   pod: Pod,

@@ -34,7 +34,8 @@ export function checkPodNames({ metadata, spec }: Pod): PodFailure | undefined {
 }
 
 /**
- * The uid as a path segment. A pod with an unsafe uid never runs, but the kubelet still cleans up after it.
+ * Returns the UID as a path segment. A pod with an unsafe UID never runs, but the kubelet still cleans up
+ * after it.
  */
 export function uidSegmentOf({ metadata: { uid } }: Pod): string {
   return safeName.test(uid) ? uid : `invalid-${fnv1a64(uid).toString(16)}`;

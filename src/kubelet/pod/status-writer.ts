@@ -137,8 +137,8 @@ export class PodStatusWriter {
     if (status === undefined || this.#uid === undefined) return false;
     const text = JSON.stringify(status);
     if (text === this.#writtenText) return false;
-    // Another client may have ended the pod since the last update, and a terminal phase is final. So the
-    // patch includes the phase only to change it. A mirror pod always follows its static pod.
+    // Another client may have set a terminal phase since the last update, and a terminal phase is final. So
+    // the patch includes the phase only to change it. A mirror pod always follows its static pod.
     const { phase, ...withoutPhase } = status;
     const keepsPhase = phase === this.#stored?.phase || (!this.#isStatic && isTerminal(this.#stored));
     const patch = statusPatch(keepsPhase ? withoutPhase : status, this.#stored);

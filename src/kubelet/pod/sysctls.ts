@@ -4,7 +4,7 @@ import type { PodFailure } from './status.ts';
 
 const safeNames: ReadonlySet<string> = new Set(safeSysctls.map(([name]) => name));
 
-/** The pod's sysctls by dotted name. */
+/** Returns the pod's sysctls by dotted name. */
 export function sysctlsOf({ securityContext }: PodSpec): Readonly<Record<string, string>> {
   const entries = (securityContext?.sysctls ?? []).map(
     ({ name, value = '' }) => [dotted(name), value] as const,

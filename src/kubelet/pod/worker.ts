@@ -268,7 +268,7 @@ export class PodWorker {
   async #apply(plan: PodPlan, now: Observation, isRunning: boolean): Promise<void> {
     const status = this.#statusOf(now, plan.terminated);
     const report = (): void => {
-      // An update that ended the pod may have arrived since `status` was built.
+      // An update with a terminal phase may have arrived since `status` was built.
       if (this.#vanished || (isTerminal(this.#status) && !isTerminal(status))) return;
       this.#status = status;
       this.#writer.report(status, plan.terminated);
