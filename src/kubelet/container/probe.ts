@@ -25,7 +25,7 @@ export function probeTiming(probe: Probe): ProbeTiming {
  * Counts consecutive outcomes and changes the probe's result when they reach the success or failure
  * threshold.
  */
-export class ProbeVerdict {
+export class ProbeResult {
   readonly #successThreshold: number;
   readonly #failureThreshold: number;
   #last: 'success' | 'failure' | undefined;
@@ -49,9 +49,9 @@ export class ProbeVerdict {
     this.#streak = outcome === this.#last ? this.#streak + 1 : 1;
     this.#last = outcome;
     const threshold = outcome === 'success' ? this.#successThreshold : this.#failureThreshold;
-    const verdict = outcome === 'success';
-    if (this.#streak < threshold || this.#value === verdict) return false;
-    this.#value = verdict;
+    const result = outcome === 'success';
+    if (this.#streak < threshold || this.#value === result) return false;
+    this.#value = result;
     return true;
   }
 }

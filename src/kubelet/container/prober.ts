@@ -1,7 +1,7 @@
 import type { Probe } from '../../api/types/pod.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';
-import { probeTiming, ProbeVerdict, runProbe, type ProbedContainer, type ProbeOutcome } from './probe.ts';
+import { probeTiming, ProbeResult, runProbe, type ProbedContainer, type ProbeOutcome } from './probe.ts';
 
 type ProbeKind = 'Startup' | 'Readiness' | 'Liveness';
 
@@ -42,13 +42,13 @@ export class ContainerProber {
   /** The container's start time on the monotonic clock. Initial delays are measured from it. */
   readonly #startedAtMillis: number;
   readonly #stopped = new AbortController();
-  readonly #readiness: ProbeVerdict | undefined;
-  readonly #liveness: ProbeVerdict | undefined;
+  readonly #readiness: ProbeResult | undefined;
+  readonly #liveness: ProbeResult | undefined;
   /**
    * Two results of the startup probe: whether it has succeeded, and whether it is still below its failure
    * threshold.
    */
-  readonly #startup: readonly [ProbeVerdict, ProbeVerdict] | undefined;
+  readonly #startup: readonly [ProbeResult, ProbeResult] | undefined;
 
   constructor(
     platform: Platform,
@@ -61,12 +61,12 @@ export class ContainerProber {
     this.#probed = probed;
     this.#listener = listener;
     const { readinessProbe, livenessProbe, startupProbe } = probed.container;
-    if (readinessProbe !== undefined) this.#readiness = new ProbeVerdict(readinessProbe, initial.ready);
-    if (livenessProbe !== undefined) this.#liveness = new ProbeVerdict(livenessProbe, true);
+    if (readinessProbe !== undefined) this.#readiness = new ProbeResult(readinessProbe, initial.ready);
+    if (livenessProbe !== undefined) this.#liveness = new ProbeResult(livenessProbe, true);
     if (startupProbe === undefined || initial.started) {
-      this.#startRuntimeProbes();
+      this.#startReadinessAndLiveness();
     } else {
-      this.#startup = [new ProbeVerdict(startupProbe, false), new ProbeVerdict(startupProbe, true)];
+      this.#startup = [new ProbeResult(startupProbe, false), new ProbeResult(startupProbe, true)];
       void this.#loop('Startup', startupProbe, this.#startup);
     }
   }
@@ -88,7 +88,7 @@ export class ContainerProber {
     this.#stopped.abort();
   }
 
-  #startRuntimeProbes(): void {
+  #startReadinessAndLiveness(): void {
     const { readinessProbe, livenessProbe } = this.#probed.container;
     if (readinessProbe !== undefined) void this.#loop('Readiness', readinessProbe, [this.#readiness!]);
     if (livenessProbe !== undefined) void this.#loop('Liveness', livenessProbe, [this.#liveness!]);
@@ -117,7 +117,7 @@ export class ContainerProber {
     }
   }
 
-  async #loop(kind: ProbeKind, probe: Probe, verdicts: readonly ProbeVerdict[]): Promise<void> {
+  async #loop(kind: ProbeKind, probe: Probe, results: readonly ProbeResult[]): Promise<void> {
     const { clock } = this.#platform;
     const { initialDelayMillis, periodMillis } = probeTiming(probe);
     const { signal } = this.#stopped;
@@ -130,8 +130,8 @@ export class ContainerProber {
       if (outcome !== 'success' && outcome !== previousOutcome) this.#listener.failed(kind, message);
       previousOutcome = outcome;
       this.#count(kind, outcome);
-      const hasChanged = verdicts.map((verdict) => verdict.record(outcome)).includes(true);
-      if (kind === 'Startup' && this.started) this.#startRuntimeProbes();
+      const hasChanged = results.map((result) => result.record(outcome)).includes(true);
+      if (kind === 'Startup' && this.started) this.#startReadinessAndLiveness();
       if (hasChanged) this.#listener.changed();
       if (kind === 'Startup' && this.started) return;
     } while (await clock.sleep(periodMillis, signal));

@@ -28,23 +28,23 @@ export class RestartBackoff {
    * Returns when the container `key`, which exited at `exitedAtMillis`, may restart, and the delay that was
    * applied.
    */
-  readyAt(key: string, endedAtMillis: number): { readonly atMillis: number; readonly delayMillis: number } {
-    const streak = this.#streakAt(key, endedAtMillis);
+  readyAt(key: string, exitedAtMillis: number): { readonly atMillis: number; readonly delayMillis: number } {
+    const streak = this.#streakAt(key, exitedAtMillis);
     const delayMillis = streak?.delayMillis ?? 0;
-    return { atMillis: endedAtMillis + delayMillis, delayMillis };
+    return { atMillis: exitedAtMillis + delayMillis, delayMillis };
   }
 
   /** Records that the container `key`, which exited at `exitedAtMillis`, was restarted at `nowMillis`. */
-  restarted(key: string, endedAtMillis: number, nowMillis: number): void {
+  restarted(key: string, exitedAtMillis: number, nowMillis: number): void {
     const { initialMillis, maxMillis } = this.#limits;
-    const streak = this.#streakAt(key, endedAtMillis);
+    const streak = this.#streakAt(key, exitedAtMillis);
     const delayMillis = streak === undefined ? initialMillis : Math.min(streak.delayMillis * 2, maxMillis);
     this.#streaks.set(key, { delayMillis, startedAtMillis: nowMillis });
   }
 
-  #streakAt(key: string, endedAtMillis: number): { readonly delayMillis: number } | undefined {
+  #streakAt(key: string, exitedAtMillis: number): { readonly delayMillis: number } | undefined {
     const streak = this.#streaks.get(key);
-    if (streak === undefined || endedAtMillis - streak.startedAtMillis >= this.#limits.resetMillis)
+    if (streak === undefined || exitedAtMillis - streak.startedAtMillis >= this.#limits.resetMillis)
       return undefined;
     return streak;
   }

@@ -28,7 +28,7 @@ export class StartTracker {
   readonly #holds = new Map<string, Hold>();
   /** The monotonic time at which each container's exit was first observed, by container ID. */
   readonly #exitTimes = new Map<string, number>();
-  readonly #announced = new Set<string>();
+  readonly #reportedBackoffs = new Set<string>();
 
   constructor(clock: Clock, limits: BackoffLimits) {
     this.#clock = clock;
@@ -66,16 +66,16 @@ export class StartTracker {
 
   /** Records that the exited container `before` was replaced by a new attempt. */
   restarted(before: RuntimeContainer): void {
-    const endedAtMillis = must(
+    const exitedAtMillis = must(
       this.#exitTimes.get(before.id),
       'exited container must have a recorded exit time',
     );
-    this.#backoff.restarted(before.name, endedAtMillis, this.#clock.monotonicMillis());
+    this.#backoff.restarted(before.name, exitedAtMillis, this.#clock.monotonicMillis());
   }
 
   forget(containerId: string): void {
     this.#exitTimes.delete(containerId);
-    this.#announced.delete(containerId);
+    this.#reportedBackoffs.delete(containerId);
   }
 
   /** Returns the waiting reason of each container that should be running but is not, by name. */
@@ -101,8 +101,8 @@ export class StartTracker {
   newBackoffs(pod: Pod, containers: readonly RuntimeContainer[]): readonly string[] {
     const names: string[] = [];
     for (const container of latestAttempts(containers).values()) {
-      if (this.#announced.has(container.id) || !this.#isBackingOff(pod, container)) continue;
-      this.#announced.add(container.id);
+      if (this.#reportedBackoffs.has(container.id) || !this.#isBackingOff(pod, container)) continue;
+      this.#reportedBackoffs.add(container.id);
       names.push(container.name);
     }
     return names;
@@ -115,10 +115,10 @@ export class StartTracker {
   }
 
   #restartAt(container: RuntimeContainer): { readonly atMillis: number; readonly delayMillis: number } {
-    const endedAtMillis = must(
+    const exitedAtMillis = must(
       this.#exitTimes.get(container.id),
       'exited container must have a recorded exit time',
     );
-    return this.#backoff.readyAt(container.name, endedAtMillis);
+    return this.#backoff.readyAt(container.name, exitedAtMillis);
   }
 }

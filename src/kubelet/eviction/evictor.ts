@@ -119,15 +119,15 @@ export class Evictor {
     const tolerates = (pod.spec.tolerations ?? []).some(({ key, operator }) =>
       key === undefined || key === '' ? operator === 'Exists' : key === memoryTaint,
     );
-    const isMemoryAlone = [...this.#pressures.keys()].every((pressure) => pressure === 'memory');
-    if (isMemoryAlone && (qosClassOf(pod) !== 'BestEffort' || tolerates)) return undefined;
+    const isMemoryOnly = [...this.#pressures.keys()].every((pressure) => pressure === 'memory');
+    if (isMemoryOnly && (qosClassOf(pod) !== 'BestEffort' || tolerates)) return undefined;
     const names = this.conditions().filter(({ status }) => status === 'True');
     return `The node had condition: [${names.map(({ type }) => type).join(' ')}]. `;
   }
 
   async #check(): Promise<void> {
     const { clock } = this.#platform;
-    const scratch = await this.#enforceStorageLimits();
+    const emptyDirUsages = await this.#enforceStorageLimits();
     const nowMillis = clock.monotonicMillis();
     const shortages = await this.#shortages(nowMillis);
     const before = [...this.#pressures.keys()].join();
@@ -139,7 +139,7 @@ export class Evictor {
     const [first] = shortages;
     if (first === undefined) return;
     if (first.graceMillisMax === hardGraceMillis || !this.#isLastTerminating(nowMillis))
-      await this.#evictOne(first, scratch);
+      await this.#evictOne(first, emptyDirUsages);
   }
 
   #isLastTerminating(nowMillis: number): boolean {
@@ -214,7 +214,7 @@ export class Evictor {
   /** Evicts the highest-ranked pod. Only one pod is evicted per check (E1 in eviction.ts). */
   async #evictOne(
     { pressure, resource, threshold, available, graceMillisMax }: EvictionTrigger,
-    scratch: ReadonlyMap<Pod, readonly EmptyDirUsage[]>,
+    emptyDirUsages: ReadonlyMap<Pod, readonly EmptyDirUsage[]>,
   ): Promise<void> {
     const { runtime, pods } = this.#options;
     const usages = pressure === 'disk' ? [] : await podUsages(runtime, pods);
@@ -222,7 +222,7 @@ export class Evictor {
     const consumers: readonly Consumer[] = {
       memory: () => usages.map(({ pod, workingSetBytes }) => ({ pod, used: workingSetBytes })),
       disk: () =>
-        Array.from(scratch, ([pod, volumes]) => ({
+        Array.from(emptyDirUsages, ([pod, volumes]) => ({
           pod,
           used: podStorageOf(volumes, storage?.get(pod.metadata.uid) ?? []).usedBytes,
         })),

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { ProbeVerdict } from '../../../src/kubelet/container/probe.ts';
+import { ProbeResult } from '../../../src/kubelet/container/probe.ts';
 import type { ProbeOutcome } from '../../../src/kubelet/container/probe.ts';
 
 const outcomes: Readonly<Record<string, ProbeOutcome>> = { s: 'success', f: 'failure', u: 'unknown' };
@@ -16,7 +16,7 @@ describe('probe verdict', () => {
     [{ successThreshold: 2 }, false, 'ss', 'FT'],
     [{ failureThreshold: 1 }, true, 'fs', 'FT'],
   ])('%j from %s: %s gives %s', (probe, initial, made, expected) => {
-    const verdict = new ProbeVerdict(probe, initial);
+    const verdict = new ProbeResult(probe, initial);
     const seen = [...made].map((letter) => {
       const before = verdict.value;
       const changed = verdict.record(outcomes[letter]!);
