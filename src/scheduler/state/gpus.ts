@@ -21,7 +21,7 @@ const devicesMax = 1024;
 
 /** A node's shareable GPUs, all of one model. */
 export interface Gpus {
-  /** Empty if the node has no model label. */
+  /** The GPU model, or '' if the node has no model label. */
   readonly model: string;
   /** The free capacity of each device, in thousandths. */
   readonly milliLeft: readonly number[];

@@ -25,7 +25,7 @@ interface CachedIndex {
  * is requested, so unused indexes cost nothing.
  */
 export class PodIndexes {
-  /** LRU order, most recently used last. */
+  /** The indexes in LRU order, most recently used last. */
   readonly #cache = new Map<PodIndexMaker<PodIndex>, CachedIndex>();
   readonly #moves: Move[] = [];
   #moveCount = 0;

@@ -149,7 +149,7 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
     ...(owner === undefined ? {} : { owner: { kind: owner.kind, name: owner.name } }),
     requests: amountsOf(requests),
     scoredRequests,
-    // framework/types.go: getNonMissingContainerRequests.
+    // Follows getNonMissingContainerRequests in kube-scheduler's framework/types.go.
     scoredOnNode:
       spec.resources?.requests === undefined
         ? scoredRequests
