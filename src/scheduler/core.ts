@@ -9,7 +9,7 @@ import type { DecisionRecord } from './cycle/decision-record.ts';
 import { buildDecisionRecord } from './cycle/decision-record.ts';
 import { pluginsOf, type ExtenderResults } from './extenders/extender-results.ts';
 import type { ClusterEvent, Nomination, Plugin, Profile, QueuedPod, Rejection } from './framework.ts';
-import { Gangs, gangOf, gangScheduling, helpsGang } from './cycle/gang.ts';
+import { Gangs, gangOf, gangScheduling, mayCompleteGang } from './cycle/gang.ts';
 import { PodViews, type PodShape, type PodView } from './state/pod-view.ts';
 import { SchedulingQueue, type BackoffTiming, type QueueCounts } from './queue.ts';
 import { seededIntegers } from './cycle/tie-break.ts';
@@ -240,7 +240,7 @@ export class SchedulerCore {
     const cycle = must(this.#cycles.get(shape.schedulerName));
     if (!rejectors.has(gangScheduling)) return cycle.helps(event, shape, rejectors);
     const others = [...rejectors].filter((name) => name !== gangScheduling);
-    return helpsGang(event, shape) || cycle.helps(event, shape, new Set(others));
+    return mayCompleteGang(event, shape) || cycle.helps(event, shape, new Set(others));
   }
 
   #contain(error: unknown, pod: string | undefined): void {
@@ -308,10 +308,10 @@ export class SchedulerCore {
 
   #enqueue(pod: PodView, now: number): void {
     const before = this.#pending.get(pod.uid);
-    if (before !== undefined && before.shape !== pod.shape) this.#gangs.gone(before);
+    if (before !== undefined && before.shape !== pod.shape) this.#gangs.remove(before);
     this.#pending.set(pod.uid, pod);
     if (this.#cache.has(pod.uid)) return;
-    this.#gangs.waits(pod);
+    this.#gangs.markPending(pod);
     // An update that leaves the shape unchanged, such as this scheduler's own condition, does not requeue the
     // pod.
     if (this.#queue.holds(pod) || this.#isBeingDecided(pod.uid)) return;
@@ -322,7 +322,7 @@ export class SchedulerCore {
   #removePending(pod: PodView): void {
     this.#queue.remove(pod.uid);
     this.#pending.delete(pod.uid);
-    if (!this.#cache.has(pod.uid)) this.#gangs.gone(pod);
+    if (!this.#cache.has(pod.uid)) this.#gangs.remove(pod);
     this.#cache.nominate(pod, undefined);
   }
 
@@ -331,7 +331,7 @@ export class SchedulerCore {
     const nodeName = this.#cache.nodeOf(pod.uid);
     if (nodeName === undefined) return;
     this.#cache.remove(pod.uid);
-    this.#gangs.gone(pod);
+    this.#gangs.remove(pod);
     this.#onPodRemovedFromNode(pod, nodeName, now);
   }
 
@@ -496,7 +496,7 @@ export class SchedulerCore {
     this.#cache.forget(pod.uid);
     for (const plugin of this.#pluginsOf(pod).toReversed()) plugin.unreserve?.(pod, node);
     const waiting = this.#pending.get(pod.uid);
-    if (waiting !== undefined) this.#gangs.waits(waiting);
+    if (waiting !== undefined) this.#gangs.markPending(waiting);
   }
 
   /**

@@ -51,7 +51,7 @@ import type { ExtenderConfiguration } from './config/configuration.ts';
 import type { ExtenderResults } from './extenders/extender-results.ts';
 import { Extenders, needsExtenders } from './extenders/extenders.ts';
 import type { Effect, Plugin, Profile } from './framework.ts';
-import { objectInformers } from './driver/object-informers.ts';
+import { createObjectInformers } from './driver/object-informers.ts';
 import type { PodView } from './state/pod-view.ts';
 import { PodWriter } from './driver/pod-writer.ts';
 import { defaultPolicy } from './policies/registry.ts';
@@ -216,7 +216,7 @@ class SchedulingTerm {
     const uses = [...this.#profiles.values()].flatMap(({ plugins }) =>
       plugins.flatMap(({ plugin }) => plugin.uses ?? []),
     );
-    const objects = objectInformers(this.#client, this.#platform, new Set(uses), (input) =>
+    const objects = createObjectInformers(this.#client, this.#platform, new Set(uses), (input) =>
       this.#handleInput(input),
     );
     const informers = [nodes, ...objects, pods];
@@ -285,7 +285,7 @@ class SchedulingTerm {
         return this.#send(this.#bind(action.pod, action.node));
       case 'reject':
         this.#attempted(action.pod, 'unschedulable', this.#decidedAtMillis);
-        return this.#send(this.#writer.rejected(action));
+        return this.#send(this.#writer.reportUnschedulable(action));
       case 'evict':
         return this.#send(this.#evict(action));
       case 'hold':
@@ -359,7 +359,7 @@ class SchedulingTerm {
     }
     this.#attempted(pod, 'scheduled', startedAtMillis);
     this.#handleInput({ type: 'bound', uid });
-    this.#writer.scheduled(pod, node);
+    this.#writer.reportScheduled(pod, node);
     for (const effect of effectsOf(plugins, 'postBind', pod, node)) {
       await this.#run(effect).catch((error: unknown) => {
         if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
@@ -370,7 +370,7 @@ class SchedulingTerm {
 
   #attempted({ shape }: PodView, result: AttemptResult, startedAtMillis: number): void {
     const millis = this.#platform.clock.monotonicMillis() - startedAtMillis;
-    this.#options.metrics?.attempted(shape.schedulerName, result, millis);
+    this.#options.metrics?.observeAttempt(shape.schedulerName, result, millis);
   }
 
   #run(effect: Effect): Promise<void> {

@@ -2,16 +2,16 @@ import { must } from '../../base/assert.ts';
 import { compareStrings } from '../../base/order.ts';
 import {
   DirectEvaluator,
-  inRange,
+  checkScore,
   CachingEvaluator,
   TolerantEvaluator,
   type NodeEvaluator,
   type LocalFilter,
   type LocalScorer,
   RejectedNodeSet,
-  withHighest,
+  highestScoring,
   type PluginRejection,
-  type Survey,
+  type FilterResult,
 } from './node-evaluator.ts';
 import { tightestDevices } from '../state/gpus.ts';
 import {
@@ -28,7 +28,7 @@ import {
 import type { NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import type { QueueRules } from '../queue.ts';
-import { feasibleNodesWanted } from './sampling.ts';
+import { numFeasibleNodesToFind } from './sampling.ts';
 import { NodeTrial, firstRejection, type CycleFilter } from '../state/trial.ts';
 import { createTieBreaker, type TieBreaker, type RandomInteger } from './tie-break.ts';
 import type { NodeSnapshot } from '../state/node-snapshot.ts';
@@ -190,7 +190,7 @@ export class SchedulingCycle implements QueueRules {
     }
     const parts: ScorePart[] | undefined = explains ? [] : undefined;
     const totals = this.#score(pod, feasible, snapshot, evaluator, also, parts);
-    const best = withHighest(feasible, (_, i) => totals[i]!);
+    const best = highestScoring(feasible, (_, i) => totals[i]!);
     const decision = this.#scheduled(pod, best);
     if (parts === undefined) return decision;
     const scores = feasible.map(({ name }, i) => ({ node: name, score: totals[i]! }));
@@ -209,7 +209,7 @@ export class SchedulingCycle implements QueueRules {
    */
   #isNodeLocal(filters: readonly CycleFilter[], snapshot: NodeSnapshot): boolean {
     const count = snapshot.nodes.length;
-    const evaluatesAllNodes = feasibleNodesWanted(this.#profile.sampling, count) === count;
+    const evaluatesAllNodes = numFeasibleNodesToFind(this.#profile.sampling, count) === count;
     return evaluatesAllNodes && filters.length === 0 && !snapshot.isRoomMade();
   }
 
@@ -276,7 +276,7 @@ export class SchedulingCycle implements QueueRules {
       else if (plugin.helps?.(event, shape) !== false) return true;
     }
     const node = event.type === 'node-changed' || event.type === 'pod-left' ? event.node : undefined;
-    return isLocal && node !== undefined && this.#evaluatorFor(shape).refusalOf(node) === undefined;
+    return isLocal && node !== undefined && this.#evaluatorFor(shape).rejectionOf(node) === undefined;
   }
 
   #evaluatorFor(shape: PodShape): NodeEvaluator {
@@ -318,25 +318,25 @@ export class SchedulingCycle implements QueueRules {
   ): Filtered {
     if (this.#isNodeLocal(filters, snapshot)) {
       this.#nextNode = snapshot.nodes.length;
-      return evaluator.survey(snapshot.nodes);
+      return evaluator.filterAll(snapshot.nodes);
     }
     const rejectionOf = (node: NodeView): PluginRejection | undefined =>
-      evaluator.refusalOf(node) ??
+      evaluator.rejectionOf(node) ??
       firstRejection(filters, node) ??
       (node.nominated.length > 0 ? this.#rejectionWithNominatedPods(pod, node, filters) : undefined);
     // Try the nominated node first. If it fits, no other node is evaluated.
     const nominated = pod.nominatedNode === undefined ? undefined : snapshot.node(pod.nominatedNode);
     if (nominated !== undefined && rejectionOf(nominated) === undefined) {
-      return { feasible: [nominated], refused: noRejectedNodes };
+      return { feasible: [nominated], rejected: noRejectedNodes };
     }
     if (filters.length === 0 && this.#lastInfeasible.has(evaluator)) {
-      const partition = evaluator.survey(snapshot.nodes);
+      const partition = evaluator.filterAll(snapshot.nodes);
       if (partition.feasible.length === 0) return partition;
       this.#lastInfeasible.delete(evaluator);
     }
     const candidates = candidatesOf(filters, snapshot);
     const { nodes } = candidates;
-    const numNodesToFind = feasibleNodesWanted(this.#profile.sampling, nodes.length);
+    const numNodesToFind = numFeasibleNodesToFind(this.#profile.sampling, nodes.length);
     const start = numNodesToFind < nodes.length ? this.#nextNode % nodes.length : 0;
     const feasible: NodeView[] = [];
     const infeasible: NodeView[] = [];
@@ -357,7 +357,7 @@ export class SchedulingCycle implements QueueRules {
     if (feasible.length === 0) this.#lastInfeasible.add(evaluator);
     return {
       feasible,
-      refused: new RejectedNodeSet(infeasible, rejections),
+      rejected: new RejectedNodeSet(infeasible, rejections),
       get excluded() {
         return candidates.excluded;
       },
@@ -395,7 +395,7 @@ export class SchedulingCycle implements QueueRules {
     const totals = nodes.map((node) => (parts === undefined ? evaluator.sumOf(node) : 0));
     const scores = new Float64Array(nodes.length);
     const count = (plugin: Plugin, weight: number): void => {
-      for (let i = 0; i < scores.length; i++) totals[i]! += weight * inRange(scores[i]!, plugin);
+      for (let i = 0; i < scores.length; i++) totals[i]! += weight * checkScore(scores[i]!, plugin);
       parts?.push({ plugin: plugin.name, weight, scores: scores.slice() });
     };
     for (const [scorer, { plugin, weight }] of this.#scorers.entries()) {
@@ -424,15 +424,15 @@ export class SchedulingCycle implements QueueRules {
   }
 }
 
-interface Filtered extends Survey {
+interface Filtered extends FilterResult {
   /** Nodes that a PreFilter excluded by name. Computed lazily. */
   readonly excluded?: RejectedNodeSet;
 }
 
 const noRejectedNodes = new RejectedNodeSet([], []);
 
-function rejectedOf({ refused, excluded: left = noRejectedNodes }: Filtered): readonly Rejected[] {
-  const { nodes, refusals: rejections } = refused.with(left);
+function rejectedOf({ rejected: refused, excluded: left = noRejectedNodes }: Filtered): readonly Rejected[] {
+  const { nodes, rejections } = refused.with(left);
   return nodes.map((node, i) => ({ node, refusal: rejections[i]! }));
 }
 
@@ -503,7 +503,7 @@ class LazyUnschedulable implements Unschedulable {
   }
 
   get #rejectedNodes(): RejectedNodeSet {
-    const { refused, excluded: left = noRejectedNodes } = this.#filtered;
+    const { rejected: refused, excluded: left = noRejectedNodes } = this.#filtered;
     return (this.#all ??= refused.with(left));
   }
 

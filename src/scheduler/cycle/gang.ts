@@ -32,7 +32,7 @@ export function gangLabels(name: string, podCountMin: number): Readonly<Record<s
 }
 
 /** Reports whether the event may complete the gang of pods with this shape. */
-export function helpsGang(event: ClusterEvent, shape: PodShape): boolean {
+export function mayCompleteGang(event: ClusterEvent, shape: PodShape): boolean {
   return event.type === 'pod-waiting' && gangOf(event.pod.shape)?.key === gangOf(shape)?.key;
 }
 
@@ -47,20 +47,20 @@ export class Gangs {
   readonly #members = new Map<string, Members>();
 
   /** Records that the pod is pending. */
-  waits(pod: PodView): void {
-    const members = this.#of(pod);
+  markPending(pod: PodView): void {
+    const members = this.#membersOf(pod);
     members?.placed.delete(pod.uid);
     members?.waiting.set(pod.uid, pod);
   }
 
   /** Records that the pod is bound or assumed. */
   placed(pod: PodView): void {
-    const members = this.#of(pod);
+    const members = this.#membersOf(pod);
     members?.waiting.delete(pod.uid);
     members?.placed.add(pod.uid);
   }
 
-  gone({ uid, shape }: PodView): void {
+  remove({ uid, shape }: PodView): void {
     const key = gangOf(shape)?.key;
     const members = key === undefined ? undefined : this.#members.get(key);
     if (key === undefined || members === undefined) return;
@@ -80,7 +80,7 @@ export class Gangs {
     };
   }
 
-  #of({ shape }: PodView): Members | undefined {
+  #membersOf({ shape }: PodView): Members | undefined {
     const key = gangOf(shape)?.key;
     if (key === undefined) return undefined;
     let members = this.#members.get(key);

@@ -21,20 +21,20 @@ export interface PluginRejection {
  */
 export class RejectedNodeSet {
   readonly nodes: readonly NodeView[];
-  readonly refusals: readonly PluginRejection[];
+  readonly rejections: readonly PluginRejection[];
   #reasons: ReadonlyMap<string, number> | undefined;
   #rejectors: ReadonlyMap<string, number> | undefined;
   #resolvable: readonly NodeView[] | undefined;
 
-  constructor(nodes: readonly NodeView[], refusals: readonly PluginRejection[]) {
+  constructor(nodes: readonly NodeView[], rejections: readonly PluginRejection[]) {
     this.nodes = nodes;
-    this.refusals = refusals;
+    this.rejections = rejections;
   }
 
   /** Returns the union with `others`. */
   with(others: RejectedNodeSet): RejectedNodeSet {
     if (others.nodes.length === 0) return this;
-    return new RejectedNodeSet([...this.nodes, ...others.nodes], [...this.refusals, ...others.refusals]);
+    return new RejectedNodeSet([...this.nodes, ...others.nodes], [...this.rejections, ...others.rejections]);
   }
 
   /** Number of nodes per reason. A node may have several reasons. */
@@ -49,13 +49,13 @@ export class RejectedNodeSet {
 
   /** The nodes whose rejection preemption could resolve. */
   get resolvable(): readonly NodeView[] {
-    return (this.#resolvable ??= this.nodes.filter((_, i) => !this.refusals[i]!.rejection.unresolvable));
+    return (this.#resolvable ??= this.nodes.filter((_, i) => !this.rejections[i]!.rejection.unresolvable));
   }
 
-  #count(namesOf: (refusal: PluginRejection) => readonly string[]): ReadonlyMap<string, number> {
+  #count(namesOf: (pluginRejection: PluginRejection) => readonly string[]): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
-    for (const refusal of this.refusals)
-      for (const name of namesOf(refusal)) counts.set(name, (counts.get(name) ?? 0) + 1);
+    for (const pluginRejection of this.rejections)
+      for (const name of namesOf(pluginRejection)) counts.set(name, (counts.get(name) ?? 0) + 1);
     return counts;
   }
 }
@@ -63,7 +63,7 @@ export class RejectedNodeSet {
 /** The results of the node-local plugins, which evaluate one node at a time, for one pod shape. */
 export interface NodeEvaluator {
   /** Returns the first filter rejection of the node, or undefined if it passes. */
-  refusalOf(node: NodeView): PluginRejection | undefined;
+  rejectionOf(node: NodeView): PluginRejection | undefined;
   /** Returns the raw score from the scorer with this index. The node must already have passed the filters. */
   scoreOf(scorer: number, node: NodeView): number;
   /**
@@ -75,14 +75,14 @@ export interface NodeEvaluator {
   /** Returns the feasible nodes with the highest sum, in input order. Empty if all nodes are rejected. */
   best(nodes: readonly NodeView[]): readonly NodeView[];
   /** Filters all the nodes. The result is immutable. */
-  survey(nodes: readonly NodeView[]): Survey;
+  filterAll(nodes: readonly NodeView[]): FilterResult;
 }
 
 /** Nodes partitioned by the filters, in input order. */
-export interface Survey {
+export interface FilterResult {
   readonly feasible: readonly NodeView[];
   /** The rejected nodes. May be computed lazily. */
-  readonly refused: RejectedNodeSet;
+  readonly rejected: RejectedNodeSet;
 }
 
 /** Calls the plugins for every query, without caching. */
@@ -97,7 +97,7 @@ export class DirectEvaluator implements NodeEvaluator {
     this.#scorers = scorers;
   }
 
-  refusalOf(node: NodeView): PluginRejection | undefined {
+  rejectionOf(node: NodeView): PluginRejection | undefined {
     for (const plugin of this.#filters) {
       const rejection = plugin.filter(this.#shape, node);
       if (rejection !== undefined) return { plugin: plugin.name, rejection };
@@ -112,30 +112,30 @@ export class DirectEvaluator implements NodeEvaluator {
   sumOf(node: NodeView): number {
     let sum = 0;
     for (const { plugin, weight } of this.#scorers)
-      if (plugin.normalize === undefined) sum += weight * inRange(plugin.score(this.#shape, node), plugin);
+      if (plugin.normalize === undefined) sum += weight * checkScore(plugin.score(this.#shape, node), plugin);
     return sum;
   }
 
   best(nodes: readonly NodeView[]): readonly NodeView[] {
-    return withHighest(nodes, (node) =>
-      this.refusalOf(node) === undefined ? this.sumOf(node) : rejectedSum,
+    return highestScoring(nodes, (node) =>
+      this.rejectionOf(node) === undefined ? this.sumOf(node) : rejectedSum,
     );
   }
 
-  survey(nodes: readonly NodeView[]): Survey {
+  filterAll(nodes: readonly NodeView[]): FilterResult {
     const feasible: NodeView[] = [];
     const infeasible: NodeView[] = [];
-    const refusals: PluginRejection[] = [];
+    const rejections: PluginRejection[] = [];
     for (const node of nodes) {
-      const refusal = this.refusalOf(node);
-      if (refusal === undefined) {
+      const pluginRejection = this.rejectionOf(node);
+      if (pluginRejection === undefined) {
         feasible.push(node);
       } else {
         infeasible.push(node);
-        refusals.push(refusal);
+        rejections.push(pluginRejection);
       }
     }
-    return { feasible, refused: new RejectedNodeSet(infeasible, refusals) };
+    return { feasible, rejected: new RejectedNodeSet(infeasible, rejections) };
   }
 }
 
@@ -153,10 +153,10 @@ export class TolerantEvaluator extends DirectEvaluator {
     this.#scorerCount = scorers.length;
   }
 
-  override refusalOf(node: NodeView): PluginRejection | undefined {
+  override rejectionOf(node: NodeView): PluginRejection | undefined {
     try {
-      const refusal = super.refusalOf(node);
-      if (refusal !== undefined) return refusal;
+      const pluginRejection = super.rejectionOf(node);
+      if (pluginRejection !== undefined) return pluginRejection;
       for (let scorer = 0; scorer < this.#scorerCount; scorer++) this.scoreOf(scorer, node);
       this.sumOf(node);
       return undefined;
@@ -170,7 +170,7 @@ export class TolerantEvaluator extends DirectEvaluator {
 const rejectedSum = -1;
 
 /** Returns the nodes with the highest sum, in input order. Nodes with a negative sum are excluded. */
-export function withHighest(
+export function highestScoring(
   nodes: readonly NodeView[],
   sumOf: (node: NodeView, index: number) => number,
 ): readonly NodeView[] {
@@ -187,7 +187,7 @@ export function withHighest(
 }
 
 /** Returns `score`. @throws AssertionError unless it is an integer from 0 to `nodeScoreMax` */
-export function inRange(score: number, { name }: Plugin): number {
+export function checkScore(score: number, { name }: Plugin): number {
   if (score >= 0 && score <= nodeScoreMax && Math.trunc(score) === score) return score;
   throw new AssertionError(
     `plugin ${name} returned invalid score ${score}: expected an integer from 0 to ${nodeScoreMax}`,
@@ -199,25 +199,25 @@ export function inRange(score: number, { name }: Plugin): number {
  * placed, only its node is evaluated again.
  */
 export class CachingEvaluator implements NodeEvaluator {
-  readonly #fresh: NodeEvaluator;
+  readonly #direct: NodeEvaluator;
   /** Each node's generation at its last evaluation, or 0 if it was never evaluated. */
   #generations: Float64Array = new Float64Array(0);
-  #refusals: (PluginRejection | undefined)[] = [];
+  #rejections: (PluginRejection | undefined)[] = [];
   /** One array per scorer. Entries of rejected nodes are meaningless. */
   readonly #scores: Float64Array[];
   /** The weighted sums, or a negative value for rejected nodes. */
   #sums: Float64Array = new Float64Array(0);
-  #survey: CachedSurvey | undefined;
+  #filterResult: CachedFilterResult | undefined;
 
-  constructor(fresh: NodeEvaluator, scorerCount: number) {
-    this.#fresh = fresh;
+  constructor(direct: NodeEvaluator, scorerCount: number) {
+    this.#direct = direct;
     this.#scores = Array.from({ length: scorerCount }, () => new Float64Array(0));
   }
 
-  refusalOf(node: NodeView): PluginRejection | undefined {
+  rejectionOf(node: NodeView): PluginRejection | undefined {
     const { slot, generation } = node;
     if (this.#generations[slot] !== generation) this.#evaluate(node);
-    return this.#refusals[slot];
+    return this.#rejections[slot];
   }
 
   scoreOf(scorer: number, { slot }: NodeView): number {
@@ -229,38 +229,39 @@ export class CachingEvaluator implements NodeEvaluator {
   }
 
   best(nodes: readonly NodeView[]): readonly NodeView[] {
-    return withHighest(nodes, (node) => {
+    return highestScoring(nodes, (node) => {
       const { slot, generation } = node;
       if (this.#generations[slot] !== generation) this.#evaluate(node);
       return this.#sums[slot]!;
     });
   }
 
-  survey(nodes: readonly NodeView[]): Survey {
-    const last = this.#survey;
+  filterAll(nodes: readonly NodeView[]): FilterResult {
+    const last = this.#filterResult;
     let isSame = last?.nodes === nodes;
     for (let i = 0; i < nodes.length; i++) {
       const node = nodes[i]!;
       const { slot } = node;
       if (this.#generations[slot] !== node.generation) this.#evaluate(node);
-      if (isSame && this.#refusals[slot] !== last!.bySlot[slot]) isSame = false;
+      if (isSame && this.#rejections[slot] !== last!.bySlot[slot]) isSame = false;
     }
     if (isSame) return last!;
-    this.#survey = new CachedSurvey(nodes, [...this.#refusals]);
-    return this.#survey;
+    this.#filterResult = new CachedFilterResult(nodes, [...this.#rejections]);
+    return this.#filterResult;
   }
 
   #evaluate(node: NodeView): void {
     const { slot, generation } = node;
     if (slot >= this.#generations.length) this.#grow(slot + 1);
-    const refusal = this.#fresh.refusalOf(node);
-    const last = this.#survey?.bySlot[slot];
+    const pluginRejection = this.#direct.rejectionOf(node);
+    const last = this.#filterResult?.bySlot[slot];
     // Reuse an equal rejection, so that the cached survey stays valid when a node frees up and fills again.
-    this.#refusals[slot] = isSameRejection(last, refusal) ? last : refusal;
+    this.#rejections[slot] = isSameRejection(last, pluginRejection) ? last : pluginRejection;
     this.#sums[slot] = rejectedSum;
-    if (refusal === undefined) {
-      for (const [scorer, scores] of this.#scores.entries()) scores[slot] = this.#fresh.scoreOf(scorer, node);
-      this.#sums[slot] = this.#fresh.sumOf(node);
+    if (pluginRejection === undefined) {
+      for (const [scorer, scores] of this.#scores.entries())
+        scores[slot] = this.#direct.scoreOf(scorer, node);
+      this.#sums[slot] = this.#direct.sumOf(node);
     }
     // Record the generation last, so that a node for which a plugin threw is evaluated again instead of
     // passing as feasible.
@@ -269,10 +270,10 @@ export class CachingEvaluator implements NodeEvaluator {
 
   #grow(atLeast: number): void {
     const length = Math.max(atLeast, 2 * this.#generations.length, 64);
-    this.#generations = lengthened(this.#generations, length);
-    for (const [i, scores] of this.#scores.entries()) this.#scores[i] = lengthened(scores, length);
-    this.#sums = lengthened(this.#sums, length);
-    while (this.#refusals.length < length) this.#refusals.push(undefined);
+    this.#generations = growArray(this.#generations, length);
+    for (const [i, scores] of this.#scores.entries()) this.#scores[i] = growArray(scores, length);
+    this.#sums = growArray(this.#sums, length);
+    while (this.#rejections.length < length) this.#rejections.push(undefined);
   }
 }
 
@@ -280,12 +281,12 @@ export class CachingEvaluator implements NodeEvaluator {
  * An immutable filter result for all nodes. The rejections are collected lazily, because they are rarely
  * read.
  */
-class CachedSurvey implements Survey {
+class CachedFilterResult implements FilterResult {
   readonly nodes: readonly NodeView[];
   /** The rejection of each node, by slot. */
   readonly bySlot: readonly (PluginRejection | undefined)[];
   readonly feasible: readonly NodeView[];
-  #refused: RejectedNodeSet | undefined;
+  #rejected: RejectedNodeSet | undefined;
 
   constructor(nodes: readonly NodeView[], bySlot: readonly (PluginRejection | undefined)[]) {
     this.nodes = nodes;
@@ -293,15 +294,15 @@ class CachedSurvey implements Survey {
     this.feasible = nodes.filter(({ slot }) => bySlot[slot] === undefined);
   }
 
-  get refused(): RejectedNodeSet {
-    if (this.#refused === undefined) {
+  get rejected(): RejectedNodeSet {
+    if (this.#rejected === undefined) {
       const infeasible = this.nodes.filter(({ slot }) => this.bySlot[slot] !== undefined);
-      this.#refused = new RejectedNodeSet(
+      this.#rejected = new RejectedNodeSet(
         infeasible,
         infeasible.map(({ slot }) => this.bySlot[slot]!),
       );
     }
-    return this.#refused;
+    return this.#rejected;
   }
 }
 
@@ -316,7 +317,7 @@ function isSameRejection(a: PluginRejection | undefined, b: PluginRejection | un
   );
 }
 
-function lengthened(column: Float64Array, length: number): Float64Array {
+function growArray(column: Float64Array, length: number): Float64Array {
   const longer = new Float64Array(length);
   longer.set(column);
   return longer;

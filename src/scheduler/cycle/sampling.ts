@@ -1,13 +1,16 @@
 import type { Sampling } from '../framework.ts';
 
-const feasibleMin = 100;
-const percentMin = 5;
+const minFeasibleNodesToFind = 100;
+const minFeasibleNodesPercentage = 5;
 
 /**
  * Returns the number of feasible nodes after which filtering stops (schedule_one.go: numFeasibleNodesToFind).
  */
-export function feasibleNodesWanted(sampling: Sampling, nodeCount: number): number {
-  if (sampling === 'all' || nodeCount < feasibleMin) return nodeCount;
-  const percent = sampling === 'adaptive' ? Math.max(percentMin, 50 - Math.trunc(nodeCount / 125)) : sampling;
-  return Math.max(feasibleMin, Math.trunc((nodeCount * percent) / 100));
+export function numFeasibleNodesToFind(sampling: Sampling, nodeCount: number): number {
+  if (sampling === 'all' || nodeCount < minFeasibleNodesToFind) return nodeCount;
+  const percent =
+    sampling === 'adaptive'
+      ? Math.max(minFeasibleNodesPercentage, 50 - Math.trunc(nodeCount / 125))
+      : sampling;
+  return Math.max(minFeasibleNodesToFind, Math.trunc((nodeCount * percent) / 100));
 }

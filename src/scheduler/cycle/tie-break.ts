@@ -9,7 +9,7 @@ export function seededIntegers(seed: number): RandomInteger {
   let state = seed | 0;
   return (bound) => {
     state = (state + 0x9e3779b9) | 0;
-    return Math.floor((mixed(state) / 2 ** 32) * bound);
+    return Math.floor((mix32(state) / 2 ** 32) * bound);
   };
 }
 
@@ -22,9 +22,9 @@ export function createTieBreaker(tieBreak: TieBreak, randomInteger: RandomIntege
     case 'first':
       return (ties) => ties[0]!;
     case 'name':
-      return (ties) => lowest(ties, ({ name }) => name);
+      return (ties) => minBy(ties, ({ name }) => name);
     case 'seeded':
-      return (ties) => lowest(ties, ({ name }) => rankOf(name, seed));
+      return (ties) => minBy(ties, ({ name }) => rankOf(name, seed));
     case 'random':
       return (ties) => ties[randomInteger(ties.length)]!;
     case 'kube':
@@ -33,10 +33,7 @@ export function createTieBreaker(tieBreak: TieBreak, randomInteger: RandomIntege
   }
 }
 
-function lowest<K extends string | number>(
-  ties: readonly NodeView[],
-  keyOf: (node: NodeView) => K,
-): NodeView {
+function minBy<K extends string | number>(ties: readonly NodeView[], keyOf: (node: NodeView) => K): NodeView {
   let best = ties[0]!;
   let bestKey = keyOf(best);
   for (const node of ties) {
@@ -52,11 +49,11 @@ function lowest<K extends string | number>(
 function rankOf(name: string, seed: number): number {
   let hash = 0x811c9dc5 ^ seed;
   for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
-  return mixed(hash);
+  return mix32(hash);
 }
 
 /** The Murmur3 finalizer, which mixes high bits into low ones. Returns an unsigned 32-bit integer. */
-function mixed(hash: number): number {
+function mix32(hash: number): number {
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return (hash ^ (hash >>> 16)) >>> 0;

@@ -13,7 +13,7 @@ import { SchedulerCache } from '../state/cache.ts';
 import { SchedulingCycle } from '../cycle/cycle.ts';
 import { buildDecisionRecord, type DecisionRecord } from '../cycle/decision-record.ts';
 import type { Profile } from '../framework.ts';
-import { objectInformers } from './object-informers.ts';
+import { createObjectInformers } from './object-informers.ts';
 import { PodViews } from '../state/pod-view.ts';
 
 export interface ClusterState {
@@ -47,7 +47,7 @@ export async function dryRunSchedule(
   const done = new AbortController();
   const failures: unknown[] = [];
   const abort = (): void => done.abort();
-  const informers = objectInformers(
+  const informers = createObjectInformers(
     listOnlyClient(client, platform, (error) => {
       failures.push(error);
       abort();
@@ -105,7 +105,11 @@ const foreverMillis = 2 ** 40;
  * browser allows only six per host. `onListError` receives the error of a list, which an informer would retry
  * forever.
  */
-function listOnlyClient(client: ApiClient, { clock }: Platform, failed: (error: unknown) => void): ApiClient {
+function listOnlyClient(
+  client: ApiClient,
+  { clock }: Platform,
+  onListError: (error: unknown) => void,
+): ApiClient {
   return {
     ...client,
     resource: <T extends ApiObject>(ref: ResourceRef<T>) =>
@@ -115,7 +119,7 @@ function listOnlyClient(client: ApiClient, { clock }: Platform, failed: (error: 
             return await client.resource(ref).list(options);
           } catch (error) {
             // After an expired continue token, the informer retries the list without pagination.
-            if (!isApiError(error, 'Expired')) failed(error);
+            if (!isApiError(error, 'Expired')) onListError(error);
             throw error;
           }
         },

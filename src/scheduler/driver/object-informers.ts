@@ -13,14 +13,14 @@ type InputHandler = (input: ObjectInput) => void;
  * Creates informers for the kinds that plugins look up. `emit` receives the part of each object that plugins
  * use.
  */
-export function objectInformers(
+export function createObjectInformers(
   client: ApiClient,
   platform: Platform,
   kinds: ReadonlySet<keyof ObjectKinds>,
   emit: InputHandler,
 ): readonly Informer<ApiObject>[] {
   const informers: Informer<ApiObject>[] = [];
-  const follow = <K extends keyof ObjectKinds, T extends ApiObject>(
+  const addInformer = <K extends keyof ObjectKinds, T extends ApiObject>(
     kind: K,
     resource: ResourceRef<T>,
     valueOf: (object: T) => ObjectKinds[K] | undefined,
@@ -28,7 +28,7 @@ export function objectInformers(
   ): void => {
     if (!kinds.has(kind)) return;
     const informer = createInformer(client, platform, resource);
-    const changed = (object: T, value: ObjectKinds[K] | undefined): void =>
+    const emitChange = (object: T, value: ObjectKinds[K] | undefined): void =>
       // The value has the type for kind K, which the compiler cannot infer.
       emit({
         type: 'object',
@@ -37,33 +37,33 @@ export function objectInformers(
         ...(value !== undefined && { value }),
       } as ObjectInput);
     informer.addHandler({
-      added: (object) => changed(object, valueOf(object)),
-      updated: (_, object) => changed(object, valueOf(object)),
-      deleted: (object) => changed(object, undefined),
+      added: (object) => emitChange(object, valueOf(object)),
+      updated: (_, object) => emitChange(object, valueOf(object)),
+      deleted: (object) => emitChange(object, undefined),
     });
     // The cast is safe, because only the typed handler above reads the objects.
     informers.push(informer as unknown as Informer<ApiObject>);
   };
   const ownerName = (kind: OwnerKind) => (owner: ApiObject) => `${kind}/${keyOf(owner)}`;
-  follow('namespaces', resources.namespaces, ({ metadata }) => metadata.labels ?? {});
-  follow('services', resources.services, ({ spec }) => spec.selector);
-  follow(
+  addInformer('namespaces', resources.namespaces, ({ metadata }) => metadata.labels ?? {});
+  addInformer('services', resources.services, ({ spec }) => spec.selector);
+  addInformer(
     'owners',
     resources.replicationControllers,
     ({ spec }) => ({ matchLabels: spec.selector ?? {} }),
     ownerName('ReplicationController'),
   );
-  follow('owners', resources.replicaSets, ({ spec }) => spec.selector, ownerName('ReplicaSet'));
-  follow('owners', resources.statefulSets, ({ spec }) => spec.selector, ownerName('StatefulSet'));
-  follow('disruptionBudgets', resources.podDisruptionBudgets, ({ spec, status }) => ({
+  addInformer('owners', resources.replicaSets, ({ spec }) => spec.selector, ownerName('ReplicaSet'));
+  addInformer('owners', resources.statefulSets, ({ spec }) => spec.selector, ownerName('StatefulSet'));
+  addInformer('disruptionBudgets', resources.podDisruptionBudgets, ({ spec, status }) => ({
     selector: spec.selector ?? {},
     disruptionsAllowed: status?.disruptionsAllowed ?? 0,
     disruptedPods: Object.keys(status?.disruptedPods ?? {}),
   }));
-  follow('claims', resources.persistentVolumeClaims, withoutVersion);
-  follow('volumes', resources.persistentVolumes, withoutVersion);
-  follow('storageClasses', resources.storageClasses, withoutVersion);
-  follow('volumeLimits', resources.csiNodes, ({ spec }) =>
+  addInformer('claims', resources.persistentVolumeClaims, withoutVersion);
+  addInformer('volumes', resources.persistentVolumes, withoutVersion);
+  addInformer('storageClasses', resources.storageClasses, withoutVersion);
+  addInformer('volumeLimits', resources.csiNodes, ({ spec }) =>
     Object.fromEntries(
       (spec.drivers ?? []).flatMap(({ name, allocatable }) =>
         allocatable?.count === undefined ? [] : [[name, allocatable.count]],

@@ -29,11 +29,15 @@ export class PodWriter {
     this.#options = options;
   }
 
-  scheduled(pod: PodView, node: string): void {
+  reportScheduled(pod: PodView, node: string): void {
     this.#recordEvent(pod, pod, 'Normal', 'Scheduled', `Successfully assigned ${pod.key} to ${node}`);
   }
 
-  async rejected({ pod, message, nominatedNode = '' }: Extract<Action, { type: 'reject' }>): Promise<void> {
+  async reportUnschedulable({
+    pod,
+    message,
+    nominatedNode = '',
+  }: Extract<Action, { type: 'reject' }>): Promise<void> {
     this.#recordEvent(pod, pod, 'Warning', 'FailedScheduling', message);
     const observed = this.#options.podLister.get(pod.key);
     const { conditions = [], nominatedNodeName = '' } = observed?.status ?? {};
@@ -85,12 +89,12 @@ export class PodWriter {
    */
   #recordEvent(
     pod: PodView,
-    decided: PodView,
+    scheduledPod: PodView,
     type: 'Normal' | 'Warning',
     reason: string,
     message: string,
   ): void {
-    this.#options.recorder.record(eventSubject(pod), type, reason, message, decided.shape.schedulerName);
+    this.#options.recorder.record(eventSubject(pod), type, reason, message, scheduledPod.shape.schedulerName);
   }
 
   #patchStatus(pod: PodView, status: unknown): Promise<boolean> {

@@ -19,9 +19,9 @@ export class SchedulerMetrics {
   /** Returns the queue sizes of the current term. Empty while another scheduler leads. */
   pending: () => Partial<QueueCounts> = () => ({});
 
-  constructor(processFacts: () => ProcessStats, containment: Containment) {
+  constructor(processStats: () => ProcessStats, containment: Containment) {
     addContainmentMetrics(this.#metrics, containment);
-    addProcessMetrics(this.#metrics, processFacts);
+    addProcessMetrics(this.#metrics, processStats);
     this.#attempts = this.#metrics.counters(
       'scheduler_schedule_attempts_total',
       'Attempts to schedule a pod, by result.',
@@ -41,7 +41,7 @@ export class SchedulerMetrics {
     );
   }
 
-  attempted(profile: string, result: AttemptResult, millis: number): void {
+  observeAttempt(profile: string, result: AttemptResult, millis: number): void {
     this.#attempts.of(profile, result).add();
     this.#durations.of(profile, result).observe(millis / 1000);
   }

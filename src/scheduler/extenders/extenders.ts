@@ -57,21 +57,23 @@ export class Extenders {
     const names = nodes.map(({ metadata: { name } }) => name);
     const interested = this.#extenders.filter((each) => each.isInterested(shape));
     const results: Omit<ExtenderResult, 'scores'>[] = [];
-    let left = nodes;
+    let remaining = nodes;
     for (const extender of interested) {
       const { name, weight, isIgnorable } = extender;
       let verdict: Verdict = { failed: {}, unresolvable: {} };
       try {
-        if (left.length > 0) verdict = await extender.filter(pod, left);
+        if (remaining.length > 0) verdict = await extender.filter(pod, remaining);
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
-        this.#failed(extender, error);
+        this.#logFailure(extender, error);
         if (!isIgnorable) return { nodes: names, extenders: [], error: `extender ${name}: ${error.message}` };
       }
       results.push({ name, weight, ...verdict });
-      left = left.filter(({ metadata }) => !isNamed(verdict, metadata.name));
+      remaining = remaining.filter(({ metadata }) => !isRejected(verdict, metadata.name));
     }
-    const scores = await Promise.all(interested.map((extender) => this.#scoresBy(extender, pod, left)));
+    const scores = await Promise.all(
+      interested.map((extender) => this.#prioritize(extender, pod, remaining)),
+    );
     return { nodes: names, extenders: results.map((response, i) => ({ ...response, scores: scores[i]! })) };
   }
 
@@ -88,12 +90,12 @@ export class Extenders {
     for (const extender of this.#extenders.filter((each) => each.isInterested(shape) && each.preempts)) {
       const victims = eviction.victims.filter(({ metadata: { uid } }) => uids.has(uid));
       try {
-        const agreed = await extender.preempt(pod, { ...eviction, victims });
-        if (agreed === undefined) return undefined;
-        uids = new Set(agreed);
+        const accepted = await extender.preempt(pod, { ...eviction, victims });
+        if (accepted === undefined) return undefined;
+        uids = new Set(accepted);
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
-        this.#failed(extender, error);
+        this.#logFailure(extender, error);
         if (!extender.isIgnorable) return undefined;
       }
     }
@@ -111,23 +113,23 @@ export class Extenders {
       return binder !== undefined;
     } catch (error) {
       if (!(error instanceof NetworkError) || !binder!.isIgnorable) throw error;
-      this.#failed(binder!, error);
+      this.#logFailure(binder!, error);
       return false;
     }
   }
 
-  #failed({ name }: Extender, { message }: NetworkError): void {
+  #logFailure({ name }: Extender, { message }: NetworkError): void {
     this.#platform.logger.warn('extender call failed', { extender: name, error: message });
   }
 
   /** Returns an extender's scores. A failure is logged and yields no scores. */
-  async #scoresBy(extender: Extender, pod: Pod, nodes: readonly Node[]): Promise<ExtenderResult['scores']> {
+  async #prioritize(extender: Extender, pod: Pod, nodes: readonly Node[]): Promise<ExtenderResult['scores']> {
     if (nodes.length === 0) return {};
     try {
       return await extender.prioritize(pod, nodes);
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
-      this.#failed(extender, error);
+      this.#logFailure(extender, error);
       return {};
     }
   }
@@ -135,7 +137,7 @@ export class Extenders {
 
 type Verdict = Pick<ExtenderResult, 'failed' | 'unresolvable'>;
 
-function isNamed({ failed, unresolvable }: Verdict, name: string): boolean {
+function isRejected({ failed, unresolvable }: Verdict, name: string): boolean {
   return Object.hasOwn(failed, name) || Object.hasOwn(unresolvable, name);
 }
 
@@ -186,7 +188,7 @@ class Extender {
   async filter(pod: Pod, nodes: readonly Node[]): Promise<Verdict> {
     if (!this.#has('filterVerb')) return { failed: {}, unresolvable: {} };
     const response = await this.#call('filterVerb', this.#nodesFor(pod, nodes));
-    const left = new Set(
+    const remaining = new Set(
       isMap(field(response, 'Nodes'))
         ? listOf(mapOf(field(response, 'Nodes'))['items']).map((node) =>
             textOf(mapOf(mapOf(node)['metadata'])['name']),
@@ -200,7 +202,7 @@ class Extender {
     // An extender may drop a node without giving a reason.
     const unexplained = nodes
       .map(({ metadata: { name } }) => name)
-      .filter((name) => !left.has(name) && !isNamed({ failed, unresolvable }, name));
+      .filter((name) => !remaining.has(name) && !isRejected({ failed, unresolvable }, name));
     const reason = 'node(s) were rejected by an extender';
     return {
       failed: { ...failed, ...Object.fromEntries(unexplained.map((name) => [name, reason])) },
@@ -218,7 +220,7 @@ class Extender {
       ([, score]) => !Number.isInteger(score) || Number(score) < 0 || Number(score) > 10,
     );
     if (invalid !== undefined)
-      throw this.#failure(
+      throw this.#error(
         `invalid score ${String(invalid[1])} for ${invalid[0]}: expected an integer from 0 to 10`,
       );
     return Object.fromEntries(scores) as Readonly<Record<string, number>>;
@@ -226,17 +228,17 @@ class Extender {
 
   /** Returns the uids of the pods to evict, or undefined if the extender rejects this node. */
   async preempt(pod: Pod, { node, victims }: Eviction): Promise<readonly string[] | undefined> {
-    const isCapable = this.#configuration.nodeCacheCapable === true;
+    const isNodeCacheCapable = this.#configuration.nodeCacheCapable === true;
     const response = await this.#call('preemptVerb', {
       Pod: pod,
-      NodeNameToVictims: isCapable ? null : { [node]: { Pods: victims, NumPDBViolations: 0 } },
-      NodeNameToMetaVictims: isCapable
+      NodeNameToVictims: isNodeCacheCapable ? null : { [node]: { Pods: victims, NumPDBViolations: 0 } },
+      NodeNameToMetaVictims: isNodeCacheCapable
         ? { [node]: { Pods: victims.map(({ metadata: { uid } }) => ({ UID: uid })), NumPDBViolations: 0 } }
         : null,
     });
-    const agreed = mapOf(field(response, 'NodeNameToMetaVictims'))[node];
-    return isMap(agreed)
-      ? listOf(field(agreed, 'Pods')).map((each) => textOf(field(mapOf(each), 'UID')))
+    const accepted = mapOf(field(response, 'NodeNameToMetaVictims'))[node];
+    return isMap(accepted)
+      ? listOf(field(accepted, 'Pods')).map((each) => textOf(field(mapOf(each), 'UID')))
       : undefined;
   }
 
@@ -262,7 +264,7 @@ class Extender {
   async #call(verb: Verb, request: JsonMap): Promise<JsonMap> {
     const response = mapOf(await this.#exchange(verb, request));
     const error = textOf(field(response, 'Error'));
-    if (error !== '') throw this.#failure(error);
+    if (error !== '') throw this.#error(error);
     return response;
   }
 
@@ -282,11 +284,11 @@ class Extender {
       },
     );
     const text = decodeUtf8(await readBody(body));
-    if (status !== 200) throw this.#failure(`status ${status}`);
+    if (status !== 200) throw this.#error(`status ${status}`);
     try {
       return JSON.parse(text) as unknown;
     } catch (error) {
-      throw this.#failure(`response is not valid JSON: ${(error as Error).message}`);
+      throw this.#error(`response is not valid JSON: ${(error as Error).message}`);
     }
   }
 
@@ -302,7 +304,7 @@ class Extender {
     };
   }
 
-  #failure(problem: string): NetworkError {
+  #error(problem: string): NetworkError {
     return new NetworkError('EOTHER', problem);
   }
 }

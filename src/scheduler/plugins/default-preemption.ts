@@ -39,7 +39,7 @@ type CandidateCache = (
 )[];
 
 /** Counts the placed pods by priority. */
-class Priorities implements PodIndex {
+class PriorityCounts implements PodIndex {
   readonly #counts = new Map<number, number>();
   /** The lowest priority of any placed pod, or Infinity if there are no pods. */
   lowest = Infinity;
@@ -53,7 +53,7 @@ class Priorities implements PodIndex {
   }
 }
 
-const priorities = (): Priorities => new Priorities();
+const createPriorityCounts = (): PriorityCounts => new PriorityCounts();
 
 /**
  * Makes all priorities non-negative. Otherwise, a sum would favor many victims of negative priority over few.
@@ -76,28 +76,28 @@ export function defaultPreemption({
       if (!pod.shape.preempts) return undefined;
       if (hasTerminatingVictims(pod, trial)) return { node: pod.nominatedNode!, victims: [] };
       const { resolvable, snapshot } = trial;
-      if (snapshot.index(priorities).lowest >= pod.shape.priority) return undefined;
+      if (snapshot.index(createPriorityCounts).lowest >= pod.shape.priority) return undefined;
       const share = Math.trunc((snapshot.nodes.length * minCandidateNodesPercentage) / 100);
-      const wanted = Math.max(share, minCandidateNodesAbsolute);
+      const candidatesNeeded = Math.max(share, minCandidateNodesAbsolute);
       const budgets = budgetsOf(snapshot);
-      let found = caches.get(pod.shape);
-      if (found === undefined) caches.set(pod.shape, (found = []));
+      let cache = caches.get(pod.shape);
+      if (cache === undefined) caches.set(pod.shape, (cache = []));
       const candidateOn = (node: NodeView): Candidate | undefined => {
         const { slot, generation } = node;
-        const cached = found[slot];
+        const cached = cache[slot];
         const isLocal = budgets.length === 0 && trial.isLocal(node);
         if (isLocal && cached?.generation === generation) return cached.candidate;
         const candidate = selectVictims(node, pod, trial, budgets);
         // Fill the gaps, because a sparse array falls back to slow dictionary mode.
-        while (found.length < slot) found.push(undefined);
-        if (isLocal) found[slot] = { generation, candidate };
+        while (cache.length < slot) cache.push(undefined);
+        if (isLocal) cache[slot] = { generation, candidate };
         return candidate;
       };
       const candidates: Candidate[] = [];
       // kube-scheduler starts at a random offset. Derive it from the pod instead, so that decisions are
       // deterministic.
       const start = Number(fnv1a64(pod.uid) % BigInt(Math.max(1, resolvable.length)));
-      for (let i = 0; i < resolvable.length && candidates.length < wanted; i++) {
+      for (let i = 0; i < resolvable.length && candidates.length < candidatesNeeded; i++) {
         const candidate = candidateOn(resolvable[(start + i) % resolvable.length]!);
         if (candidate !== undefined) candidates.push(candidate);
       }

@@ -12,20 +12,21 @@ const bytesMaxPerContainer = 1000 * mebibyte;
 export const imageLocality: Plugin = {
   name: 'ImageLocality',
   preScore({ shape: { images } }, _, { nodes, nodesWithImage }) {
-    const wanted: { name: string; spread: number }[] = [];
+    const presentImages: { name: string; spread: number }[] = [];
     for (const image of images) {
       const name = withTag(image);
       const nodeCount = nodesWithImage.get(name);
-      if (nodeCount !== undefined) wanted.push({ name, spread: nodeCount / nodes.length });
+      if (nodeCount !== undefined) presentImages.push({ name, spread: nodeCount / nodes.length });
     }
-    if (wanted.length === 0) return undefined;
+    if (presentImages.length === 0) return undefined;
     const bytesMax = bytesMaxPerContainer * images.length;
     return {
       score(node) {
         let bytes = 0;
-        for (const { name, spread } of wanted) bytes += Math.trunc((node.images.get(name) ?? 0) * spread);
-        const counted = Math.min(Math.max(bytes, bytesMin), bytesMax);
-        return Math.trunc((nodeScoreMax * (counted - bytesMin)) / (bytesMax - bytesMin));
+        for (const { name, spread } of presentImages)
+          bytes += Math.trunc((node.images.get(name) ?? 0) * spread);
+        const clamped = Math.min(Math.max(bytes, bytesMin), bytesMax);
+        return Math.trunc((nodeScoreMax * (clamped - bytesMin)) / (bytesMax - bytesMin));
       },
     };
   },

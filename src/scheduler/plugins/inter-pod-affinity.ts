@@ -29,17 +29,17 @@ export function interPodAffinity({
   hardPodAffinityWeight = 1,
   ignorePreferredTermsOfExistingPods = false,
 }: InterPodAffinityArgs = {}): Plugin {
-  const indexes = new WeakMap<PodShape, IndexMakers>();
-  const indexesFor = (shape: PodShape): IndexMakers => {
-    let makers = indexes.get(shape);
-    if (makers === undefined) {
-      makers = {
-        neighbours: (snapshot) => new AffinityCounts(shape, snapshot),
-        attraction: (snapshot) => new AffinityWeights(shape, snapshot, hardPodAffinityWeight),
+  const indexes = new WeakMap<PodShape, IndexFactories>();
+  const indexesFor = (shape: PodShape): IndexFactories => {
+    let factories = indexes.get(shape);
+    if (factories === undefined) {
+      factories = {
+        counts: (snapshot) => new AffinityCounts(shape, snapshot),
+        weights: (snapshot) => new AffinityWeights(shape, snapshot, hardPodAffinityWeight),
       };
-      indexes.set(shape, makers);
+      indexes.set(shape, factories);
     }
-    return makers;
+    return factories;
   };
   return {
     name: 'InterPodAffinity',
@@ -48,22 +48,22 @@ export function interPodAffinity({
       const { affinity, antiAffinity } = affinityTermsOf(shape);
       const hasTerms = affinity.length + antiAffinity.length > 0;
       if (!hasTerms && snapshot.index(termCounts).antiAffinity === 0) return undefined;
-      const neighbours = snapshot.index(indexesFor(shape).neighbours);
-      return !hasTerms && neighbours.isAlone() ? undefined : new AffinityFilter(neighbours);
+      const counts = snapshot.index(indexesFor(shape).counts);
+      return !hasTerms && counts.hasNoExistingAntiAffinity() ? undefined : new AffinityFilter(counts);
     },
     preScore({ shape }, _, snapshot) {
       if (affinityTermsOf(shape).preferred.length === 0) {
         if (ignorePreferredTermsOfExistingPods || snapshot.index(termCounts).any === 0) return undefined;
       }
-      const { sums } = snapshot.index(indexesFor(shape).attraction);
+      const { sums } = snapshot.index(indexesFor(shape).weights);
       return { score: (node) => sums.total(node), normalize: normalizeToRange };
     },
   };
 }
 
-interface IndexMakers {
-  readonly neighbours: PodIndexMaker<AffinityCounts>;
-  readonly attraction: PodIndexMaker<AffinityWeights>;
+interface IndexFactories {
+  readonly counts: PodIndexMaker<AffinityCounts>;
+  readonly weights: PodIndexMaker<AffinityWeights>;
 }
 
 /** Scales the scores linearly so that the lowest is 0 and the highest 100. Equal scores all become 0. */
@@ -97,9 +97,9 @@ const termCounts = (): TermCounts => new TermCounts();
 
 /** The topology keys through which pods of another shape affect a pod, one per matching term. */
 interface Relation {
-  readonly wanted: readonly string[];
-  readonly unwanted: readonly string[];
-  readonly rejecting: readonly string[];
+  readonly affinity: readonly string[];
+  readonly antiAffinity: readonly string[];
+  readonly existingAntiAffinity: readonly string[];
 }
 
 /** Counts, per domain, the existing pods that affect a pod's required affinity and anti-affinity. */
@@ -108,30 +108,34 @@ class AffinityCounts implements PodIndex {
   readonly #snapshot: NodeSnapshot;
   readonly #relations: WeakMap<PodShape, Relation>;
   /** Pods that match all terms of the pod's affinity. */
-  readonly wanted: DomainSums;
+  readonly affinity: DomainSums;
   /** Pods that match a term of its anti-affinity. */
-  readonly unwanted: DomainSums;
+  readonly antiAffinity: DomainSums;
   /** Pods with an anti-affinity term that the pod matches. */
-  readonly rejecting: DomainSums;
+  readonly existingAntiAffinity: DomainSums;
 
   constructor(shape: PodShape, snapshot: NodeSnapshot, of?: AffinityCounts) {
     this.shape = shape;
     this.#snapshot = snapshot;
     this.#relations = of === undefined ? new WeakMap() : of.#relations;
-    this.wanted = of?.wanted.copy() ?? new DomainSums(snapshot);
-    this.unwanted = of?.unwanted.copy() ?? new DomainSums(snapshot);
-    this.rejecting = of?.rejecting.copy() ?? new DomainSums(snapshot);
+    this.affinity = of?.affinity.copy() ?? new DomainSums(snapshot);
+    this.antiAffinity = of?.antiAffinity.copy() ?? new DomainSums(snapshot);
+    this.existingAntiAffinity = of?.existingAntiAffinity.copy() ?? new DomainSums(snapshot);
   }
 
   podMoved({ shape }: PodView, node: NodeView, by: 1 | -1): void {
-    const { wanted, unwanted, rejecting } = this.#relationTo(shape);
-    for (const key of wanted) this.wanted.add(key, node, by);
-    for (const key of unwanted) this.unwanted.add(key, node, by);
-    for (const key of rejecting) this.rejecting.add(key, node, by);
+    const {
+      affinity: wanted,
+      antiAffinity: unwanted,
+      existingAntiAffinity: rejecting,
+    } = this.#relationTo(shape);
+    for (const key of wanted) this.affinity.add(key, node, by);
+    for (const key of unwanted) this.antiAffinity.add(key, node, by);
+    for (const key of rejecting) this.existingAntiAffinity.add(key, node, by);
   }
 
-  isAlone(): boolean {
-    return this.rejecting.isZero();
+  hasNoExistingAntiAffinity(): boolean {
+    return this.existingAntiAffinity.isZero();
   }
 
   copy(): AffinityCounts {
@@ -140,7 +144,7 @@ class AffinityCounts implements PodIndex {
 
   /** Reports whether the pod matches its own affinity terms. */
   matchesItself(): boolean {
-    return this.#relationTo(this.shape).wanted.length > 0;
+    return this.#relationTo(this.shape).affinity.length > 0;
   }
 
   #relationTo(other: PodShape): Relation {
@@ -152,9 +156,9 @@ class AffinityCounts implements PodIndex {
         terms.filter((term) => matchesTerm(term, of, objects)).map(({ topologyKey }) => topologyKey);
       const wanted = keysOf(own.affinity, other);
       relation = {
-        wanted: wanted.length === own.affinity.length ? wanted : [],
-        unwanted: keysOf(own.antiAffinity, other),
-        rejecting: keysOf(affinityTermsOf(other).antiAffinity, this.shape),
+        affinity: wanted.length === own.affinity.length ? wanted : [],
+        antiAffinity: keysOf(own.antiAffinity, other),
+        existingAntiAffinity: keysOf(affinityTermsOf(other).antiAffinity, this.shape),
       };
       this.#relations.set(other, relation);
     }
@@ -163,37 +167,37 @@ class AffinityCounts implements PodIndex {
 }
 
 class AffinityFilter implements NodeFilter {
-  #neighbours: AffinityCounts;
+  #counts: AffinityCounts;
   #isCopy = false;
 
-  constructor(neighbours: AffinityCounts) {
-    this.#neighbours = neighbours;
+  constructor(counts: AffinityCounts) {
+    this.#counts = counts;
   }
 
   filter(node: NodeView): ReturnType<Required<NodeFilter>['filter']> {
-    const { shape, unwanted, rejecting } = this.#neighbours;
+    const { shape, antiAffinity: unwanted, existingAntiAffinity: rejecting } = this.#counts;
     const { affinity, antiAffinity } = affinityTermsOf(shape);
-    if (affinity.length > 0 && !this.#isNearWanted(affinity, node)) return affinityMismatch;
+    if (affinity.length > 0 && !this.#satisfiesAffinity(affinity, node)) return affinityMismatch;
     for (const { topologyKey } of antiAffinity)
       if (unwanted.at(topologyKey, node) > 0) return antiAffinityMismatch;
     return rejecting.total(node) > 0 ? existingAntiAffinityMismatch : undefined;
   }
 
   podMoved(pod: PodView, node: NodeView, by: 1 | -1): void {
-    if (!this.#isCopy) this.#neighbours = this.#neighbours.copy();
+    if (!this.#isCopy) this.#counts = this.#counts.copy();
     this.#isCopy = true;
-    this.#neighbours.podMoved(pod, node, by);
+    this.#counts.podMoved(pod, node, by);
   }
 
-  #isNearWanted(affinity: readonly AffinityTerm[], node: NodeView): boolean {
-    const { wanted } = this.#neighbours;
-    let isNear = true;
+  #satisfiesAffinity(affinity: readonly AffinityTerm[], node: NodeView): boolean {
+    const { affinity: wanted } = this.#counts;
+    let podsExist = true;
     for (const { topologyKey } of affinity) {
       if (!Object.hasOwn(node.labels, topologyKey)) return false;
-      if (wanted.at(topologyKey, node) <= 0) isNear = false;
+      if (wanted.at(topologyKey, node) <= 0) podsExist = false;
     }
     // Allow the first of a group of pods with affinity to each other, which has nothing to match yet.
-    return isNear || (this.#neighbours.matchesItself() && wanted.isZero());
+    return podsExist || (this.#counts.matchesItself() && wanted.isZero());
   }
 }
 
@@ -202,7 +206,7 @@ class AffinityWeights implements PodIndex {
   readonly #shape: PodShape;
   readonly #snapshot: NodeSnapshot;
   readonly #hardPodAffinityWeight: number;
-  readonly #pulls = new WeakMap<PodShape, readonly { key: string; weight: number }[]>();
+  readonly #termWeights = new WeakMap<PodShape, readonly { key: string; weight: number }[]>();
   readonly sums: DomainSums;
 
   constructor(shape: PodShape, snapshot: NodeSnapshot, hardPodAffinityWeight: number) {
@@ -213,21 +217,21 @@ class AffinityWeights implements PodIndex {
   }
 
   podMoved({ shape }: PodView, node: NodeView, by: 1 | -1): void {
-    let pulls = this.#pulls.get(shape);
-    if (pulls === undefined) {
-      pulls = this.#pullsOf(shape);
-      this.#pulls.set(shape, pulls);
+    let termWeights = this.#termWeights.get(shape);
+    if (termWeights === undefined) {
+      termWeights = this.#termWeightsOf(shape);
+      this.#termWeights.set(shape, termWeights);
     }
-    for (const { key, weight } of pulls) this.sums.add(key, node, by * weight);
+    for (const { key, weight } of termWeights) this.sums.add(key, node, by * weight);
   }
 
-  #pullsOf(other: PodShape): { key: string; weight: number }[] {
+  #termWeightsOf(other: PodShape): { key: string; weight: number }[] {
     const { objects } = this.#snapshot;
-    const theirs = affinityTermsOf(other);
+    const existingTerms = affinityTermsOf(other);
     return [
       ...affinityTermsOf(this.#shape).preferred.filter((term) => matchesTerm(term, other, objects)),
-      ...theirs.preferred.filter((term) => matchesTerm(term, this.#shape, objects)),
-      ...theirs.affinity
+      ...existingTerms.preferred.filter((term) => matchesTerm(term, this.#shape, objects)),
+      ...existingTerms.affinity
         .filter((term) => matchesTerm(term, this.#shape, objects))
         .map((term) => ({ ...term, weight: this.#hardPodAffinityWeight })),
     ].map(({ topologyKey, weight }) => ({ key: topologyKey, weight }));

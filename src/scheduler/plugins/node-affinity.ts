@@ -22,8 +22,8 @@ export const nodeAffinityArgs: Decoder<NodeAffinityArgs> = fields({
   ),
 });
 
-const unmatched = unresolvable("node(s) didn't match Pod's node affinity/selector");
-const unmatchedAdded = unresolvable("node(s) didn't match scheduler-enforced node affinity");
+const podAffinityMismatch = unresolvable("node(s) didn't match Pod's node affinity/selector");
+const addedAffinityMismatch = unresolvable("node(s) didn't match scheduler-enforced node affinity");
 const conflicting = unresolvable('pod affinity terms conflict');
 
 /**
@@ -34,13 +34,13 @@ export function nodeAffinity({ addedAffinity = {} }: NodeAffinityArgs = {}): Plu
   return {
     name: 'NodeAffinity',
     preFilter({ shape }) {
-      const names = namesRequired(shape.affinity.nodeAffinity);
+      const names = requiredNodeNames(shape.affinity.nodeAffinity);
       if (names === undefined) return undefined;
       return names.size === 0 ? { everywhere: conflicting } : { nodeNames: names };
     },
     filter(pod, node) {
-      if (!matchesRequiredNodeAffinity(addedAffinity, node)) return unmatchedAdded;
-      return matchesNodeAffinity(pod, node) ? undefined : unmatched;
+      if (!matchesRequiredNodeAffinity(addedAffinity, node)) return addedAffinityMismatch;
+      return matchesNodeAffinity(pod, node) ? undefined : podAffinityMismatch;
     },
     score: (pod, node) => preference(addedAffinity, node) + preference(pod.affinity.nodeAffinity, node),
     normalize: normalizeToMax,
@@ -69,7 +69,7 @@ function preference(affinity: NodeAffinity | undefined, node: NodeView): number 
  * Returns the allowed node names if every term restricts `metadata.name`. DaemonSet pods do, so only their
  * one node needs to be evaluated.
  */
-function namesRequired(affinity: NodeAffinity | undefined): ReadonlySet<string> | undefined {
+function requiredNodeNames(affinity: NodeAffinity | undefined): ReadonlySet<string> | undefined {
   const terms = affinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
   if (terms === undefined || terms.length === 0) return undefined;
   const names = new Set<string>();

@@ -1,7 +1,7 @@
 import { hostPortsConflict } from '../../api/pods/host-ports.ts';
 import { unschedulable, type Plugin } from '../framework.ts';
 
-const taken = unschedulable("node(s) didn't have free ports for the requested pod ports");
+const portConflict = unschedulable("node(s) didn't have free ports for the requested pod ports");
 
 /** Rejects nodes on which one of the pod's host ports is already in use. */
 export const nodePorts: Plugin = {
@@ -10,7 +10,7 @@ export const nodePorts: Plugin = {
     if (hostPorts.length === 0) return undefined;
     for (const { shape } of node.pods.values()) {
       for (const used of shape.hostPorts) {
-        if (hostPorts.some((wanted) => hostPortsConflict(wanted, used))) return taken;
+        if (hostPorts.some((requested) => hostPortsConflict(requested, used))) return portConflict;
       }
     }
     return undefined;

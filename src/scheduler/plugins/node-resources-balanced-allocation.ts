@@ -31,13 +31,13 @@ export function nodeResourcesBalancedAllocation({
         without.push(Math.min(1, use.used / use.capacity));
       }
       const half = nodeScoreMax / 2;
-      return half + Math.trunc((half + evenness(withPod) - evenness(without)) / 2);
+      return half + Math.trunc((half + balanceScore(withPod) - balanceScore(without)) / 2);
     },
   };
 }
 
 /** Returns 100 minus the standard deviation in percent, which is from 50 to 100. */
-function evenness(fractions: readonly number[]): number {
+function balanceScore(fractions: readonly number[]): number {
   return Math.trunc((1 - standardDeviation(fractions)) * nodeScoreMax);
 }
 

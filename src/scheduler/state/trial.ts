@@ -54,7 +54,7 @@ export class NodeTrial implements TrialNode {
   }
 
   refusal(): PluginRejection | undefined {
-    return this.#local.refusalOf(this.#node) ?? firstRejection(this.#filters, this.#node);
+    return this.#local.rejectionOf(this.#node) ?? firstRejection(this.#filters, this.#node);
   }
 
   undo(): void {
