@@ -40,15 +40,15 @@ export function nodeStatus(
   runtimeVersion: string,
   previous: NodeStatus | undefined,
   nowMillis: number,
-  verdicts: readonly NodeConditionState[] = [],
+  measured: readonly NodeConditionState[] = [],
 ): NodeStatus {
   const { advertise, capacity } = options;
   const now = formatTime(nowMillis);
-  const conditions = (verdicts.some(({ type }) => type === ready.type) ? verdicts : [...verdicts, ready]).map(
-    (verdict): Condition => {
-      const before = previous?.conditions?.find(({ type }) => type === verdict.type);
-      const unchanged = before?.status === verdict.status ? before.lastTransitionTime : undefined;
-      return { ...verdict, lastHeartbeatTime: now, lastTransitionTime: unchanged ?? now };
+  const conditions = (measured.some(({ type }) => type === ready.type) ? measured : [...measured, ready]).map(
+    (condition): Condition => {
+      const before = previous?.conditions?.find(({ type }) => type === condition.type);
+      const unchanged = before?.status === condition.status ? before.lastTransitionTime : undefined;
+      return { ...condition, lastHeartbeatTime: now, lastTransitionTime: unchanged ?? now };
     },
   );
   return {

@@ -71,8 +71,8 @@ export class PodAdmission {
    */
   reallocate(candidate: AdmissionCandidate): string | undefined {
     const { spec } = candidate.pod;
-    const given = this.#allocations.get(candidate);
-    if (given === undefined || equalJson(given, spec)) return undefined;
+    const allocated = this.#allocations.get(candidate);
+    if (allocated === undefined || equalJson(allocated, spec)) return undefined;
     const node = this.#cached.get(this.#nodeName);
     if (node === undefined) return "node is not in the kubelet's cache yet";
     const shortfall = checkResourceFit(spec, node, this.#otherSpecs(candidate))?.message;
@@ -114,13 +114,13 @@ function rejected(failure: PodFailure): PodFailure {
 function allocatedTo({ spec, status }: Pod): PodSpec {
   const statuses = allContainerStatuses(status);
   if (statuses.length === 0) return spec;
-  const given = (container: Container): Container => {
+  const allocated = (container: Container): Container => {
     const resources = statuses.find(({ name }) => name === container.name)?.resources;
     return resources === undefined ? container : { ...container, resources };
   };
   return {
     ...spec,
-    containers: spec.containers.map(given),
-    initContainers: (spec.initContainers ?? []).map(given),
+    containers: spec.containers.map(allocated),
+    initContainers: (spec.initContainers ?? []).map(allocated),
   };
 }

@@ -43,8 +43,13 @@ export class PodFiles {
   async #hosts(pod: Pod, podIPs: readonly string[]): Promise<Mount> {
     const { disk, files } = this.#platform;
     const isHostNetwork = pod.spec.hostNetwork === true;
-    const nodesFile = isHostNetwork ? await readWhole(disk, hostsPath) : undefined;
-    const text = hostsFileOf(pod, podIPs, this.#domain, nodesFile === undefined ? '' : decodeUtf8(nodesFile));
+    const nodeHostsFile = isHostNetwork ? await readWhole(disk, hostsPath) : undefined;
+    const text = hostsFileOf(
+      pod,
+      podIPs,
+      this.#domain,
+      nodeHostsFile === undefined ? '' : decodeUtf8(nodeHostsFile),
+    );
     // Volumes share this directory, and their names have no dots.
     const hostPath = `${this.#directory}/etc.hosts`;
     await disk.makeDirectory(this.#directory);
