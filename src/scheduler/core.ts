@@ -314,7 +314,7 @@ export class SchedulerCore {
     this.#gangs.markPending(pod);
     // An update that leaves the shape unchanged, such as this scheduler's own condition, does not requeue the
     // pod.
-    if (this.#queue.holds(pod) || this.#isBeingDecided(pod.uid)) return;
+    if (this.#queue.hasSameShape(pod) || this.#isBeingDecided(pod.uid)) return;
     if (gangOf(pod.shape) !== undefined) this.#emit({ type: 'pod-waiting', pod }, now);
     this.#queue.add(pod, now);
   }
@@ -380,7 +380,7 @@ export class SchedulerCore {
       const nodes = this.#cycleOf(pod).feasible(pod, this.snapshot());
       // With no feasible node, skip the extenders and let the filters report the reason.
       if (nodes.length === 0) continue;
-      if (this.#attempt === undefined) for (const each of attempt.entries) this.#queue.hold(each);
+      if (this.#attempt === undefined) for (const each of attempt.entries) this.#queue.markInFlight(each);
       this.#attempt = attempt;
       return [{ type: 'ask', pod, nodes: nodes.map(({ name }) => name) }];
     }
@@ -527,7 +527,7 @@ export class SchedulerCore {
         return this.#reject(rejectedBy(entry, plugin, permission), now);
       }
       const untilMillis = waits?.untilMillis ?? now + permission.waitMillis;
-      if (waits === undefined) this.#queue.hold(entry);
+      if (waits === undefined) this.#queue.markInFlight(entry);
       this.#placed.set(entry.pod.uid, {
         ...placed,
         permitWait: { plugin: plugin.name, untilMillis },

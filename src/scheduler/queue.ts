@@ -10,7 +10,7 @@ const unschedulableMillisMax = 300_000;
  * Maximum number of events retained for an in-flight pod. Beyond it, the pod is requeued as if one of them
  * had made it schedulable.
  */
-const eventsHeldMax = 1000;
+const inFlightEventsMax = 1000;
 
 /** The queueing behavior that the profiles define. */
 export interface QueueRules {
@@ -37,7 +37,7 @@ interface Entry extends QueuedPod {
   readonly sequence: number;
 }
 
-interface Waiting extends Entry {
+interface BackoffEntry extends Entry {
   readonly failedAtMillis: number;
   readonly readyAtMillis: number;
 }
@@ -46,8 +46,8 @@ interface Waiting extends Entry {
 interface Unschedulable {
   readonly rejectors: Set<string>;
   /** Whether a pod was rejected by no specific plugin, so that any event may help. */
-  mayAlwaysBeHelped: boolean;
-  readonly pods: Map<string, Waiting>;
+  requeuesOnAnyEvent: boolean;
+  readonly pods: Map<string, BackoffEntry>;
 }
 
 const noRejectors: ReadonlySet<string> = new Set();
@@ -66,13 +66,13 @@ export class SchedulingQueue {
   readonly #rules: QueueRules;
   readonly #backoffTiming: BackoffTiming;
   readonly #active: Heap<Entry>;
-  readonly #backoff = new Heap<Waiting>(isReadyBefore);
-  readonly #errorBackoff = new Heap<Waiting>(isReadyBefore);
+  readonly #backoff = new Heap<BackoffEntry>(isReadyBefore);
+  readonly #errorBackoff = new Heap<BackoffEntry>(isReadyBefore);
   readonly #unschedulable = new Map<PodShape, Unschedulable>();
   /** The unschedulable pods by uid, in order of failure. */
-  readonly #byFailure = new Map<string, Waiting>();
+  readonly #byFailure = new Map<string, BackoffEntry>();
   /** The events since each in-flight pod was held, or undefined if there were too many. */
-  readonly #held = new Map<string, ClusterEvent[] | undefined>();
+  readonly #inFlightEvents = new Map<string, ClusterEvent[] | undefined>();
   /** Each pod's current entry. Any other heap entry for the pod is stale and is skipped. */
   readonly #current = new Map<string, QueuedPod>();
   #sequence = 0;
@@ -114,7 +114,7 @@ export class SchedulingQueue {
   }
 
   /** Reports whether the pod is queued with the same shape as `pod`. */
-  holds(pod: PodView): boolean {
+  hasSameShape(pod: PodView): boolean {
     const existing = this.#current.get(pod.uid);
     return existing !== undefined && existing.pod.shape === pod.shape;
   }
@@ -123,7 +123,7 @@ export class SchedulingQueue {
   remove(uid: string): void {
     this.#current.delete(uid);
     this.#forgetUnschedulable(uid);
-    this.#held.delete(uid);
+    this.#inFlightEvents.delete(uid);
   }
 
   /**
@@ -131,7 +131,7 @@ export class SchedulingQueue {
    * returned.
    */
   pop(nowMillis: number): QueuedPod | undefined {
-    this.#wakeDue(nowMillis);
+    this.#activateDue(nowMillis);
     return this.#popFrom(this.#active) ?? this.#popFrom(this.#backoff);
   }
 
@@ -140,15 +140,15 @@ export class SchedulingQueue {
     const entry = this.#current.get(uid);
     if (entry === undefined || this.#rules.preEnqueue(entry.pod) !== undefined) return undefined;
     this.#forgetUnschedulable(uid);
-    return this.#taken(entry);
+    return this.#startAttempt(entry);
   }
 
   /**
    * Starts recording events for a popped pod whose decision takes time, so that they can requeue it when it
    * returns.
    */
-  hold({ pod }: QueuedPod): void {
-    this.#held.set(pod.uid, []);
+  markInFlight({ pod }: QueuedPod): void {
+    this.#inFlightEvents.set(pod.uid, []);
   }
 
   /**
@@ -161,38 +161,38 @@ export class SchedulingQueue {
     rejectors: ReadonlySet<string> = noRejectors,
   ): void {
     const { uid, shape } = entry.pod;
-    const waiting = this.#waiting(entry, nowMillis);
+    const waiting = this.#withBackoff(entry, nowMillis);
     this.#current.set(uid, waiting);
     this.#forgetUnschedulable(uid);
-    if (this.#wasHelped(uid, shape, rejectors)) return this.#requeue(waiting, nowMillis);
+    if (this.#hadRelevantEvent(uid, shape, rejectors)) return this.#requeue(waiting, nowMillis);
     this.#byFailure.set(uid, waiting);
     let group = this.#unschedulable.get(shape);
     if (group === undefined) {
-      group = { rejectors: new Set(), mayAlwaysBeHelped: false, pods: new Map() };
+      group = { rejectors: new Set(), requeuesOnAnyEvent: false, pods: new Map() };
       this.#unschedulable.set(shape, group);
     }
     group.pods.set(uid, waiting);
-    if (rejectors.size === 0) group.mayAlwaysBeHelped = true;
+    if (rejectors.size === 0) group.requeuesOnAnyEvent = true;
     for (const name of rejectors) group.rejectors.add(name);
   }
 
   /** Requeues a pod after an error, such as a failed binding. It is retried after its backoff. */
   returnFailed(entry: QueuedPod, nowMillis: number): void {
-    const waiting = this.#waiting(entry, nowMillis);
+    const waiting = this.#withBackoff(entry, nowMillis);
     this.#current.set(entry.pod.uid, waiting);
-    this.#held.delete(entry.pod.uid);
+    this.#inFlightEvents.delete(entry.pod.uid);
     this.#errorBackoff.push(waiting);
   }
 
   /** Wakes the pods that the event may help. A pod's own events do not wake it. */
   onEvent(event: ClusterEvent, nowMillis: number): void {
     const sourceUid = 'pod' in event ? event.pod.uid : undefined;
-    for (const [uid, events] of this.#held) {
+    for (const [uid, events] of this.#inFlightEvents) {
       if (events === undefined || uid === sourceUid) continue;
       events.push(event);
-      if (events.length > eventsHeldMax) this.#held.set(uid, undefined);
+      if (events.length > inFlightEventsMax) this.#inFlightEvents.set(uid, undefined);
     }
-    for (const [shape, { rejectors, mayAlwaysBeHelped, pods }] of this.#unschedulable) {
+    for (const [shape, { rejectors, requeuesOnAnyEvent: mayAlwaysBeHelped, pods }] of this.#unschedulable) {
       if (!mayAlwaysBeHelped && !this.#rules.helps(event, shape, rejectors)) continue;
       for (const [uid, waiting] of pods) {
         if (uid === sourceUid) continue;
@@ -214,7 +214,7 @@ export class SchedulingQueue {
     return next === Infinity ? undefined : next;
   }
 
-  #wakeDue(nowMillis: number): void {
+  #activateDue(nowMillis: number): void {
     for (const heap of [this.#backoff, this.#errorBackoff]) {
       for (
         let first = this.#first(heap);
@@ -241,22 +241,22 @@ export class SchedulingQueue {
     return undefined;
   }
 
-  #popFrom(heap: Heap<Entry> | Heap<Waiting>): QueuedPod | undefined {
+  #popFrom(heap: Heap<Entry> | Heap<BackoffEntry>): QueuedPod | undefined {
     const entry = this.#first<Entry>(heap as Heap<Entry>);
     if (entry === undefined) return undefined;
     heap.pop();
-    return this.#taken(entry);
+    return this.#startAttempt(entry);
   }
 
-  #taken({ pod, queuedAtMillis, attempts }: QueuedPod): QueuedPod {
+  #startAttempt({ pod, queuedAtMillis, attempts }: QueuedPod): QueuedPod {
     this.#current.delete(pod.uid);
     return { pod, queuedAtMillis, attempts: attempts + 1 };
   }
 
-  #wasHelped(uid: string, shape: PodShape, rejectors: ReadonlySet<string>): boolean {
-    if (!this.#held.has(uid)) return false;
-    const events = this.#held.get(uid);
-    this.#held.delete(uid);
+  #hadRelevantEvent(uid: string, shape: PodShape, rejectors: ReadonlySet<string>): boolean {
+    if (!this.#inFlightEvents.has(uid)) return false;
+    const events = this.#inFlightEvents.get(uid);
+    this.#inFlightEvents.delete(uid);
     return (
       events?.some((event) => rejectors.size === 0 || this.#rules.helps(event, shape, rejectors)) ?? true
     );
@@ -271,7 +271,7 @@ export class SchedulingQueue {
     if (group?.pods.size === 0) this.#unschedulable.delete(waiting.pod.shape);
   }
 
-  #requeue(waiting: Waiting, nowMillis: number): void {
+  #requeue(waiting: BackoffEntry, nowMillis: number): void {
     if (waiting.readyAtMillis <= nowMillis) this.#activate(waiting);
     else this.#backoff.push(waiting);
   }
@@ -282,7 +282,7 @@ export class SchedulingQueue {
     this.#active.push(entry);
   }
 
-  #waiting(entry: QueuedPod, nowMillis: number): Waiting {
+  #withBackoff(entry: QueuedPod, nowMillis: number): BackoffEntry {
     const { initialMillis, maxMillis } = this.#backoffTiming;
     return {
       ...entry,
@@ -293,7 +293,7 @@ export class SchedulingQueue {
   }
 }
 
-function isReadyBefore(a: Waiting, b: Waiting): boolean {
+function isReadyBefore(a: BackoffEntry, b: BackoffEntry): boolean {
   return (
     a.readyAtMillis < b.readyAtMillis || (a.readyAtMillis === b.readyAtMillis && a.sequence < b.sequence)
   );

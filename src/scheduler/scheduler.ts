@@ -165,7 +165,7 @@ class SchedulingTerm {
     const { record, onDecision, extenders } = options;
     const seed = platform.random.integer(2 ** 32);
     record?.({ type: 'begun', seed });
-    const onDecisionToo: CoreOptions['onDecision'] = (decision) => {
+    const handleDecision: CoreOptions['onDecision'] = (decision) => {
       try {
         onDecision?.(decision);
       } catch (error) {
@@ -176,7 +176,7 @@ class SchedulingTerm {
     };
     this.#core = new SchedulerCore({
       ...options,
-      ...((record ?? onDecision) !== undefined && { onDecision: onDecisionToo }),
+      ...((record ?? onDecision) !== undefined && { onDecision: handleDecision }),
       ...(extenders !== undefined && {
         needsExtenders: ({ shape }) => needsExtenders(extenders, shape),
       }),
@@ -282,28 +282,28 @@ class SchedulingTerm {
   #perform(action: Action): void {
     switch (action.type) {
       case 'bind':
-        return this.#send(this.#bind(action.pod, action.node));
+        return this.#track(this.#bind(action.pod, action.node));
       case 'reject':
-        this.#attempted(action.pod, 'unschedulable', this.#decidedAtMillis);
-        return this.#send(this.#writer.reportUnschedulable(action));
+        this.#observeAttempt(action.pod, 'unschedulable', this.#decidedAtMillis);
+        return this.#track(this.#writer.reportUnschedulable(action));
       case 'evict':
-        return this.#send(this.#evict(action));
+        return this.#track(this.#evict(action));
       case 'hold':
         return;
       case 'ask':
-        return this.#send(this.#callExtenders(action));
+        return this.#track(this.#callExtenders(action));
     }
   }
 
   /** Tracks a request as outstanding until it settles. */
-  #send(request: Promise<void>): void {
+  #track(request: Promise<void>): void {
     this.#requestsOutstanding++;
-    const ended = (): void => {
+    const onSettled = (): void => {
       this.#requestsOutstanding--;
       this.#wake();
     };
-    void request.then(ended, (error: unknown) => {
-      ended();
+    void request.then(onSettled, (error: unknown) => {
+      onSettled();
       this.#platform.containment.contain('scheduling-cycle', error);
     });
   }
@@ -328,11 +328,11 @@ class SchedulingTerm {
     const objects = victims.map(({ key }) => this.#pods.lister.get(key)).filter((pod) => pod !== undefined);
     const object = this.#pods.lister.get(preemptor.key);
     if (object === undefined) return;
-    const agreed = await this.#extenders.processPreemption(object, preemptor.shape, {
+    const accepted = await this.#extenders.processPreemption(object, preemptor.shape, {
       node,
       victims: objects,
     });
-    const evicted = victims.filter(({ uid }) => agreed?.has(uid) === true);
+    const evicted = victims.filter(({ uid }) => accepted?.has(uid) === true);
     await Promise.all(evicted.map((victim) => this.#writer.evict(victim, preemptor, node)));
   }
 
@@ -354,10 +354,10 @@ class SchedulingTerm {
       if (error instanceof ApiError || error instanceof NetworkError)
         this.#platform.logger.info('binding failed', { pod: key, node, error: error.message });
       else this.#platform.containment.contain('scheduling-cycle', error, { pod: key, node });
-      this.#attempted(pod, 'error', startedAtMillis);
+      this.#observeAttempt(pod, 'error', startedAtMillis);
       return this.#handleInput({ type: 'binding-failed', uid });
     }
-    this.#attempted(pod, 'scheduled', startedAtMillis);
+    this.#observeAttempt(pod, 'scheduled', startedAtMillis);
     this.#handleInput({ type: 'bound', uid });
     this.#writer.reportScheduled(pod, node);
     for (const effect of effectsOf(plugins, 'postBind', pod, node)) {
@@ -368,7 +368,7 @@ class SchedulingTerm {
     }
   }
 
-  #attempted({ shape }: PodView, result: AttemptResult, startedAtMillis: number): void {
+  #observeAttempt({ shape }: PodView, result: AttemptResult, startedAtMillis: number): void {
     const millis = this.#platform.clock.monotonicMillis() - startedAtMillis;
     this.#options.metrics?.observeAttempt(shape.schedulerName, result, millis);
   }

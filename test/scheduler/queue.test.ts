@@ -84,7 +84,7 @@ describe('the scheduling queue', () => {
   it('considers events that occur while a pod is in flight', () => {
     const queue = queueWith('p', 'q');
     const [p, q] = [must(queue.pop(start)), must(queue.pop(start))];
-    for (const entry of [p, q]) queue.hold(entry);
+    for (const entry of [p, q]) queue.markInFlight(entry);
     queue.onEvent(gone('Taints'), start);
     queue.returnUnschedulable(p, start, taints);
     queue.returnUnschedulable(q, start, new Set(['Ports']));
@@ -120,9 +120,9 @@ describe('the scheduling queue', () => {
   it('activates an updated pod immediately, at its old position', () => {
     const queue = queueWith('p', 'q');
     queue.returnUnschedulable(must(queue.pop(start)), start);
-    expect(queue.holds(view('p'))).toBe(true);
+    expect(queue.hasSameShape(view('p'))).toBe(true);
     const changed = view('p', { nodeSelector: { zone: 'a' } });
-    expect(queue.holds(changed)).toBe(false);
+    expect(queue.hasSameShape(changed)).toBe(false);
     queue.add(view('r'), start + 5);
     queue.add(changed, start + 5);
     expect(popNames(queue, start + 5)).toEqual(['q', 'p', 'r']);

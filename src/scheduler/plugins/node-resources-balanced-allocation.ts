@@ -27,7 +27,7 @@ export function nodeResourcesBalancedAllocation({
       for (const { name } of resources) {
         const use = resourceUse(pod, node, name, false);
         if (use === undefined) continue;
-        withPod.push(Math.min(1, (use.used + use.asked) / use.capacity));
+        withPod.push(Math.min(1, (use.used + use.podRequest) / use.capacity));
         without.push(Math.min(1, use.used / use.capacity));
       }
       const half = nodeScoreMax / 2;

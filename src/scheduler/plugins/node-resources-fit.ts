@@ -156,7 +156,7 @@ function weightedMean(
   for (const { name, weight = 1 } of resources) {
     const use = resourceUse(pod, node, name, true);
     if (use === undefined) continue;
-    const score = scorer(use.used + use.asked, use.capacity);
+    const score = scorer(use.used + use.podRequest, use.capacity);
     if (onlyPositive && score === 0) continue;
     sum += weight * score;
     weights += weight;

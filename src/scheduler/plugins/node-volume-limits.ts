@@ -2,26 +2,26 @@ import type { ClusterObjects } from '../state/cluster-objects.ts';
 import { unschedulable, type Plugin } from '../framework.ts';
 import type { PodView } from '../state/pod-view.ts';
 
-const tooMany = unschedulable('node(s) exceed max volume count');
+const volumeLimitExceeded = unschedulable('node(s) exceed max volume count');
 
 /** Enforces each CSI driver's volume limit from the node's CSINode (nodevolumelimits/csi.go). */
 export const nodeVolumeLimits: Plugin = {
   name: 'NodeVolumeLimits',
   uses: ['claims', 'volumes', 'storageClasses', 'volumeLimits'],
   preFilter(pod, { objects }) {
-    const wanted = volumesOf(pod, objects);
-    if (wanted.size === 0) return undefined;
+    const podVolumes = volumesOf(pod, objects);
+    if (podVolumes.size === 0) return undefined;
     return {
       filter(node) {
         const limits = objects.volumeLimits.get(node.name);
         if (limits === undefined) return undefined;
-        const all = new Map(wanted);
+        const all = new Map(podVolumes);
         for (const other of node.pods.values())
           for (const [volume, driver] of volumesOf(other, objects)) all.set(volume, driver);
-        for (const driver of new Set(wanted.values())) {
+        for (const driver of new Set(podVolumes.values())) {
           let count = 0;
           for (const each of all.values()) if (each === driver) count++;
-          if (count > (limits[driver] ?? Infinity)) return tooMany;
+          if (count > (limits[driver] ?? Infinity)) return volumeLimitExceeded;
         }
         return undefined;
       },

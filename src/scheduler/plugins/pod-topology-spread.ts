@@ -42,8 +42,8 @@ const systemDefaults: readonly TopologySpreadConstraint[] = [
   { topologyKey: 'topology.kubernetes.io/zone', maxSkew: 5, whenUnsatisfiable: 'ScheduleAnyway' },
 ];
 
-const uneven = unschedulable("node(s) didn't match pod topology spread constraints");
-const unlabelled = unresolvable(
+const skewExceeded = unschedulable("node(s) didn't match pod topology spread constraints");
+const missingLabel = unresolvable(
   "node(s) didn't match pod topology spread constraints (missing required label)",
 );
 
@@ -77,12 +77,12 @@ class SpreadFilter implements NodeFilter {
   #counts: SpreadCounts;
   #isCopy = false;
   /** Per constraint, the highest pod count at which a domain can still accept this pod. */
-  #roomUpTo: readonly number[];
+  #countLimits: readonly number[];
 
   constructor(shape: PodShape, counts: SpreadCounts) {
     this.#shape = shape;
     this.#counts = counts;
-    this.#roomUpTo = limitsOf(counts, shape);
+    this.#countLimits = limitsOf(counts, shape);
   }
 
   filter({ slot }: NodeView): Verdict {
@@ -90,8 +90,8 @@ class SpreadFilter implements NodeFilter {
     for (let i = 0; i < spreads.length; i++) {
       const { domains, counts } = spreads[i]!;
       const domain = domains[slot]!;
-      if (domain === -1) return unlabelled;
-      if (counts[domain]! > this.#roomUpTo[i]!) return uneven;
+      if (domain === -1) return missingLabel;
+      if (counts[domain]! > this.#countLimits[i]!) return skewExceeded;
     }
     return undefined;
   }
@@ -100,22 +100,22 @@ class SpreadFilter implements NodeFilter {
     if (!this.#isCopy) this.#counts = this.#counts.copy();
     this.#isCopy = true;
     this.#counts.podMoved(pod, node, by);
-    this.#roomUpTo = limitsOf(this.#counts, this.#shape);
+    this.#countLimits = limitsOf(this.#counts, this.#shape);
   }
 }
 
 function limitsOf({ spreads }: SpreadCounts, shape: PodShape): readonly number[] {
-  return spreads.map(({ constraint: { maxSkew, minDomains = 1 }, isAbout, eligible, counts }) => {
-    let fewest = Infinity;
+  return spreads.map(({ constraint: { maxSkew, minDomains = 1 }, matches: isAbout, eligible, counts }) => {
+    let minCount = Infinity;
     let domains = 0;
     for (let domain = 0; domain < counts.length; domain++) {
       if (eligible[domain] === 0) continue;
       domains++;
-      if (counts[domain]! < fewest) fewest = counts[domain]!;
+      if (counts[domain]! < minCount) minCount = counts[domain]!;
     }
     // With fewer than `minDomains` domains, the missing ones count as empty.
-    if (domains < minDomains) fewest = 0;
-    return fewest + maxSkew - (isAbout(shape) ? 1 : 0);
+    if (domains < minDomains) minCount = 0;
+    return minCount + maxSkew - (isAbout(shape) ? 1 : 0);
   });
 }
 

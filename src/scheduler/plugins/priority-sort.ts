@@ -4,7 +4,7 @@ import type { Plugin } from '../framework.ts';
 export const prioritySort: Plugin = {
   name: 'PrioritySort',
   less(a, b) {
-    const more = a.pod.shape.priority - b.pod.shape.priority;
-    return more > 0 || (more === 0 && a.queuedAtMillis < b.queuedAtMillis);
+    const difference = a.pod.shape.priority - b.pod.shape.priority;
+    return difference > 0 || (difference === 0 && a.queuedAtMillis < b.queuedAtMillis);
   },
 };

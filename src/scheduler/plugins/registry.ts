@@ -31,8 +31,8 @@ interface Registered<Args> {
   readonly weight: number;
 }
 
-function plugin(weight: number, made: Plugin): Registered<Record<string, never>> {
-  return configurable(weight, () => made, fields({}));
+function plugin(weight: number, instance: Plugin): Registered<Record<string, never>> {
+  return configurable(weight, () => instance, fields({}));
 }
 
 function configurable<Args>(

@@ -25,7 +25,7 @@ export const cpuAndMemory: readonly ResourceSpec[] = [{ name: 'cpu' }, { name: '
 export interface ResourceUse {
   readonly capacity: number;
   readonly used: number;
-  readonly asked: number;
+  readonly podRequest: number;
 }
 
 /**
@@ -42,15 +42,15 @@ export function resourceUse(
   const capacity = amountOf(node.allocatable, name);
   if (capacity === 0) return undefined;
   if (withDefaults && name === 'cpu') {
-    return { capacity, used: node.scoredRequested.milliCpu, asked: pod.scoredRequests.milliCpu };
+    return { capacity, used: node.scoredRequested.milliCpu, podRequest: pod.scoredRequests.milliCpu };
   }
   if (withDefaults && name === 'memory') {
-    return { capacity, used: node.scoredRequested.memoryBytes, asked: pod.scoredRequests.memoryBytes };
+    return { capacity, used: node.scoredRequested.memoryBytes, podRequest: pod.scoredRequests.memoryBytes };
   }
-  const asked = amountOf(pod.requests, name);
-  return asked === 0 && isScalarResource(name)
+  const podRequest = amountOf(pod.requests, name);
+  return podRequest === 0 && isScalarResource(name)
     ? undefined
-    : { capacity, used: amountOf(node.requested, name), asked };
+    : { capacity, used: amountOf(node.requested, name), podRequest };
 }
 
 export function amountOf(amounts: Amounts, name: string): number {

@@ -14,7 +14,7 @@ export const hostname = 'kubernetes.io/hostname';
 export interface Spread {
   readonly constraint: TopologySpreadConstraint;
   /** Reports whether the constraint's selector matches pods of this shape. */
-  readonly isAbout: (shape: PodShape) => boolean;
+  readonly matches: (shape: PodShape) => boolean;
   /** Each node's domain by slot, or -1 if the node lacks the topology label. */
   readonly domains: Int32Array;
   /** By node slot, 1 if the node's pods are counted. */
@@ -38,8 +38,8 @@ export class SpreadCounts implements PodIndex {
   podMoved({ shape, terminating }: PodView, { slot }: NodeView, by: 1 | -1): void {
     // Terminating pods are not counted (kubernetes#87621).
     if (terminating || shape.namespace !== this.namespace) return;
-    for (const { isAbout, domains, counted, counts } of this.spreads) {
-      if (counted[slot] === 1 && isAbout(shape)) counts[domains[slot]!]! += by;
+    for (const { matches, domains, counted, counts } of this.spreads) {
+      if (counted[slot] === 1 && matches(shape)) counts[domains[slot]!]! += by;
     }
   }
 
@@ -81,7 +81,7 @@ export function spreadOf(
   }
   return {
     constraint,
-    isAbout: selectionBy(constraint, shape),
+    matches: createMatcher(constraint, shape),
     domains,
     counted,
     eligible,
@@ -90,17 +90,17 @@ export function spreadOf(
 }
 
 /** Returns a matcher that is memoized by shape, because it is called for every pod in the cluster. */
-function selectionBy(constraint: TopologySpreadConstraint, { labels }: PodShape): Spread['isAbout'] {
+function createMatcher(constraint: TopologySpreadConstraint, { labels }: PodShape): Spread['matches'] {
   const selector = selectorWithKeys(constraint, labels);
   // Unlike elsewhere, an empty selector matches no pods here (common.go: countPodsMatchSelector).
   if (selector === undefined || isEmptySelector({ ...selector })) return () => false;
-  const known = new WeakMap<PodShape, boolean>();
+  const cache = new WeakMap<PodShape, boolean>();
   return (shape) => {
-    let isAbout = known.get(shape);
-    if (isAbout === undefined) {
-      isAbout = matchesLabelSelector(selector, shape.labels);
-      known.set(shape, isAbout);
+    let matches = cache.get(shape);
+    if (matches === undefined) {
+      matches = matchesLabelSelector(selector, shape.labels);
+      cache.set(shape, matches);
     }
-    return isAbout;
+    return matches;
   };
 }

@@ -94,7 +94,7 @@ export function volumeBinding({ bindTimeoutSeconds = 600 }: VolumeBindingArgs = 
       const plan = reservations?.get(uid);
       if (plan === undefined || plan.toBind.length + plan.toProvision.length === 0) return undefined;
       return async (client, signal) => {
-        await prepare(plan, nodeName, client);
+        await startBinding(plan, nodeName, client);
         for (const claim of [...plan.toBind.map((each) => each.claim), ...plan.toProvision])
           await waitUntilBound(claim, client, bindTimeoutSeconds, signal);
         reservations?.delete(uid);
@@ -118,8 +118,8 @@ function claimsOf(pod: PodView, objects: ClusterObjects): readonly PersistentVol
       );
     }
     const storageClass = objects.storageClasses.get(claim.spec.storageClassName ?? '');
-    const waits = storageClass?.volumeBindingMode === 'WaitForFirstConsumer';
-    if (!isBound(claim) && !waits) return unboundImmediate;
+    const waitsForConsumer = storageClass?.volumeBindingMode === 'WaitForFirstConsumer';
+    if (!isBound(claim) && !waitsForConsumer) return unboundImmediate;
     claims.push(claim);
   }
   return claims;
@@ -171,7 +171,11 @@ function canProvisionOn(
 /**
  * Pre-binds the volumes and annotates the claims to provision. The volume controller completes the binding.
  */
-async function prepare({ toBind, toProvision }: Plan, nodeName: string, client: ApiClient): Promise<void> {
+async function startBinding(
+  { toBind, toProvision }: Plan,
+  nodeName: string,
+  client: ApiClient,
+): Promise<void> {
   for (const { claim, volume } of toBind) await preBindVolume(claim, volume, client);
   const claims = client.resource(persistentVolumeClaims);
   for (const { metadata } of toProvision) {

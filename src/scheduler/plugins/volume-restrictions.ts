@@ -1,4 +1,4 @@
-import { areInConflict } from '../state/disks.ts';
+import { disksConflict } from '../state/disks.ts';
 import { unschedulable, type Plugin } from '../framework.ts';
 import type { PodView } from '../state/pod-view.ts';
 
@@ -16,23 +16,25 @@ export const volumeRestrictions: Plugin = {
   uses: ['claims'],
   filter({ disks }, node) {
     if (disks.length === 0) return undefined;
-    for (const { shape } of node.pods.values()) if (areInConflict(disks, shape.disks)) return noDisk;
+    for (const { shape } of node.pods.values()) if (disksConflict(disks, shape.disks)) return noDisk;
     return undefined;
   },
   preFilter(pod, { nodes, objects }) {
     const { namespace } = pod.shape;
-    const alone = pod.claims.filter((name) =>
+    const exclusiveClaims = pod.claims.filter((name) =>
       objects.claims.get(`${namespace}/${name}`)?.spec.accessModes?.includes('ReadWriteOncePod'),
     );
-    if (alone.length === 0) return undefined;
-    const usesOne = ({ uid, shape, claims }: PodView): boolean =>
-      uid !== pod.uid && shape.namespace === namespace && claims.some((name) => alone.includes(name));
+    if (exclusiveClaims.length === 0) return undefined;
+    const usesExclusiveClaim = ({ uid, shape, claims }: PodView): boolean =>
+      uid !== pod.uid &&
+      shape.namespace === namespace &&
+      claims.some((name) => exclusiveClaims.includes(name));
     let users = 0;
-    for (const node of nodes) for (const other of node.pods.values()) if (usesOne(other)) users++;
+    for (const node of nodes) for (const other of node.pods.values()) if (usesExclusiveClaim(other)) users++;
     return {
       filter: () => (users > 0 ? inUse : undefined),
       podMoved(other, _node, by) {
-        if (usesOne(other)) users += by;
+        if (usesExclusiveClaim(other)) users += by;
       },
     };
   },
@@ -42,7 +44,7 @@ export const volumeRestrictions: Plugin = {
         const { shape, claims } = event.pod;
         // Claims are namespaced, but disks are not. kube-scheduler does not requeue pods of other namespaces
         // here, so they wait for minutes; drydock does.
-        return areInConflict(disks, shape.disks) || (shape.namespace === namespace && claims.length > 0);
+        return disksConflict(disks, shape.disks) || (shape.namespace === namespace && claims.length > 0);
       }
       case 'node-changed':
         return disks.length > 0;

@@ -1,7 +1,7 @@
 import { milliCpuLeft } from './fragmentation.ts';
 import { nodeScoreMax, type Plugin } from '../framework.ts';
 import { totalMilliLeft } from '../state/gpus.ts';
-import { largestNode, limitedScore } from './largest-node.ts';
+import { largestNode, clampScore } from './largest-node.ts';
 import { scoredBy } from './policy.ts';
 
 const plugin: Plugin = {
@@ -10,7 +10,7 @@ const plugin: Plugin = {
     const gpuRequested = gpu === undefined ? 0 : gpu.count * gpu.milli;
     const cpu = (milliCpuLeft(node) / largestNode.milliCpu) * (requests.milliCpu / largestNode.milliCpu);
     const gpus = (totalMilliLeft(node.gpus) / largestNode.gpuMilli) * (gpuRequested / largestNode.gpuMilli);
-    return limitedScore((1 - (cpu + gpus) / 2) * nodeScoreMax);
+    return clampScore((1 - (cpu + gpus) / 2) * nodeScoreMax);
   },
 };
 

@@ -6,19 +6,19 @@ import type { PodShape } from '../state/pod-view.ts';
 import type { TypicalPod } from './typical-pods.ts';
 import { scoredBy } from './policy.ts';
 
-const one = { count: 1, milli: wholeGpuMilli, models: [] };
+const oneGpu = { count: 1, milli: wholeGpuMilli, models: [] };
 
 /**
  * The default expected workload: the mix of the paper's production cluster (table 1), with typical CPU
  * requests.
  */
 const productionMix: readonly TypicalPod[] = [
-  { share: 0.48, milliCpu: 11_400, gpu: one },
-  { share: 0.378, milliCpu: 4000, gpu: { ...one, milli: 470 } },
+  { share: 0.48, milliCpu: 11_400, gpu: oneGpu },
+  { share: 0.378, milliCpu: 4000, gpu: { ...oneGpu, milli: 470 } },
   { share: 0.133, milliCpu: 12_500, gpu: undefined },
-  { share: 0.005, milliCpu: 88_000, gpu: { ...one, count: 8 } },
-  { share: 0.002, milliCpu: 16_200, gpu: { ...one, count: 2 } },
-  { share: 0.002, milliCpu: 32_200, gpu: { ...one, count: 4 } },
+  { share: 0.005, milliCpu: 88_000, gpu: { ...oneGpu, count: 8 } },
+  { share: 0.002, milliCpu: 16_200, gpu: { ...oneGpu, count: 2 } },
+  { share: 0.002, milliCpu: 32_200, gpu: { ...oneGpu, count: 4 } },
 ];
 
 /**
@@ -27,15 +27,15 @@ const productionMix: readonly TypicalPod[] = [
  */
 function fragmentationGradientDescent(typicalPods: readonly TypicalPod[]): Plugin {
   // A node's current fragmentation is the same for all shapes, so cache it by generation.
-  const known = new WeakMap<NodeView, { readonly generation: number; readonly before: number }>();
+  const cache = new WeakMap<NodeView, { readonly generation: number; readonly before: number }>();
   const best = (pod: PodShape, node: NodeView): Placement => {
     const { generation } = node;
-    let found = known.get(node);
-    if (found?.generation !== generation) {
-      found = { generation, before: nodeFragmentation(node, typicalPods) };
-      known.set(node, found);
+    let cached = cache.get(node);
+    if (cached?.generation !== generation) {
+      cached = { generation, before: nodeFragmentation(node, typicalPods) };
+      cache.set(node, cached);
     }
-    return bestOn(node, pod, found.before, typicalPods);
+    return bestOn(node, pod, cached.before, typicalPods);
   };
   return {
     name: 'FragmentationGradientDescent',

@@ -35,14 +35,14 @@ export function fragmentation(
       continue;
     }
     let fitting = 0;
-    let tooLittle = 0;
+    let unusableMilli = 0;
     for (const left of milliLeft) {
       if (left >= gpu.milli) fitting++;
-      else tooLittle += left;
+      else unusableMilli += left;
     }
     if (fitting >= gpu.count) {
       // The pod fits, but cannot use devices with less free capacity than it requests per device.
-      if (hasCpu) lacksGpu += share * tooLittle;
+      if (hasCpu) lacksGpu += share * unusableMilli;
       else lacksCpu += share * idle;
     } else if (hasCpu) {
       lacksGpu += share * idle;

@@ -1,7 +1,7 @@
 import { nodeScoreMax, type Plugin } from '../framework.ts';
 import { totalMilliLeft, wholeGpuMilli, type GpuRequest } from '../state/gpus.ts';
 import type { NodeView } from '../state/node-view.ts';
-import { largestNode, limitedScore } from './largest-node.ts';
+import { largestNode, clampScore } from './largest-node.ts';
 import { scoredBy } from './policy.ts';
 
 const quarter = nodeScoreMax / 4;
@@ -11,7 +11,7 @@ const plugin: Plugin = {
   score({ gpu }, node) {
     if (gpu === undefined) return 0;
     const used = (quarter * (largestNode.gpuMilli - totalMilliLeft(node.gpus))) / largestNode.gpuMilli;
-    return Math.trunc(limitedScore(used) + quarter * rankOf(node, kindOf(gpu)));
+    return Math.trunc(clampScore(used) + quarter * rankOf(node, kindOf(gpu)));
   },
 };
 

@@ -6,7 +6,7 @@ import { scoredBy } from './policy.ts';
 const plugin: Plugin = {
   name: 'Random',
   score: () => 0,
-  devices: ({ gpu }, node) => (gpu === undefined ? [] : scattered(gpu, node)),
+  devices: ({ gpu }, node) => (gpu === undefined ? [] : pickRandomDevices(gpu, node)),
 };
 
 /**
@@ -17,7 +17,7 @@ export const random = { ...scoredBy('random', plugin), tieBreak: 'random' } as c
 /**
  * Selects pseudo-random devices. Plugins have no random source, so this hashes the node's unique generation.
  */
-function scattered({ count, milli }: GpuRequest, { gpus, generation }: NodeView): readonly number[] {
+function pickRandomDevices({ count, milli }: GpuRequest, { gpus, generation }: NodeView): readonly number[] {
   const rank = (device: number): number => hash(generation * 1024 + device);
   return [...gpus.milliLeft.keys()]
     .filter((device) => gpus.milliLeft[device]! >= milli)

@@ -11,7 +11,7 @@ export interface TypicalPod {
 }
 
 /** The most frequent kinds that together cover this fraction of all pods are typical. */
-const covered = 0.95;
+const typicalCoverage = 0.95;
 
 /**
  * Returns the typical pods of a workload as in the FGD paper (ATC'23, section 3.2), by CPU and GPUs but not
@@ -39,7 +39,7 @@ export function typicalPodsOf(shapes: Iterable<PodShape>): readonly TypicalPod[]
   const typical: typeof byCount = [];
   let typicalCount = 0;
   for (const kind of byCount) {
-    if (typicalCount >= covered * total) break;
+    if (typicalCount >= typicalCoverage * total) break;
     typical.push(kind);
     typicalCount += kind.count;
   }

@@ -1,7 +1,7 @@
 import { assert, must } from '../../base/assert.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { Node } from '../../api/types/node.ts';
-import { KnownObjects, type ObjectKinds } from './cluster-objects.ts';
+import { MutableClusterObjects, type ObjectKinds } from './cluster-objects.ts';
 import { NodeInfo, type NodeView } from './node-view.ts';
 import { PodIndexes } from './pod-indexes.ts';
 import type { PodView } from './pod-view.ts';
@@ -33,7 +33,7 @@ const topologiesMax = 64;
 export class SchedulerCache {
   readonly #nodes = new Map<string, NodeInfo>();
   readonly #pods = new Map<string, CachedPod>();
-  readonly #objects = new KnownObjects();
+  readonly #objects = new MutableClusterObjects();
   readonly #nodesWithImage = new Map<string, number>();
   /** Reset to undefined when a node is added or removed, or its labels or taints change. */
   #snapshot: NodeSnapshot | undefined;
@@ -52,7 +52,7 @@ export class SchedulerCache {
     if (!known || !isSame(labels, info.labels) || !isSame(taints, info.taints)) this.#snapshot = undefined;
     this.#countImages(images, -1);
     this.#countImages(info.images, 1);
-    this.#changed(info);
+    this.#bumpGeneration(info);
   }
 
   removeNode(name: string): void {
@@ -123,7 +123,7 @@ export class SchedulerCache {
       const info = this.#infoOf(nodeName);
       info.pods.set(pod.uid, pod);
       // The start time affects the choice of preemption victims.
-      if (known.pod.startedAtMillis !== pod.startedAtMillis) this.#changed(info);
+      if (known.pod.startedAtMillis !== pod.startedAtMillis) this.#bumpGeneration(info);
       return false;
     }
     this.remove(pod.uid);
@@ -139,7 +139,7 @@ export class SchedulerCache {
     const info = this.#infoOf(known.nodeName);
     info.removePod(known.pod, known.devices);
     if (info.known) this.#indexes.podMoved(known.pod, info, -1);
-    this.#changed(info);
+    this.#bumpGeneration(info);
     this.#dropIfUnused(info);
   }
 
@@ -167,11 +167,11 @@ export class SchedulerCache {
    * labels or taints change.
    */
   snapshot(): NodeSnapshot {
-    this.#snapshot ??= this.#makeSnapshot();
+    this.#snapshot ??= this.#createSnapshot();
     return this.#snapshot;
   }
 
-  #makeSnapshot(): NodeSnapshot {
+  #createSnapshot(): NodeSnapshot {
     const nodes = [...this.#nodes.values()]
       .filter((info) => info.known)
       .toSorted((a, b) => compareStrings(a.name, b.name));
@@ -212,11 +212,11 @@ export class SchedulerCache {
     const info = this.#infoOf(entry.nodeName);
     info.addPod(entry.pod, entry.devices);
     if (info.known) this.#indexes.podMoved(entry.pod, info, 1);
-    this.#changed(info);
+    this.#bumpGeneration(info);
   }
 
   /** Generations are global, so that a new node in a reused slot is never mistaken for the previous one. */
-  #changed(info: NodeInfo): void {
+  #bumpGeneration(info: NodeInfo): void {
     info.generation = ++this.#generation;
   }
 

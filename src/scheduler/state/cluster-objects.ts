@@ -41,7 +41,7 @@ export type ClusterObjects = {
 };
 
 /** The mutable ClusterObjects, updated from informers. */
-export class KnownObjects implements ClusterObjects {
+export class MutableClusterObjects implements ClusterObjects {
   readonly namespaces = new Map<string, Labels>();
   readonly services = new Map<string, Labels>();
   readonly owners = new Map<string, LabelSelector>();
@@ -54,11 +54,11 @@ export class KnownObjects implements ClusterObjects {
 
   /** Stores an object, or deletes it if `value` is undefined. Reports whether it changed. */
   set<K extends keyof ObjectKinds>(kind: K, name: string, value: ObjectKinds[K] | undefined): boolean {
-    const known = this[kind] as Map<string, ObjectKinds[K]>;
+    const objects = this[kind] as Map<string, ObjectKinds[K]>;
     // Most updates change only a status that the scheduler does not read.
-    if (JSON.stringify(known.get(name)) === JSON.stringify(value)) return false;
-    if (value === undefined) known.delete(name);
-    else known.set(name, value);
+    if (JSON.stringify(objects.get(name)) === JSON.stringify(value)) return false;
+    if (value === undefined) objects.delete(name);
+    else objects.set(name, value);
     this.generation++;
     return true;
   }

@@ -45,7 +45,7 @@ export function disksOf({ volumes = [] }: PodSpec): readonly Disk[] {
 }
 
 /** Reports whether two pods with these disks conflict on one node. */
-export function areInConflict(some: readonly Disk[], others: readonly Disk[]): boolean {
+export function disksConflict(some: readonly Disk[], others: readonly Disk[]): boolean {
   return some.some(({ names, readOnly }) =>
     others.some((other) => !(readOnly && other.readOnly) && other.names.some((name) => names.includes(name))),
   );
