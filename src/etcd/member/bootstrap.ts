@@ -6,8 +6,8 @@ import { releaseIncompatibility } from '../membership/cluster-version.ts';
 import {
   checkCluster,
   clusterIdOf,
-  founderIdentity,
-  foundersOfCluster,
+  initialMemberIdentity,
+  initialMembersOfCluster,
   nameBasedClusterId,
   type ClusterConfig,
 } from '../membership/cluster.ts';
@@ -20,7 +20,7 @@ import {
 } from '../storage/data-directory.ts';
 import { DurableLog, type OpenedLog } from '../storage/durable-log.ts';
 import { findEtcdData, rejectEtcdDirectory } from '../storage/foreign-data.ts';
-import { findCluster, queryFounders, type FoundCluster } from '../membership/joining.ts';
+import { findCluster, queryInitialMembers, type FoundCluster } from '../membership/joining.ts';
 import { withDefaults, type MemberOptions } from './options.ts';
 import { Membership, promoteMember, removeMember, type ClusterMember } from '../membership/membership.ts';
 
@@ -55,17 +55,17 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
   if (stored !== undefined && !forced) checkOwner(directory, stored, cluster, name);
   let found: FoundCluster | undefined;
   if (stored === undefined) {
-    const query = cluster.state === 'existing' ? findCluster : queryFounders;
+    const query = cluster.state === 'existing' ? findCluster : queryInitialMembers;
     found = await query(platform, cluster, name, directory);
   }
   const identity = stored ?? newIdentity(cluster, name, found);
   // Also used for a stored identity, if the first start crashed before it wrote the first log record.
-  const founders = foundersOfCluster(cluster, identity.clusterId);
+  const initialMembers = initialMembersOfCluster(cluster, identity.clusterId);
   const opened = await DurableLog.open(platform, backends, {
     directory,
     segmentBytes,
     identity,
-    founders: founders.some(({ id }) => id === identity.memberId) ? founders : [],
+    initialMembers: initialMembers.some(({ id }) => id === identity.memberId) ? initialMembers : [],
   });
   const membership = new Membership(opened.backend);
   const closeAndThrow = async (error: unknown): Promise<never> => {
@@ -96,7 +96,7 @@ function newIdentity(cluster: ClusterConfig, name: string, found: FoundCluster |
     return { clusterId, memberId, name, configId: nameBasedClusterId(cluster) };
   }
   return {
-    ...founderIdentity(cluster, name),
+    ...initialMemberIdentity(cluster, name),
     ...(cluster.members.length === 1 && { bootstrappedAlone: true }),
   };
 }

@@ -72,7 +72,7 @@ function idOf(text: string): MemberId {
  * order.
  */
 export function clusterIdOf(config: ClusterConfig): string {
-  const ids = foundersOf(config).map(({ id }) => id);
+  const ids = initialMembersOf(config).map(({ id }) => id);
   return fnv1a64(`cluster ${config.token} ${ids.toSorted(compareStrings).join(' ')}`).toString(16);
 }
 
@@ -86,9 +86,9 @@ export function nameBasedClusterId(config: ClusterConfig): string {
  * Returns the founders of the cluster `clusterId` if `config` bootstraps it under either scheme, otherwise
  * none.
  */
-export function foundersOfCluster(config: ClusterConfig, clusterId: string): readonly ClusterMember[] {
-  if (clusterId === clusterIdOf(config)) return foundersOf(config);
-  return clusterId === nameBasedClusterId(config) ? foundersOf(config, 'names') : [];
+export function initialMembersOfCluster(config: ClusterConfig, clusterId: string): readonly ClusterMember[] {
+  if (clusterId === clusterIdOf(config)) return initialMembersOf(config);
+  return clusterId === nameBasedClusterId(config) ? initialMembersOf(config, 'names') : [];
 }
 
 /**
@@ -98,7 +98,7 @@ export function foundersOfCluster(config: ClusterConfig, clusterId: string): rea
 export function hasStarted(member: ClusterMember, config: ClusterConfig): boolean {
   if (member.started === true || member.clientUrls.length > 0) return true;
   if (config.state !== 'existing' || member.name === '') return false;
-  return !idSchemes.some((scheme) => foundersOf(config, scheme).some(({ id }) => id === member.id));
+  return !idSchemes.some((scheme) => initialMembersOf(config, scheme).some(({ id }) => id === member.id));
 }
 
 export function peerUrlsOf({ peerUrls, peerAddress }: ConfiguredMember): readonly string[] {
@@ -122,7 +122,7 @@ export function checkCluster(config: ClusterConfig, name: string): void {
 }
 
 /** Returns the initial membership for a configuration. */
-export function foundersOf(
+export function initialMembersOf(
   { token, members }: ClusterConfig,
   scheme: IdScheme = 'peer-urls',
 ): readonly ClusterMember[] {
@@ -141,8 +141,8 @@ export function foundersOf(
 }
 
 /** Returns the identity of the founder `name` of a new cluster. */
-export function founderIdentity(config: ClusterConfig, name: string): DataIdentity {
-  const { id } = must(foundersOf(config).find((founder) => founder.name === name));
+export function initialMemberIdentity(config: ClusterConfig, name: string): DataIdentity {
+  const { id } = must(initialMembersOf(config).find((member) => member.name === name));
   return { clusterId: clusterIdOf(config), memberId: id, name, configId: nameBasedClusterId(config) };
 }
 

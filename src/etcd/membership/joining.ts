@@ -3,7 +3,13 @@ import { deferred } from '../../base/deferred.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { MemberId } from '../../raft/types.ts';
-import { findByPeerUrl, foundersOfCluster, hasStarted, peerUrlsOf, type ClusterConfig } from './cluster.ts';
+import {
+  findByPeerUrl,
+  initialMembersOfCluster,
+  hasStarted,
+  peerUrlsOf,
+  type ClusterConfig,
+} from './cluster.ts';
 import { DataDirectoryError, LostDataError } from '../storage/data-directory.ts';
 import type { ClusterMember } from './membership.ts';
 import { isMembersResponse } from '../peer/message-validation.ts';
@@ -92,7 +98,7 @@ export async function findCluster(
  *
  * @throws LostDataError if the member at this peer URL has started before
  */
-export async function queryFounders(
+export async function queryInitialMembers(
   platform: Platform,
   cluster: ClusterConfig,
   name: string,
@@ -115,7 +121,7 @@ export async function queryFounders(
   const waiting = listings.find(({ listing, self }) => {
     if (started.some((one) => one.self.id === self.id)) return false;
     // A member without a name was added with `member add`, for example to replace one that lost its data.
-    return self.name === '' || foundersOfCluster(cluster, listing.clusterId).length > 0;
+    return self.name === '' || initialMembersOfCluster(cluster, listing.clusterId).length > 0;
   });
   if (waiting !== undefined) return { ...waiting.listing, memberId: waiting.self.id };
   if (started[0] !== undefined)

@@ -30,7 +30,7 @@ export interface DurableLogOptions {
   readonly segmentBytes: number;
   readonly identity: DataIdentity;
   /** The initial members, for a new directory of a new cluster. Empty for a member that joins a cluster. */
-  readonly founders: readonly ClusterMember[];
+  readonly initialMembers: readonly ClusterMember[];
 }
 
 /** The state recovered from a data directory at startup. */
@@ -121,7 +121,7 @@ export class DurableLog {
   static async #initialize(
     platform: Platform,
     backends: Backends,
-    { directory, founders }: DurableLogOptions,
+    { directory, initialMembers: founders }: DurableLogOptions,
     wal: Wal,
     lock: DiskLock,
   ): Promise<Omit<OpenedLog, 'cutBytes'>> {

@@ -2,7 +2,12 @@ import type { Backends } from '../../mvcc/backend.ts';
 import { skipTo } from '../../mvcc/compaction.ts';
 import { Store } from '../../mvcc/store.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { checkCluster, founderIdentity, foundersOf, type ClusterConfig } from '../membership/cluster.ts';
+import {
+  checkCluster,
+  initialMemberIdentity,
+  initialMembersOf,
+  type ClusterConfig,
+} from '../membership/cluster.ts';
 import { segmentBytesDefault } from '../member/options.ts';
 import { DurableLog } from './durable-log.ts';
 import { restoreSnapshotFile } from './snapshot-file.ts';
@@ -36,8 +41,8 @@ export async function restoreDataDirectory(
   const { log, backend } = await DurableLog.open(platform, backends, {
     directory,
     segmentBytes: segmentBytesDefault,
-    identity: founderIdentity(cluster, name),
-    founders: foundersOf(cluster),
+    identity: initialMemberIdentity(cluster, name),
+    initialMembers: initialMembersOf(cluster),
   });
   try {
     const restored = restoreSnapshotFile(file, backend, (value) => !oldCluster.test(value));

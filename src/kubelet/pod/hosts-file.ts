@@ -19,13 +19,13 @@ export function hostsFileOf(
   pod: Pod,
   podIPs: readonly string[],
   domain: string | undefined,
-  nodesFile: string,
+  nodeHostsFile: string,
 ): string {
   const hostname = hostnameOf({ ...pod, spec: { ...pod.spec, setHostnameAsFQDN: false } });
   const names = [fullNameOf(pod, hostname, domain), hostname].filter((name) => name !== undefined).join('\t');
   const lines =
     pod.spec.hostNetwork === true
-      ? [`${head} (host network).`, nodesFile.trimEnd()]
+      ? [`${head} (host network).`, nodeHostsFile.trimEnd()]
       : [`${head}.`, ...loopback, ...podIPs.map((ip) => `${ip}\t${names}`)];
   const aliases = (pod.spec.hostAliases ?? []).map(
     ({ ip, hostnames = [] }) => `${ip}\t${hostnames.join('\t')}`,

@@ -134,8 +134,8 @@ function containerStatusOf(
   // Attempts are removed with their sandbox, so fall back to the previously reported status.
   const reported = allContainerStatuses(input.previous).find(({ name }) => name === container.name);
   // The containers of an evicted pod are removed, and their final status stays.
-  const hasEnded = reported?.containerID !== undefined && reported.state?.running === undefined;
-  if (current === undefined && hasEnded && isTerminal(input.previous)) return reported;
+  const hasExited = reported?.containerID !== undefined && reported.state?.running === undefined;
+  if (current === undefined && hasExited && isTerminal(input.previous)) return reported;
   const allocatedResources = resourcesIn(input.allocated, container.name)?.requests;
   const containerID = current === undefined ? reported?.containerID : containerIdOf(input, current);
   const reportedLastState =
@@ -250,11 +250,14 @@ function conditionsOf(input: PodStatusInput, progress: Progress): Condition[] {
   const { pod, previous, sandbox } = input;
   const known = previous?.conditions ?? pod.status?.conditions ?? [];
   const sandboxReady = sandbox?.state === 'Ready' && !input.terminated;
-  const containersReady = readiness(pod, progress);
+  const containersReady = containersReadyCondition(pod, progress);
   const own: Condition[] = [
     { type: 'PodReadyToStartContainers', status: sandboxReady ? 'True' : 'False' },
-    { type: 'Initialized', ...initialization(progress) },
-    { type: 'Ready', ...(containersReady.status === 'True' ? gates(pod) : containersReady) },
+    { type: 'Initialized', ...initializedCondition(progress) },
+    {
+      type: 'Ready',
+      ...(containersReady.status === 'True' ? readinessGatesCondition(pod) : containersReady),
+    },
     { type: 'ContainersReady', ...containersReady },
     { type: 'PodScheduled', status: 'True' },
     ...[input.failure?.condition, input.resizing.condition].filter((each) => each !== undefined),
@@ -273,7 +276,7 @@ function conditionsOf(input: PodStatusInput, progress: Progress): Condition[] {
 
 type ConditionState = Pick<Condition, 'status' | 'reason' | 'message'>;
 
-function initialization({ initStatuses, initialized, phase }: Progress): ConditionState {
+function initializedCondition({ initStatuses, initialized, phase }: Progress): ConditionState {
   if (initialized || phase === 'Succeeded') return { status: 'True' };
   const incomplete = initStatuses.filter(({ ready }) => !ready).map(({ name }) => name);
   return {
@@ -284,7 +287,10 @@ function initialization({ initStatuses, initialized, phase }: Progress): Conditi
 }
 
 /** Returns the ContainersReady condition, which covers regular containers and sidecars. */
-function readiness({ spec }: Pod, { initStatuses, containerStatuses, phase }: Progress): ConditionState {
+function containersReadyCondition(
+  { spec }: Pod,
+  { initStatuses, containerStatuses, phase }: Progress,
+): ConditionState {
   if (phase === 'Succeeded') return { status: 'False', reason: 'PodCompleted' };
   if (phase === 'Failed') return { status: 'False', reason: 'PodFailed' };
   const sidecars = new Set((spec.initContainers ?? []).filter(isSidecar).map(({ name }) => name));
@@ -299,7 +305,7 @@ function readiness({ spec }: Pod, { initStatuses, containerStatuses, phase }: Pr
 }
 
 /** Evaluates the pod's readiness gates (KEP-580). */
-function gates({ spec, status }: Pod): ConditionState {
+function readinessGatesCondition({ spec, status }: Pod): ConditionState {
   const messages = (spec.readinessGates ?? []).flatMap(({ conditionType }) => {
     const condition = status?.conditions?.find(({ type }) => type === conditionType);
     if (condition?.status === 'True') return [];

@@ -7,7 +7,7 @@ const safeNames: ReadonlySet<string> = new Set(safeSysctls.map(([name]) => name)
 /** Returns the pod's sysctls by dotted name. */
 export function sysctlsOf({ securityContext }: PodSpec): Readonly<Record<string, string>> {
   const entries = (securityContext?.sysctls ?? []).map(
-    ({ name, value = '' }) => [dotted(name), value] as const,
+    ({ name, value = '' }) => [toDottedName(name), value] as const,
   );
   return Object.fromEntries(entries);
 }
@@ -25,7 +25,7 @@ export function checkSysctls(spec: PodSpec): PodFailure | undefined {
 }
 
 /** If the first separator is a slash, slashes and dots swap roles, as in sysctl.d(5). */
-function dotted(name: string): string {
+function toDottedName(name: string): string {
   if (/[./]/.exec(name)?.[0] !== '/') return name;
   return name.replaceAll(/[./]/g, (separator) => (separator === '/' ? '.' : '/'));
 }

@@ -187,7 +187,7 @@ export class PodWorker {
     const onAbort = (): void => writerController.abort();
     signal.addEventListener('abort', onAbort, { once: true });
     const writing = this.#writer.run(writerController.signal);
-    let bugsInARow = 0;
+    let consecutiveBugs = 0;
     try {
       while (!signal.aborted) {
         let wakeAtMillis: number;
@@ -195,13 +195,13 @@ export class PodWorker {
           const next = await this.#sync();
           if (next === 'gone') return;
           wakeAtMillis = next;
-          bugsInARow = 0;
+          consecutiveBugs = 0;
         } catch (error) {
           const { namespace = '', name } = this.#pod.metadata;
           const problem = containFailure(platform, 'pod-sync', error, { pod: `${namespace}/${name}` });
           this.#logger.warn('failed to sync pod, retrying', { problem });
           // A bug is likely to recur, so its delay doubles, up to `syncMillis`.
-          const factor = isExpectedFailure(error) ? 1 : 2 ** bugsInARow++;
+          const factor = isExpectedFailure(error) ? 1 : 2 ** consecutiveBugs++;
           wakeAtMillis = platform.clock.monotonicMillis() + timing.podSyncRetryMillis * factor;
         }
         const delayMillis = Math.min(wakeAtMillis - platform.clock.monotonicMillis(), timing.syncMillis);
@@ -282,7 +282,7 @@ export class PodWorker {
     // is written.
     this.#isRunning = isRunning;
     try {
-      for (const action of plan.actions) await this.#act(action, now);
+      for (const action of plan.actions) await this.#performAction(action, now);
     } catch (error) {
       if (isDeferred) report();
       throw error;
@@ -357,7 +357,7 @@ export class PodWorker {
     });
   }
 
-  async #act(action: PodAction, { sandbox, containers, podIPs }: Observation): Promise<void> {
+  async #performAction(action: PodAction, { sandbox, containers, podIPs }: Observation): Promise<void> {
     const { runtime } = this.#context;
     switch (action.type) {
       case 'runSandbox':

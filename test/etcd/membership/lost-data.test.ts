@@ -5,7 +5,7 @@ import { World } from '../../../sim/core/world.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import {
   clusterIdOf,
-  foundersOf,
+  initialMembersOf,
   hasStarted,
   memberIdOf,
   nameBasedClusterId,
@@ -198,7 +198,7 @@ describe('lost data', () => {
 
   it('is recognized in the member lists of older releases, which do not record starts', () => {
     const existing = configOf('abc', { state: 'existing' });
-    const [founder] = foundersOf(existing, 'names');
+    const [founder] = initialMembersOf(existing, 'names');
     const joiner = { ...founder, id: memberIdOf('random', 'a') };
     expect(hasStarted(founder, existing)).toBe(false);
     expect(hasStarted({ ...founder, clientUrls: ['http://a:2379'] }, configOf('abc'))).toBe(true);
@@ -210,7 +210,7 @@ describe('lost data', () => {
 describe('cluster and member IDs', () => {
   const idsOf = (config: ClusterConfig) => [
     clusterIdOf(config),
-    ...foundersOf(config)
+    ...initialMembersOf(config)
       .map(({ id }) => id)
       .toSorted(),
   ];
@@ -238,7 +238,7 @@ describe('cluster and member IDs', () => {
         directory: '/data',
         segmentBytes: 100_000,
         identity: { clusterId, memberId: memberIdOf('test', name), name },
-        founders: foundersOf(config, 'names'),
+        initialMembers: initialMembersOf(config, 'names'),
       });
       await log.close();
       await backend.close();

@@ -36,7 +36,7 @@ async function filled(count: number): Promise<MemoryDisk> {
     directory,
     segmentBytes: 1000,
     identity: { clusterId: 'c1', memberId: id, name: 'a' },
-    founders: [founder],
+    initialMembers: [founder],
   });
   const machine = new StateMachine(backend);
   const { confState } = machine.applied;

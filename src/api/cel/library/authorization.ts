@@ -47,9 +47,13 @@ export class AccessAuthorizer extends Mapping {
   readonly #serviceAccount: AccessRequest['serviceAccount'];
 
   /** `request` is the value of `authorizer.requestResource`. */
-  constructor(ask: Authorize, request: ResourceTarget, serviceAccount?: AccessRequest['serviceAccount']) {
+  constructor(
+    authorize: Authorize,
+    request: ResourceTarget,
+    serviceAccount?: AccessRequest['serviceAccount'],
+  ) {
     super();
-    this.#authorize = ask;
+    this.#authorize = authorize;
     this.#request = request;
     this.#serviceAccount = serviceAccount;
   }
@@ -81,7 +85,7 @@ export class AccessAuthorizer extends Mapping {
     return new AccessCheck(this, place);
   }
 
-  ask(verb: string, of: PathTarget | ResourceTarget): AccessDecision {
+  check(verb: string, of: PathTarget | ResourceTarget): AccessDecision {
     return this.#authorize({ serviceAccount: this.#serviceAccount, verb, of });
   }
 }
@@ -157,7 +161,7 @@ const narrowed = (field: Exclude<keyof ResourceTarget, 'group' | 'resource'>) =>
   );
 
 function decide({ authorizer, place }: AccessCheck<PathTarget | ResourceTarget>, verb: string): Decision {
-  return new Decision(authorizer.ask(verb, place));
+  return new Decision(authorizer.check(verb, place));
 }
 
 export const authorizationLibrary: Library = {
