@@ -41,8 +41,8 @@ export interface GpuRequest {
 /** Parses a pod's GPU request. Returns undefined if it has none or the annotations are invalid. */
 export function gpuRequestOf({ annotations = {} }: ObjectMeta): GpuRequest | undefined {
   if (annotations[countKey] === undefined && annotations[milliKey] === undefined) return undefined;
-  const count = wholeNumber(annotations[countKey] ?? '1');
-  const milli = wholeNumber(annotations[milliKey] ?? `${wholeGpuMilli}`);
+  const count = parseWholeNumber(annotations[countKey] ?? '1');
+  const milli = parseWholeNumber(annotations[milliKey] ?? `${wholeGpuMilli}`);
   if (!(count > 0 && milli > 0 && milli <= wholeGpuMilli)) return undefined;
   const models = (annotations[modelKey] ?? '').split('|').filter((model) => model !== '');
   return { count, milli, models };
@@ -50,7 +50,7 @@ export function gpuRequestOf({ annotations = {} }: ObjectMeta): GpuRequest | und
 
 /** Parses the indexes of the pod's assigned devices, such as `2-3`. */
 export function assignedDevices({ annotations = {} }: ObjectMeta): readonly number[] {
-  const devices = (annotations[indexKey] ?? '').split('-').map(wholeNumber);
+  const devices = (annotations[indexKey] ?? '').split('-').map(parseWholeNumber);
   return devices.every((device) => device < devicesMax) ? devices : [];
 }
 
@@ -69,7 +69,7 @@ export function gpuCountOf({ others }: Amounts): number {
 }
 
 /** Parses a non-negative integer. Returns NaN for anything else. */
-function wholeNumber(text: string): number {
+function parseWholeNumber(text: string): number {
   return /^\d+$/.test(text) ? Number(text) : Number.NaN;
 }
 

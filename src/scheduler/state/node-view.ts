@@ -29,7 +29,7 @@ export interface NodeView {
   readonly slot: number;
 }
 
-const nothing: Amounts = { milliCpu: 0, memoryBytes: 0, others: {} };
+const zeroAmounts: Amounts = { milliCpu: 0, memoryBytes: 0, others: {} };
 
 /** The cache's mutable NodeView, which maintains its sums as pods are added and removed. */
 export class NodeInfo implements NodeView {
@@ -39,7 +39,7 @@ export class NodeInfo implements NodeView {
   taints: readonly Taint[] = [];
   unschedulable = false;
   images: ReadonlyMap<string, number> = new Map();
-  allocatable = nothing;
+  allocatable = zeroAmounts;
   podCountMax = 0;
   gpus: { model: string; milliLeft: number[] } = { model: '', milliLeft: [] };
   nominated: readonly PodView[] = [];

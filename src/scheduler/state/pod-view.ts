@@ -105,12 +105,12 @@ export class PodViews {
       nominatedNode: status?.nominatedNodeName === '' ? undefined : status?.nominatedNodeName,
       terminating: metadata.deletionTimestamp !== undefined,
       claims: claimsOf(pod),
-      shape: this.shared(shapeOf(pod)),
+      shape: this.intern(shapeOf(pod)),
     };
   }
 
   /** Returns the interned shape that is equal to `shape`. */
-  shared(shape: PodShape): PodShape {
+  intern(shape: PodShape): PodShape {
     const text = JSON.stringify(shape);
     const cached = this.#shapes.get(text);
     if (cached !== undefined) return cached;
