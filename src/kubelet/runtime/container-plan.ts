@@ -1,4 +1,6 @@
-/** Combines a container's config with its image and its pod into the plan that the isolation carries out. */
+/**
+ * Combines a container's config with its image and its pod into the `ContainerPlan` that an `Isolation` runs.
+ */
 
 import { must } from '../../base/assert.ts';
 import type { UnpackedImage } from './images/image-store.ts';
@@ -46,8 +48,8 @@ export function planContainer({ image, programPath, ...given }: PlanInputs): Con
 }
 
 /**
- * A pod's `command` replaces the image's entrypoint and arguments. Its `args` alone replace only the
- * arguments.
+ * Returns the container's command line. A pod's `command` replaces the image's entrypoint and arguments. Its
+ * `args` alone replace only the arguments.
  */
 export function commandOf(
   { command, args = [] }: ContainerConfig,

@@ -423,7 +423,7 @@ export class EmbeddedRuntime implements Runtime {
       id: container.id,
       pod: sandbox.config,
       ip: sandbox.ip,
-      // By id, because the tag may have moved since the container was created.
+      // Look the image up by ID, because the tag may have moved since the container was created.
       image: await this.#imageOf(container.imageRef),
       networkPath: await this.networkPath(sandbox.id),
       runDirectory: this.#runDirectory(container),

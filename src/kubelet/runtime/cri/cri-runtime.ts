@@ -148,7 +148,7 @@ export class CriRuntime implements Runtime {
     const sandbox = (await this.listPodSandbox()).find(({ id }) => id === sandboxId);
     if (sandbox === undefined) return;
     await this.stopPodSandbox(sandboxId);
-    // Before the sandbox is removed, so that a failure is retried.
+    // Release the volumes before removing the sandbox, so that a failure is retried.
     await this.#imageVolumes.release(sandboxId);
     await ignoreNotFound(this.#client.call('RemovePodSandbox', { podSandboxId: sandboxId }));
     this.#addresses.delete(sandboxId);
@@ -160,8 +160,8 @@ export class CriRuntime implements Runtime {
     const response = await ignoreNotFound(
       this.#client.call('PodSandboxStatus', { podSandboxId, verbose: true }),
     );
-    // CRI has no field for the namespace. The path belongs to the pod permanently, whereas a PID could be
-    // reused.
+    // CRI has no field for the network namespace, so parse the verbose status. Use the path instead of a PID,
+    // because a PID could be reused.
     return /"type":"network","path":"([^"]+)"/.exec(valueOf(response?.info ?? [], 'info') ?? '')?.[1];
   }
 
@@ -394,7 +394,7 @@ export class CriRuntime implements Runtime {
     return await openExecSession(this.#platform, url, options);
   }
 
-  // ── The agent ───────────────────────────────────────────────────────────────────────────────────
+  // ── Subscriptions and shutdown ──────────────────────────────────────────────────────────────────
 
   subscribe(changed: (podUid: string) => void): () => void {
     this.#listeners.add(changed);

@@ -73,7 +73,7 @@ export class ImageVolumes {
     return major > 2 || (major === 2 && minor >= (subPath === '' ? 1 : 2));
   }
 
-  /** Returns the mount point. */
+  /** Mounts a read-only view of the image and returns the mount point. */
   async #mount(sandboxId: string, imageRef: string): Promise<string> {
     const { image, info } = await this.#client.call('ImageStatus', {
       image: { image: imageRef },
@@ -111,7 +111,10 @@ export class ImageVolumes {
     return target;
   }
 
-  /** As in containerd 2.2, a subPath must be a directory, and symbolic links in it must be relative. */
+  /**
+   * Returns the host path of the subPath. As in containerd 2.2, it must be a directory, and symbolic links in
+   * it must be relative.
+   */
   async #resolveSubPath(mountPoint: string, { imageRef, subPath = '' }: MountImage): Promise<string> {
     const { files } = this.#platform;
     const root = await files.resolve(mountPoint);
@@ -126,7 +129,7 @@ export class ImageVolumes {
     throw new RuntimeError('InvalidArgument', `${message}: the image has no such directory`);
   }
 
-  /** CRI reports the snapshotter only as part of the directory that holds the images. */
+  /** Returns the snapshotter's name. CRI reports it only as part of the directory that holds the images. */
   async #findSnapshotter(): Promise<string> {
     const [usage] = (await this.#client.call('ImageFsInfo', {})).imageFilesystems;
     return (
