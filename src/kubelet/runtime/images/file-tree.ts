@@ -1,6 +1,8 @@
 import { displayName, InvalidLayerError } from './tar-format.ts';
 
-/** A node of a file tree in memory, as far as path resolution needs it. Names are byte strings. */
+/**
+ * A node of an in-memory file tree, with only the fields that path resolution needs. Names are byte strings.
+ */
 export interface TreeNode<Node> {
   readonly type: string;
   /** Present in directories. */

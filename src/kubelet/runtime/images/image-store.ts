@@ -77,7 +77,7 @@ export class ImageStore {
   readonly #platform: Platform;
   readonly #options: ImageStoreOptions;
   readonly #unpacker: LayerUnpacker;
-  /** This process's one attempt for each image of an older format, by id. */
+  /** Upgrades of images in an older layer format, by image ID. Each is attempted once per process. */
   readonly #upgrades = new Map<string, Promise<void>>();
   #images: readonly StoredImage[] = [];
   /** Serializes pulls and removals. */

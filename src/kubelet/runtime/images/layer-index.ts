@@ -23,7 +23,7 @@ export interface MergedDirectory {
   readonly children: Map<string, MergedNode>;
 }
 
-/** Paths are byte strings, and a directory precedes its content. */
+/** One entry of the index. Paths are byte strings, and a directory precedes its content. */
 type IndexRow =
   | readonly [path: string, type: 'directory', attributes: FileAttributes]
   | readonly [path: string, type: 'symlink', linkTarget: string]
@@ -35,7 +35,7 @@ export function indexPathOf(layer: string): string {
   return `${layer}.json`;
 }
 
-/** overlayfs treats a character device with the number 0/0 as a deleted file. */
+/** Reports whether the entry is an overlayfs whiteout: a character device with the number 0/0. */
 export function isWhiteout({ type, device }: TarEntry): boolean {
   return type === 'character-device' && device?.major === 0 && device.minor === 0;
 }

@@ -17,7 +17,7 @@ interface LayerDirectory {
   isOpaque: boolean;
 }
 
-/** Anything but a directory. Hard links share one object. */
+/** Any entry other than a directory. Hard links share one object. */
 interface LayerFile extends Omit<TarEntry, 'type' | 'attributes'> {
   readonly type: Exclude<TarEntry['type'], 'directory' | 'hardlink'>;
   attributes: FileAttributes;
@@ -181,9 +181,9 @@ export class LayerTree {
   }
 }
 
-/** What `list` knows about a directory when it enters it. */
+/** The state that `list` passes down when it enters a directory. */
 interface Visit {
-  /** What the lower layers have at the same path. */
+  /** The node that the lower layers have at the same path. */
   readonly lower: MergedNode | undefined;
   /** Whether the directory or one of its ancestors was deleted or made opaque by this layer. */
   readonly hidesLower: boolean;
@@ -206,8 +206,8 @@ function whiteoutAt(path: string): TarEntry {
 }
 
 /**
- * The attributes of a directory that the archive does not list. overlayfs shows those of the topmost layer,
- * so they are copied from below. A new directory has mode 755, and the group of a setgid parent.
+ * Returns the attributes of a directory that the archive does not list. overlayfs shows those of the topmost
+ * layer, so they are copied from below. A new directory has mode 755, and the group of a setgid parent.
  */
 function inheritAttributes(lowerRoot: MergedDirectory, path: string, parent: FileAttributes): FileAttributes {
   const { node } = resolvePath<MergedNode>(lowerRoot, path.split('/'));
@@ -223,7 +223,10 @@ function mergeAttributes(first: FileAttributes | undefined, second: FileAttribut
   return { ...second, xattrs: [...new Map([...first.xattrs, ...second.xattrs])] };
 }
 
-/** An image must not control overlayfs through its attributes. containerd drops all of `trusted.` too. */
+/**
+ * Drops the extended attributes with which an image could control overlayfs. containerd also drops all of
+ * `trusted.`.
+ */
 function withoutOverlayXattrs(attributes: FileAttributes): FileAttributes {
   const xattrs = attributes.xattrs.filter(([name]) => !/^(trusted|user\.overlay)\./.test(name));
   return xattrs.length === attributes.xattrs.length ? attributes : { ...attributes, xattrs };

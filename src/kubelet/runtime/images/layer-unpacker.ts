@@ -73,7 +73,7 @@ export async function removeLayer({ disk, tools }: LayerUnpacker, layer: string)
   const draft = draftOf(layer);
   await tools.removeTree(draft);
   if (await disk.exists(layer)) {
-    // Renamed first, because the next pull would take a partly removed directory for a complete layer.
+    // Rename first, because the next pull would mistake a partly removed directory for a complete layer.
     await disk.rename(layer, draft);
     await disk.syncDirectory(layer.slice(0, layer.lastIndexOf('/')));
     await tools.removeTree(draft);

@@ -5,7 +5,7 @@ import { RuntimeError } from '../runtime.ts';
 /** A reference to content by its digest (OCI image spec, descriptor.md). */
 export interface Descriptor {
   readonly mediaType: string;
-  /** `sha256:…` */
+  /** The content digest, in the form `sha256:…`. */
   readonly digest: string;
   readonly size: number;
   readonly platform?: { readonly os: string; readonly architecture: string };
@@ -38,7 +38,7 @@ export interface ImageConfig {
 /** The default PATH for images that do not set one. */
 export const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** The config is read into memory for every container. */
+/** The size limit of an image config, which is read into memory for every container. */
 const configBytesMax = 16 * 1024 * 1024;
 
 export const manifestTypes = [
@@ -97,7 +97,7 @@ export function parseConfig(bytes: Uint8Array): NonNullable<ImageConfig['config'
     ...(Array.isArray(Entrypoint) && { Entrypoint: Entrypoint.map(textOf) }),
     ...(Array.isArray(Cmd) && { Cmd: Cmd.map(textOf) }),
     ...(textOf(User) !== '' && { User: textOf(User) }),
-    // Made absolute, so that no program can take it for an option.
+    // Make the path absolute, so that no program can mistake it for an option.
     ...(textOf(WorkingDir) !== '' && { WorkingDir: textOf(WorkingDir).replace(/^\/?/, '/') }),
     ...(textOf(StopSignal) !== '' && { StopSignal: textOf(StopSignal) }),
   };

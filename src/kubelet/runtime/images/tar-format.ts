@@ -1,5 +1,5 @@
 /**
- * What the tar reader and writer share (POSIX ustar and pax, with the GNU extensions).
+ * Definitions shared by the tar reader and writer (POSIX ustar and pax, with the GNU extensions).
  *
  * File names, link targets and extended attributes are arbitrary bytes on Linux. They are held as byte
  * strings, with one character per byte, so that a name that is not UTF-8 stays unchanged.
@@ -92,17 +92,17 @@ export function fromByteString(text: string): Uint8Array {
   return bytes;
 }
 
-/** A byte string, quoted for an error message. */
+/** Quotes a byte string for an error message. */
 export function displayName(name: string): string {
   return JSON.stringify(decodeUtf8(fromByteString(name.slice(0, displayLengthMax))));
 }
 
-/** The number of zeros that follow `length` bytes of data, up to the next block boundary. */
+/** Returns the number of zeros that follow `length` bytes of data, up to the next block boundary. */
 export function paddingOf(length: number): number {
   return (blockBytes - (length % blockBytes)) % blockBytes;
 }
 
-/** The sum of a header's bytes, with the checksum field counted as spaces. */
+/** Returns the sum of a header's bytes, with the checksum field counted as spaces. */
 export function computeChecksum(header: Uint8Array | Int8Array): number {
   const [from, length] = headerFields.checksum;
   let sum = 0;

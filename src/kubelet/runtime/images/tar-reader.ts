@@ -62,7 +62,9 @@ export async function* readTarEntries(archive: ArchiveFile): AsyncGenerator<TarE
   }
 }
 
-/** `offset` is the end of `header`, and `records` are the extended headers that precede it. */
+/**
+ * Reads one entry. `offset` is the end of `header`, and `records` are the extended headers that precede it.
+ */
 async function readEntry(
   archive: ArchiveFile,
   header: Uint8Array,

@@ -10,7 +10,10 @@ export const cgroupRoot = '/sys/fs/cgroup';
 const controllersV1 = ['memory', 'cpu', 'cpuacct', 'pids'];
 const controllersV2 = ['memory', 'cpu', 'pids'];
 const quotaPeriodMicros = 100_000;
-/** The kernel needs a short time to release a cgroup after its last process has exited. */
+/**
+ * The delays between removal attempts. The kernel needs a short time to release a cgroup after its last
+ * process has exited.
+ */
 const removalWaitsMillis = [10, 50, 200, 1000];
 
 export interface CgroupWrite {
@@ -44,7 +47,7 @@ export class Cgroups {
   readonly #controllers: readonly string[];
   readonly #hierarchies: readonly Hierarchy[];
 
-  /** Returns undefined if the host has no cgroups. */
+  /** Detects the host's cgroup version and controllers. Returns undefined if the host has no cgroups. */
   static async detect(platform: Platform): Promise<Cgroups | undefined> {
     const offered = await readKernelFile(platform.disk, `${cgroupRoot}/cgroup.controllers`);
     if (offered !== undefined) return new Cgroups(platform, offered.trim().split(' '), undefined);
@@ -143,7 +146,8 @@ export class Cgroups {
   }
 
   /**
-   * Returns undefined if the cgroup no longer exists. Without the memory controller, the working set is 0.
+   * Returns the cgroup's resource usage, or undefined if it no longer exists. Without the memory controller,
+   * the working set is 0.
    */
   async usage(path: string): Promise<Omit<ContainerStats, 'containerId' | 'atMillis'> | undefined> {
     const time = await this.#read(path, this.isUnified ? 'cpu.stat' : 'cpuacct.usage');
@@ -190,7 +194,10 @@ export class Cgroups {
     return name.split(',').some((controller) => this.#controllers.includes(controller));
   }
 
-  /** The name of a cgroup file begins with its controller, which selects the hierarchy in version 1. */
+  /**
+   * Returns the path of a cgroup file. Its name begins with its controller, which selects the hierarchy in
+   * version 1.
+   */
   #file(path: string, name: string): string {
     if (this.isUnified) return `${cgroupRoot}${path}/${name}`;
     const [controller = ''] = name.split('.');
