@@ -5,7 +5,7 @@ import type { Lease } from '../../src/api/types/coordination.ts';
 import type { ConfigMap, CoreEvent } from '../../src/api/types/core.ts';
 import type { Node } from '../../src/api/types/node.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
-import { readWhole, replaceWhole } from '../../src/kubelet/runtime/files.ts';
+import { readFileIfExists, writeFileAtomically } from '../../src/kubelet/runtime/files.ts';
 import type { Program } from '../platform/worlds.ts';
 import { getText, isEmpty, withKubelet } from './kubelet-fixture.ts';
 import type { Fixture } from './kubelet-fixture.ts';
@@ -230,7 +230,7 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         ).split(/\s/);
         const files = await world.platform.disk.list(directory);
         expect(files.filter((file) => !file.startsWith('..'))).toEqual(['ca.crt', 'namespace', 'token']);
-        const read = async (file: string) => decodeUtf8((await readWhole(world.platform.disk, file))!);
+        const read = async (file: string) => decodeUtf8((await readFileIfExists(world.platform.disk, file))!);
         expect(await read(`${directory}/token`)).toBe('token-1');
         expect(await read(`${directory}/namespace`)).toBe('default');
         api.delete('pods', 'web', 'default', 1);
@@ -371,12 +371,12 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         await disk.makeDirectory(directory);
         const containers = [{ name: 'main', image: 'host', command: world.command({ does: 'run' }) }];
         const manifest = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'etcd' }, spec: { containers } };
-        await replaceWhole(disk, directory, 'etcd.yaml', encodeUtf8(JSON.stringify(manifest)));
-        await replaceWhole(disk, directory, 'bad.yaml', encodeUtf8('kind: {'));
+        await writeFileAtomically(disk, directory, 'etcd.yaml', encodeUtf8(JSON.stringify(manifest)));
+        await writeFileAtomically(disk, directory, 'bad.yaml', encodeUtf8('kind: {'));
         await disk.makeDirectory(`${directory}/backup`);
         for (const [i, spec] of [undefined, {}, { containers: 'main' }, { containers: [null] }].entries()) {
           const odd = { ...manifest, metadata: { name: `odd-${i}` }, spec };
-          await replaceWhole(disk, directory, `odd-${i}.yaml`, encodeUtf8(JSON.stringify(odd)));
+          await writeFileAtomically(disk, directory, `odd-${i}.yaml`, encodeUtf8(JSON.stringify(odd)));
         }
         const id = await until('running', () => {
           const mirrored = container('etcd-node-1');

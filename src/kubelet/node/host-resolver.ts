@@ -2,7 +2,7 @@ import { decodeUtf8 } from '../../base/bytes.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { parseResolverFile } from '../pod/sandbox-config.ts';
 import type { HostResolver } from '../pod/sandbox-config.ts';
-import { readWhole } from '../runtime/files.ts';
+import { readFileIfExists } from '../runtime/files.ts';
 
 const hostFile = '/etc/resolv.conf';
 /** Lists the servers that systemd-resolved forwards to. */
@@ -14,7 +14,7 @@ const upstreamFile = '/run/systemd/resolve/resolv.conf';
  */
 export async function readHostResolver(disk: Disk): Promise<HostResolver> {
   const read = async (path: string): Promise<HostResolver['hostDns']> => {
-    const bytes = await readWhole(disk, path);
+    const bytes = await readFileIfExists(disk, path);
     return parseResolverFile(bytes === undefined ? '' : decodeUtf8(bytes));
   };
   const hostDns = await read(hostFile);

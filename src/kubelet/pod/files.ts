@@ -2,7 +2,7 @@ import type { Container, Pod } from '../../api/types/pod.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { hostsFileOf } from './hosts-file.ts';
-import { openEmpty, readWhole } from '../runtime/files.ts';
+import { openEmpty, readFileIfExists } from '../runtime/files.ts';
 import type { Mount } from '../runtime/runtime.ts';
 import type { TerminationMessages } from '../container/termination-messages.ts';
 
@@ -43,7 +43,7 @@ export class PodFiles {
   async #hosts(pod: Pod, podIPs: readonly string[]): Promise<Mount> {
     const { disk, files } = this.#platform;
     const isHostNetwork = pod.spec.hostNetwork === true;
-    const nodeHostsFile = isHostNetwork ? await readWhole(disk, hostsPath) : undefined;
+    const nodeHostsFile = isHostNetwork ? await readFileIfExists(disk, hostsPath) : undefined;
     const text = hostsFileOf(
       pod,
       podIPs,

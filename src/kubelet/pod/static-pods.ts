@@ -14,7 +14,7 @@ import type { Lister } from '../../client/informer.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { containFailure } from '../failures.ts';
-import { listIfExists, readWhole } from '../runtime/files.ts';
+import { listIfExists, readFileIfExists } from '../runtime/files.ts';
 
 const hashAnnotation = 'kubernetes.io/config.hash';
 
@@ -130,7 +130,7 @@ export class StaticPods implements Lister<Pod> {
   async #readFile(path: string): Promise<readonly Pod[]> {
     const { disk, files } = this.#platform;
     if ((await files.describe(path))?.type !== 'file') return [];
-    const bytes = await readWhole(disk, path);
+    const bytes = await readFileIfExists(disk, path);
     if (bytes === undefined) return [];
     const text = decodeUtf8(bytes);
     const parsed = parseManifests(text, path);

@@ -6,7 +6,14 @@ import { DiskError } from '../../platform/errors.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { DetachedProcess, OutputPosition, OutputStream } from '../../platform/processes.ts';
 import { containFailure } from '../failures.ts';
-import { listIfExists, openEmpty, openIfExists, readWhole, removeIfExists, replaceWhole } from './files.ts';
+import {
+  listIfExists,
+  openEmpty,
+  openIfExists,
+  readFileIfExists,
+  removeIfExists,
+  writeFileAtomically,
+} from './files.ts';
 import { rotatedPath, rotationsOf } from './log-files.ts';
 import { formatLogEntry, LineSplitter } from './log-format.ts';
 import type { LogPiece } from './log-format.ts';
@@ -108,7 +115,7 @@ export class ContainerLog {
   static async resume(options: ContainerLogOptions): Promise<ContainerLog> {
     const { disk, directory, name, positionDirectory } = options;
     const rotations = rotationsOf(name, await listIfExists(disk, directory)).at(-1) ?? 0;
-    const bytes = await readWhole(disk, `${positionDirectory}/position.json`);
+    const bytes = await readFileIfExists(disk, `${positionDirectory}/position.json`);
     const stored: StoredPosition =
       bytes === undefined
         ? { logBytes: 0, stdout: startPosition, stderr: startPosition }
@@ -313,7 +320,7 @@ export class ContainerLog {
       ...(rotation !== undefined && { rotation }),
     };
     const { disk, positionDirectory } = this.#options;
-    await replaceWhole(disk, positionDirectory, 'position.json', encodeUtf8(JSON.stringify(position)));
+    await writeFileAtomically(disk, positionDirectory, 'position.json', encodeUtf8(JSON.stringify(position)));
   }
 }
 

@@ -13,7 +13,7 @@ import type { ImageStore, UnpackedImage } from './images/image-store.ts';
 import { LayerTools } from './images/layer-tools.ts';
 import { resolveImageSubPath } from './images/sub-path.ts';
 import type { ContainerPlan, ImageMount, Isolation } from './isolation/isolation.ts';
-import { listIfExists, readWhole, replaceWhole } from './files.ts';
+import { listIfExists, readFileIfExists, writeFileAtomically } from './files.ts';
 import { removeLog } from './log-files.ts';
 import type { LogFile } from './log-files.ts';
 import { readContainerLog } from './log-reader.ts';
@@ -450,10 +450,10 @@ export class EmbeddedRuntime implements Runtime {
   async #watch(container: ContainerRecord, running: RunningContainer): Promise<void> {
     const exit = await this.#attempt('wait', container, () => running.program.exited);
     if (this.#isShutDown) return;
-    const ending = this.#handleExit(container, running, exit);
-    this.#exitHandlers.add(ending);
-    await ending;
-    this.#exitHandlers.delete(ending);
+    const exitHandler = this.#handleExit(container, running, exit);
+    this.#exitHandlers.add(exitHandler);
+    await exitHandler;
+    this.#exitHandlers.delete(exitHandler);
   }
 
   async #handleExit(
@@ -532,7 +532,7 @@ export class EmbeddedRuntime implements Runtime {
     const { directory, network } = this.#options;
     const attached = new Map(await network.list());
     for (const name of await listIfExists(disk, `${directory}/pods`)) {
-      const bytes = await readWhole(disk, `${this.#sandboxDirectory(name)}/state.json`);
+      const bytes = await readFileIfExists(disk, `${this.#sandboxDirectory(name)}/state.json`);
       if (bytes === undefined) {
         // The agent exited before it persisted the sandbox, so no container was started in it.
         await disk.removeTree(this.#sandboxDirectory(name));
@@ -591,7 +591,7 @@ export class EmbeddedRuntime implements Runtime {
       const started = containers.filter((container) => container.state !== 'Created');
       const stored: StoredSandbox = { ...publicSandbox(sandbox), containers: started };
       const text = encodeUtf8(JSON.stringify(stored, undefined, 2));
-      await replaceWhole(this.#platform.disk, this.#sandboxDirectory(sandbox.id), 'state.json', text);
+      await writeFileAtomically(this.#platform.disk, this.#sandboxDirectory(sandbox.id), 'state.json', text);
     });
     sandbox.saving = write;
     return write;

@@ -2,7 +2,7 @@ import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { DiskError } from '../../platform/errors.ts';
 
 /** Reads a whole file. Returns undefined if it does not exist. */
-export function readWhole(disk: Disk, path: string): Promise<Uint8Array | undefined> {
+export function readFileIfExists(disk: Disk, path: string): Promise<Uint8Array | undefined> {
   return readTail(disk, path, Infinity);
 }
 
@@ -19,21 +19,21 @@ export async function readTail(disk: Disk, path: string, bytesMax: number): Prom
 }
 
 /** Replaces the file's contents atomically and durably. */
-export async function replaceWhole(
+export async function writeFileAtomically(
   disk: Disk,
   directory: string,
   name: string,
   bytes: Uint8Array,
 ): Promise<void> {
-  const draft = `${directory}/${name}.draft`;
-  const file = await openEmpty(disk, draft);
+  const temporaryPath = `${directory}/${name}.draft`;
+  const file = await openEmpty(disk, temporaryPath);
   try {
     await file.write(0, bytes);
     await file.sync();
   } finally {
     await file.close();
   }
-  await disk.rename(draft, `${directory}/${name}`);
+  await disk.rename(temporaryPath, `${directory}/${name}`);
   await disk.syncDirectory(directory);
 }
 

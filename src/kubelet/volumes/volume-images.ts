@@ -1,6 +1,6 @@
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { Disk } from '../../platform/disk.ts';
-import { listIfExists, readWhole, replaceWhole } from '../runtime/files.ts';
+import { listIfExists, readFileIfExists, writeFileAtomically } from '../runtime/files.ts';
 
 /** Volumes share the pod's directory, and their names have no dots. */
 const directoryName = 'volume.images';
@@ -22,7 +22,7 @@ export class VolumeImages {
   /** `name` identifies one mount of one container. A later record with that name replaces the earlier one. */
   async record(name: string, imageRef: string): Promise<void> {
     await this.#disk.makeDirectory(this.#directory);
-    await replaceWhole(this.#disk, this.#directory, `${name}.ref`, encodeUtf8(imageRef));
+    await writeFileAtomically(this.#disk, this.#directory, `${name}.ref`, encodeUtf8(imageRef));
   }
 }
 
@@ -32,7 +32,7 @@ export async function listVolumeImages(disk: Disk, podsDirectory: string): Promi
   for (const uid of await listIfExists(disk, podsDirectory)) {
     const directory = `${podsDirectory}/${uid}/${directoryName}`;
     for (const name of await listIfExists(disk, directory)) {
-      const bytes = await readWhole(disk, `${directory}/${name}`);
+      const bytes = await readFileIfExists(disk, `${directory}/${name}`);
       if (bytes !== undefined) imageRefs.push(decodeUtf8(bytes));
     }
   }

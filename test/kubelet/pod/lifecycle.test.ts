@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';
-import { replaceWhole } from '../../../src/kubelet/runtime/files.ts';
+import { writeFileAtomically } from '../../../src/kubelet/runtime/files.ts';
 import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
 import { getText, isEmpty, withSimulatedKubelet } from '../kubelet-fixture.ts';
 
@@ -365,7 +365,7 @@ describe('the DNS settings of a host with a local resolver', () => {
         ['/run/systemd/resolve', 'nameserver 192.0.2.53\nsearch lan\n'],
       ]) {
         await platform.disk.makeDirectory(directory);
-        await replaceWhole(platform.disk, directory, 'resolv.conf', encodeUtf8(text));
+        await writeFileAtomically(platform.disk, directory, 'resolv.conf', encodeUtf8(text));
       }
       const run = vi.spyOn(runtime, 'runPodSandbox');
       apply('web', { does: 'run' }, { spec });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { must } from '../../../src/base/assert.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
-import { readWhole, replaceWhole } from '../../../src/kubelet/runtime/files.ts';
+import { readFileIfExists, writeFileAtomically } from '../../../src/kubelet/runtime/files.ts';
 import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
 import type {
   ContainerConfig,
@@ -509,7 +509,7 @@ export function runtimeCompliance(
           const { directory, platform } = subject;
           await platform.disk.makeDirectory(`${directory}/in`);
           await platform.disk.makeDirectory(`${directory}/out`);
-          await replaceWhole(platform.disk, `${directory}/in`, 'file', encodeUtf8('hello\n'));
+          await writeFileAtomically(platform.disk, `${directory}/in`, 'file', encodeUtf8('hello\n'));
           const script =
             'cat /in/file; echo x 2>/dev/null >/in/file || echo refused; cp /in/file /data/out/copy';
           const mounts = [
@@ -517,7 +517,7 @@ export function runtimeCompliance(
             { hostPath: `${directory}/out`, containerPath: '/data/out', readOnly: false },
           ];
           expect(await outputOf(subject, runtime, script, { mounts })).toBe('hello\nrefused\n');
-          const copy = await readWhole(platform.disk, `${directory}/out/copy`);
+          const copy = await readFileIfExists(platform.disk, `${directory}/out/copy`);
           expect(decodeUtf8(must(copy))).toBe('hello\n');
         },
       );

@@ -5,7 +5,7 @@ import type { Pod, PodSpec } from '../../../src/api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
 import type { Volume, VolumeMount } from '../../../src/api/types/volumes.ts';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';
-import { readWhole } from '../../../src/kubelet/runtime/files.ts';
+import { readFileIfExists } from '../../../src/kubelet/runtime/files.ts';
 import { PodVolumes } from '../../../src/kubelet/volumes/pod-volumes.ts';
 import type { VolumeObjects } from '../../../src/kubelet/volumes/volume.ts';
 import { podOf } from '../objects.ts';
@@ -78,7 +78,7 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
             metadata: { labels: { b: '2', a: 'one "1"' } },
           }),
         read: async (path) => {
-          const bytes = await readWhole(platform.disk, path);
+          const bytes = await readFileIfExists(platform.disk, path);
           return bytes && decodeUtf8(bytes);
         },
         hostPathOf: async (pod, environment = {}) => {
@@ -299,7 +299,9 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
       inWorld(async ({ objects, pod, hostPathOf, world }) => {
         objects.secret = { raw: '/wD+' };
         const path = await hostPathOf(pod({ secret: { secretName: 's' } }));
-        expect(await readWhole(world.platform.disk, `${path}/raw`)).toEqual(new Uint8Array([255, 0, 254]));
+        expect(await readFileIfExists(world.platform.disk, `${path}/raw`)).toEqual(
+          new Uint8Array([255, 0, 254]),
+        );
       }));
   });
 }

@@ -4,7 +4,7 @@ import { decodeUtf8, encodeUtf8, toHex } from '../../../base/bytes.ts';
 import { compareStrings } from '../../../base/order.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { openEmpty, readWhole, removeIfExists, replaceWhole } from '../files.ts';
+import { openEmpty, readFileIfExists, removeIfExists, writeFileAtomically } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { ImageFilesystem, PullOptions, RegistryCredentials, RuntimeImage } from '../runtime.ts';
 import { LayerTools } from './layer-tools.ts';
@@ -115,7 +115,7 @@ export class ImageStore {
   async find(image: string): Promise<UnpackedImage | undefined> {
     const stored = this.#find(image);
     if (stored === undefined) return undefined;
-    const bytes = await readWhole(this.#platform.disk, this.#blobPath(stored.id));
+    const bytes = await readFileIfExists(this.#platform.disk, this.#blobPath(stored.id));
     if (bytes === undefined) return undefined;
     const config = parseConfig(bytes);
     const layers = stored.layers.map((name) => this.#layerPath(name));
@@ -145,7 +145,7 @@ export class ImageStore {
   async importLayout(directory: string, name?: string): Promise<readonly string[]> {
     const { disk } = this.#platform;
     const read = async (path: string): Promise<Uint8Array> => {
-      const bytes = await readWhole(disk, `${directory}/${path}`);
+      const bytes = await readFileIfExists(disk, `${directory}/${path}`);
       if (bytes === undefined)
         throw new RuntimeError('ImagePull', `${directory} is not an OCI image layout: ${path} is missing`);
       return bytes;
@@ -352,7 +352,7 @@ export class ImageStore {
   }
 
   async #read(): Promise<void> {
-    const bytes = await readWhole(this.#platform.disk, `${this.#options.directory}/images.json`);
+    const bytes = await readFileIfExists(this.#platform.disk, `${this.#options.directory}/images.json`);
     if (bytes !== undefined) this.#images = JSON.parse(decodeUtf8(bytes)) as StoredImage[];
   }
 
@@ -360,7 +360,7 @@ export class ImageStore {
     const { disk } = this.#platform;
     await disk.makeDirectory(this.#options.directory);
     const text = encodeUtf8(JSON.stringify(this.#images, undefined, 2));
-    await replaceWhole(disk, this.#options.directory, 'images.json', text);
+    await writeFileAtomically(disk, this.#options.directory, 'images.json', text);
   }
 
   #blobPath(digest: string): string {

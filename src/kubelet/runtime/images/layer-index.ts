@@ -6,7 +6,7 @@
 import { must } from '../../../base/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../base/bytes.ts';
 import type { Disk } from '../../../platform/disk.ts';
-import { readWhole, replaceWhole } from '../files.ts';
+import { readFileIfExists, writeFileAtomically } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { FileAttributes, TarEntry } from './tar-format.ts';
 
@@ -58,7 +58,12 @@ export async function writeLayerIndex(
   });
   const path = indexPathOf(layer);
   const slash = path.lastIndexOf('/');
-  await replaceWhole(disk, path.slice(0, slash), path.slice(slash + 1), encodeUtf8(JSON.stringify(rows)));
+  await writeFileAtomically(
+    disk,
+    path.slice(0, slash),
+    path.slice(slash + 1),
+    encodeUtf8(JSON.stringify(rows)),
+  );
 }
 
 /**
@@ -67,7 +72,7 @@ export async function writeLayerIndex(
 export async function readMergedTree(disk: Disk, layers: readonly string[]): Promise<MergedDirectory> {
   const root: MergedDirectory = { type: 'directory', attributes: undefined, children: new Map() };
   for (const layer of layers.toReversed()) {
-    const bytes = await readWhole(disk, indexPathOf(layer));
+    const bytes = await readFileIfExists(disk, indexPathOf(layer));
     if (bytes === undefined) {
       const remedy = 'remove the image, then pull or import it again';
       throw new RuntimeError('ImagePull', `the layer index ${indexPathOf(layer)} is missing: ${remedy}`);

@@ -1,6 +1,6 @@
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { readWhole } from '../files.ts';
+import { readFileIfExists } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { Mount } from '../runtime.ts';
 import { toolsPath } from './container-spec.ts';
@@ -81,7 +81,7 @@ async function writeNetworkFiles(
   const { dns, hostname = pod.name } = pod;
   const resolver =
     dns === undefined
-      ? decodeUtf8((await readWhole(disk, '/etc/resolv.conf')) ?? new Uint8Array(0))
+      ? decodeUtf8((await readFileIfExists(disk, '/etc/resolv.conf')) ?? new Uint8Array(0))
       : [
           ...(dns.searches.length > 0 ? [`search ${dns.searches.join(' ')}`] : []),
           ...dns.servers.map((server) => `nameserver ${server}`),

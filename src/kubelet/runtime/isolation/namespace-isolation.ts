@@ -2,7 +2,7 @@ import { must } from '../../../base/assert.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess, DetachedProcess } from '../../../platform/processes.ts';
-import { readWhole } from '../files.ts';
+import { readFileIfExists } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
 import type {
   ContainerConfig,
@@ -130,7 +130,7 @@ export class NamespaceIsolation implements Isolation {
     const { disk, processes } = this.#platform;
     const { cgroups, toolPath } = this.#options;
     const pid = await this.#firstProcess(program);
-    const identity = await readWhole(disk, identityFile(must(place.runFolder)));
+    const identity = await readFileIfExists(disk, identityFile(must(place.runFolder)));
     if (pid === undefined || identity === undefined || identity.length === 0) {
       throw new RuntimeError('NotFound', 'the container has exited');
     }

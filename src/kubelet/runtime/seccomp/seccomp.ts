@@ -12,7 +12,7 @@
 import { must } from '../../../base/assert.ts';
 import { decodeUtf8, toHex } from '../../../base/bytes.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { readWhole } from '../files.ts';
+import { readFileIfExists } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { ContainerSecurity } from '../runtime.ts';
 import { defaultProfile } from './default-profile.ts';
@@ -94,7 +94,7 @@ export class Seccomp {
 
   async #read(name: string): Promise<SeccompProfile> {
     const path = `${this.#directory}/${name}`;
-    const bytes = await readWhole(this.#platform.disk, path);
+    const bytes = await readFileIfExists(this.#platform.disk, path);
     if (bytes === undefined) throw new RuntimeError('InvalidArgument', `seccomp profile ${path} not found`);
     return parseProfile(decodeUtf8(bytes), path);
   }
