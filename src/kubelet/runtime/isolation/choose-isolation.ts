@@ -10,7 +10,7 @@ import type { Isolation, IsolationLevel } from './isolation.ts';
 import { NamespaceIsolation } from './namespace-isolation.ts';
 import { ProcessIsolation } from './process-isolation.ts';
 
-/** What does not work at the chosen level, with the cause. A feature that works is absent. */
+/** The features that do not work at the chosen level, with the cause of each. */
 export type IsolationProblems = Partial<Record<'limits' | 'layers' | 'exec' | 'seccomp', string>>;
 
 export interface IsolationChoice {
@@ -21,7 +21,7 @@ export interface IsolationChoice {
 }
 
 export interface IsolationRequest {
-  /** An absolute path that is used for nothing else. */
+  /** The absolute path of a directory reserved for the isolation's files. */
   readonly directory: string;
   /** The PATH of the host's tools. */
   readonly toolPath: string;
@@ -64,7 +64,10 @@ export async function chooseIsolation(
   return { isolation: new ProcessIsolation(platform), refusals, problems: {} };
 }
 
-/** A healthy host needs one probe. If that fails, further probes find the feature that causes it. */
+/**
+ * Probes one isolation level. A healthy host needs one probe. If that fails, further probes find the feature
+ * that causes it.
+ */
 async function probeLevel(
   platform: Platform,
   { directory, toolPath, profileDirectory }: IsolationRequest,

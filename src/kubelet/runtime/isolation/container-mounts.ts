@@ -21,8 +21,8 @@ export interface MountTables {
   /** Bind mounts of the host's devices, by their names in /dev. */
   readonly devices: { readonly names: readonly string[]; readonly table: string };
   /**
-   * These two bind the staged volumes to their places after `pivot_root`. Files come last: they contain no
-   * mounts.
+   * The tables that bind the staged volumes to their final paths after `pivot_root`. Files come last, because
+   * they contain no mounts.
    */
   readonly directories: string;
   readonly files: string;
@@ -83,7 +83,7 @@ function rootEntries(spec: ContainerSpec, lowerOption: LowerOption): readonly st
 function deviceEntries(spec: ContainerSpec): readonly string[] {
   const { base, root, pod, shares } = spec;
   const shm = shares.ipc ? '/dev/shm' : pod?.shmDirectory;
-  // Group 5 is tty. A user namespace, which is the case without pod resources, does not map it.
+  // Group 5 is tty. It is not mapped in a user namespace, where `pod` is undefined.
   const terminals = ['newinstance', 'ptmxmode=0666', 'mode=0620', ...(pod === undefined ? [] : ['gid=5'])];
   return [
     filesystem(spec, '/dev', 'tmpfs', 'nosuid', 'strictatime', 'mode=755', 'size=65536k'),
@@ -189,8 +189,8 @@ function filesystem(spec: ContainerSpec, path: string, type: string, ...options:
 }
 
 /**
- * `mount -a` skips a volume if its target has a mount with the same source name, as for a hostPath /sys. So a
- * new file system that a volume covers gets another name.
+ * Returns the source name of a new file system. `mount -a` skips a volume if its target has a mount with the
+ * same source name, as for a hostPath /sys, so a file system that a volume covers gets another name.
  */
 function sourceName({ volumes }: ContainerSpec, path: string, type: string): string {
   return volumes.some(({ containerPath }) => containerPath === path) ? 'covered' : type;

@@ -42,13 +42,17 @@ const mkdir = `${tool(toolsPath, 'mkdir')} -p`;
 const remountReadOnly = '--options-source mtab -o remount,bind,ro';
 
 /**
- * The file with the container's uid, gid and groups in the first line, and its home directory in the second.
+ * Returns the path of the file that has the container's uid, gid and groups in the first line, and its home
+ * directory in the second.
  */
 export function identityFile(runDirectory: string): string {
   return `${runDirectory}/rights`;
 }
 
-/** Runs on the host: joins the cgroups and the pod's namespaces, then runs `inside.sh` in new namespaces. */
+/**
+ * Returns the script that runs on the host. It joins the cgroups and the pod's namespaces, then runs
+ * `inside.sh` in new namespaces.
+ */
 export function outsideScript(spec: ContainerSpec): string {
   const { cgroup, shares, networkPath, pod, runDirectory } = spec;
   const joined = [
@@ -114,7 +118,7 @@ function joinCgroup({ cgroup }: ContainerSpec): readonly Line[] {
   ];
 }
 
-/** Assembles the container's root, moves into it, and executes the command. */
+/** Returns the script that assembles the container's root, pivots into it, and executes the command. */
 export function insideScript(spec: ContainerSpec, tables: MountTables): string {
   const { cgroup, workingDirectory, environment, command } = spec;
   // The script fills in the first variable, which is the default of HOME.
@@ -196,7 +200,8 @@ function detach(spec: ContainerSpec, path: string): readonly Line[] {
 }
 
 /**
- * A user can reopen /dev/stdout only if it owns the pipe or terminal. The host's /dev/null is not passed on.
+ * Gives the container's user its standard streams, because a user can reopen /dev/stdout only if it owns the
+ * pipe or terminal. The host's /dev/null is not passed on.
  */
 function handOverStreams({ privileges }: ContainerSpec): string {
   return join(
@@ -208,7 +213,8 @@ function handOverStreams({ privileges }: ContainerSpec): string {
 }
 
 /**
- * Like runc, these create the target of a dangling symbolic link, such as /var/run in an image without /run.
+ * Shell functions that create mount points. Like runc, they create the target of a dangling symbolic link,
+ * such as /var/run in an image without /run.
  */
 const createPathFunctions = `resolveDangling() {
   resolved=$1 prefix=$1
@@ -227,7 +233,8 @@ makeFile() {
 }`;
 
 /**
- * Enforces S3 with shell builtins. Exactly four mounts may match: the root, /proc, the tools and the stage.
+ * Enforces invariant S3 (above) with shell builtins. Exactly four mounts may match: the root, /proc, the
+ * tools and the stage.
  */
 const checkMountsFunction = `checkMounts() {
   count=0

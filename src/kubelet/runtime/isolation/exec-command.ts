@@ -5,7 +5,7 @@ import type { ContainerHandle } from './isolation.ts';
 import { encodeEnvironment, finalSteps, legacyToolsPath, tool } from './privileges.ts';
 import type { Privileges } from './privileges.ts';
 
-/** A running container, as `exec` needs it. */
+/** The running container in which `exec` starts a process. */
 export interface ExecTarget {
   readonly place: ContainerHandle;
   /** The host's PID of its first process. */

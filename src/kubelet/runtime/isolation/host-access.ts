@@ -56,8 +56,8 @@ export async function runScript(
 }
 
 /**
- * Writes a generated file. It rejects NUL, because a shell drops it and then runs other text than was
- * checked.
+ * Writes a generated file. Rejects NUL, because a shell drops it and would then run text other than what was
+ * validated.
  */
 export async function writeText(disk: Disk, path: string, text: string): Promise<void> {
   if (text.includes('\0')) {

@@ -4,7 +4,7 @@ import { lastStepProgram } from '../seccomp/loader.ts';
 import { kernelPaths } from './kernel-paths.ts';
 import { readKernelFile, runScript } from './host-access.ts';
 
-/** The files that a node prepares once for all its containers, and what it has found out about the host. */
+/** The files that a node prepares once for all its containers, and the detected properties of the host. */
 export interface IsolationBase {
   /** The programs that run inside a container before its command, with their libraries. */
   readonly toolsDirectory: string;
@@ -33,7 +33,8 @@ export interface IsolationBase {
 export const devices = { null: '1 3', zero: '1 5', full: '1 7', random: '1 8', urandom: '1 9', tty: '5 0' };
 
 /**
- * Running containers keep using the files that they started with, so a changed layout gets a new directory.
+ * The version of the directory layout. Running containers keep using the files that they started with, so a
+ * changed layout gets a new directory.
  */
 const layout = 'v2';
 /** Image "host" does not show these directories of the host. */
@@ -91,7 +92,10 @@ for entry in host/*; do
 done
 `;
 
-/** Rejects with a ProcessError that names the missing tool. */
+/**
+ * Creates the shared files if necessary and inspects the host. Rejects with a ProcessError that names any
+ * missing tool.
+ */
 export async function prepareBase(
   { disk, files, processes }: Platform,
   parent: string,

@@ -7,7 +7,7 @@ import { RuntimeError } from '../runtime.ts';
 import { writeText } from './host-access.ts';
 import type { ContainerHandle, ContainerPlan, Isolation } from './isolation.ts';
 
-/** The most layers that Docker builds. */
+/** The maximum number of layers in an image that Docker builds. */
 export const probeLayerCount = 127;
 /** The probe container exits by itself after this time, in case the agent dies before it stops it. */
 const lifetimeSeconds = 120;

@@ -102,8 +102,8 @@ export interface PreparedContainer {
 }
 
 /**
- * What is needed to exec into, signal and clean up a running container. It is persisted in state.json, so the
- * property names must not change.
+ * The state needed to exec into, signal and clean up a running container. It is persisted in state.json, so
+ * the property names must not change.
  */
 export interface ContainerHandle {
   readonly environment: Readonly<Record<string, string>>;

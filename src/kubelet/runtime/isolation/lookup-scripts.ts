@@ -5,7 +5,10 @@
 
 import { quote } from '../shell.ts';
 
-/** Sets uid, gid, groups and home from `user` or `user:group` and the image's /etc/passwd and /etc/group. */
+/**
+ * Returns a script that sets uid, gid, groups and home from `user` or `user:group` and the image's
+ * /etc/passwd and /etc/group.
+ */
 export function findUserScript(user: string, supplementalGroups: readonly number[]): string {
   const [name = '', group = ''] = user.split(':', 2);
   return `user=${quote(name === '' ? '0' : name)} group=${quote(group)} uid= gid=0 home=/ login= groups=
@@ -30,7 +33,10 @@ case $uid$gid in *[!0-9]*) fail "the image has an invalid id for user $user" ;; 
 case $groups in *[!0-9,]*) fail "the image has an invalid group id for user $user" ;; esac`;
 }
 
-/** Fails unless the program exists, because the last step could only report that as an exit code. */
+/**
+ * Returns a script that fails unless the program exists, because the last step could report that only as an
+ * exit code.
+ */
 export function findProgramScript(program: string, path: string): string {
   const isPath = program.includes('/');
   const message = `cannot start ${program}: no such program${isPath ? '' : ` on PATH ${JSON.stringify(path)}`}`;

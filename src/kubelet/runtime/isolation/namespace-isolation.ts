@@ -41,12 +41,13 @@ export interface NamespaceIsolationOptions {
 }
 
 /**
- * With a terminal, `script` is above the supervisor. In containers of older releases a shell is between them.
+ * The maximum depth of the supervisor below the launched process. With a terminal, script(1) is its parent.
+ * In containers of older releases, a shell is between the two.
  */
 const supervisorDepthMax = 2;
 /** How much of the output of `exec` is searched for `notStarted`. */
 const startErrorLength = 200;
-/** The message of the last tool before a program that does not exist. */
+/** Matches the error that setpriv, env or perl prints when the program does not exist. */
 const notStarted = /^\S*(setpriv: failed to execute|env: .*: No such file|cannot execute )/;
 
 /** Runs a container as a process tree with its own root, built with the host's util-linux and coreutils. */

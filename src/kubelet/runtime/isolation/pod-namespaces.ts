@@ -4,7 +4,9 @@ import { RuntimeError } from '../runtime.ts';
 import type { PodSandboxConfig } from '../runtime.ts';
 import { runScript } from './host-access.ts';
 
-/** What the containers of a pod share besides its network. It lasts until the pod is stopped. */
+/**
+ * The resources, other than the network, that a pod's containers share. They exist until the pod is stopped.
+ */
 export interface PodResources {
   /** The file by which nsenter enters the pod's IPC namespace. */
   readonly ipcPath: string;
@@ -58,7 +60,10 @@ export class PodNamespaces {
     this.#prefix = `${parentDirectory}/${fnv1a64(agentDirectory).toString(16)}-`;
   }
 
-  /** Idempotent, also across restarts of the agent. Rejects with a RuntimeError. */
+  /**
+   * Creates the pod's resources unless they exist, even from before an agent restart. Rejects with a
+   * RuntimeError.
+   */
   ensure(pod: PodSandboxConfig, networkPath: string | undefined): Promise<PodResources> {
     let creation = this.#creations.get(pod.uid);
     if (creation === undefined) {
@@ -97,7 +102,10 @@ export class PodNamespaces {
   }
 }
 
-/** Rejects every sysctl that would change the host rather than the pod. */
+/**
+ * Returns pairs of sysctl file and value for `createScript`. Throws for a sysctl that would change the host
+ * rather than the pod.
+ */
 function sysctlArguments(
   { sysctls = {}, host }: PodSandboxConfig,
   networkPath: string | undefined,

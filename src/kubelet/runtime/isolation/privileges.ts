@@ -3,8 +3,8 @@
  * privileges, install the seccomp filter, set the environment.
  *
  * The container's variables reach these steps as `E0=NAME=VALUE`, `E1=...`. Under those names they cannot
- * affect the tools that still have the host's privileges (invariant I2), and they do not appear in any list
- * of processes.
+ * affect the tools that still have the host's privileges (I2 in isolation.ts), and they do not appear in any
+ * process list.
  */
 
 import { lastStepArguments } from '../seccomp/loader.ts';
@@ -14,11 +14,11 @@ import { quoteAll } from '../shell.ts';
 export interface Privileges {
   /** In a user namespace there is only one user. */
   readonly hasUserNamespace: boolean;
-  /** In the syntax of setpriv. */
+  /** The capability bounding set, in the syntax of setpriv. */
   readonly boundingSet: string;
   readonly noNewPrivileges: boolean;
   readonly filter: SeccompFilter | undefined;
-  /** The number of capset(2). Undefined if perl, which calls it, is unavailable. */
+  /** The system call number of capset(2). Undefined if perl, which calls it, is unavailable. */
   readonly capset: number | undefined;
 }
 
@@ -30,7 +30,7 @@ export function tool(toolsPath: string, name: string): string {
   return `${toolsPath}/ld.so --library-path ${toolsPath} ${toolsPath}/${name}`;
 }
 
-/** Later entries override earlier ones with the same name. */
+/** Encodes variables as `E0`, `E1` and so on. Later entries override earlier ones with the same name. */
 export function encodeEnvironment(variables: readonly (readonly [string, string])[]): Record<string, string> {
   return Object.fromEntries(variables.map(([name, value], i) => [`E${i}`, `${name}=${value}`]));
 }
@@ -77,7 +77,7 @@ export function finalSteps(
     ...(filter === undefined ? [] : [perl({ filter })]),
     ...setpriv,
     `${tool(toolsPath, 'env')} ${quoteAll(['-S', ['-i', '--', ...references].join(' ')])}`,
-    // env would take a program whose name contains `=` for a variable.
+    // env would mistake a program whose name contains `=` for a variable.
     ...(program.includes('=') ? [`${tool(toolsPath, 'setpriv')} --`] : []),
   ].join(' ');
 }
