@@ -43,14 +43,17 @@ export interface ControllerManagerOptions extends ClusterSettings {
   /** Identifies this candidate in leader election. A random suffix makes it unique per process lifetime. */
   readonly identity: string;
   readonly timing: ControllerTiming;
-  /** Defaults to the Kubernetes values: 15 s, 10 s and 2 s. */
+  /**
+   * Leader election timing. Defaults to the Kubernetes values: a 15 s lease, a 10 s renew deadline and a 2 s
+   * retry period.
+   */
   readonly leaderElection?: LeaderElectionTiming;
   /**
    * Defaults to `kube-system/kube-controller-manager`. `none` disables leader election, so this must be the
    * only instance.
    */
   readonly lease?: { readonly namespace: string; readonly name: string } | 'none';
-  /** Defaults to all controllers. */
+  /** The controllers to run. Defaults to all. */
   readonly controllers?: readonly Controller[];
   /** Whether each controller uses its own service account instead of `client`. Defaults to false. */
   readonly usesServiceAccounts?: boolean;

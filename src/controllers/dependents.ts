@@ -84,7 +84,7 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
     );
   }
 
-  /** Adopts and releases objects that pass `counts`, and returns those that the owner then controls. */
+  /** Adopts and releases objects that pass `filter`, and returns those that the owner then controls. */
   async claim(owner: O, counts: (object: D) => boolean = () => true): Promise<readonly D[]> {
     const orphans = this.#groups.get(`/${owner.metadata.namespace ?? ''}`)?.values() ?? [];
     const candidates = [...this.controlledBy(owner), ...orphans].filter(counts);

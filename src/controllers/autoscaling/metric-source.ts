@@ -130,8 +130,8 @@ interface MetricProposal {
 }
 
 /**
- * Proposes replicas from per-pod samples. `resource` is '' for a metric without requests. A string is an
- * error.
+ * Proposes replicas from per-pod samples, or returns an error message. `resource` is '' for a metric without
+ * requests.
  */
 function byPods(
   samples: ReadonlyMap<string, Sample>,

@@ -109,7 +109,10 @@ export class NoMetricsError extends Error {
   }
 }
 
-/** Parses a quantity to thousandths. Nothing else validates an adapter's response. @throws NoMetricsError */
+/**
+ * Parses a quantity to thousandths. This is the only validation of an adapter's values. @throws
+ * NoMetricsError if it is invalid
+ */
 function milli(text: string): number {
   const quantity = parseQuantity(text);
   const value = quantity.ok ? quantityMilliValue(quantity.value) : Number.NaN;

@@ -12,7 +12,7 @@ const downWindowSecondsDefault = 300;
  */
 export interface ScalingHistory {
   readonly recommendations: readonly { readonly replicas: number; readonly atMillis: number }[];
-  /** `by` is positive for a scale-up. */
+  /** Changes to the replica count. `by` is positive for a scale-up. */
   readonly changes: readonly { readonly by: number; readonly atMillis: number }[];
 }
 

@@ -81,7 +81,10 @@ function approvalOptions({
     : [];
 }
 
-/** Returns the requested node name if another host has it. A Node that an administrator created in advance is free. */
+/**
+ * Returns the requested node name if another host already uses it. A Node that an administrator created in
+ * advance does not count as in use.
+ */
 async function findTakenName(
   client: ApiClient,
   { spec }: CertificateSigningRequest,
@@ -120,7 +123,7 @@ async function mayCreate(
   return status?.allowed === true;
 }
 
-/** Approves a request. `what` describes the certificate in the condition's message. */
+/** Approves a request. `description` names the certificate in the condition's message. */
 export async function approve(
   client: ApiClient,
   request: CertificateSigningRequest,
