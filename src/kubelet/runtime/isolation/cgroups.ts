@@ -49,8 +49,8 @@ export class Cgroups {
 
   /** Detects the host's cgroup version and controllers. Returns undefined if the host has no cgroups. */
   static async detect(platform: Platform): Promise<Cgroups | undefined> {
-    const offered = await readKernelFile(platform.disk, `${cgroupRoot}/cgroup.controllers`);
-    if (offered !== undefined) return new Cgroups(platform, offered.trim().split(' '), undefined);
+    const available = await readKernelFile(platform.disk, `${cgroupRoot}/cgroup.controllers`);
+    if (available !== undefined) return new Cgroups(platform, available.trim().split(' '), undefined);
     const hierarchies = await findHierarchies(platform.disk);
     const names = hierarchies.flatMap(({ name }) => name.split(','));
     return names.length === 0 ? undefined : new Cgroups(platform, names, hierarchies);
@@ -58,15 +58,15 @@ export class Cgroups {
 
   private constructor(
     platform: Platform,
-    offered: readonly string[],
+    available: readonly string[],
     hierarchies: readonly Hierarchy[] | undefined,
   ) {
     this.#platform = platform;
     this.isUnified = hierarchies === undefined;
     this.#hierarchies = hierarchies ?? [];
-    const wanted = this.isUnified ? controllersV2 : controllersV1;
-    this.#controllers = wanted.filter((name) => offered.includes(name));
-    this.missingControllers = wanted.filter((name) => !offered.includes(name));
+    const required = this.isUnified ? controllersV2 : controllersV1;
+    this.#controllers = required.filter((name) => available.includes(name));
+    this.missingControllers = required.filter((name) => !available.includes(name));
   }
 
   directories(path: string): readonly string[] {
