@@ -59,7 +59,7 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
     found = await query(platform, cluster, name, directory);
   }
   const identity = stored ?? newIdentity(cluster, name, found);
-  // Also used for a stored identity, if the first start crashed before it wrote the first log record.
+  // Also needed for a stored identity, if the first start crashed before it wrote the first log record.
   const initialMembers = initialMembersOfCluster(cluster, identity.clusterId);
   const opened = await DurableLog.open(platform, backends, {
     directory,

@@ -91,7 +91,7 @@ export class LinearizableReads {
     this.#send({ waiters, index: undefined });
   }
 
-  /** Gives up on the round in flight, which is unlikely to be answered. Its reads join the next round. */
+  /** Abandons the round in flight, which is unlikely to get a response. Its reads join the next round. */
   abandonRound(): void {
     if (this.#round === undefined) return;
     this.#queued = [...this.#round.batch.waiters, ...this.#queued];
