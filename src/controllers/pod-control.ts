@@ -12,8 +12,8 @@ import { forEachParallel } from './reconcile-loop.ts';
 import { isRequestError } from './request-error.ts';
 
 /**
- * Returns a pod built from the owner's template and controlled by it. `more` overrides the template's
- * metadata.
+ * Returns a pod built from the owner's template and controlled by it. `overrides` replaces fields of the
+ * template's metadata.
  */
 export function podFromTemplate(
   owner: ApiObject,

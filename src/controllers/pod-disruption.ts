@@ -11,8 +11,8 @@ export interface Disruption {
    */
   readonly cause?: { readonly reason: string; readonly message: string };
   /**
-   * For pods whose kubelet is gone: marks the pod Failed, for finalizer owners, and deletes it without a
-   * grace period.
+   * Marks the pod Failed, so that the owners of its finalizers can count it, and deletes it without a grace
+   * period. Use it for pods whose kubelet is gone.
    */
   readonly isForced?: boolean;
 }

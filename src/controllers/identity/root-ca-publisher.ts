@@ -14,7 +14,8 @@ export const rootCaPublisher: Controller = reconcilingController(
   'root-ca-certificate-publisher-controller',
   1,
   ({ client, informers, rootCa }, queue) => {
-    // Without a CA, it is either published by something else or not needed.
+    // Without a CA there is nothing to do: either another component publishes the ConfigMap, or it is not
+    // needed.
     if (rootCa === undefined) return async () => {};
     const spaces = enqueueFrom(informers.get(namespaces), queue);
     const published = informers.get(configMaps, { fieldSelector: `metadata.name=${name}` });

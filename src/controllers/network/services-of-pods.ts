@@ -9,8 +9,8 @@ import type { ControllerContext } from '../controller.ts';
 import { selectsLabels } from '../ownership.ts';
 
 /**
- * Tracks the Services that select pods. A Service is enqueued when it changes, or a pod that it selects or
- * selected does.
+ * Tracks the Services that select pods. A Service is enqueued when it changes, and when a pod changes that it
+ * selects or used to select.
  */
 export class ServicesOfPods {
   readonly #services: Lister<Service>;

@@ -3,10 +3,16 @@ import { must } from '../../base/assert.ts';
 
 /** Prefix length of a node's CIDR: kube-controller-manager's `--node-cidr-mask-size-ipv4` and `-ipv6`. */
 const nodeBits: Readonly<Record<IpFamily, number>> = { IPv4: 24, IPv6: 64 };
-/** Caps the pool at more blocks than any cluster has nodes, because an IPv6 range can have vastly more. */
+/**
+ * Maximum number of node CIDRs in a pool. It exceeds the size of any cluster, and is needed because an IPv6
+ * range can hold vastly more.
+ */
 const blocksMax = 65_536;
 
-/** Allocates per-node blocks from a pod CIDR. */
+/**
+ * Allocates node CIDRs from the cluster CIDR. A block is one of the equally sized subnets into which the
+ * cluster CIDR is divided.
+ */
 export class CidrPool {
   readonly #family: IpFamily;
   readonly #base: bigint;
