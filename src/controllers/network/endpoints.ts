@@ -11,7 +11,7 @@ import { endpoints as resource } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { headlessLabel, portsOf } from './endpointslice-decision.ts';
-import { ServicesOfPods } from './services-of-pods.ts';
+import { ServicesOfPods } from './service-tracker.ts';
 
 const workers = 5;
 /**

@@ -3,7 +3,7 @@ import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { managedBy, reconcileSlices } from './endpointslice-decision.ts';
 import { ManagedSlices } from './managed-slices.ts';
-import { ServicesOfPods } from './services-of-pods.ts';
+import { ServicesOfPods } from './service-tracker.ts';
 
 const workers = 5;
 const zoneLabel = 'topology.kubernetes.io/zone';
