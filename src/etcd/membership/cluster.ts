@@ -21,7 +21,7 @@ export interface ConfiguredMember {
   readonly user?: string;
 }
 
-/** The initial cluster configuration. All founders must be given the same list. */
+/** The initial cluster configuration. All initial members must be given the same list. */
 export interface ClusterConfig {
   /** Distinguishes clusters that have the same member names (etcd's --initial-cluster-token). */
   readonly token: string;
@@ -40,19 +40,22 @@ export interface ClusterConfig {
 }
 
 /**
- * How the founders of a cluster derive their IDs from its configuration, so that they agree without
+ * How the initial members of a cluster derive their IDs from its configuration, so that they agree without
  * communicating. New clusters use `peer-urls`. Older releases used `names`, which gives two clusters with the
  * same token and member names the same IDs.
  */
 const idSchemes = ['peer-urls', 'names'] as const;
 type IdScheme = (typeof idSchemes)[number];
 
-/** Returns the ID of a founder. Without `peerUrls`, it is the ID under the `names` scheme. */
+/** Returns the ID of an initial member. Without `peerUrls`, it is the ID under the `names` scheme. */
 export function memberIdOf(token: string, name: string, peerUrls: readonly string[] = []): MemberId {
   return idOf(['member', token, name, ...peerUrls.map(canonicalUrl).toSorted(compareStrings)].join(' '));
 }
 
-/** Founders must derive the same IDs even if their flags differ in case or in a trailing slash. */
+/**
+ * Normalizes a URL, so that members derive the same IDs even if their flags differ in case or in a trailing
+ * slash.
+ */
 function canonicalUrl(url: string): string {
   return url.toLowerCase().replace(/\/$/, '');
 }
@@ -68,8 +71,8 @@ function idOf(text: string): MemberId {
 }
 
 /**
- * Returns the ID of a new cluster. It depends on the token and on the founders' names and peer URLs, in any
- * order.
+ * Returns the ID of a new cluster. It depends on the token and on the initial members' names and peer URLs,
+ * in any order.
  */
 export function clusterIdOf(config: ClusterConfig): string {
   const ids = initialMembersOf(config).map(({ id }) => id);
@@ -83,8 +86,8 @@ export function nameBasedClusterId(config: ClusterConfig): string {
 }
 
 /**
- * Returns the founders of the cluster `clusterId` if `config` bootstraps it under either scheme, otherwise
- * none.
+ * Returns the initial members of the cluster `clusterId` if `config` bootstraps it under either scheme,
+ * otherwise none.
  */
 export function initialMembersOfCluster(config: ClusterConfig, clusterId: string): readonly ClusterMember[] {
   if (clusterId === clusterIdOf(config)) return initialMembersOf(config);
@@ -93,7 +96,8 @@ export function initialMembersOfCluster(config: ClusterConfig, clusterId: string
 
 /**
  * Reports whether `member` has taken part in its cluster. Older releases do not record `started`, so client
- * URLs count too, and so does the name of a member that joined: only founders have a name before they start.
+ * URLs count too, and so does the name of a member that joined: only initial members have a name before they
+ * start.
  */
 export function hasStarted(member: ClusterMember, config: ClusterConfig): boolean {
   if (member.started === true || member.clientUrls.length > 0) return true;
@@ -140,7 +144,7 @@ export function initialMembersOf(
   });
 }
 
-/** Returns the identity of the founder `name` of a new cluster. */
+/** Returns the identity of the initial member `name` of a new cluster. */
 export function initialMemberIdentity(config: ClusterConfig, name: string): DataIdentity {
   const { id } = must(initialMembersOf(config).find((member) => member.name === name));
   return { clusterId: clusterIdOf(config), memberId: id, name, configId: nameBasedClusterId(config) };

@@ -17,8 +17,8 @@ import { peerProtocol, type MembersResponse, type MembersRequest } from '../peer
 
 const responseMillisMax = 5000;
 /**
- * The retry limits of a joining member. It retries for long while peers are down, but gives up sooner once
- * they respond and do not list it.
+ * The retry limits of a joining member. It makes up to `attemptsMax` attempts while peers are down, but only
+ * `unknownMax` once they respond and do not list it.
  */
 const retryMillis = 500;
 const attemptsMax = 120;
@@ -26,7 +26,8 @@ const unknownMax = 10;
 /** How long peers have to list a new member at a URL where one of them lists a member that has started. */
 const replacementMillisMax = 2000;
 /**
- * How long a founder waits for responses before it bootstraps. `EmptyLogGuard` queries slower peers later.
+ * How long an initial member waits for responses before it bootstraps. `EmptyLogGuard` queries slower peers
+ * later.
  */
 const bootstrapQueryMillisMax = 1000;
 
@@ -92,9 +93,9 @@ export async function findCluster(
 }
 
 /**
- * Queries the other founders before a member without data bootstraps (etcd's isMemberBootstrapped). Returns
- * their cluster if it is waiting for this member, whose IDs then apply. Unreachable peers are not waited for,
- * because one founder has to start first.
+ * Queries the other initial members before a member without data bootstraps (etcd's isMemberBootstrapped).
+ * Returns their cluster if it is waiting for this member, whose IDs then apply. Unreachable peers are not
+ * waited for, because one member has to start first.
  *
  * @throws LostDataError if the member at this peer URL has started before
  */

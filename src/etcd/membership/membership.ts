@@ -104,7 +104,7 @@ export class Membership {
     return this.#downgrade;
   }
 
-  /** Records the founders, before the first entry is applied. */
+  /** Records the initial members, before the first entry is applied. */
   bootstrap(members: readonly ClusterMember[]): void {
     assert(this.#members.size === 0, 'membership must be empty at bootstrap');
     for (const member of members) this.#set(member);
