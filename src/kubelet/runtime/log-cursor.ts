@@ -28,7 +28,7 @@ export interface LogSource extends LogFile {
 /** Reads the files of one log in order, while they are concurrently written, rotated and removed. */
 export class LogCursor {
   readonly #source: LogSource;
-  readonly #endedRotations: number;
+  readonly #rotationsAtOpen: number;
   /** The rotation number that the current file has, or will get. */
   #number: number;
   #file: DiskFile | undefined;
@@ -42,7 +42,7 @@ export class LogCursor {
 
   private constructor(source: LogSource, rotations: readonly number[]) {
     this.#source = source;
-    this.#endedRotations = rotations.at(-1) ?? 0;
+    this.#rotationsAtOpen = rotations.at(-1) ?? 0;
     this.#number = rotations[0] ?? this.#rotations + 1;
   }
 
@@ -69,7 +69,7 @@ export class LogCursor {
   }
 
   get #rotations(): number {
-    return this.#source.writer?.rotations ?? this.#endedRotations;
+    return this.#source.writer?.rotations ?? this.#rotationsAtOpen;
   }
 
   #isRotating(): boolean {

@@ -36,7 +36,7 @@ export const devices = { null: '1 3', zero: '1 5', full: '1 7', random: '1 8', u
  * The version of the directory layout. Running containers keep using the files that they started with, so a
  * changed layout gets a new directory.
  */
-const layout = 'v2';
+const layoutVersion = 'v2';
 /** Image "host" does not show these directories of the host. */
 const privateDirectories = new Set(['dev', 'proc', 'run', 'sys', 'tmp', 'lost+found']);
 
@@ -101,7 +101,7 @@ export async function prepareBase(
   parent: string,
   toolPath: string,
 ): Promise<IsolationBase> {
-  const directory = `${parent}/${layout}`;
+  const directory = `${parent}/${layoutVersion}`;
   await disk.makeDirectory(directory);
   const { exitCode, stdout, stderr } = await runScript(
     processes,
