@@ -44,7 +44,10 @@ export async function runWorkers(
   signal.removeEventListener('abort', onAbort);
 }
 
-/** A key whose reconcile fails, for whatever reason, is retried with backoff. */
+/**
+ * Processes keys until the queue shuts down. A key whose reconcile fails, for whatever reason, is retried
+ * with backoff.
+ */
 async function work(queue: WorkQueue, reconcile: Reconcile, context: ControllerContext): Promise<void> {
   for (let key = await queue.get(); key !== undefined; key = await queue.get()) {
     try {

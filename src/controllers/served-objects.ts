@@ -13,7 +13,7 @@ import { isRequestError } from './request-error.ts';
 const discoveryMillis = 30_000;
 /** Maximum wait for the initial sync, so that one failing resource cannot block the others. */
 const syncMillisMax = 30_000;
-/** Events are numerous and short-lived, and never own anything. */
+/** Resources that are not cached. Events are numerous and short-lived, and never own anything. */
 const ignored: ReadonlySet<string> = new Set(['events']);
 
 /** A kind and its group, without a version, such as `Deployment.apps`. */
@@ -54,7 +54,8 @@ export class ServedObjects {
   readonly #handlers: ServedObjectHandler[] = [];
   readonly #monitors = new Map<KindName, Monitor>();
   /**
-   * Also retains resources that are no longer served, so that work in progress on them ends with NotFound.
+   * Resources by kind. It retains those that are no longer served, so that work in progress on them ends with
+   * NotFound.
    */
   readonly #refs = new Map<KindName, ServedRef>();
 

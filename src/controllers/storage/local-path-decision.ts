@@ -18,7 +18,9 @@ const directoryDefault = '/var/lib/drydock/volumes';
  */
 const cleanerImageDefault = 'host';
 const cleanerImageAnnotation = 'drydock.dev/cleaner-image';
-/** With the value `process`, a node's containers see the host's files and cannot have mounts. */
+/**
+ * Node label. With the value `process`, the node's containers see the host's files and cannot have mounts.
+ */
 const isolationLabel = 'drydock.dev/isolation';
 
 /** Returns why a local directory cannot satisfy the claim, or undefined if it can. */
