@@ -3,7 +3,6 @@ import Table from 'cli-table3';
 import { probes } from '../probes/registry.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { stdoutColors } from '../../src/host/terminal/colors.ts';
-import type { RealReport } from '../live/real-report.ts';
 import type { TimedReport } from './scenario-run.ts';
 import { sourceText, type ScenarioSource } from './source.ts';
 import type { SweepReport, OccurrenceCounts } from './sweep.ts';
@@ -29,31 +28,7 @@ export function renderRun(scenario: Scenario, report: TimedReport): string {
   return lines.join('\n');
 }
 
-/** Formats the report of a run on real processes. */
-export function renderReal(scenario: Scenario, report: RealReport): string {
-  const { violations, notJudged, notes, folder, faults, events, simulatedMillis, realMillis } = report;
-  const checked = scenario.expect.always.filter((name) => !notJudged.includes(name));
-  const counted = Object.entries(faults).map(([name, times]) => `${name} ${times}`);
-  const rows: readonly (readonly [string, string])[] = [
-    ['ran', `${(simulatedMillis / 1000).toFixed(1)} s of ${(realMillis / 1000).toFixed(1)} s total`],
-    ['observed', `${events} requests, responses and changes`],
-    ['faults', counted.join(', ') || 'none'],
-    ['held', checked.filter((name) => !violations.some((one) => one.checker === name)).join(', ')],
-    [
-      'unchecked',
-      notJudged.length === 0 ? 'none' : `${notJudged.join(', ')} (these need the members' internal state)`,
-    ],
-    ...notes.map((note): [string, string] => ['note', note]),
-    ...(folder === undefined ? [] : [['data', folder] as const]),
-  ];
-  return [
-    `${verdictText(report)}  ${scenario.name} on ${scenario.cluster.agents === undefined ? 'real processes' : 'test hosts'}, seed ${report.seed}`,
-    ...rows.map(([name, text]) => `  ${name.padEnd(10)} ${text}`),
-    ...violationLines(report),
-  ].join('\n');
-}
-
-function verdictText({ verdict }: TimedReport): string {
+export function verdictText({ verdict }: TimedReport): string {
   return verdict === 'passed' ? stdoutColors.green('✔ passed') : stdoutColors.red('✘ failed');
 }
 

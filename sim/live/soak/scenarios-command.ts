@@ -5,7 +5,8 @@ import type { Command } from 'commander';
 
 import { runLive } from '../run-live.ts';
 import type { RealReport } from '../real-report.ts';
-import { renderFailures, renderReal } from '../../node/report-text.ts';
+import { renderFailures } from '../../node/report-text.ts';
+import { renderReal } from '../report-text.ts';
 import { parseSeeds } from '../../node/seeds.ts';
 import { loadScenario } from '../../node/source.ts';
 import { sweep, type SweepReport } from '../../node/sweep.ts';

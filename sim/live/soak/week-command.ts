@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 
 import { scenarioText } from '../../swarm/generate-scenario.ts';
 import { runLive } from '../run-live.ts';
-import { renderReal } from '../../node/report-text.ts';
+import { renderReal } from '../report-text.ts';
 import { readScenario } from '../../node/source.ts';
 import { generateWeek } from './generate-week.ts';
 import { drydock, positive } from './options.ts';

@@ -1,0 +1,27 @@
+import { verdictText, violationLines } from '../node/report-text.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import type { RealReport } from './real-report.ts';
+
+/** Formats the report of a run on real processes. */
+export function renderReal(scenario: Scenario, report: RealReport): string {
+  const { violations, notJudged, notes, folder, faults, events, simulatedMillis, realMillis } = report;
+  const checked = scenario.expect.always.filter((name) => !notJudged.includes(name));
+  const counted = Object.entries(faults).map(([name, times]) => `${name} ${times}`);
+  const rows: readonly (readonly [string, string])[] = [
+    ['ran', `${(simulatedMillis / 1000).toFixed(1)} s of ${(realMillis / 1000).toFixed(1)} s total`],
+    ['observed', `${events} requests, responses and changes`],
+    ['faults', counted.join(', ') || 'none'],
+    ['held', checked.filter((name) => !violations.some((one) => one.checker === name)).join(', ')],
+    [
+      'unchecked',
+      notJudged.length === 0 ? 'none' : `${notJudged.join(', ')} (these need the members' internal state)`,
+    ],
+    ...notes.map((note): [string, string] => ['note', note]),
+    ...(folder === undefined ? [] : [['data', folder] as const]),
+  ];
+  return [
+    `${verdictText(report)}  ${scenario.name} on ${scenario.cluster.agents === undefined ? 'real processes' : 'test hosts'}, seed ${report.seed}`,
+    ...rows.map(([name, text]) => `  ${name.padEnd(10)} ${text}`),
+    ...violationLines(report),
+  ].join('\n');
+}
