@@ -19,10 +19,7 @@ export function needsScale({ spec }: PodDisruptionBudget): boolean {
   return spec.maxUnavailable !== undefined || typeof spec.minAvailable === 'string';
 }
 
-/**
- * Returns the budget's status. `wanted` is the expected pod count: the controllers' total scale, or the
- * number of pods.
- */
+/** Returns the budget's status. `expectedCount` is the controllers' total scale, or the number of pods. */
 export function disruptionStatus(
   budget: PodDisruptionBudget,
   pods: readonly Pod[],

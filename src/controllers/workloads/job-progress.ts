@@ -37,10 +37,7 @@ export interface Progress {
   readonly failedIndexes: ReadonlySet<number>;
 }
 
-/**
- * Returns the Job's progress. With `isLost`, the Job has failed, so every pod that has not succeeded counts
- * as failed.
- */
+/** Returns the Job's progress. With `hasJobFailed`, every pod that has not succeeded counts as failed. */
 export function progressOf(job: Job, pods: readonly Pod[], isLost = false): Progress {
   const { spec, status = {} } = job;
   const { succeeded: recordedSucceeded = [], failed: recordedFailed = [] } =

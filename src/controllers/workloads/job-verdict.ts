@@ -34,8 +34,8 @@ function verdictIn(conditions: readonly Condition[]): Verdict | undefined {
 }
 
 /**
- * Returns the Job's outcome, or undefined if it continues. Failure takes precedence over success. `isLate`
- * means that its deadline has passed.
+ * Returns the Job's outcome, or undefined if it continues. Failure takes precedence over success.
+ * `isPastDeadline` means that `activeDeadlineSeconds` has elapsed.
  */
 export function verdictOn(job: Job, progress: Progress, isLate: boolean): Verdict | undefined {
   return (

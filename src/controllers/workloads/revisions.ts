@@ -17,7 +17,7 @@ const notInherited = new Set([
 /** Revisions are signed 64-bit integers, as in Kubernetes. */
 const revisionMax = 2n ** 63n - 1n;
 
-/** Returns 0 if the annotation is absent or is not a valid revision. */
+/** Returns the ReplicaSet's revision, or 0 if the annotation is absent or invalid. */
 export function revisionOf({ metadata }: ReplicaSet): bigint {
   const text = metadata.annotations?.[revisionAnnotation] ?? '';
   const revision = /^\+?\d{1,19}$/.test(text) ? BigInt(text) : 0n;

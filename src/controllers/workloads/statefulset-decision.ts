@@ -80,7 +80,7 @@ export function nextSteps(
     .toSorted(([a], [b]) => b - a);
   const lowestUnhealthy = tooMany.findLast(([, pod]) => !isHealthy(pod))?.[1];
   for (const [, pod] of tooMany) {
-    // In order, an unhealthy pod is deleted only when all pods with lower ordinals are healthy.
+    // With OrderedReady, an unhealthy pod is deleted only when all pods with lower ordinals are healthy.
     const mustWait = isInOrder && !isHealthy(pod) && pod !== lowestUnhealthy;
     if (!isPodTerminating(pod) && !mustWait) remove.push(pod);
     if (isInOrder) return { create, remove };
