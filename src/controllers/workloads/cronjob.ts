@@ -12,7 +12,7 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { controllerOf, controllerReference } from '../ownership.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
-import { isJobFinished } from './job-verdict.ts';
+import { isJobFinished } from './job-outcome.ts';
 
 const workers = 5;
 /** After this many missed runs, the search skips ahead, because only the latest run matters. */

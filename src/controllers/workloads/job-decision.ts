@@ -5,7 +5,7 @@ import type { Job, JobStatus } from '../../api/types/batch.ts';
 import { endOf, failuresUpTo, retryAtMillis, type IndexFailures } from './job-failures.ts';
 import { indexOf, textOfIndexes } from './job-indexes.ts';
 import { isTracked, progressOf, totalOf, type Progress } from './job-progress.ts';
-import { conditionsAfter, verdictOn } from './job-verdict.ts';
+import { conditionsAfter, verdictOn } from './job-outcome.ts';
 
 /** Decides a Job's next steps as a pure function of the Job and its pods (job_controller.go). */
 

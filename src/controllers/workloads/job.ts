@@ -18,7 +18,7 @@ import { planOf, type Attempt } from './job-decision.ts';
 import { failureAnnotations } from './job-failures.ts';
 import { indexAnnotation } from './job-indexes.ts';
 import { isTracked, trackingFinalizer } from './job-progress.ts';
-import { isJobFinished } from './job-verdict.ts';
+import { isJobFinished } from './job-outcome.ts';
 
 const workers = 5;
 /** Jobs whose `managedBy` has another value belong to another controller. */
