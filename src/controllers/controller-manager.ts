@@ -9,7 +9,7 @@ import { runTogether } from '../client/run-together.ts';
 import { Informers } from '../client/shared-informer.ts';
 import { runContained } from '../platform/containment.ts';
 import type { Platform } from '../platform/platform.ts';
-import { asManager, type ClusterSettings, type Controller } from './controller.ts';
+import { managerAccount, type ClusterSettings, type Controller } from './controller.ts';
 import { controllers } from './registry.ts';
 import { ControllerAccounts } from './service-accounts.ts';
 import { ServedObjects } from './served-objects.ts';
@@ -99,35 +99,35 @@ export class ControllerManager {
   async #lead(signal: AbortSignal, fencingToken: FencingToken | undefined): Promise<void> {
     const platform = this.#platform;
     const { timing, rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames } = this.#options;
-    const facts = { rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames };
+    const settings = { rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames };
     // The fenced client stops reconciles that are in progress when leadership ends (M5).
     const client = createFencedClient(this.#options.client, signal, fencingToken);
     const informers = new Informers(client, platform, timing.informerBackoff);
     const served = new ServedObjects(client, platform, informers, timing);
     const recorder = new EventRecorder(platform, client, { component: 'controller-manager' });
-    const chosen = this.#options.controllers ?? controllers;
+    const enabled = this.#options.controllers ?? controllers;
     const accounts = new ControllerAccounts(platform, this.#options.client);
     const usesAccounts = this.#options.usesServiceAccounts === true;
     const accountOf = ({ name, account = name }: Controller): string => account;
-    const runs = chosen.map((controller) => {
+    const runs = enabled.map((controller) => {
       const logger = platform.logger.with({ controller: controller.name });
       const account = accountOf(controller);
       const controllerClient =
-        usesAccounts && account !== asManager
+        usesAccounts && account !== managerAccount
           ? createFencedClient(accounts.clientOf(account), signal, fencingToken, () =>
               accounts.open(account, signal),
             )
           : client;
       const context = { platform, client: controllerClient, informers, served, recorder, timing, logger };
-      const run = controller.start({ ...context, ...facts, controller: controller.name });
+      const run = controller.start({ ...context, ...settings, controller: controller.name });
       return (each: AbortSignal) => runContained(platform, controller.name, run, each);
     });
     if (usesAccounts)
       runs.push((each) => runContained(platform, 'controller-tokens', () => accounts.run(each), each));
-    const control = async (controlling: AbortSignal): Promise<void> => {
+    const runControllers = async (controlling: AbortSignal): Promise<void> => {
       if (await informers.waitForSync(controlling))
         await runTogether([(each) => served.run(each), ...runs], controlling);
     };
-    await runTogether([(each) => informers.run(each), (each) => recorder.run(each), control], signal);
+    await runTogether([(each) => informers.run(each), (each) => recorder.run(each), runControllers], signal);
   }
 }

@@ -37,7 +37,7 @@ export interface ControllerContext extends ClusterSettings {
 }
 
 /** An `account` value that makes the controller use the controller manager's own credentials. */
-export const asManager = '';
+export const managerAccount = '';
 
 export interface Controller {
   /** The controller's name in kube-controller-manager. */

@@ -52,15 +52,15 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
     informers.get(relation.dependents).addHandler({
       added: (object) => {
         this.#addToGroup(object);
-        this.#added(object);
+        this.#onAdd(object);
       },
       updated: (before, after) => {
         this.#addToGroup(after);
-        this.#updated(before, after);
+        this.#onUpdate(before, after);
       },
       deleted: (object) => {
         this.#removeFromGroup(keyOf(object));
-        this.#deleted(object);
+        this.#onDelete(object);
       },
     });
   }
@@ -69,7 +69,7 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
    * Reports whether the cache reflects all actions for the owner. If not, the key is requeued when it does or
    * when the expectations expire, because an object created and deleted during a watch gap is never observed.
    */
-  isSettled(key: ObjectKey): boolean {
+  expectationsSatisfied(key: ObjectKey): boolean {
     if (this.expectations.satisfied(key)) return true;
     this.#queue.addAfter(key, expectationExpiryMillis);
     return false;
@@ -85,9 +85,9 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
   }
 
   /** Adopts and releases objects that pass `filter`, and returns those that the owner then controls. */
-  async claim(owner: O, counts: (object: D) => boolean = () => true): Promise<readonly D[]> {
+  async claim(owner: O, filter: (object: D) => boolean = () => true): Promise<readonly D[]> {
     const orphans = this.#groups.get(`/${owner.metadata.namespace ?? ''}`)?.values() ?? [];
-    const candidates = [...this.controlledBy(owner), ...orphans].filter(counts);
+    const candidates = [...this.controlledBy(owner), ...orphans].filter(filter);
     const claims = claimsOf(owner, this.#relation.selectorOf(owner), candidates);
     await forEachParallel(claims.release, (object) => this.#release(owner, object));
     return [...claims.owned, ...(await this.#adopt(owner, claims.adopt))];
@@ -127,29 +127,29 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
     }
   }
 
-  #added(object: D): void {
+  #onAdd(object: D): void {
     // After a restart, an object may already be terminating when it is first observed.
-    if (object.metadata.deletionTimestamp !== undefined) return this.#deleted(object);
+    if (object.metadata.deletionTimestamp !== undefined) return this.#onDelete(object);
     const owner = this.#ownerOf(object);
     if (owner !== undefined) {
       this.expectations.creationObserved(owner);
       this.#queue.add(owner);
     } else if (controllerOf(object) === undefined) {
-      this.#addMatching(object);
+      this.#enqueueMatchingOwners(object);
     }
   }
 
-  #updated(before: D, after: D): void {
+  #onUpdate(before: D, after: D): void {
     const isTerminating = after.metadata.deletionTimestamp !== undefined;
-    if (isTerminating && before.metadata.deletionTimestamp === undefined) return this.#deleted(after);
+    if (isTerminating && before.metadata.deletionTimestamp === undefined) return this.#onDelete(after);
     const ownerBefore = this.#ownerOf(before);
     const owner = this.#ownerOf(after);
     if (ownerBefore !== undefined && ownerBefore !== owner) this.#queue.add(ownerBefore);
     if (owner !== undefined) this.#queue.add(owner);
-    else if (controllerOf(after) === undefined) this.#addMatching(after);
+    else if (controllerOf(after) === undefined) this.#enqueueMatchingOwners(after);
   }
 
-  #deleted(object: D): void {
+  #onDelete(object: D): void {
     const owner = this.#ownerOf(object);
     if (owner === undefined) return;
     this.expectations.deletionObserved(owner, object.metadata.uid);
@@ -164,7 +164,7 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
     return this.owners.get(key)?.metadata.uid === owner.uid ? key : undefined;
   }
 
-  #addMatching(object: D): void {
+  #enqueueMatchingOwners(object: D): void {
     for (const owner of listNamespace(this.owners, object.metadata.namespace ?? '')) {
       const selector = this.#relation.selectorOf(owner);
       if (selector !== undefined && matchesLabelSelector(selector, object.metadata.labels)) {

@@ -9,7 +9,7 @@ import type { Pod } from '../../api/types/pod.ts';
 
 /** Formats a table with aligned columns and no borders, like kubectl. */
 export function textTable(head: readonly string[], rows: readonly (readonly unknown[])[]): string {
-  const none = {
+  const noBorders = {
     top: '',
     'top-mid': '',
     'top-left': '',
@@ -28,7 +28,7 @@ export function textTable(head: readonly string[], rows: readonly (readonly unkn
   };
   const table = new Table({
     head: [...head],
-    chars: none,
+    chars: noBorders,
     style: { head: [], border: [], 'padding-left': 0, 'padding-right': 0 },
   });
   table.push(...rows.map((row) => row.map((cell) => String(cell))));

@@ -102,7 +102,7 @@ class Autoscaler {
     const { platform, recorder } = this.#context;
     const { namespace = '' } = object.metadata;
     const { scaleTargetRef, minReplicas: min = 1, maxReplicas: max } = object.spec;
-    const unable = (reason: string, what: string, error: Error): Evaluation => {
+    const unableToScale = (reason: string, what: string, error: Error): Evaluation => {
       recorder.record(object, 'Warning', reason, error.message);
       const message = `the HPA controller was unable to ${what}: ${error.message}`;
       return { conditions: [{ type: 'AbleToScale', status: 'False', reason, message }] };
@@ -113,17 +113,17 @@ class Autoscaler {
       const error = new Error(
         `no matches for kind "${scaleTargetRef.kind}" in group of ${scaleTargetRef.apiVersion}`,
       );
-      return unable('FailedGetScale', "get the target's current scale", error);
+      return unableToScale('FailedGetScale', "get the target's current scale", error);
     }
     let scale: Scale;
     try {
       scale = await target.subresource<Scale>('GET', scaleTargetRef.name, 'scale', { namespace });
     } catch (error) {
       if (!isRequestError(error)) throw error;
-      return unable('FailedGetScale', "get the target's current scale", error);
+      return unableToScale('FailedGetScale', "get the target's current scale", error);
     }
     const conditions = [
-      able('SucceededGetScale', "the HPA controller was able to get the target's current scale"),
+      ableToScale('SucceededGetScale', "the HPA controller was able to get the target's current scale"),
     ];
     const current = scale.spec.replicas ?? 0;
     const nowMillis = platform.clock.monotonicMillis();
@@ -153,13 +153,18 @@ class Autoscaler {
       }
       const { best } = result;
       currentMetrics = result.currentMetrics;
-      const found = `the HPA was able to successfully calculate a replica count from ${best.name}`;
-      conditions.push({ type: 'ScalingActive', status: 'True', reason: 'ValidMetricFound', message: found });
+      const validMetricMessage = `the HPA was able to successfully calculate a replica count from ${best.name}`;
+      conditions.push({
+        type: 'ScalingActive',
+        status: 'True',
+        reason: 'ValidMetricFound',
+        message: validMetricMessage,
+      });
       desired = best.replicas;
       const limited = limitReplicas(limitsOf(object), history, { current, desired, min, max, nowMillis });
       replicas = limited.replicas;
       rescaleReason = replicas > current ? `${best.name} above target` : 'All metrics below target';
-      conditions.push(able(limited.stabilized.reason, limited.stabilized.message));
+      conditions.push(ableToScale(limited.stabilized.reason, limited.stabilized.message));
       const { isLimited, ...reason } = limited.limited;
       conditions.push({ type: 'ScalingLimited', status: isLimited ? 'True' : 'False', ...reason });
     }
@@ -170,7 +175,7 @@ class Autoscaler {
         await target.subresource('PUT', scaleTargetRef.name, 'scale', { namespace, body });
       } catch (error) {
         if (!isRequestError(error)) throw error;
-        const failed = unable('FailedUpdateScale', 'update the target scale', error);
+        const failed = unableToScale('FailedUpdateScale', 'update the target scale', error);
         const { desiredReplicas = 0 } = object.status ?? {};
         return {
           conditions: [...conditions, ...failed.conditions],
@@ -178,7 +183,10 @@ class Autoscaler {
         };
       }
       conditions.push(
-        able('SucceededRescale', `the HPA controller was able to update the target scale to ${replicas}`),
+        ableToScale(
+          'SucceededRescale',
+          `the HPA controller was able to update the target scale to ${replicas}`,
+        ),
       );
       recorder.record(
         object,
@@ -261,6 +269,6 @@ class Autoscaler {
   }
 }
 
-function able(reason: string, message: string): Condition {
+function ableToScale(reason: string, message: string): Condition {
   return { type: 'AbleToScale', status: 'True', reason, message };
 }

@@ -5,7 +5,7 @@ import type { MetricSpec, MetricTarget, ObjectName } from '../../api/types/autos
 import { NoMetricsError, type MetricsApis } from './metrics-apis.ts';
 import {
   replicasForPods,
-  replicasForShare,
+  replicasForAverageValue,
   replicasForValue,
   type PodsMetric,
   type PodsTarget,
@@ -65,10 +65,10 @@ type Source = (
 
 const sources: Readonly<Record<MetricSpec['type'], Source>> = {
   async Resource(apis, { resource }, context) {
-    if (resource === undefined) return unset;
+    if (resource === undefined) return missingSourceMessage;
     const { name, target } = resource;
     const samples = await apis.resource(context.namespace, context.selector, name);
-    const proposal = byPods(samples, name, undefined, target, context);
+    const proposal = proposeFromPods(samples, name, undefined, target, context);
     if (typeof proposal === 'string') return `failed to get ${name} utilization: ${proposal}`;
     const { replicas, current } = proposal;
     return {
@@ -78,20 +78,20 @@ const sources: Readonly<Record<MetricSpec['type'], Source>> = {
     };
   },
   async ContainerResource(apis, { containerResource }, context) {
-    if (containerResource === undefined) return unset;
+    if (containerResource === undefined) return missingSourceMessage;
     const { name, container, target } = containerResource;
     const samples = await apis.resource(context.namespace, context.selector, name, container);
-    const proposal = byPods(samples, name, container, target, context);
+    const proposal = proposeFromPods(samples, name, container, target, context);
     if (typeof proposal === 'string') return `failed to get ${name} usage: ${proposal}`;
     const { replicas, current } = proposal;
     const status = { type: 'ContainerResource', containerResource: { name, container, current } };
     return { replicas, name: resourceText(name, target), status };
   },
   async Pods(apis, { pods }, context) {
-    if (pods === undefined) return unset;
+    if (pods === undefined) return missingSourceMessage;
     const { metric, target } = pods;
     const samples = await apis.pods(context.namespace, context.selector, metric);
-    const proposal = byPods(samples, '', undefined, target, context);
+    const proposal = proposeFromPods(samples, '', undefined, target, context);
     if (typeof proposal === 'string') return proposal;
     const { replicas, current } = proposal;
     return {
@@ -101,28 +101,28 @@ const sources: Readonly<Record<MetricSpec['type'], Source>> = {
     };
   },
   async Object(apis, { object }, context) {
-    if (object === undefined) return unset;
+    if (object === undefined) return missingSourceMessage;
     const { metric, target, describedObject } = object;
     const path = context.pathOf(describedObject);
     if (path === undefined) return `no matches for kind "${describedObject.kind}"`;
-    const proposal = byTotal(await apis.object(path, metric), target, context);
+    const proposal = proposeFromTotal(await apis.object(path, metric), target, context);
     const name = `${describedObject.kind} metric ${metric.name}`;
-    if (proposal === undefined) return unset;
+    if (proposal === undefined) return missingSourceMessage;
     const { replicas, current } = proposal;
     return { replicas, name, status: { type: 'Object', object: { describedObject, metric, current } } };
   },
   async External(apis, { external }, context) {
-    if (external === undefined) return unset;
+    if (external === undefined) return missingSourceMessage;
     const { metric, target } = external;
-    const proposal = byTotal(await apis.external(context.namespace, metric), target, context);
-    if (proposal === undefined) return unset;
+    const proposal = proposeFromTotal(await apis.external(context.namespace, metric), target, context);
+    if (proposal === undefined) return missingSourceMessage;
     const { replicas, current } = proposal;
     const name = `external metric ${metric.name}`;
     return { replicas, name, status: { type: 'External', external: { metric, current } } };
   },
 };
 
-const unset = 'the metric has no source or no target of its type';
+const missingSourceMessage = 'the metric has no source or no target of its type';
 
 interface MetricProposal {
   readonly replicas: number;
@@ -133,16 +133,16 @@ interface MetricProposal {
  * Proposes replicas from per-pod samples, or returns an error message. `resource` is '' for a metric without
  * requests.
  */
-function byPods(
+function proposeFromPods(
   samples: ReadonlyMap<string, Sample>,
   resource: string,
   container: string | undefined,
   target: MetricTarget,
   context: MetricContext,
 ): MetricProposal | string {
-  let wanted: PodsTarget;
-  if (target.averageValue !== undefined) wanted = { averageValue: milli(target.averageValue) };
-  else if (target.averageUtilization === undefined) return unset;
+  let podsTarget: PodsTarget;
+  if (target.averageValue !== undefined) podsTarget = { averageValue: milli(target.averageValue) };
+  else if (target.averageUtilization === undefined) return missingSourceMessage;
   else {
     const requests = new Map<string, number>();
     for (const pod of context.pods) {
@@ -150,9 +150,9 @@ function byPods(
       if (typeof requested === 'string') return requested;
       requests.set(pod.metadata.name, requested);
     }
-    wanted = { averageUtilization: target.averageUtilization, requests };
+    podsTarget = { averageUtilization: target.averageUtilization, requests };
   }
-  const metric: PodsMetric = { samples, isCpu: resource === 'cpu', target: wanted };
+  const metric: PodsMetric = { samples, isCpu: resource === 'cpu', target: podsTarget };
   const proposal = replicasForPods(metric, context);
   if (typeof proposal === 'string') return proposal;
   const { replicas, averageUtilization, averageValue } = proposal;
@@ -163,12 +163,16 @@ function byPods(
   return { replicas, current };
 }
 
-function byTotal(value: number, target: MetricTarget, context: MetricContext): MetricProposal | undefined {
+function proposeFromTotal(
+  value: number,
+  target: MetricTarget,
+  context: MetricContext,
+): MetricProposal | undefined {
   if (target.averageValue !== undefined) {
     const share = Math.ceil(value / Math.max(1, context.statusReplicas));
-    const situation = { ...context, currentReplicas: context.statusReplicas };
+    const scaleState = { ...context, currentReplicas: context.statusReplicas };
     return {
-      replicas: replicasForShare(value, milli(target.averageValue), situation),
+      replicas: replicasForAverageValue(value, milli(target.averageValue), scaleState),
       current: { averageValue: milliText(share) },
     };
   }
@@ -183,10 +187,14 @@ function byTotal(value: number, target: MetricTarget, context: MetricContext): M
  * Sums the requests of the pod's containers and sidecars for a resource. Returns an error message if one has
  * none.
  */
-function requestOf({ spec, metadata }: Pod, resource: string, only: string | undefined): number | string {
+function requestOf(
+  { spec, metadata }: Pod,
+  resource: string,
+  containerName: string | undefined,
+): number | string {
   let sum = 0;
   for (const { name, resources } of [...spec.containers, ...(spec.initContainers ?? []).filter(isSidecar)]) {
-    if (only !== undefined && name !== only) continue;
+    if (containerName !== undefined && name !== containerName) continue;
     const request = resources?.requests?.[resource];
     if (typeof request !== 'string')
       return `missing request for ${resource} in container ${name} of Pod ${metadata.name}`;

@@ -8,12 +8,12 @@ import { isPodReady, readyCondition } from '../../api/pods/state.ts';
  * kube-controller-manager's `--horizontal-pod-autoscaler-cpu-initialization-period`. CPU usage during startup
  * does not reflect load.
  */
-const startMillisMax = 300_000;
+const cpuInitializationPeriodMillis = 300_000;
 /**
  * `--horizontal-pod-autoscaler-initial-readiness-delay`. A pod that has been unready since within this time
  * of its start counts as never ready.
  */
-const firstReadinessMillisMax = 30_000;
+const initialReadinessDelayMillis = 30_000;
 
 /** The fractional deviation from the target that causes no scaling. */
 export interface Tolerances {
@@ -71,20 +71,22 @@ export function replicasForPods(metric: PodsMetric, state: ScaleState): Proposal
   const first = usageOf(values, metric.target);
   if (typeof first === 'string') return first;
   const { ratio, ...usage } = first;
-  const stay = { replicas: currentReplicas, ...usage };
+  const unchanged = { replicas: currentReplicas, ...usage };
   const addsUnready = unready.size > 0 && ratio > 1;
   if (!addsUnready && missing.size === 0)
-    return isWithinTolerance(ratio, tolerances) ? stay : { ...stay, replicas: Math.ceil(ratio * readyCount) };
-  if (ratio < 1) for (const name of missing) values.set(name, fullUse(name, metric.target));
+    return isWithinTolerance(ratio, tolerances)
+      ? unchanged
+      : { ...unchanged, replicas: Math.ceil(ratio * readyCount) };
+  if (ratio < 1) for (const name of missing) values.set(name, fullUsage(name, metric.target));
   if (ratio > 1) for (const name of missing) values.set(name, 0);
   if (addsUnready) for (const name of unready) values.set(name, 0);
   const second = usageOf(values, metric.target);
   if (typeof second === 'string') return second;
   const reverses = (ratio < 1 && second.ratio > 1) || (ratio > 1 && second.ratio < 1);
-  if (reverses || isWithinTolerance(second.ratio, tolerances)) return stay;
+  if (reverses || isWithinTolerance(second.ratio, tolerances)) return unchanged;
   const replicas = Math.ceil(second.ratio * values.size);
   const isInconsistent = second.ratio < 1 ? replicas > currentReplicas : replicas < currentReplicas;
-  return isInconsistent ? stay : { ...stay, replicas };
+  return isInconsistent ? unchanged : { ...unchanged, replicas };
 }
 
 /** Proposes replicas from a total value, where `target` applies to all currently ready pods together. */
@@ -101,7 +103,7 @@ export function replicasForValue(
 }
 
 /** Proposes replicas from a total value, where `target` applies to each pod. */
-export function replicasForShare(
+export function replicasForAverageValue(
   value: number,
   target: number,
   { currentReplicas, tolerances }: Pick<ScaleState, 'currentReplicas' | 'tolerances'>,
@@ -132,7 +134,7 @@ function usageOf(
   return { averageValue, averageUtilization, ratio: averageUtilization / target.averageUtilization };
 }
 
-function fullUse(name: string, target: PodsTarget): number {
+function fullUsage(name: string, target: PodsTarget): number {
   if ('averageValue' in target) return target.averageValue;
   return ((target.requests.get(name) ?? 0) * Math.max(100, target.averageUtilization)) / 100;
 }
@@ -172,6 +174,7 @@ function isStarting(pod: Pod, { atMillis, windowMillis }: Sample, nowMillis: num
   if (ready === undefined || startedMillis === undefined) return true;
   const changedMillis = parseTime(ready.lastTransitionTime ?? '') ?? 0;
   const isUnready = ready.status === 'False';
-  if (nowMillis < startedMillis + startMillisMax) return isUnready || atMillis < changedMillis + windowMillis;
-  return isUnready && changedMillis < startedMillis + firstReadinessMillisMax;
+  if (nowMillis < startedMillis + cpuInitializationPeriodMillis)
+    return isUnready || atMillis < changedMillis + windowMillis;
+  return isUnready && changedMillis < startedMillis + initialReadinessDelayMillis;
 }

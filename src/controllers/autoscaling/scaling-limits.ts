@@ -63,51 +63,55 @@ export function limitReplicas(
       .map((each) => each.replicas);
   const lowest = Math.min(desired, ...within(up.stabilizationWindowSeconds));
   const highest = Math.max(desired, ...within(down.stabilizationWindowSeconds));
-  const wanted = current < lowest ? lowest : current > highest ? highest : current;
+  const recommended = current < lowest ? lowest : current > highest ? highest : current;
   const stabilized =
-    wanted === desired
+    recommended === desired
       ? { reason: 'ReadyForNewScale', message: 'recommended size matches current size' }
       : desired > current
-        ? stabilizedBy('ScaleUpStabilized', 'lower', 'lowest')
-        : stabilizedBy('ScaleDownStabilized', 'higher', 'highest');
+        ? stabilizationReason('ScaleUpStabilized', 'lower', 'lowest')
+        : stabilizationReason('ScaleDownStabilized', 'higher', 'highest');
   const changed = (sign: 1 | -1, periodSeconds: number): number =>
     changes
       .filter(({ by, atMillis }) => by * sign > 0 && atMillis > nowMillis - periodSeconds * 1000)
       .reduce((sum, { by }) => sum + by, 0);
   /** The replica count at the start of the policy's period. */
-  const before = ({ periodSeconds }: ScalingPolicy): number =>
+  const replicasAtPeriodStart = ({ periodSeconds }: ScalingPolicy): number =>
     current - changed(1, periodSeconds) - changed(-1, periodSeconds);
-  if (wanted > current) {
+  if (recommended > current) {
     const proposals = up.policies.map((policy) =>
       policy.type === 'Pods'
-        ? before(policy) + policy.value
-        : Math.ceil(before(policy) * (1 + policy.value / 100)),
+        ? replicasAtPeriodStart(policy) + policy.value
+        : Math.ceil(replicasAtPeriodStart(policy) * (1 + policy.value / 100)),
     );
     const fastest = up.selectPolicy === 'Min' ? Math.min(...proposals) : Math.max(...proposals);
     const limit = up.selectPolicy === 'Disabled' ? current : Math.max(current, fastest);
-    if (wanted > Math.min(max, limit)) {
+    if (recommended > Math.min(max, limit)) {
       const limited =
-        max > limit ? tooFast('ScaleUpLimit', 'increasing') : beyond('TooManyReplicas', 'more', 'maximum');
+        max > limit
+          ? rateLimitReason('ScaleUpLimit', 'increasing')
+          : boundReason('TooManyReplicas', 'more', 'maximum');
       return { replicas: Math.min(max, limit), stabilized, limited: { ...limited, isLimited: true } };
     }
   }
-  if (wanted < current) {
+  if (recommended < current) {
     const proposals = down.policies.map((policy) =>
       policy.type === 'Pods'
-        ? before(policy) - policy.value
-        : Math.trunc(before(policy) * (1 - policy.value / 100)),
+        ? replicasAtPeriodStart(policy) - policy.value
+        : Math.trunc(replicasAtPeriodStart(policy) * (1 - policy.value / 100)),
     );
     const fastest = down.selectPolicy === 'Min' ? Math.max(...proposals) : Math.min(...proposals);
     const limit = down.selectPolicy === 'Disabled' ? current : Math.min(current, fastest);
-    if (wanted < Math.max(min, limit)) {
+    if (recommended < Math.max(min, limit)) {
       const limited =
-        min < limit ? tooFast('ScaleDownLimit', 'decreasing') : beyond('TooFewReplicas', 'less', 'minimum');
+        min < limit
+          ? rateLimitReason('ScaleDownLimit', 'decreasing')
+          : boundReason('TooFewReplicas', 'less', 'minimum');
       return { replicas: Math.max(min, limit), stabilized, limited: { ...limited, isLimited: true } };
     }
   }
   const message = 'the desired count is within the acceptable range';
   return {
-    replicas: wanted,
+    replicas: recommended,
     stabilized,
     limited: { reason: 'DesiredWithinRange', message, isLimited: false },
   };
@@ -143,15 +147,15 @@ export function updateHistory(
   };
 }
 
-function stabilizedBy(reason: string, compared: string, taken: string): Reason {
-  const message = `recent recommendations were ${compared} than current one, applying the ${taken} recent recommendation`;
+function stabilizationReason(reason: string, compared: string, applied: string): Reason {
+  const message = `recent recommendations were ${compared} than current one, applying the ${applied} recent recommendation`;
   return { reason, message };
 }
 
-function tooFast(reason: string, how: string): Reason {
-  return { reason, message: `the desired replica count is ${how} faster than the maximum scale rate` };
+function rateLimitReason(reason: string, direction: string): Reason {
+  return { reason, message: `the desired replica count is ${direction} faster than the maximum scale rate` };
 }
 
-function beyond(reason: string, compared: string, bound: string): Reason {
+function boundReason(reason: string, compared: string, bound: string): Reason {
   return { reason, message: `the desired replica count is ${compared} than the ${bound} replica count` };
 }

@@ -43,13 +43,13 @@ export const certificateApproving: Controller = reconcilingController(
       const options = approvalOptions(request);
       for (const { right, what } of options) {
         if (!(await mayCreate(client, request, right))) continue;
-        const taken =
-          protectsNodeNames && right === 'nodeclient' ? await findTakenName(client, request) : undefined;
-        if (taken === undefined) return approve(client, request, what);
+        const nameInUse =
+          protectsNodeNames && right === 'nodeclient' ? await findNodeNameInUse(client, request) : undefined;
+        if (nameInUse === undefined) return approve(client, request, what);
         return decide(client, request, {
           type: 'Denied',
           reason: 'NodeNameTaken',
-          message: nodeNameTakenMessage(taken),
+          message: nodeNameTakenMessage(nameInUse),
         });
       }
       if (options.length > 0) queue.addAfter(key, recheckMillis);
@@ -85,7 +85,7 @@ function approvalOptions({
  * Returns the requested node name if another host already uses it. A Node that an administrator created in
  * advance does not count as in use.
  */
-async function findTakenName(
+async function findNodeNameInUse(
   client: ApiClient,
   { spec }: CertificateSigningRequest,
 ): Promise<string | undefined> {

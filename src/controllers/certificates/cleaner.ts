@@ -22,9 +22,9 @@ export const certificateCleaner: Controller = reconcilingController(
     return async (key) => {
       const request = requests.get(key);
       if (request === undefined) return;
-      const leftMillis = deletionTimeOf(request) - platform.clock.wallMillis();
-      if (leftMillis > 0) {
-        if (Number.isFinite(leftMillis)) queue.addAfter(key, leftMillis);
+      const remainingMillis = deletionTimeOf(request) - platform.clock.wallMillis();
+      if (remainingMillis > 0) {
+        if (Number.isFinite(remainingMillis)) queue.addAfter(key, remainingMillis);
         return;
       }
       const { name, uid } = request.metadata;
@@ -50,7 +50,7 @@ export function deletionTimeOf(request: CertificateSigningRequest): number {
     const at = parseTime(conditionOf(request, type)?.lastUpdateTime ?? '');
     return at === undefined ? Infinity : at + completedMillisMax;
   };
-  const ends = [after('Denied'), after('Failed')];
-  if (certificate !== undefined) ends.push(after('Approved'), expiryMillis(certificate) ?? Infinity);
-  return Math.min(...ends);
+  const deadlines = [after('Denied'), after('Failed')];
+  if (certificate !== undefined) deadlines.push(after('Approved'), expiryMillis(certificate) ?? Infinity);
+  return Math.min(...deadlines);
 }

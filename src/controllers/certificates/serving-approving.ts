@@ -33,7 +33,7 @@ export const servingApproving: Controller = reconcilingController(
       // Do not approve a request that the signer would reject.
       if (requested === undefined || signerRules.get(signerName)?.(requested, new Set(usages)) !== undefined)
         return;
-      const problem = servingProblem(requested, username, knownNodes.lister.list());
+      const problem = validateServingRequest(requested, username, knownNodes.lister.list());
       if (problem === undefined) await approve(client, request, 'kubelet serving');
       else logger.warn('serving certificate request needs manual approval', { request: key, problem });
     };
@@ -42,7 +42,7 @@ export const servingApproving: Controller = reconcilingController(
 );
 
 /** Returns why `username` must not get the requested serving certificate, or undefined if it may. */
-export function servingProblem(
+export function validateServingRequest(
   requested: RequestedCertificate,
   username: string | undefined,
   knownNodes: readonly Node[],
@@ -57,8 +57,8 @@ export function servingProblem(
   const routable = new Set(ipAddresses.filter((address) => !address.startsWith('127.')));
   for (const { metadata, status } of knownNodes) {
     if (metadata.name === nodeName) continue;
-    const taken = (status?.addresses ?? []).find(({ address }) => routable.has(address));
-    if (taken !== undefined) return `${taken.address} is the address of ${metadata.name}`;
+    const conflicting = (status?.addresses ?? []).find(({ address }) => routable.has(address));
+    if (conflicting !== undefined) return `${conflicting.address} is the address of ${metadata.name}`;
   }
   return undefined;
 }

@@ -18,7 +18,7 @@ export const kubeletClientRule: SignerRule = (requested, usages) => {
   if (requested.ipAddresses.length > 0) return 'IP subjectAltNames are not allowed';
   if (requested.uris.length > 0) return noUris;
   if (!requested.commonName.startsWith(nodePrefix)) return notANode;
-  return usagesProblem(usages, 'client auth');
+  return validateUsages(usages, 'client auth');
 };
 
 /** Accepts a kubelet serving certificate. The approver must verify that the node owns the requested names. */
@@ -29,7 +29,7 @@ const kubeletServingRule: SignerRule = (requested, usages) => {
   if (requested.emailAddresses.length > 0) return noEmails;
   if (requested.uris.length > 0) return noUris;
   return (
-    usagesProblem(usages, 'server auth') ??
+    validateUsages(usages, 'server auth') ??
     (requested.commonName.startsWith(nodePrefix) ? undefined : notANode)
   );
 };
@@ -44,7 +44,7 @@ export const proxyClientRule: SignerRule = (requested, usages) => {
   if (organizations.length > 0) return 'subject organizations are not allowed';
   if ([dnsNames, emailAddresses, ipAddresses, uris].some((names) => names.length > 0))
     return 'subjectAltNames are not allowed';
-  return usagesProblem(usages, 'client auth');
+  return validateUsages(usages, 'client auth');
 };
 
 /** Accepts any client certificate. The API server's admission prevents requests for system:masters. */
@@ -79,10 +79,10 @@ function isInNodesGroup({ organizations }: RequestedCertificate): boolean {
  * Validates the key usages. `key encipherment` is optional: it applies only to RSA keys, and newer kubelets
  * omit it.
  */
-function usagesProblem(usages: ReadonlySet<string>, purpose: string): string | undefined {
+function validateUsages(usages: ReadonlySet<string>, purpose: string): string | undefined {
   const needed = ['digital signature', purpose];
   const allowed = ['digital signature', 'key encipherment', purpose];
-  const fits =
+  const isValid =
     needed.every((usage) => usages.has(usage)) && [...usages].every((usage) => allowed.includes(usage));
-  return fits ? undefined : `usages did not match [${allowed.toSorted().join(' ')}]`;
+  return isValid ? undefined : `usages did not match [${allowed.toSorted().join(' ')}]`;
 }

@@ -39,8 +39,8 @@ class GarbageCollector {
     this.#context = context;
     this.#queue = new WorkQueue(context.platform.clock);
     context.served.addHandler({
-      changed: (before, object) => this.#changed(before, object),
-      gone: (object) => this.#gone(object),
+      changed: (before, object) => this.#onChange(before, object),
+      gone: (object) => this.#onDelete(object),
       lost: (object) => this.#owned.changed(object, undefined),
     });
   }
@@ -50,31 +50,31 @@ class GarbageCollector {
     await runWorkers(this.#queue, workers, (key) => this.#reconcile(key), this.#context, signal);
   }
 
-  #changed(before: ApiObject | undefined, object: ApiObject): void {
+  #onChange(before: ApiObject | undefined, object: ApiObject): void {
     this.#owned.changed(before, object);
     if (before !== undefined && !equalJson(before.metadata.ownerReferences, object.metadata.ownerReferences))
-      this.#addWaitingOwners(before);
+      this.#enqueueWaitingOwners(before);
     const { ownerReferences = [], deletionTimestamp } = object.metadata;
-    if (ownerReferences.length > 0 || deletionTimestamp !== undefined) this.#add(object);
+    if (ownerReferences.length > 0 || deletionTimestamp !== undefined) this.#enqueue(object);
     // Foreground deletion has started, so the dependents must be deleted first.
     if (waitsForDependents(object) && !(before !== undefined && waitsForDependents(before)))
-      for (const dependent of this.#owned.of(object)) this.#add(dependent);
+      for (const dependent of this.#owned.of(object)) this.#enqueue(dependent);
   }
 
-  #gone(object: ApiObject): void {
+  #onDelete(object: ApiObject): void {
     this.#owned.changed(object, undefined);
-    for (const dependent of this.#owned.of(object)) this.#add(dependent);
-    this.#addWaitingOwners(object);
+    for (const dependent of this.#owned.of(object)) this.#enqueue(dependent);
+    this.#enqueueWaitingOwners(object);
   }
 
-  #addWaitingOwners({ metadata: { namespace, ownerReferences = [] } }: ApiObject): void {
+  #enqueueWaitingOwners({ metadata: { namespace, ownerReferences = [] } }: ApiObject): void {
     for (const reference of ownerReferences) {
       const owner = this.#cached(reference, namespace);
-      if (owner !== undefined && waitsForDependents(owner)) this.#add(owner);
+      if (owner !== undefined && waitsForDependents(owner)) this.#enqueue(owner);
     }
   }
 
-  #add(object: ApiObject): void {
+  #enqueue(object: ApiObject): void {
     this.#queue.add(`${kindNameOf(object)} ${keyOf(object)}`);
   }
 
@@ -123,23 +123,24 @@ class GarbageCollector {
     if (decision.action === 'keep') return;
     const { name, uid, resourceVersion, finalizers = [] } = owner.metadata;
     if (decision.action === 'wait') {
-      for (const dependent of decision.dependants) if (!waitsForDependents(dependent)) this.#add(dependent);
+      for (const dependent of decision.dependents)
+        if (!waitsForDependents(dependent)) this.#enqueue(dependent);
       return;
     }
     if (decision.action === 'orphan') {
-      await forEachParallel(decision.dependants, async (dependent) => {
+      await forEachParallel(decision.dependents, async (dependent) => {
         const { ownerReferences = [] } = dependent.metadata;
-        const left = ownerReferences.filter((reference) => reference.uid !== uid);
+        const remaining = ownerReferences.filter((reference) => reference.uid !== uid);
         try {
-          await this.#setOwners(dependent, left);
+          await this.#setOwners(dependent, remaining);
         } catch (error) {
           if (!isApiError(error, 'NotFound')) throw error;
         }
       });
     }
-    const served = decision.action === 'orphan' ? 'orphan' : 'foregroundDeletion';
+    const finalizer = decision.action === 'orphan' ? 'orphan' : 'foregroundDeletion';
     const patch = {
-      metadata: { uid, resourceVersion, finalizers: finalizers.filter((each) => each !== served) },
+      metadata: { uid, resourceVersion, finalizers: finalizers.filter((each) => each !== finalizer) },
     };
     await this.#resourceOf(owner)?.patch(name, patch, { type: 'merge', ...namespaceOption(owner) });
   }

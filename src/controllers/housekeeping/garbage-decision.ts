@@ -23,19 +23,19 @@ export type DependentDecision =
 export function decideDependent(
   object: ApiObject,
   states: readonly OwnerState[],
-  dependants: readonly ApiObject[],
+  dependents: readonly ApiObject[],
 ): DependentDecision {
   const { deletionTimestamp, ownerReferences = [], finalizers = [] } = object.metadata;
   if (deletionTimestamp !== undefined) return { action: 'keep' };
-  const left = ownerReferences.filter((_owner, i) => states[i] === 'present' || states[i] === 'unknown');
-  if (left.length === ownerReferences.length) return { action: 'keep' };
-  if (left.length > 0) return { action: 'setOwners', ownerReferences: left };
-  if (states.includes('waiting') && dependants.length > 0) {
+  const remaining = ownerReferences.filter((_owner, i) => states[i] === 'present' || states[i] === 'unknown');
+  if (remaining.length === ownerReferences.length) return { action: 'keep' };
+  if (remaining.length > 0) return { action: 'setOwners', ownerReferences: remaining };
+  if (states.includes('waiting') && dependents.length > 0) {
     const blocks = ownerReferences.some(({ blockOwnerDeletion }) => blockOwnerDeletion === true);
     return {
       action: 'delete',
       policy: 'Foreground',
-      unblocks: blocks && dependants.some(waitsForDependents),
+      unblocks: blocks && dependents.some(waitsForDependents),
     };
   }
   const policy = finalizers.includes('orphan')
@@ -49,26 +49,26 @@ export function decideDependent(
 export type OwnerDecision =
   | { readonly action: 'keep' }
   /** Remove the owner reference from these dependents, and then the finalizer. */
-  | { readonly action: 'orphan'; readonly dependants: readonly ApiObject[] }
+  | { readonly action: 'orphan'; readonly dependents: readonly ApiObject[] }
   /** Wait until these dependents are deleted. */
-  | { readonly action: 'wait'; readonly dependants: readonly ApiObject[] }
+  | { readonly action: 'wait'; readonly dependents: readonly ApiObject[] }
   | { readonly action: 'release' };
 
 /**
  * Decides how to process the finalizers of a terminating owner (metav1.FinalizerOrphanDependents and
  * FinalizerDeleteDependents).
  */
-export function decideOwner(owner: ApiObject, dependants: readonly ApiObject[]): OwnerDecision {
+export function decideOwner(owner: ApiObject, dependents: readonly ApiObject[]): OwnerDecision {
   const { deletionTimestamp, finalizers = [], uid } = owner.metadata;
   if (deletionTimestamp === undefined) return { action: 'keep' };
-  if (finalizers.includes('orphan')) return { action: 'orphan', dependants };
+  if (finalizers.includes('orphan')) return { action: 'orphan', dependents };
   if (!finalizers.includes('foregroundDeletion')) return { action: 'keep' };
-  const blocking = dependants.filter(({ metadata }) =>
+  const blocking = dependents.filter(({ metadata }) =>
     metadata.ownerReferences?.some(
       (reference) => reference.uid === uid && reference.blockOwnerDeletion === true,
     ),
   );
-  return blocking.length === 0 ? { action: 'release' } : { action: 'wait', dependants: blocking };
+  return blocking.length === 0 ? { action: 'release' } : { action: 'wait', dependents: blocking };
 }
 
 export function waitsForDependents({ metadata }: ApiObject): boolean {

@@ -8,7 +8,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { keyOf } from '../../client/informer.ts';
 import { listNamespace } from '../../client/object-store.ts';
 import { secrets, serviceAccounts } from '../../client/resources.ts';
-import { asManager, type Controller } from '../controller.ts';
+import { managerAccount, type Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
 
@@ -49,7 +49,7 @@ export const serviceAccountToken: Controller = reconcilingController(
         .update({ ...secret, metadata: { ...secret.metadata, annotations }, data });
     };
   },
-  asManager,
+  managerAccount,
 );
 
 /** Gets the Secret's account from the server and checks its uid (M3 in controller-manager.ts). */

@@ -72,7 +72,7 @@ class DaemonSetReconciler {
     const set = this.#pods.owners.get(key);
     if (set === undefined || set.metadata.deletionTimestamp !== undefined) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
-    const isSettled = this.#pods.isSettled(key);
+    const isSettled = this.#pods.expectationsSatisfied(key);
     const templates = await this.#history.sync(set);
     const hash =
       templates.update.metadata.labels?.[revisionLabel] ??

@@ -82,7 +82,7 @@ class JobReconciler {
     const job = this.#pods.owners.get(key);
     if (job === undefined || (job.spec.managedBy ?? ownName) !== ownName) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
-    const isSettled = this.#pods.isSettled(key);
+    const isSettled = this.#pods.expectationsSatisfied(key);
     const pods = await this.#pods.claim(job);
     if (isJobFinished(job) || job.metadata.deletionTimestamp !== undefined)
       return this.#removeFinalizers(pods.filter(isTracked));

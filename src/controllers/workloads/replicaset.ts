@@ -90,7 +90,7 @@ class ReplicasReconciler<O extends ReplicaOwner> {
     const owner = this.#pods.owners.get(key);
     if (owner === undefined) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
-    const mayScale = this.#pods.isSettled(key);
+    const mayScale = this.#pods.expectationsSatisfied(key);
     const pods = await this.#pods.claim(owner, isPodActive);
     const nowMillis = this.#clock.wallMillis();
     const failed = mayScale ? await this.#scale(owner, scale(owner, pods, nowMillis)) : undefined;

@@ -68,7 +68,7 @@ class StatefulSetReconciler {
     const set = this.#pods.owners.get(key);
     if (set === undefined || set.metadata.deletionTimestamp !== undefined) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
-    const isSettled = this.#pods.isSettled(key);
+    const isSettled = this.#pods.expectationsSatisfied(key);
     const templates = await this.#history.sync(set);
     const pods = await this.#pods.claim(set, (pod) => ordinalOf(set, pod) !== undefined);
     const nowMillis = this.#context.platform.clock.wallMillis();

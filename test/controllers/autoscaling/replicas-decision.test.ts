@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import {
   replicasForPods,
-  replicasForShare,
+  replicasForAverageValue,
   replicasForValue,
   type PodsTarget,
   type Sample,
@@ -85,6 +85,6 @@ it('a total value scales by ready pods, and an average value by the per-pod targ
   expect(replicasForValue(30_000, 10_000, situation)).toBe(6);
   expect(replicasForValue(10_500, 10_000, situation)).toBe(3);
   expect(replicasForValue(30_000, 10_000, { ...situation, currentReplicas: 0 })).toBe(3);
-  expect(replicasForShare(70_000, 10_000, situation)).toBe(7);
-  expect(replicasForShare(31_000, 10_000, situation)).toBe(3);
+  expect(replicasForAverageValue(70_000, 10_000, situation)).toBe(7);
+  expect(replicasForAverageValue(31_000, 10_000, situation)).toBe(3);
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import type { Node } from '../../../src/api/types/node.ts';
-import { servingProblem } from '../../../src/controllers/certificates/serving-approving.ts';
+import { validateServingRequest } from '../../../src/controllers/certificates/serving-approving.ts';
 
 const requested = {
   commonName: 'system:node:n1',
@@ -35,7 +35,7 @@ it.each([
     /a name of the API server/,
   ],
 ])("approves only a node's own name and addresses", (request, username, nodes, problem) => {
-  const found = servingProblem(request, username, nodes);
+  const found = validateServingRequest(request, username, nodes);
   if (problem === undefined) expect(found).toBeUndefined();
   else expect(found).toMatch(problem);
 });
