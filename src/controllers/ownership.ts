@@ -26,8 +26,8 @@ export function selectsLabels(
   selector: Readonly<Record<string, string>> | undefined,
   labels: Readonly<Record<string, string>> | undefined,
 ): boolean {
-  const wanted = Object.entries(selector ?? {});
-  return wanted.length > 0 && wanted.every(([key, value]) => labels?.[key] === value);
+  const requirements = Object.entries(selector ?? {});
+  return requirements.length > 0 && requirements.every(([key, value]) => labels?.[key] === value);
 }
 
 /** Objects classified by their relation to an owner (controller_ref_manager.go: ClaimObject). */
@@ -54,10 +54,10 @@ export function claimsOf<D extends ApiObject>(
   const isTerminating = owner.metadata.deletionTimestamp !== undefined;
   for (const object of objects) {
     const controller = controllerOf(object);
-    const isOurs = controller?.uid === owner.metadata.uid;
-    if (controller !== undefined && !isOurs) continue;
+    const isControlled = controller?.uid === owner.metadata.uid;
+    if (controller !== undefined && !isControlled) continue;
     const matches = selector !== undefined && matchesLabelSelector(selector, object.metadata.labels);
-    if (isOurs) {
+    if (isControlled) {
       if (matches) owned.push(object);
       else if (!isTerminating) release.push(object);
     } else if (matches && !isTerminating && object.metadata.deletionTimestamp === undefined) {

@@ -18,7 +18,7 @@ import { isRequestError } from './request-error.ts';
 export function podFromTemplate(
   owner: ApiObject,
   { metadata = {}, spec }: PodTemplateSpec,
-  more: Partial<ObjectMeta> = { generateName: `${owner.metadata.name}-` },
+  overrides: Partial<ObjectMeta> = { generateName: `${owner.metadata.name}-` },
 ): NewObject<Pod> {
   const { labels, annotations, finalizers } = metadata;
   return {
@@ -29,7 +29,7 @@ export function podFromTemplate(
       ...(labels === undefined ? {} : { labels }),
       ...(annotations === undefined ? {} : { annotations }),
       ...(finalizers === undefined ? {} : { finalizers }),
-      ...more,
+      ...overrides,
       ownerReferences: [controllerReference(owner)],
     },
     spec,
@@ -54,13 +54,13 @@ export class PodControl {
    *
    * @throws the first error, after its whole batch has finished
    */
-  async create(owner: ApiObject, wanted: readonly NewObject<Pod>[]): Promise<void> {
+  async create(owner: ApiObject, newPods: readonly NewObject<Pod>[]): Promise<void> {
     const key = keyOf(owner);
-    this.#expectations.expectCreations(key, wanted.length);
+    this.#expectations.expectCreations(key, newPods.length);
     let next = 0;
-    for (let size = 1; next < wanted.length; size *= 2) {
+    for (let size = 1; next < newPods.length; size *= 2) {
       const failures: unknown[] = [];
-      const batch = wanted.slice(next, next + size);
+      const batch = newPods.slice(next, next + size);
       next += batch.length;
       await Promise.all(
         batch.map(async (pod) => {
@@ -74,7 +74,7 @@ export class PodControl {
         }),
       );
       if (failures.length === 0) continue;
-      for (let skipped = next; skipped < wanted.length; skipped++) this.#expectations.creationObserved(key);
+      for (let skipped = next; skipped < newPods.length; skipped++) this.#expectations.creationObserved(key);
       const cause = failures[0];
       if (isNamespaceTerminating(cause)) return;
       if (isRequestError(cause)) {

@@ -41,7 +41,7 @@ class GarbageCollector {
     context.served.addHandler({
       changed: (before, object) => this.#onChange(before, object),
       gone: (object) => this.#onDelete(object),
-      lost: (object) => this.#owned.changed(object, undefined),
+      lost: (object) => this.#owned.update(object, undefined),
     });
   }
 
@@ -51,7 +51,7 @@ class GarbageCollector {
   }
 
   #onChange(before: ApiObject | undefined, object: ApiObject): void {
-    this.#owned.changed(before, object);
+    this.#owned.update(before, object);
     if (before !== undefined && !equalJson(before.metadata.ownerReferences, object.metadata.ownerReferences))
       this.#enqueueWaitingOwners(before);
     const { ownerReferences = [], deletionTimestamp } = object.metadata;
@@ -62,7 +62,7 @@ class GarbageCollector {
   }
 
   #onDelete(object: ApiObject): void {
-    this.#owned.changed(object, undefined);
+    this.#owned.update(object, undefined);
     for (const dependent of this.#owned.of(object)) this.#enqueue(dependent);
     this.#enqueueWaitingOwners(object);
   }

@@ -9,7 +9,7 @@ export interface RemainingObject {
 
 /** Everything that blocks the deletion of a namespace. */
 export interface DeletionBlockers {
-  readonly remnants: readonly RemainingObject[];
+  readonly remaining: readonly RemainingObject[];
   /** Each `group/version` whose server is unavailable, so that its content is unknown. */
   readonly stale: readonly string[];
   /** Errors from deleting resources. */
@@ -19,9 +19,9 @@ export interface DeletionBlockers {
 type ReasonAndMessage = readonly [reason: string, message: string];
 
 /** Returns the five conditions of a terminating namespace, with kube-controller-manager's order and text. */
-export function namespaceConditions({ remnants, stale, failures }: DeletionBlockers): readonly Condition[] {
-  const resources = remnants.map(({ resource }) => resource);
-  const finalizers = remnants.flatMap((remnant) => remnant.finalizers);
+export function namespaceConditions({ remaining, stale, failures }: DeletionBlockers): readonly Condition[] {
+  const resources = remaining.map(({ resource }) => resource);
+  const finalizers = remaining.flatMap((object) => object.finalizers);
   const staleText = stale
     .map((groupVersion) => `${groupVersion}: stale GroupVersion discovery: ${groupVersion}`)
     .join(', ');
@@ -52,7 +52,7 @@ export function namespaceConditions({ remnants, stale, failures }: DeletionBlock
       ['ContentRemoved', 'All content successfully removed'],
       resources.length > 0 && [
         'SomeResourcesRemain',
-        `Some resources are remaining: ${counted(resources, 'has')}`,
+        `Some resources are remaining: ${formatCounts(resources, 'has')}`,
       ],
     ),
     condition(
@@ -60,7 +60,7 @@ export function namespaceConditions({ remnants, stale, failures }: DeletionBlock
       ['ContentHasNoFinalizers', 'All content-preserving finalizers finished'],
       finalizers.length > 0 && [
         'SomeFinalizersRemain',
-        `Some content in the namespace has finalizers remaining: ${counted(finalizers, 'in')}`,
+        `Some content in the namespace has finalizers remaining: ${formatCounts(finalizers, 'in')}`,
       ],
     ),
   ];
@@ -71,8 +71,8 @@ function condition(type: string, healthy: ReasonAndMessage, problem: ReasonAndMe
   return { type, status: problem === false ? 'False' : 'True', reason, message };
 }
 
-function counted(names: readonly string[], link: string): string {
+function formatCounts(names: readonly string[], verb: string): string {
   const counts = new Map<string, number>();
   for (const name of names.toSorted()) counts.set(name, (counts.get(name) ?? 0) + 1);
-  return [...counts].map(([name, count]) => `${name} ${link} ${count} resource instances`).join(', ');
+  return [...counts].map(([name, count]) => `${name} ${verb} ${count} resource instances`).join(', ');
 }

@@ -33,8 +33,8 @@ export const namespace: Controller = reconcilingController(
       if (!(target.spec?.finalizers ?? []).includes(finalizer)) return;
       const blockers = await deleteContent(context, key);
       const isBlocked = blockers.stale.length + blockers.failures.length > 0;
-      if (blockers.remnants.length === 0 && !isBlocked) return await finalize(context, target);
-      await report(context, target, blockers);
+      if (blockers.remaining.length === 0 && !isBlocked) return await finalize(context, target);
+      await updateConditions(context, target, blockers);
       queue.addAfter(key, isBlocked ? blockedMillis : remainingMillis);
     };
   },
@@ -42,11 +42,11 @@ export const namespace: Controller = reconcilingController(
 
 /** Deletes the namespace's content, listing it from the server instead of a cache. */
 async function deleteContent(context: ControllerContext, name: string): Promise<DeletionBlockers> {
-  let remnants: readonly RemainingObject[] = [];
+  let remaining: readonly RemainingObject[] = [];
   const failures: string[] = [];
   const deleteResource = async (ref: ResourceRef<ApiObject>): Promise<void> => {
     try {
-      remnants = remnants.concat(await deleteAll(context, ref, name));
+      remaining = remaining.concat(await deleteAll(context, ref, name));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       failures.push(error.message);
@@ -54,13 +54,13 @@ async function deleteContent(context: ControllerContext, name: string): Promise<
   };
   // Delete the pods first, so that none outlives the NetworkPolicy that confines it (KEP-5080).
   await deleteResource(pods);
-  if (remnants.length + failures.length > 0) return { remnants, failures, stale: [] };
+  if (remaining.length + failures.length > 0) return { remaining, failures, stale: [] };
   const { served, stale } = await discoverResources(context.client);
   for (const ref of served) {
     if (ref.namespaced && ref.verbs.includes('list') && ref.verbs.includes('delete'))
       await deleteResource(ref);
   }
-  return { remnants, failures, stale };
+  return { remaining, failures, stale };
 }
 
 async function deleteAll(
@@ -86,7 +86,7 @@ async function deleteAll(
 }
 
 /** Writes conditions that explain why the namespace is still Terminating. */
-async function report(
+async function updateConditions(
   { client, platform }: ControllerContext,
   target: Namespace,
   blockers: DeletionBlockers,
@@ -95,7 +95,7 @@ async function report(
   await writeStatus(client.resource(namespaces), target, (current) => {
     const before = mapOf(current.status);
     const status = namespaceConditions(blockers).reduce(
-      (sofar, each) => withCondition(sofar, each, now),
+      (accumulated, each) => withCondition(accumulated, each, now),
       before,
     );
     return status === before ? undefined : { ...current, status };

@@ -5,7 +5,7 @@ export class OwnedObjects {
   readonly #byOwner = new Map<string, Map<string, ApiObject>>();
 
   /** Updates the index. `before` is undefined for a new object, and `after` for a deleted one. */
-  changed(before: ApiObject | undefined, after: ApiObject | undefined): void {
+  update(before: ApiObject | undefined, after: ApiObject | undefined): void {
     for (const { uid } of before?.metadata.ownerReferences ?? []) {
       const owned = this.#byOwner.get(uid);
       owned?.delete(before!.metadata.uid);

@@ -29,7 +29,7 @@ export type CollectionReason =
  */
 export function podsToCollect(state: PodCollectionState): readonly { pod: Pod; reason: CollectionReason }[] {
   const collected: { pod: Pod; reason: CollectionReason }[] = [];
-  const ended: Pod[] = [];
+  const terminated: Pod[] = [];
   for (const pod of state.pods) {
     const { nodeName } = pod.spec;
     if (nodeName !== undefined && state.missingNodes.has(nodeName))
@@ -39,21 +39,21 @@ export function podsToCollect(state: PodCollectionState): readonly { pod: Pod; r
     else if (isPodTerminating(pod) && isOutOfService(state.nodes.get(nodeName ?? '')))
       collected.push({ pod, reason: 'NodeOutOfService' });
     else if (state.givenUp.has(pod.metadata.uid)) collected.push({ pod, reason: 'NodeUnreachable' });
-    else if (isPodTerminal(pod) && !isPodTerminating(pod)) ended.push(pod);
+    else if (isPodTerminal(pod) && !isPodTerminating(pod)) terminated.push(pod);
   }
-  const oldestFirst = ended.toSorted(
+  const oldestFirst = terminated.toSorted(
     (a, b) =>
       compareStrings(a.metadata.creationTimestamp, b.metadata.creationTimestamp) ||
       compareStrings(a.metadata.uid, b.metadata.uid),
   );
-  for (const pod of oldestFirst.slice(0, Math.max(0, ended.length - terminatedPodsMax))) {
+  for (const pod of oldestFirst.slice(0, Math.max(0, terminated.length - terminatedPodsMax))) {
     collected.push({ pod, reason: 'TooManyTerminated' });
   }
   return collected;
 }
 
 /** Reports whether the pod is terminating on an unreachable node. */
-export function isStranded(pod: Pod, nodes: ReadonlyMap<string, Node>): boolean {
+export function isTerminatingOnUnreachableNode(pod: Pod, nodes: ReadonlyMap<string, Node>): boolean {
   if (!isPodTerminating(pod) || pod.spec.nodeName === undefined) return false;
   const taints = nodes.get(pod.spec.nodeName)?.spec.taints ?? [];
   return taints.some(({ key, effect }) => key === unreachableTaint && effect === 'NoExecute');

@@ -5,7 +5,7 @@ import type { Lister } from '../../client/informer.ts';
 import { nodes as nodeResource, pods as podResource } from '../../client/resources.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { disruptPod } from '../pod-disruption.ts';
-import { isStranded, podsToCollect } from './pod-collection.ts';
+import { isTerminatingOnUnreachableNode, podsToCollect } from './pod-collection.ts';
 import { forEachParallel, reportFailure } from '../reconcile-loop.ts';
 
 const nodeGone = { reason: 'DeletionByPodGC', message: 'PodGC: node no longer exists' };
@@ -52,9 +52,11 @@ class PodCollector {
     const absent = pods.flatMap(({ spec: { nodeName } }) =>
       nodeName === undefined || nodes.has(nodeName) ? [] : [nodeName],
     );
-    this.#missingSince = timestamps(absent, this.#missingSince, nowMillis);
-    const stranded = pods.filter((pod) => isStranded(pod, nodes)).map(({ metadata }) => metadata.uid);
-    this.#strandedSince = timestamps(stranded, this.#strandedSince, nowMillis);
+    this.#missingSince = trackFirstSeen(absent, this.#missingSince, nowMillis);
+    const stranded = pods
+      .filter((pod) => isTerminatingOnUnreachableNode(pod, nodes))
+      .map(({ metadata }) => metadata.uid);
+    this.#strandedSince = trackFirstSeen(stranded, this.#strandedSince, nowMillis);
     const missingNodes = new Set<string>();
     for (const name of olderThan(this.#missingSince, nowMillis - timing.missingNodeQuarantineMillis)) {
       if (await this.#isGone(name)) missingNodes.add(name);
@@ -84,7 +86,7 @@ class PodCollector {
 }
 
 /** Returns the first-seen time of each name, keeping earlier times and dropping names that are absent. */
-function timestamps(
+function trackFirstSeen(
   names: readonly string[],
   before: ReadonlyMap<string, number>,
   now: number,

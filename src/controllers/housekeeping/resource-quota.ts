@@ -21,7 +21,7 @@ const workers = 5;
 /** Interval of the full recount. Otherwise, custom resources are recounted only when one is deleted. */
 const recountMillis = 300_000;
 /** Delay that coalesces a burst of deletions into one recount. */
-const settleMillis = 100;
+const debounceMillis = 100;
 /** Resources whose usage depends on their content. Others are only counted, so their metadata is enough. */
 const countedByContent: ReadonlySet<string> = new Set([
   '/pods',
@@ -40,10 +40,10 @@ export const resourceQuota: Controller = {
   start(context) {
     const queue = new WorkQueue(context.platform.clock);
     const { informers, served } = context;
-    const { lister } = addQuotas(context, queue);
+    const { lister } = watchQuotas(context, queue);
     const recount = ({ metadata: { namespace } }: ApiObject): void => {
       if (namespace === undefined) return;
-      for (const quota of listNamespace(lister, namespace)) queue.addAfter(keyOf(quota), settleMillis);
+      for (const quota of listNamespace(lister, namespace)) queue.addAfter(keyOf(quota), debounceMillis);
     };
     served.addHandler({ gone: recount });
     for (const ref of [pods, services]) {
@@ -60,7 +60,7 @@ export const resourceQuota: Controller = {
   },
 };
 
-function addQuotas({ informers }: ControllerContext, queue: WorkQueue) {
+function watchQuotas({ informers }: ControllerContext, queue: WorkQueue) {
   const informer = informers.get(resourceQuotas);
   informer.addHandler({
     added: (quota) => queue.add(keyOf(quota)),
@@ -77,8 +77,8 @@ function usesLess(
   after: ApiObject,
 ): boolean {
   const { usageOf } = evaluatorOf(ref);
-  const [had, has] = [before, after].map((one) => usageOf(one as unknown as JsonMap));
-  return [...had!].some(([name, amount]) => (has!.get(name)?.nanos ?? 0n) < amount.nanos);
+  const [usageBefore, usageAfter] = [before, after].map((object) => usageOf(object as unknown as JsonMap));
+  return [...usageBefore!].some(([name, amount]) => (usageAfter!.get(name)?.nanos ?? 0n) < amount.nanos);
 }
 
 async function reconcile(context: ControllerContext, queue: WorkQueue, key: ObjectKey): Promise<void> {
@@ -90,7 +90,7 @@ async function reconcile(context: ControllerContext, queue: WorkQueue, key: Obje
     const [quota] = items;
     if (quota === undefined) return;
     const { hard = {} } = quota.spec;
-    const status = { hard, used: await usedOf(context, quota) };
+    const status = { hard, used: await calculateUsage(context, quota) };
     if (!equalJson(status, quota.status)) await client.updateStatus({ ...quota, status });
     queue.addAfter(key, recountMillis);
   } catch (error) {
@@ -99,7 +99,7 @@ async function reconcile(context: ControllerContext, queue: WorkQueue, key: Obje
 }
 
 /** Returns the usage of each limit in the quota to which a served resource contributes. */
-async function usedOf(
+async function calculateUsage(
   context: ControllerContext,
   quota: ResourceQuota,
 ): Promise<Readonly<Record<string, string>>> {
@@ -110,7 +110,7 @@ async function usedOf(
     const counted = ref.namespaced ? names.filter((each) => evaluator.counts(each)) : [];
     if (counted.length === 0) continue;
     for (const each of counted) totals.set(each, mustParseQuantity('0'));
-    for (const object of await objectsOf(context, ref, quota)) {
+    for (const object of await listObjects(context, ref, quota)) {
       const usage = evaluator.usageOf(object);
       for (const each of counted) {
         const amount = usage.get(each);
@@ -122,7 +122,7 @@ async function usedOf(
 }
 
 /** Lists from the server instead of a cache, so that the objects are at least as recent as the quota. */
-async function objectsOf(
+async function listObjects(
   { client }: ControllerContext,
   ref: ServedRef,
   { metadata: { namespace = '' }, spec }: ResourceQuota,

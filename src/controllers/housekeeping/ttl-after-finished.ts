@@ -18,8 +18,8 @@ export const ttlAfterFinished: Controller = reconcilingController(
       const job = lister.get(key);
       const dueMillis = job === undefined ? undefined : expiryOf(job);
       if (job === undefined || dueMillis === undefined) return;
-      const leftMillis = dueMillis - platform.clock.wallMillis();
-      if (leftMillis > 0) return queue.addAfter(key, leftMillis);
+      const remainingMillis = dueMillis - platform.clock.wallMillis();
+      if (remainingMillis > 0) return queue.addAfter(key, remainingMillis);
       const { name, namespace = '', uid, resourceVersion } = job.metadata;
       try {
         // The precondition fails if the TTL has been changed in the meantime.

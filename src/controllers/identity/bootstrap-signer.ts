@@ -26,12 +26,17 @@ export const bootstrapSigner: Controller = reconcilingController(
   'bootstrap-signer-controller',
   1,
   ({ client, informers, platform }, queue) => {
-    const ofTokens = { namespace: bootstrapTokenNamespace, fieldSelector: `type=${bootstrapTokenType}` };
-    const ofInfo = { namespace, fieldSelector: `metadata.name=${name}` };
-    const tokens = enqueueFrom(informers.get(secrets, ofTokens), queue, () => [`${namespace}/${name}`]);
-    const maps = enqueueFrom(informers.get(configMaps, ofInfo), queue);
+    const tokenListOptions = {
+      namespace: bootstrapTokenNamespace,
+      fieldSelector: `type=${bootstrapTokenType}`,
+    };
+    const clusterInfoListOptions = { namespace, fieldSelector: `metadata.name=${name}` };
+    const tokens = enqueueFrom(informers.get(secrets, tokenListOptions), queue, () => [
+      `${namespace}/${name}`,
+    ]);
+    const configMapLister = enqueueFrom(informers.get(configMaps, clusterInfoListOptions), queue);
     return async (key) => {
-      const info = maps.get(key);
+      const info = configMapLister.get(key);
       const kubeconfig = info?.data?.['kubeconfig'];
       if (info === undefined || kubeconfig === undefined) return;
       const nowMillis = platform.clock.wallMillis();

@@ -33,12 +33,13 @@ export function aggregatedRules(role: ClusterRole, all: readonly ClusterRole[]):
   const others = all
     .filter(({ metadata }) => metadata.name !== role.metadata.name)
     .toSorted((a, b) => compareStrings(a.metadata.name, b.metadata.name));
-  const found: PolicyRule[] = [];
+  const aggregated: PolicyRule[] = [];
   for (const selector of role.aggregationRule?.clusterRoleSelectors ?? []) {
     for (const { rules, metadata } of others) {
       if (!matchesLabelSelector(selector, metadata.labels)) continue;
-      for (const rule of rules ?? []) if (!found.some((one) => equalJson(one, rule))) found.push(rule);
+      for (const rule of rules ?? [])
+        if (!aggregated.some((existing) => equalJson(existing, rule))) aggregated.push(rule);
     }
   }
-  return found;
+  return aggregated;
 }

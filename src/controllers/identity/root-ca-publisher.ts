@@ -17,14 +17,14 @@ export const rootCaPublisher: Controller = reconcilingController(
     // Without a CA there is nothing to do: either another component publishes the ConfigMap, or it is not
     // needed.
     if (rootCa === undefined) return async () => {};
-    const spaces = enqueueFrom(informers.get(namespaces), queue);
+    const namespaceLister = enqueueFrom(informers.get(namespaces), queue);
     const published = informers.get(configMaps, { fieldSelector: `metadata.name=${name}` });
-    const maps = enqueueFrom(published, queue, ({ metadata }) => [metadata.namespace ?? '']);
+    const configMapLister = enqueueFrom(published, queue, ({ metadata }) => [metadata.namespace ?? '']);
     const data = { 'ca.crt': rootCa };
     return async (namespace) => {
-      const space = spaces.get(namespace);
-      if (space === undefined || space.metadata.deletionTimestamp !== undefined) return;
-      const existing = maps.get(`${namespace}/${name}`);
+      const namespaceObject = namespaceLister.get(namespace);
+      if (namespaceObject === undefined || namespaceObject.metadata.deletionTimestamp !== undefined) return;
+      const existing = configMapLister.get(`${namespace}/${name}`);
       if (existing?.data?.['ca.crt'] === rootCa) return;
       const annotations = { 'kubernetes.io/description': description };
       const metadata = { name, namespace, annotations };

@@ -21,26 +21,29 @@ export const serviceAccountToken: Controller = reconcilingController(
   1,
   ({ client, informers, tokenKeys, rootCa }, queue) => {
     if (tokenKeys === undefined) return async () => {};
-    const holders = enqueueFrom(informers.get(secrets, { fieldSelector: `type=${secretTokenType}` }), queue);
+    const tokenSecrets = enqueueFrom(
+      informers.get(secrets, { fieldSelector: `type=${secretTokenType}` }),
+      queue,
+    );
     enqueueFrom(informers.get(serviceAccounts), queue, ({ metadata: { namespace = '', name } }) =>
-      listNamespace(holders, namespace)
+      listNamespace(tokenSecrets, namespace)
         .filter(({ metadata }) => metadata.annotations?.[nameAnnotation] === name)
         .map(keyOf),
     );
     return async (key) => {
-      const secret = holders.get(key);
+      const secret = tokenSecrets.get(key);
       if (secret === undefined) return;
       const { name, namespace = '', uid } = secret.metadata;
-      const account = await accountOf(secret, client);
+      const account = await getServiceAccount(secret, client);
       if (account === undefined) {
         await client.resource(secrets).delete(name, { namespace, uid });
         return;
       }
       const data = {
         ...secret.data,
-        ...(rootCa !== undefined && { 'ca.crt': encoded(rootCa) }),
-        namespace: encoded(namespace),
-        token: secret.data?.['token'] || encoded(await tokenKeys.sign(claimsOf(account, name))),
+        ...(rootCa !== undefined && { 'ca.crt': encodeSecretValue(rootCa) }),
+        namespace: encodeSecretValue(namespace),
+        token: secret.data?.['token'] || encodeSecretValue(await tokenKeys.sign(claimsOf(account, name))),
       };
       if (equalJson(data, secret.data)) return;
       const annotations = { ...secret.metadata.annotations, [uidAnnotation]: account.metadata.uid };
@@ -53,7 +56,10 @@ export const serviceAccountToken: Controller = reconcilingController(
 );
 
 /** Gets the Secret's account from the server and checks its uid (M3 in controller-manager.ts). */
-async function accountOf({ metadata }: Secret, client: ApiClient): Promise<ServiceAccount | undefined> {
+async function getServiceAccount(
+  { metadata }: Secret,
+  client: ApiClient,
+): Promise<ServiceAccount | undefined> {
   const { [nameAnnotation]: name = '', [uidAnnotation]: uid = '' } = metadata.annotations ?? {};
   try {
     const account = await client.resource(serviceAccounts).get(name, metadata.namespace);
@@ -78,6 +84,6 @@ function claimsOf(
   };
 }
 
-function encoded(text: string): string {
+function encodeSecretValue(text: string): string {
   return encodeBase64(encodeUtf8(text));
 }

@@ -12,13 +12,13 @@ export const serviceAccount: Controller = reconcilingController(
   'serviceaccount-controller',
   workers,
   ({ informers, client }, queue) => {
-    const spaces = enqueueFrom(informers.get(namespaces), queue);
+    const namespaceLister = enqueueFrom(informers.get(namespaces), queue);
     const accounts = enqueueFrom(informers.get(serviceAccounts), queue, ({ metadata }) => [
       metadata.namespace ?? '',
     ]);
     return async (namespace) => {
-      const space = spaces.get(namespace);
-      if (space === undefined || space.metadata.deletionTimestamp !== undefined) return;
+      const namespaceObject = namespaceLister.get(namespace);
+      if (namespaceObject === undefined || namespaceObject.metadata.deletionTimestamp !== undefined) return;
       if (accounts.get(`${namespace}/${name}`) !== undefined) return;
       try {
         const account = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name, namespace } };

@@ -14,14 +14,14 @@ export const tokenCleaner: Controller = reconcilingController(
   'token-cleaner-controller',
   1,
   ({ client, informers, platform }, queue) => {
-    const ofTokens = { namespace, fieldSelector: `type=${bootstrapTokenType}` };
-    const tokens = enqueueFrom(informers.get(secrets, ofTokens), queue);
+    const tokenListOptions = { namespace, fieldSelector: `type=${bootstrapTokenType}` };
+    const tokens = enqueueFrom(informers.get(secrets, tokenListOptions), queue);
     return async (key) => {
       const secret = tokens.get(key);
       const expiryMillis = readBootstrapToken(secret)?.expiryMillis;
       if (secret === undefined || expiryMillis === undefined) return;
-      const leftMillis = expiryMillis - platform.clock.wallMillis();
-      if (leftMillis > 0) return queue.addAfter(key, leftMillis);
+      const remainingMillis = expiryMillis - platform.clock.wallMillis();
+      if (remainingMillis > 0) return queue.addAfter(key, remainingMillis);
       const { name, uid, resourceVersion } = secret.metadata;
       try {
         // The precondition fails if the token has just been extended.

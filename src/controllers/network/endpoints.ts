@@ -11,7 +11,7 @@ import { endpoints as resource } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { headlessLabel, portsOf } from './endpointslice-decision.ts';
-import { ServicesOfPods } from './service-tracker.ts';
+import { ServiceTracker } from './service-tracker.ts';
 
 const workers = 5;
 /**
@@ -27,9 +27,9 @@ export const endpoints: Controller = reconcilingController(
   'endpoints-controller',
   workers,
   (context, queue) => {
-    const services = new ServicesOfPods(context, queue, (key) => queue.add(key));
+    const services = new ServiceTracker(context, queue, (key) => queue.add(key));
     const informer = context.informers.get(resource);
-    informer.addHandler({ deleted: (gone) => queue.add(keyOf(gone)) });
+    informer.addHandler({ deleted: (deleted) => queue.add(keyOf(deleted)) });
     const { lister } = informer;
     const client = context.client.resource(resource);
     return async (key) => {
@@ -56,14 +56,14 @@ export const endpoints: Controller = reconcilingController(
         [endpointsManagedByLabel]: endpointsManagedBy,
         ...(service.spec.clusterIP === 'None' && { [headlessLabel]: '' }),
       };
-      const wanted: NewObject<Endpoints> = {
+      const desired: NewObject<Endpoints> = {
         apiVersion: 'v1',
         kind: 'Endpoints',
         metadata: { ...existing?.metadata, name, namespace, labels, annotations },
         subsets,
       };
-      if (existing === undefined) await client.create(wanted);
-      else if (!isSame(existing, wanted)) await client.update({ ...existing, ...wanted } as Endpoints);
+      if (existing === undefined) await client.create(desired);
+      else if (!isSame(existing, desired)) await client.update({ ...existing, ...desired } as Endpoints);
     };
   },
   'endpoint-controller',
@@ -82,7 +82,7 @@ function subsetsOf(
   service: Service,
   pods: readonly Pod[],
 ): { readonly subsets: readonly EndpointSubset[]; readonly isTruncated: boolean } {
-  const publishes = service.spec.publishNotReadyAddresses === true;
+  const publishNotReady = service.spec.publishNotReadyAddresses === true;
   const family = ipOf(service.spec.clusterIP ?? '')?.family ?? service.spec.ipFamilies?.[0] ?? 'IPv4';
   const found: { readonly isReady: boolean; readonly subset: EndpointSubset }[] = [];
   for (const pod of pods) {
@@ -91,7 +91,7 @@ function subsetsOf(
     const ports = portsOf(service, pod);
     const servesNothing = ports.length === 0 && (service.spec.ports ?? []).length > 0;
     if (ip === undefined || isPodTerminal(pod) || servesNothing) continue;
-    if (isPodTerminating(pod) && !publishes) continue;
+    if (isPodTerminating(pod) && !publishNotReady) continue;
     const { name, namespace = '', uid } = pod.metadata;
     const { nodeName, hostname, subdomain } = pod.spec;
     const address = {
@@ -100,7 +100,7 @@ function subsetsOf(
       ...(nodeName !== undefined && { nodeName }),
       targetRef: { kind: 'Pod', namespace, name, uid },
     };
-    const isReady = publishes || isPodReady(pod);
+    const isReady = publishNotReady || isPodReady(pod);
     found.push({ isReady, subset: { [isReady ? 'addresses' : 'notReadyAddresses']: [address], ports } });
   }
   const kept = found.toSorted((a, b) => Number(b.isReady) - Number(a.isReady)).slice(0, addressesMax);

@@ -76,9 +76,9 @@ function endpointOf(service: Service, pod: Pod, family: IpFamily, zoneOf: ZoneOf
   const { name, namespace = '', uid } = pod.metadata;
   const { nodeName, hostname, subdomain } = pod.spec;
   const terminating = isPodTerminating(pod);
-  const publishes = service.spec.publishNotReadyAddresses === true;
+  const publishNotReady = service.spec.publishNotReadyAddresses === true;
   const serving = isPodReady(pod);
-  const ready = publishes || (serving && !terminating);
+  const ready = publishNotReady || (serving && !terminating);
   const zone = nodeName === undefined ? undefined : zoneOf(nodeName);
   const hints = ready ? hintsOf(service, nodeName, zone) : undefined;
   return {

@@ -3,7 +3,7 @@ import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { managedBy, reconcileSlices } from './endpointslice-decision.ts';
 import { ManagedSlices } from './managed-slices.ts';
-import { ServicesOfPods } from './service-tracker.ts';
+import { ServiceTracker } from './service-tracker.ts';
 
 const workers = 5;
 const zoneLabel = 'topology.kubernetes.io/zone';
@@ -14,7 +14,7 @@ export const endpointSlice: Controller = reconcilingController(
   workers,
   (context, queue) => {
     const slices = new ManagedSlices(context, queue, managedBy);
-    const services = new ServicesOfPods(context, queue, (key) => slices.forget(key));
+    const services = new ServiceTracker(context, queue, (key) => slices.forget(key));
     // Node changes trigger no reconcile, because a node's zone almost never changes.
     const nodes = context.informers.get(nodeResource).lister;
     const zoneOf = (name: string): string | undefined => nodes.get(name)?.metadata.labels?.[zoneLabel];

@@ -25,10 +25,10 @@ export class ManagedSlices {
     const informer = context.informers.get(endpointSlices);
     this.#lister = informer.lister;
     informer.addHandler({
-      added: (slice) => this.#seen(slice, (key) => this.#expectations.creationObserved(key)),
-      updated: (_before, slice) => this.#seen(slice, () => {}),
+      added: (slice) => this.#onSliceEvent(slice, (key) => this.#expectations.creationObserved(key)),
+      updated: (_before, slice) => this.#onSliceEvent(slice, () => {}),
       deleted: (slice) =>
-        this.#seen(slice, (key) => this.#expectations.deletionObserved(key, slice.metadata.uid)),
+        this.#onSliceEvent(slice, (key) => this.#expectations.deletionObserved(key, slice.metadata.uid)),
     });
   }
 
@@ -69,7 +69,7 @@ export class ManagedSlices {
     }
   }
 
-  #seen(slice: EndpointSlice, observe: (key: ObjectKey) => void): void {
+  #onSliceEvent(slice: EndpointSlice, observe: (key: ObjectKey) => void): void {
     const key = this.#serviceOf(slice);
     if (key === undefined) return;
     observe(key);

@@ -49,8 +49,8 @@ export const serviceCidr: Controller = reconcilingController(
           'There are still IPAddresses referencing the ServiceCIDR, please remove them or create a new ServiceCIDR';
         return setReady(range, 'False', 'Terminating', message);
       }
-      const leftMillis = (parseTime(deletionTimestamp) ?? 0) + graceMillis - clock.wallMillis();
-      if (leftMillis > 0) return queue.addAfter(name, leftMillis);
+      const remainingMillis = (parseTime(deletionTimestamp) ?? 0) + graceMillis - clock.wallMillis();
+      if (remainingMillis > 0) return queue.addAfter(name, remainingMillis);
       await removeFinalizer(resource, range, finalizer);
     };
   },

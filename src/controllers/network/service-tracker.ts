@@ -12,11 +12,11 @@ import { selectsLabels } from '../ownership.ts';
  * Tracks the Services that select pods. A Service is enqueued when it changes, and when a pod changes that it
  * selects or used to select.
  */
-export class ServicesOfPods {
+export class ServiceTracker {
   readonly #services: Lister<Service>;
   readonly #pods: Lister<Pod>;
 
-  constructor({ informers }: ControllerContext, queue: WorkQueue, gone: (key: ObjectKey) => void) {
+  constructor({ informers }: ControllerContext, queue: WorkQueue, onDelete: (key: ObjectKey) => void) {
     const serviceInformer = informers.get(services);
     const podInformer = informers.get(podResource);
     this.#services = serviceInformer.lister;
@@ -24,7 +24,7 @@ export class ServicesOfPods {
     serviceInformer.addHandler({
       added: (service) => queue.add(keyOf(service)),
       updated: (_before, service) => queue.add(keyOf(service)),
-      deleted: (service) => gone(keyOf(service)),
+      deleted: (service) => onDelete(keyOf(service)),
     });
     const addServicesOf = (pod: Pod): void => {
       for (const service of listNamespace(this.#services, pod.metadata.namespace ?? ''))

@@ -53,24 +53,24 @@ export function sliceChanges(
   groups: readonly SliceGroup[],
   slices: readonly EndpointSlice[],
 ): SliceChanges {
-  const wanted = new Map(groups.map((group) => [groupKey(group), new Map(group.endpoints)]));
+  const desired = new Map(groups.map((group) => [groupKey(group), new Map(group.endpoints)]));
   const drafts = slices.map((slice) => {
     const key = groupKey(slice);
-    const left = wanted.get(key);
+    const unassigned = desired.get(key);
     const endpoints: Endpoint[] = [];
     for (const old of slice.endpoints ?? []) {
       const id = template.keyOf(old);
-      const endpoint = left?.get(id);
+      const endpoint = unassigned?.get(id);
       if (endpoint !== undefined) endpoints.push(endpoint);
       // Claim the endpoint, so that a duplicate in another slice, created from a stale cache, is dropped.
-      left?.delete(id);
+      unassigned?.delete(id);
     }
     return { slice, key, endpoints };
   });
   const create: NewObject<EndpointSlice>[] = [];
   for (const group of groups) {
     const key = groupKey(group);
-    const rest = [...(wanted.get(key)?.values() ?? [])];
+    const rest = [...(desired.get(key)?.values() ?? [])];
     const own = drafts.filter((draft) => draft.key === key);
     // Fill non-empty slices first, then emptied ones, before creating new ones.
     for (const { endpoints } of own.toSorted(

@@ -23,7 +23,7 @@ export class CidrPool {
    * Reference counts by block index. Externally assigned CIDRs may overlap, so a block can have several
    * users.
    */
-  readonly #users = new Map<number, number>();
+  readonly #refCounts = new Map<number, number>();
   #next = 0;
 
   /** A range smaller than a node's block forms one block. @throws AssertionError if `cidr` is invalid */
@@ -40,28 +40,33 @@ export class CidrPool {
    * Returns `preferred` if it is a free block of this pool. Otherwise returns the next free block after the last one
    * returned, so that a node's addresses are not reused at once, or undefined if all are taken.
    */
-  choose(preferred?: string): string | undefined {
-    const [wanted] = preferred === undefined ? [] : this.#blocksOf(preferred);
-    if (wanted !== undefined && !this.#users.has(wanted) && this.#cidrOf(wanted) === preferred)
+  findFree(preferred?: string): string | undefined {
+    const [preferredIndex] = preferred === undefined ? [] : this.#blocksOf(preferred);
+    if (
+      preferredIndex !== undefined &&
+      !this.#refCounts.has(preferredIndex) &&
+      this.#cidrOf(preferredIndex) === preferred
+    )
       return preferred;
     for (let tried = 0; tried < this.#count; tried++) {
       const index = (this.#next + tried) % this.#count;
-      if (this.#users.has(index)) continue;
+      if (this.#refCounts.has(index)) continue;
       this.#next = (index + 1) % this.#count;
       return this.#cidrOf(index);
     }
     return undefined;
   }
 
-  take(cidr: string): void {
-    for (const index of this.#blocksOf(cidr)) this.#users.set(index, (this.#users.get(index) ?? 0) + 1);
+  occupy(cidr: string): void {
+    for (const index of this.#blocksOf(cidr))
+      this.#refCounts.set(index, (this.#refCounts.get(index) ?? 0) + 1);
   }
 
   release(cidr: string): void {
     for (const index of this.#blocksOf(cidr)) {
-      const left = (this.#users.get(index) ?? 1) - 1;
-      if (left === 0) this.#users.delete(index);
-      else this.#users.set(index, left);
+      const remaining = (this.#refCounts.get(index) ?? 1) - 1;
+      if (remaining === 0) this.#refCounts.delete(index);
+      else this.#refCounts.set(index, remaining);
     }
   }
 

@@ -9,7 +9,7 @@ import { hasEvictionTaint } from './node-health.ts';
 
 /** A zone is partially disrupted when at least this many of its nodes, and this fraction, are down. */
 const downCountMin = 3;
-const downPartMin = 0.55;
+const unhealthyZoneThreshold = 0.55;
 /** Evictions stop in a partially disrupted zone with at most this many nodes. */
 const smallZoneMax = 50;
 
@@ -39,8 +39,12 @@ export class EvictionLimiter {
    * controller is probably the one that is partitioned, so the result is empty and ongoing evictions are
    * cancelled.
    */
-  choose(nodes: readonly Node[], silent: ReadonlySet<string>, nowMillis: number): ReadonlySet<string> {
-    const isDown = (node: Node): boolean => !isNodeReady(node) || silent.has(node.metadata.name);
+  selectNodesToEvict(
+    nodes: readonly Node[],
+    unresponsive: ReadonlySet<string>,
+    nowMillis: number,
+  ): ReadonlySet<string> {
+    const isDown = (node: Node): boolean => !isNodeReady(node) || unresponsive.has(node.metadata.name);
     const zones = new Map<string, Zone>();
     for (const node of nodes) {
       const zone = zones.get(zoneOf(node)) ?? { count: 0, downCount: 0 };
@@ -53,7 +57,7 @@ export class EvictionLimiter {
     for (const node of nodes.filter(isDown)) {
       const name = zoneOf(node);
       const isEvicting = hasEvictionTaint(node);
-      if (isEvicting || this.#take(name, this.#rateOf(zones.get(name)!), nowMillis))
+      if (isEvicting || this.#tryAcquire(name, this.#rateOf(zones.get(name)!), nowMillis))
         chosen.add(node.metadata.name);
     }
     return chosen;
@@ -65,12 +69,12 @@ export class EvictionLimiter {
    */
   #rateOf({ count, downCount }: Zone): number {
     const isPartiallyDisrupted =
-      downCount < count && downCount >= downCountMin && downCount / count >= downPartMin;
+      downCount < count && downCount >= downCountMin && downCount / count >= unhealthyZoneThreshold;
     if (!isPartiallyDisrupted) return this.#rates.usual;
     return count > smallZoneMax ? this.#rates.secondary : 0;
   }
 
-  #take(zone: string, rate: number, nowMillis: number): boolean {
+  #tryAcquire(zone: string, rate: number, nowMillis: number): boolean {
     if (rate === 0 || nowMillis < (this.#nextMillis.get(zone) ?? 0)) return false;
     this.#nextMillis.set(zone, nowMillis + 1000 / rate);
     return true;

@@ -33,7 +33,12 @@ export interface HealthLimits {
 }
 
 /** Reports whether the node has exceeded its grace period without a heartbeat. */
-export function isSilent(node: Node, heartbeat: Heartbeat, nowMillis: number, limits: HealthLimits): boolean {
+export function isUnresponsive(
+  node: Node,
+  heartbeat: Heartbeat,
+  nowMillis: number,
+  limits: HealthLimits,
+): boolean {
   const hasReported = conditionOf(node, 'Ready') !== undefined;
   return nowMillis - heartbeat.seenMillis > (hasReported ? limits.graceMillis : limits.startupGraceMillis);
 }
@@ -41,7 +46,7 @@ export function isSilent(node: Node, heartbeat: Heartbeat, nowMillis: number, li
 const reportedConditions = ['Ready', 'MemoryPressure', 'DiskPressure', 'PIDPressure'] as const;
 
 /** Returns the conditions of an unresponsive node, set to Unknown. Returns undefined if they already are. */
-export function silentConditions(node: Node, nowTime: string): readonly Condition[] | undefined {
+export function unknownConditions(node: Node, nowTime: string): readonly Condition[] | undefined {
   const before = node.status?.conditions ?? [];
   const unknown = reportedConditions.map((type): Condition => {
     const condition = before.find((each) => each.type === type);
@@ -74,11 +79,11 @@ const taintOfCondition: readonly (readonly [string, Condition['status'], string]
 ];
 
 const cordonTaint = 'node.kubernetes.io/unschedulable';
-const ownNoSchedule: ReadonlySet<string> = new Set([
+const managedNoScheduleKeys: ReadonlySet<string> = new Set([
   ...taintOfCondition.map(([, , key]) => key),
   cordonTaint,
 ]);
-const ownNoExecute: ReadonlySet<string> = new Set([notReadyTaint, unreachableTaint]);
+const managedNoExecuteKeys: ReadonlySet<string> = new Set([notReadyTaint, unreachableTaint]);
 
 /**
  * Returns the taints that the node's conditions require, preserving unrelated ones, or undefined if nothing
@@ -86,19 +91,20 @@ const ownNoExecute: ReadonlySet<string> = new Set([notReadyTaint, unreachableTai
  */
 export function nextTaints(node: Node, evict: boolean, nowTime: string): readonly Taint[] | undefined {
   const before = node.spec.taints ?? [];
-  const wanted: Pick<Taint, 'key' | 'effect'>[] = [];
+  const desired: Pick<Taint, 'key' | 'effect'>[] = [];
   for (const [type, status, key] of taintOfCondition) {
     // A node that has not reported yet is not ready.
     if ((conditionOf(node, type)?.status ?? (type === 'Ready' ? 'False' : 'Unknown')) !== status) continue;
-    wanted.push({ key, effect: 'NoSchedule' });
-    if (evict && ownNoExecute.has(key)) wanted.push({ key, effect: 'NoExecute' });
+    desired.push({ key, effect: 'NoSchedule' });
+    if (evict && managedNoExecuteKeys.has(key)) desired.push({ key, effect: 'NoExecute' });
   }
-  if (node.spec.unschedulable === true) wanted.push({ key: cordonTaint, effect: 'NoSchedule' });
-  const isOurs = ({ key, effect }: Taint): boolean =>
-    (effect === 'NoSchedule' && ownNoSchedule.has(key)) || (effect === 'NoExecute' && ownNoExecute.has(key));
-  const isWanted = (taint: Taint): boolean => wanted.some((each) => isSameTaint(each, taint));
-  const kept = before.filter((taint) => !isOurs(taint) || isWanted(taint));
-  const added = wanted
+  if (node.spec.unschedulable === true) desired.push({ key: cordonTaint, effect: 'NoSchedule' });
+  const isManaged = ({ key, effect }: Taint): boolean =>
+    (effect === 'NoSchedule' && managedNoScheduleKeys.has(key)) ||
+    (effect === 'NoExecute' && managedNoExecuteKeys.has(key));
+  const isDesired = (taint: Taint): boolean => desired.some((each) => isSameTaint(each, taint));
+  const kept = before.filter((taint) => !isManaged(taint) || isDesired(taint));
+  const added = desired
     .filter((taint) => !before.some((each) => isSameTaint(each, taint)))
     .map((taint): Taint => (taint.effect === 'NoExecute' ? { ...taint, timeAdded: nowTime } : taint));
   return kept.length === before.length && added.length === 0 ? undefined : [...kept, ...added];
@@ -106,7 +112,9 @@ export function nextTaints(node: Node, evict: boolean, nowTime: string): readonl
 
 /** Reports whether the node has a not-ready or unreachable NoExecute taint. */
 export function hasEvictionTaint({ spec }: Node): boolean {
-  return (spec.taints ?? []).some(({ key, effect }) => effect === 'NoExecute' && ownNoExecute.has(key));
+  return (spec.taints ?? []).some(
+    ({ key, effect }) => effect === 'NoExecute' && managedNoExecuteKeys.has(key),
+  );
 }
 
 function isSameTaint(a: Pick<Taint, 'key' | 'effect'>, b: Pick<Taint, 'key' | 'effect'>): boolean {

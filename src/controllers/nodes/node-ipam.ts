@@ -23,25 +23,25 @@ export const nodeIpam: Controller = reconcilingController(
      * Allocated CIDRs by node uid. The map is complete from the start, because informers list after
      * leadership begins and the previous leader is fenced.
      */
-    const taken = new Map<string, readonly string[]>();
-    const settle = ({ metadata }: Node, cidrs: readonly string[]): void => {
-      const before = taken.get(metadata.uid) ?? [];
+    const allocated = new Map<string, readonly string[]>();
+    const recordAllocation = ({ metadata }: Node, cidrs: readonly string[]): void => {
+      const before = allocated.get(metadata.uid) ?? [];
       if (cidrs.length === 0 || before.join() === cidrs.join()) return;
       for (const pool of pools) for (const cidr of before) pool.release(cidr);
-      for (const pool of pools) for (const cidr of cidrs) pool.take(cidr);
-      taken.set(metadata.uid, cidrs);
+      for (const pool of pools) for (const cidr of cidrs) pool.occupy(cidr);
+      allocated.set(metadata.uid, cidrs);
     };
     const informer = informers.get(nodeResource);
-    const see = (node: Node): void => {
-      settle(node, cidrsOf(node));
+    const onNode = (node: Node): void => {
+      recordAllocation(node, cidrsOf(node));
       if (cidrsOf(node).length === 0) queue.add(keyOf(node));
     };
     informer.addHandler({
-      added: see,
-      updated: (_before, node) => see(node),
+      added: onNode,
+      updated: (_before, node) => onNode(node),
       deleted: ({ metadata }) => {
-        for (const pool of pools) for (const cidr of taken.get(metadata.uid) ?? []) pool.release(cidr);
-        taken.delete(metadata.uid);
+        for (const pool of pools) for (const cidr of allocated.get(metadata.uid) ?? []) pool.release(cidr);
+        allocated.delete(metadata.uid);
       },
     });
     const resource = client.resource(nodeResource);
@@ -50,7 +50,7 @@ export const nodeIpam: Controller = reconcilingController(
       if (node === undefined || cidrsOf(node).length > 0) return;
       const previous = node.metadata.annotations?.[previousPodCidrAnnotation];
       // Reuse an earlier choice for this node, because the outcome of its write may be unknown.
-      const chosen = taken.get(node.metadata.uid) ?? pools.map((pool) => pool.choose(previous));
+      const chosen = allocated.get(node.metadata.uid) ?? pools.map((pool) => pool.findFree(previous));
       const podCIDRs = chosen.filter((cidr) => cidr !== undefined);
       if (podCIDRs.length < pools.length) {
         const message = `Node ${key} status is now: CIDRNotAvailable`;
@@ -58,7 +58,7 @@ export const nodeIpam: Controller = reconcilingController(
         return queue.addAfter(key, retryMillis);
       }
       const { name, uid, resourceVersion } = node.metadata;
-      settle(node, podCIDRs);
+      recordAllocation(node, podCIDRs);
       const patch = { metadata: { uid, resourceVersion }, spec: { podCIDR: podCIDRs[0], podCIDRs } };
       try {
         await resource.patch(name, patch, { type: 'merge' });

@@ -9,7 +9,7 @@ import type { Lister } from '../../client/informer.ts';
 import { leases, nodes as nodeResource, pods as podResource } from '../../client/resources.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { EvictionLimiter } from './eviction-limiter.ts';
-import { isSilent, nextTaints, observeHeartbeat, silentConditions } from './node-health.ts';
+import { isUnresponsive, nextTaints, observeHeartbeat, unknownConditions } from './node-health.ts';
 import type { Heartbeat } from './node-health.ts';
 import { isPodReady } from '../../api/pods/state.ts';
 import { forEachParallel, reportFailure } from '../reconcile-loop.ts';
@@ -46,7 +46,7 @@ class NodeMonitor {
   readonly #leaseLister: Lister<Lease>;
   #heartbeats = new Map<string, Heartbeat>();
   readonly #limiter: EvictionLimiter;
-  #allSilent = false;
+  #allUnresponsive = false;
 
   constructor(context: ControllerContext) {
     const { client, informers } = context;
@@ -68,13 +68,13 @@ class NodeMonitor {
     };
     const nodes: Node[] = [];
     const heartbeats = new Map<string, Heartbeat>();
-    const silent = new Set<string>();
+    const unresponsive = new Set<string>();
     for (const node of this.#nodeLister.list()) {
       const { name } = node.metadata;
       try {
         const lease = this.#leaseLister.get(`${heartbeatNamespace}/${name}`);
         const heartbeat = observeHeartbeat(this.#heartbeats.get(name), node, lease, nowMillis);
-        if (isSilent(node, heartbeat, nowMillis, limits)) silent.add(name);
+        if (isUnresponsive(node, heartbeat, nowMillis, limits)) unresponsive.add(name);
         heartbeats.set(name, heartbeat);
         nodes.push(node);
       } catch (error) {
@@ -82,20 +82,20 @@ class NodeMonitor {
       }
     }
     this.#heartbeats = heartbeats;
-    const wasAllSilent = this.#allSilent;
-    this.#allSilent = nodes.length > 0 && silent.size === nodes.length;
-    if (wasAllSilent && !this.#allSilent) {
+    const wasAllUnresponsive = this.#allUnresponsive;
+    this.#allUnresponsive = nodes.length > 0 && unresponsive.size === nodes.length;
+    if (wasAllUnresponsive && !this.#allUnresponsive) {
       for (const [name, heartbeat] of this.#heartbeats) {
         this.#heartbeats.set(name, { ...heartbeat, seenMillis: nowMillis });
       }
-      silent.clear();
+      unresponsive.clear();
     }
-    const evicted = this.#limiter.choose(nodes, silent, nowMillis);
+    const evicted = this.#limiter.selectNodesToEvict(nodes, unresponsive, nowMillis);
     const podsByNode = groupByNode(this.#podLister.list());
     await forEachParallel(nodes, async (node) => {
       const { name } = node.metadata;
       try {
-        const updated = await this.#updateNode(node, silent.has(name), evicted.has(name));
+        const updated = await this.#updateNode(node, unresponsive.has(name), evicted.has(name));
         if (!isNodeReady(updated)) await this.#markNotReady(podsByNode.get(name) ?? []);
       } catch (error) {
         // The next pass sees the newer state and decides again.
@@ -104,10 +104,10 @@ class NodeMonitor {
     });
   }
 
-  async #updateNode(node: Node, silent: boolean, evict: boolean): Promise<Node> {
+  async #updateNode(node: Node, unresponsive: boolean, evict: boolean): Promise<Node> {
     const now = this.#now();
     let updated = node;
-    const conditions = silent ? silentConditions(node, now) : undefined;
+    const conditions = unresponsive ? unknownConditions(node, now) : undefined;
     if (conditions !== undefined) {
       this.#context.recorder.record(
         node,

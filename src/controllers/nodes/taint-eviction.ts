@@ -9,7 +9,7 @@ import { isPodTerminating } from '../../api/pods/state.ts';
 import { disruptPod } from '../pod-disruption.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
-import { stayMillis } from './tolerations.ts';
+import { minTolerationMillis } from './tolerations.ts';
 
 const workers = 8;
 const cause = { reason: 'DeletionByTaintManager', message: 'Taint manager: deleting due to NoExecute taint' };
@@ -55,7 +55,7 @@ class TaintEvictor {
     const millis =
       pod === undefined || isPodTerminating(pod)
         ? undefined
-        : stayMillis(pod.spec.tolerations ?? [], taints, timing.evictionAfterMillis);
+        : minTolerationMillis(pod.spec.tolerations ?? [], taints, timing.evictionAfterMillis);
     if (pod === undefined || millis === undefined) {
       this.#since.delete(key);
       return;
@@ -65,8 +65,8 @@ class TaintEvictor {
     const known = this.#since.get(key);
     const since = known?.uid === uid ? known : { uid, millis: nowMillis };
     this.#since.set(key, since);
-    const leftMillis = since.millis + millis - nowMillis;
-    if (leftMillis > 0) return this.#queue.addAfter(key, leftMillis);
+    const remainingMillis = since.millis + millis - nowMillis;
+    if (remainingMillis > 0) return this.#queue.addAfter(key, remainingMillis);
     recorder.record(pod, 'Normal', 'TaintManagerEviction', `Marking for deletion Pod ${key}`);
     await disruptPod(this.#context, pod, { cause });
   }

@@ -13,7 +13,7 @@ const defaultTolerationSeconds = 300;
  * `defaultMillis` replaces the default toleration for node health taints, and also applies to pods without
  * one.
  */
-export function stayMillis(
+export function minTolerationMillis(
   tolerations: readonly Toleration[],
   taints: readonly Taint[],
   defaultMillis: number,
@@ -21,15 +21,15 @@ export function stayMillis(
   let shortest: number | undefined;
   for (const taint of taints) {
     if (taint.effect !== 'NoExecute') continue;
-    const fitting = tolerations.filter((toleration) => tolerates(toleration, taint));
-    const byNodeHealth = taint.key === notReadyTaint || taint.key === unreachableTaint;
-    if (fitting.length === 0) {
-      if (!byNodeHealth) return 0;
+    const matching = tolerations.filter((toleration) => tolerates(toleration, taint));
+    const isNodeHealthTaint = taint.key === notReadyTaint || taint.key === unreachableTaint;
+    if (matching.length === 0) {
+      if (!isNodeHealthTaint) return 0;
       shortest = Math.min(shortest ?? Infinity, defaultMillis);
     }
-    for (const { tolerationSeconds } of fitting) {
+    for (const { tolerationSeconds } of matching) {
       if (tolerationSeconds === undefined) continue;
-      const isDefault = byNodeHealth && tolerationSeconds === defaultTolerationSeconds;
+      const isDefault = isNodeHealthTaint && tolerationSeconds === defaultTolerationSeconds;
       const millis = isDefault ? defaultMillis : Math.max(0, tolerationSeconds * 1000);
       shortest = Math.min(shortest ?? Infinity, millis);
     }

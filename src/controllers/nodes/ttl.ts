@@ -21,23 +21,23 @@ const sizes: readonly { readonly min: number; readonly max: number; readonly sec
  */
 export const ttl: Controller = reconcilingController('ttl-controller', 5, ({ client, informers }, queue) => {
   const informer = informers.get(nodeResource);
-  const counted = new Set<string>();
+  const nodeNames = new Set<string>();
   let size = 0;
-  const count = (): void => {
-    const next = nextSize(size, counted.size);
+  const updateSize = (): void => {
+    const next = nextSize(size, nodeNames.size);
     if (next === size) return;
     size = next;
-    for (const name of counted) queue.add(name);
+    for (const name of nodeNames) queue.add(name);
   };
   informer.addHandler({
     added(node) {
-      counted.add(keyOf(node));
-      count();
+      nodeNames.add(keyOf(node));
+      updateSize();
       queue.add(keyOf(node));
     },
     deleted(node) {
-      counted.delete(keyOf(node));
-      count();
+      nodeNames.delete(keyOf(node));
+      updateSize();
     },
   });
   return async (name) => {

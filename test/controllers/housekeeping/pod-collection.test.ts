@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import {
-  isStranded,
+  isTerminatingOnUnreachableNode,
   podsToCollect,
   terminatedPodsMax,
 } from '../../../src/controllers/housekeeping/pod-collection.ts';
@@ -32,9 +32,9 @@ describe('podsToCollect', () => {
   it('collects stranded pods only after the force-delete timeout', () => {
     const pods = [pod('a', { node: 'n1', metadata: terminating })];
     const nodes = new Map([['n1', silent]]);
-    expect(isStranded(pods[0]!, nodes)).toBe(true);
-    expect(isStranded(pod('a', { node: 'n1' }), nodes)).toBe(false);
-    expect(isStranded(pods[0]!, nothing.nodes)).toBe(false);
+    expect(isTerminatingOnUnreachableNode(pods[0]!, nodes)).toBe(true);
+    expect(isTerminatingOnUnreachableNode(pod('a', { node: 'n1' }), nodes)).toBe(false);
+    expect(isTerminatingOnUnreachableNode(pods[0]!, nothing.nodes)).toBe(false);
     expect(podsToCollect({ ...nothing, nodes, pods })).toEqual([]);
     const givenUp = new Set([pods[0]!.metadata.uid]);
     expect(podsToCollect({ ...nothing, nodes, pods, givenUp })).toEqual([

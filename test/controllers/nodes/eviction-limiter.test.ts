@@ -18,7 +18,7 @@ function evicted(nodes: readonly Node[], seconds: number): number {
   const pace = new EvictionLimiter({ usual: 0.1, secondary: 0.01 });
   let current = nodes;
   for (let second = 0; second <= seconds; second += 5) {
-    const chosen = pace.choose(current, new Set(), second * 1000);
+    const chosen = pace.selectNodesToEvict(current, new Set(), second * 1000);
     const taints = [{ key: 'node.kubernetes.io/unreachable', effect: 'NoExecute' as const }];
     current = current.map((each) => ({ ...each, spec: chosen.has(each.metadata.name) ? { taints } : {} }));
   }
@@ -45,6 +45,6 @@ it.each<readonly [string, readonly Node[], seconds: number, evicted: number]>([
 it('cancels evictions when all nodes are down', () => {
   const pace = new EvictionLimiter({ usual: 1, secondary: 1 });
   const [first, second] = zone('a', 2, 1) as [Node, Node];
-  expect(pace.choose([first, second], new Set(), 0)).toEqual(new Set(['a0']));
-  expect(pace.choose([first, second], new Set(['a1']), 1)).toEqual(new Set());
+  expect(pace.selectNodesToEvict([first, second], new Set(), 0)).toEqual(new Set(['a0']));
+  expect(pace.selectNodesToEvict([first, second], new Set(['a1']), 1)).toEqual(new Set());
 });

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import type { Lease } from '../../../src/api/types/coordination.ts';
 import type { Taint } from '../../../src/api/types/node.ts';
 import {
-  isSilent,
+  isUnresponsive,
   nextTaints,
   observeHeartbeat,
-  silentConditions,
+  unknownConditions,
 } from '../../../src/controllers/nodes/node-health.ts';
 import { meta, node } from '../builders.ts';
 
@@ -29,7 +29,7 @@ describe('observeHeartbeat', () => {
 
   it("counts a status report as a heartbeat, but not the controller's own update", () => {
     const first = observeHeartbeat(undefined, node('n1'), undefined, 1_000);
-    const updated = node('n1', 'Unknown', { status: { conditions: silentConditions(node('n1'), now)! } });
+    const updated = node('n1', 'Unknown', { status: { conditions: unknownConditions(node('n1'), now)! } });
     expect(observeHeartbeat(first, updated, undefined, 9_000)).toBe(first);
     const reported = node('n1', 'True', {
       status: { conditions: [{ type: 'Ready', status: 'True', lastHeartbeatTime: now }] },
@@ -52,25 +52,25 @@ describe('isSilent', () => {
     ['after the startup grace period', { ...node('n1'), status: {} }, 60_001, true],
   ])('%s', (_name, each, silenceMillis, expected) => {
     const heartbeat = observeHeartbeat(undefined, each, undefined, 0);
-    expect(isSilent(each, heartbeat, silenceMillis, limits)).toBe(expected);
+    expect(isUnresponsive(each, heartbeat, silenceMillis, limits)).toBe(expected);
   });
 });
 
 describe('silentConditions', () => {
   it("sets the kubelet's conditions to Unknown, once", () => {
-    const conditions = silentConditions(node('n1'), now)!;
+    const conditions = unknownConditions(node('n1'), now)!;
     expect(conditions.map(({ type, status, reason }) => [type, status, reason])).toEqual([
       ['Ready', 'Unknown', 'NodeStatusUnknown'],
       ['MemoryPressure', 'Unknown', 'NodeStatusNeverUpdated'],
       ['DiskPressure', 'Unknown', 'NodeStatusNeverUpdated'],
       ['PIDPressure', 'Unknown', 'NodeStatusNeverUpdated'],
     ]);
-    expect(silentConditions(node('n1', 'True', { status: { conditions } }), 'later')).toBeUndefined();
+    expect(unknownConditions(node('n1', 'True', { status: { conditions } }), 'later')).toBeUndefined();
   });
 
   it('preserves other conditions', () => {
     const foreign = { type: 'NetworkUnavailable', status: 'False' } as const;
-    expect(silentConditions(node('n1', 'True', { status: { conditions: [foreign] } }), now)).toContain(
+    expect(unknownConditions(node('n1', 'True', { status: { conditions: [foreign] } }), now)).toContain(
       foreign,
     );
   });

@@ -10,19 +10,19 @@ import { given, Lab } from '../lab.ts';
 describe('a pod CIDR pool', () => {
   it('allocates one block per node until it is exhausted', () => {
     const pool = new CidrPool('10.244.0.0/22');
-    pool.take('10.244.1.64/26');
+    pool.occupy('10.244.1.64/26');
     const chosen = Array.from({ length: 4 }, () => {
-      const block = pool.choose();
-      if (block !== undefined) pool.take(block);
+      const block = pool.findFree();
+      if (block !== undefined) pool.occupy(block);
       return block;
     });
     expect(chosen).toEqual(['10.244.0.0/24', '10.244.2.0/24', '10.244.3.0/24', undefined]);
     pool.release('10.244.2.0/24');
-    expect(pool.choose()).toBe('10.244.2.0/24');
+    expect(pool.findFree()).toBe('10.244.2.0/24');
     const wide = new CidrPool('fd00:10:244::/48');
-    wide.take('fd00:10:244::/63');
-    wide.take('10.0.0.0/8');
-    expect(wide.choose()).toBe('fd00:10:244:2::/64');
+    wide.occupy('fd00:10:244::/63');
+    wide.occupy('10.0.0.0/8');
+    expect(wide.findFree()).toBe('fd00:10:244:2::/64');
   });
 
   it.each([
@@ -33,8 +33,8 @@ describe('a pod CIDR pool', () => {
     ['not a CIDR', '10.244.3.0/24\nlink', '10.244.0.0/24'],
   ])('returns a preferred block only if it is one of its free blocks: %s', (_what, preferred, expected) => {
     const pool = new CidrPool('10.244.0.0/22');
-    pool.take('10.244.1.0/24');
-    expect(pool.choose(preferred)).toBe(expected);
+    pool.occupy('10.244.1.0/24');
+    expect(pool.findFree(preferred)).toBe(expected);
   });
 });
 

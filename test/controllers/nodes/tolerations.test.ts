@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { Taint, Toleration } from '../../../src/api/types/node.ts';
 import { tolerates } from '../../../src/api/nodes/toleration.ts';
-import { stayMillis } from '../../../src/controllers/nodes/tolerations.ts';
+import { minTolerationMillis } from '../../../src/controllers/nodes/tolerations.ts';
 
 const unreachable: Taint = { key: 'node.kubernetes.io/unreachable', effect: 'NoExecute' };
 const dedicated: Taint = { key: 'dedicated', value: 'db', effect: 'NoExecute' };
@@ -45,6 +45,6 @@ describe('stayMillis', () => {
     ['not at all with negative tolerationSeconds', [{ ...given, tolerationSeconds: -1 }], [unreachable], 0],
     ['for the shortest toleration', [given, { ...given, tolerationSeconds: 1 }], [unreachable], 1_000],
   ])('%s', (_name, tolerations, taints, expected) => {
-    expect(stayMillis(tolerations, taints, 2_000)).toBe(expected);
+    expect(minTolerationMillis(tolerations, taints, 2_000)).toBe(expected);
   });
 });
