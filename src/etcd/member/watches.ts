@@ -7,7 +7,7 @@ import { MemberWatch } from './watch.ts';
 /** Unsynced watches catch up in batches of this many revisions, so that other work can run in between. */
 const revisionsPerSyncMax = 1000;
 /** How long fault injection holds watches back. */
-const behindMillis = 20;
+const holdMillis = 20;
 
 /** All watches on a member. They survive the replacement of its store by a snapshot. */
 export class MemberWatches {
@@ -62,7 +62,7 @@ export class MemberWatches {
   #fallBehind(): void {
     const watches = [...this.#watches];
     for (const watch of watches) watch.hold();
-    this.#clock.setTimer(behindMillis, () => {
+    this.#clock.setTimer(holdMillis, () => {
       for (const watch of watches) watch.release();
     });
   }
