@@ -115,7 +115,7 @@ export class ControllerManager {
       const controllerClient =
         usesAccounts && account !== managerAccount
           ? createFencedClient(accounts.clientOf(account), signal, fencingToken, () =>
-              accounts.open(account, signal),
+              accounts.ensureToken(account, signal),
             )
           : client;
       const context = { platform, client: controllerClient, informers, served, recorder, timing, logger };

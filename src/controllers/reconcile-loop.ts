@@ -40,7 +40,7 @@ export async function runWorkers(
   const onAbort = (): void => queue.shutDown();
   if (signal.aborted) onAbort();
   else signal.addEventListener('abort', onAbort);
-  await Promise.all(Array.from({ length: workers }, () => work(queue, reconcile, context)));
+  await Promise.all(Array.from({ length: workers }, () => runWorker(queue, reconcile, context)));
   signal.removeEventListener('abort', onAbort);
 }
 
@@ -48,7 +48,7 @@ export async function runWorkers(
  * Processes keys until the queue shuts down. A key whose reconcile fails, for whatever reason, is retried
  * with backoff.
  */
-async function work(queue: WorkQueue, reconcile: Reconcile, context: ControllerContext): Promise<void> {
+async function runWorker(queue: WorkQueue, reconcile: Reconcile, context: ControllerContext): Promise<void> {
   for (let key = await queue.get(); key !== undefined; key = await queue.get()) {
     try {
       await reconcile(key);

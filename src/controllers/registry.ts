@@ -82,4 +82,4 @@ export const controllers: readonly Controller[] = [
 ];
 
 /** Controllers that Kubernetes does not have. In a Kubernetes cluster they run only if enabled explicitly. */
-export const ownControllers: readonly Controller[] = [localPath, servingApproving];
+export const drydockControllers: readonly Controller[] = [localPath, servingApproving];

@@ -29,7 +29,7 @@ export function kindNameOf(
 export interface ServedObjectHandler {
   /** Called for an added or updated object. `before` is undefined if it is new. */
   changed?(before: ApiObject | undefined, object: ApiObject): void;
-  gone?(object: ApiObject): void;
+  deleted?(object: ApiObject): void;
   /** Called for each object of a resource that is no longer served. The object's fate is unknown. */
   lost?(object: ApiObject): void;
 }
@@ -95,7 +95,7 @@ export class ServedObjects {
     while (!signal.aborted) {
       let pauseMillis = discoveryMillis;
       try {
-        this.#follow((await discoverResources(this.#client)).served);
+        this.#syncMonitors((await discoverResources(this.#client)).served);
       } catch (error) {
         if (isRequestError(error)) this.#logger.debug('discovery failed, retrying', { error: error.message });
         else this.#platform.containment.contain('background-task', error, { task: 'discovery' });
@@ -120,25 +120,26 @@ export class ServedObjects {
     }
   }
 
-  #follow(served: readonly ServedRef[]): void {
-    const needed = ['list', 'watch', 'delete'];
-    const wanted = new Map(
+  #syncMonitors(served: readonly ServedRef[]): void {
+    const requiredVerbs = ['list', 'watch', 'delete'];
+    const desired = new Map(
       served
         .filter(
-          ({ resource, verbs }) => !ignored.has(resource) && needed.every((verb) => verbs.includes(verb)),
+          ({ resource, verbs }) =>
+            !ignored.has(resource) && requiredVerbs.every((verb) => verbs.includes(verb)),
         )
         .map((ref) => [kindNameOf(ref), ref]),
     );
     for (const [name, { informer, stop, ref }] of this.#monitors) {
-      if (wanted.get(name)?.version === ref.version) continue;
+      if (desired.get(name)?.version === ref.version) continue;
       stop.abort();
       this.#monitors.delete(name);
       for (const object of informer.lister.list()) this.#notify(object, (handler) => handler.lost?.(object));
     }
-    for (const [name, ref] of wanted) if (!this.#monitors.has(name)) this.#monitor(name, ref);
+    for (const [name, ref] of desired) if (!this.#monitors.has(name)) this.#startMonitor(name, ref);
   }
 
-  #monitor(name: KindName, ref: ServedRef): void {
+  #startMonitor(name: KindName, ref: ServedRef): void {
     const partial = { ...ref, isPartial: true };
     // Reuse a controller's full informer if there is one, instead of watching twice.
     const shared = this.#informers.find(ref);
@@ -150,15 +151,15 @@ export class ServedObjects {
     informer.addHandler({
       added: (object) => this.#notify(object, (handler) => handler.changed?.(undefined, object)),
       updated: (before, object) => this.#notify(object, (handler) => handler.changed?.(before, object)),
-      deleted: (object) => this.#notify(object, (handler) => handler.gone?.(object)),
+      deleted: (object) => this.#notify(object, (handler) => handler.deleted?.(object)),
     });
     if (shared === undefined) void informer.run(stop.signal);
   }
 
-  #notify(object: ApiObject, what: (handler: ServedObjectHandler) => void): void {
+  #notify(object: ApiObject, callback: (handler: ServedObjectHandler) => void): void {
     for (const handler of this.#handlers) {
       try {
-        what(handler);
+        callback(handler);
       } catch (error) {
         this.#platform.containment.contain('watch', error, { kind: object.kind, key: keyOf(object) });
       }

@@ -10,7 +10,7 @@ import { isRequestError } from './request-error.ts';
 const namespace = 'kube-system';
 const tokenSeconds = 3600;
 /** Fraction of a token's lifetime after which it is renewed. */
-const renewedAfter = 0.8;
+const renewalFraction = 0.8;
 const retryMillis = 500;
 /** Interval between checks for tokens to renew. It is much shorter than a token's lifetime. */
 const renewalCheckMillis = 60_000;
@@ -27,7 +27,7 @@ interface TokenRequest {
 export class ControllerAccounts {
   readonly #platform: Platform;
   readonly #client: ApiClient;
-  readonly #opening = new Map<string, Promise<void>>();
+  readonly #pendingTokens = new Map<string, Promise<void>>();
   readonly #tokens = new Map<string, { readonly token: string; readonly renewAtMillis: number }>();
 
   /** `client` must be allowed to create service accounts and their tokens. */
@@ -40,14 +40,14 @@ export class ControllerAccounts {
    * Obtains a token for the account, or returns undefined if it has one. Tokens are requested lazily, because
    * most controllers are idle in most clusters.
    */
-  open(name: string, signal: AbortSignal): Promise<void> | undefined {
+  ensureToken(name: string, signal: AbortSignal): Promise<void> | undefined {
     if (this.#tokens.has(name)) return undefined;
-    let opening = this.#opening.get(name);
-    if (opening === undefined) {
-      opening = this.#renew(name, signal).finally(() => this.#opening.delete(name));
-      this.#opening.set(name, opening);
+    let pending = this.#pendingTokens.get(name);
+    if (pending === undefined) {
+      pending = this.#renew(name, signal).finally(() => this.#pendingTokens.delete(name));
+      this.#pendingTokens.set(name, pending);
     }
-    return opening;
+    return pending;
   }
 
   /** Returns a client that authenticates as the account. `open` must complete before its first request. */
@@ -72,7 +72,7 @@ export class ControllerAccounts {
       try {
         const { token, expirationTimestamp } = await this.#request(name);
         const lifetimeMillis = (parseTime(expirationTimestamp) ?? 0) - clock.wallMillis();
-        const renewAtMillis = clock.monotonicMillis() + lifetimeMillis * renewedAfter;
+        const renewAtMillis = clock.monotonicMillis() + lifetimeMillis * renewalFraction;
         this.#tokens.set(name, { token, renewAtMillis });
         return;
       } catch (error) {

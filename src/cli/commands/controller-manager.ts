@@ -7,7 +7,7 @@ import { Metrics } from '../../base/metrics.ts';
 import { addProcessMetrics } from '../../base/process-metrics.ts';
 import { ControllerManager } from '../../controllers/controller-manager.ts';
 import type { ClusterSettings, Controller } from '../../controllers/controller.ts';
-import { controllers, ownControllers } from '../../controllers/registry.ts';
+import { controllers, drydockControllers } from '../../controllers/registry.ts';
 import { defaultControllerTiming } from '../../controllers/timing.ts';
 import { addContainmentMetrics } from '../../platform/containment.ts';
 import type { SignCertificate } from '../../platform/credentials.ts';
@@ -112,7 +112,7 @@ async function runControllerManager(explicit: ExplicitFlags<FlagName>, signal: A
 export function selectControllers(selectors: readonly string[]): readonly Controller[] {
   const normalize = (name: string): string => name.replace(/-controller$/, '').replaceAll('-', '');
   const selected = new Set(
-    selectors.includes('*') ? controllers.filter((each) => !ownControllers.includes(each)) : [],
+    selectors.includes('*') ? controllers.filter((each) => !drydockControllers.includes(each)) : [],
   );
   for (const selector of selectors.filter((each) => each !== '*')) {
     const controller = controllers.find(({ name }) => normalize(name) === normalize(selector));

@@ -40,7 +40,7 @@ class GarbageCollector {
     this.#queue = new WorkQueue(context.platform.clock);
     context.served.addHandler({
       changed: (before, object) => this.#onChange(before, object),
-      gone: (object) => this.#onDelete(object),
+      deleted: (object) => this.#onDelete(object),
       lost: (object) => this.#owned.update(object, undefined),
     });
   }

@@ -45,7 +45,7 @@ export const resourceQuota: Controller = {
       if (namespace === undefined) return;
       for (const quota of listNamespace(lister, namespace)) queue.addAfter(keyOf(quota), debounceMillis);
     };
-    served.addHandler({ gone: recount });
+    served.addHandler({ deleted: recount });
     for (const ref of [pods, services]) {
       informers.get<ApiObject>(ref).addHandler({
         updated: (before, after) => {

@@ -83,9 +83,9 @@ export const attachDetach: Controller = reconcilingController(
       const volumeOf = ({ spec }: VolumeAttachment): string | undefined =>
         volumeName(volumes.get(spec.source.persistentVolumeName ?? ''));
       const inUse = new Set(isOutOfService ? [] : (node.status?.volumesInUse ?? []));
-      const stays = (each: VolumeAttachment): boolean =>
+      const shouldStayAttached = (each: VolumeAttachment): boolean =>
         needed.has(each.metadata.name) || inUse.has(volumeOf(each) ?? '');
-      const attached = existing.filter((each) => stays(each) && each.status?.attached === true);
+      const attached = existing.filter((each) => shouldStayAttached(each) && each.status?.attached === true);
       // Update the node status before detaching, because the kubelet mounts only the volumes listed there.
       if (node !== undefined)
         await updateVolumesAttached(
@@ -93,7 +93,7 @@ export const attachDetach: Controller = reconcilingController(
           attached.flatMap((each) => volumeOf(each) ?? []),
         );
       const resource = client.resource(volumeAttachments);
-      for (const { metadata } of existing.filter((each) => !stays(each))) {
+      for (const { metadata } of existing.filter((each) => !shouldStayAttached(each))) {
         if (metadata.deletionTimestamp !== undefined) continue;
         try {
           await resource.delete(metadata.name, { uid: metadata.uid });

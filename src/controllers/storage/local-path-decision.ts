@@ -24,7 +24,7 @@ const cleanerImageAnnotation = 'drydock.dev/cleaner-image';
 const isolationLabel = 'drydock.dev/isolation';
 
 /** Returns why a local directory cannot satisfy the claim, or undefined if it can. */
-export function problemOf(
+export function validateLocalClaim(
   { spec }: PersistentVolumeClaim,
   { volumeBindingMode }: StorageClass,
 ): string | undefined {

@@ -20,7 +20,7 @@ import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
-import { cleanerFor, cleanerNamespace, problemOf, volumeFor } from './local-path-decision.ts';
+import { cleanerFor, cleanerNamespace, validateLocalClaim, volumeFor } from './local-path-decision.ts';
 
 const workers = 5;
 /** Retry delay after a cleaner pod fails, which may need an operator's attention. */
@@ -67,7 +67,7 @@ class LocalPathProvisioner {
     const storageClass = this.#classes.get(claim.spec.storageClassName ?? '');
     if (storageClass?.provisioner !== localPathProvisioner || (claim.spec.volumeName ?? '') !== '') return;
     const { client, recorder } = this.#context;
-    const problem = problemOf(claim, storageClass);
+    const problem = validateLocalClaim(claim, storageClass);
     if (problem !== undefined) return recorder.record(claim, 'Warning', 'ProvisioningFailed', problem);
     const nodeName = claim.metadata.annotations?.[selectedNodeAnnotation];
     if (nodeName === undefined) return;

@@ -72,12 +72,12 @@ export const attributesClassProtection: Controller = reconcilingController(
   ({ informers, client }, queue) => {
     const classes = enqueueFrom(informers.get(volumeAttributesClasses), queue);
     // Enqueue all terminating classes, because an object that changed its class no longer names the old one.
-    const deleted = (): readonly string[] =>
+    const terminatingClassNames = (): readonly string[] =>
       classes
         .list()
         .flatMap(({ metadata }) => (metadata.deletionTimestamp === undefined ? [] : metadata.name));
-    const volumes = enqueueFrom(informers.get(persistentVolumes), queue, deleted);
-    const claims = enqueueFrom(informers.get(persistentVolumeClaims), queue, deleted);
+    const volumes = enqueueFrom(informers.get(persistentVolumes), queue, terminatingClassNames);
+    const claims = enqueueFrom(informers.get(persistentVolumeClaims), queue, terminatingClassNames);
     return async (name) => {
       const attributes = classes.get(name);
       if (attributes?.metadata.deletionTimestamp === undefined) return;

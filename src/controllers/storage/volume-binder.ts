@@ -131,15 +131,15 @@ class VolumeBinder {
    * qualifies.
    */
   #findFor(claim: PersistentVolumeClaim): PersistentVolume | undefined {
-    const waits = this.#waitsForPod(claim);
-    return bestVolume(claim, this.#volumes.list(), () => !waits);
+    const waitsForConsumer = this.#waitsForConsumer(claim);
+    return bestVolume(claim, this.#volumes.list(), () => !waitsForConsumer);
   }
 
   #classOf({ spec }: PersistentVolumeClaim): StorageClass | undefined {
     return this.#classes.get(spec.storageClassName ?? '');
   }
 
-  #waitsForPod(claim: PersistentVolumeClaim): boolean {
+  #waitsForConsumer(claim: PersistentVolumeClaim): boolean {
     return (
       this.#classOf(claim)?.volumeBindingMode === 'WaitForFirstConsumer' &&
       claim.metadata.annotations?.[selectedNodeAnnotation] === undefined
@@ -148,7 +148,7 @@ class VolumeBinder {
 
   async #requestProvisioning(claim: PersistentVolumeClaim): Promise<void> {
     const provisioner = this.#classOf(claim)?.provisioner ?? noProvisioner;
-    if (this.#waitsForPod(claim)) {
+    if (this.#waitsForConsumer(claim)) {
       const message = 'waiting for first consumer to be created before binding';
       return this.#recordEvent(claim, 'Normal', 'WaitForFirstConsumer', message);
     }
@@ -159,7 +159,7 @@ class VolumeBinder {
     const { annotations = {} } = claim.metadata;
     if (provisionerAnnotations.some((name) => annotations[name] !== provisioner)) {
       const provisionerValues = Object.fromEntries(provisionerAnnotations.map((name) => [name, provisioner]));
-      await this.#claimClient.update(annotated(claim, provisionerValues));
+      await this.#claimClient.update(withAnnotations(claim, provisionerValues));
     }
     const message =
       `Waiting for a volume to be created either by the external provisioner '${provisioner}' or manually by the system administrator. ` +
@@ -175,7 +175,7 @@ class VolumeBinder {
     const current = isBound(claim)
       ? claim
       : await this.#claimClient.update({
-          ...annotated(claim, {
+          ...withAnnotations(claim, {
             [bindCompletedAnnotation]: 'yes',
             ...(!isNamed && { [boundByControllerAnnotation]: 'yes' }),
           }),
@@ -255,7 +255,7 @@ class VolumeBinder {
   }
 }
 
-function annotated<T extends PersistentVolume | PersistentVolumeClaim>(
+function withAnnotations<T extends PersistentVolume | PersistentVolumeClaim>(
   object: T,
   annotations: Readonly<Record<string, string>>,
 ): T {

@@ -57,14 +57,15 @@ class CronJobReconciler {
     let status = statusOf(cronJob, ownedJobs);
     const nowMillis = this.#context.platform.clock.wallMillis();
     const timeZone = spec.timeZone ?? 'UTC';
-    const dueMillis = spec.suspend === true ? undefined : lastDue(cronJob, timeZone, nowMillis);
-    if (dueMillis !== undefined) status = await this.#run(cronJob, ownedJobs, dueMillis, status);
+    const dueMillis =
+      spec.suspend === true ? undefined : mostRecentScheduleTime(cronJob, timeZone, nowMillis);
+    if (dueMillis !== undefined) status = await this.#startJob(cronJob, ownedJobs, dueMillis, status);
     if (!equalJson(status, cronJob.status ?? {})) await this.#cronJobs.updateStatus({ ...cronJob, status });
     const next = spec.suspend === true ? undefined : nextRun(spec.schedule, timeZone, nowMillis);
     if (next !== undefined) this.#queue.addAfter(key, next - nowMillis + 100);
   }
 
-  async #run(
+  async #startJob(
     cronJob: CronJob,
     ownedJobs: readonly Job[],
     dueMillis: number,
@@ -117,14 +118,14 @@ class CronJobReconciler {
       ['Complete', spec.successfulJobsHistoryLimit ?? 3],
       ['Failed', spec.failedJobsHistoryLimit ?? 1],
     ] as const) {
-      const over = ownedJobs
+      const finished = ownedJobs
         .filter(({ status }) =>
           status?.conditions?.some((each) => each.type === type && each.status === 'True'),
         )
         .toSorted(
           (a, b) => (parseTime(a.status?.startTime ?? '') ?? 0) - (parseTime(b.status?.startTime ?? '') ?? 0),
         );
-      for (const { metadata } of over.slice(0, Math.max(0, over.length - limit)))
+      for (const { metadata } of finished.slice(0, Math.max(0, finished.length - limit)))
         await this.#delete(metadata.name, metadata.namespace, metadata.uid);
     }
   }
@@ -142,7 +143,7 @@ class CronJobReconciler {
  * Returns the latest scheduled time that has not been run, or undefined if there is none within the starting
  * deadline.
  */
-function lastDue(
+function mostRecentScheduleTime(
   { spec, metadata, status }: CronJob,
   timeZone: string,
   nowMillis: number,
@@ -162,8 +163,10 @@ function lastDue(
 
 function statusOf({ status = {} }: CronJob, ownedJobs: readonly Job[]): CronJobStatus {
   const active = ownedJobs.filter((job) => !isJobFinished(job)).map(referenceTo);
-  const ends = ownedJobs.flatMap(({ status: each }) => each?.completionTime ?? []).toSorted();
-  const lastSuccessfulTime = [status.lastSuccessfulTime ?? '', ends.at(-1) ?? ''].toSorted().at(-1)!;
+  const completionTimes = ownedJobs.flatMap(({ status: each }) => each?.completionTime ?? []).toSorted();
+  const lastSuccessfulTime = [status.lastSuccessfulTime ?? '', completionTimes.at(-1) ?? '']
+    .toSorted()
+    .at(-1)!;
   return {
     ...(active.length > 0 && { active }),
     ...(status.lastScheduleTime !== undefined && { lastScheduleTime: status.lastScheduleTime }),

@@ -25,7 +25,7 @@ function tolerationOf(name: string, effect: 'NoExecute' | 'NoSchedule'): Tolerat
 /**
  * Returns the pod spec for one node, pinned by node affinity so that the scheduler only checks that it fits.
  */
-export function specOn(nodeName: string, spec: PodSpec): PodSpec {
+export function podSpecForNode(nodeName: string, spec: PodSpec): PodSpec {
   const { nodeAffinity, ...affinity } = spec.affinity ?? {};
   const required = nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
   const matchFields = [{ key: 'metadata.name', operator: 'In' as const, values: [nodeName] }];
@@ -52,10 +52,10 @@ export function nodeOf({ spec }: Pod): string | undefined {
 }
 
 /**
- * Reports whether the node should run the daemon. With `mayStay`, NoSchedule taints are ignored for an
+ * Reports whether the node should run the daemon. With `hasExistingPod`, NoSchedule taints are ignored for an
  * existing pod.
  */
-function shouldRunOn({ spec: { template } }: DaemonSet, node: Node, mayStay: boolean): boolean {
+function shouldRunOn({ spec: { template } }: DaemonSet, node: Node, hasExistingPod: boolean): boolean {
   const { spec } = template;
   const identity = { name: node.metadata.name, labels: node.metadata.labels ?? {} };
   if (spec.nodeName !== undefined && spec.nodeName !== identity.name) return false;
@@ -64,9 +64,9 @@ function shouldRunOn({ spec: { template } }: DaemonSet, node: Node, mayStay: boo
     !matchesRequiredNodeAffinity(spec.affinity?.nodeAffinity, identity)
   )
     return false;
-  const tolerated = specOn(identity.name, spec).tolerations ?? [];
+  const tolerated = podSpecForNode(identity.name, spec).tolerations ?? [];
   const taints = node.spec.taints ?? [];
-  if (!mayStay) return !hasUntoleratedTaint(tolerated, taints);
+  if (!hasExistingPod) return !hasUntoleratedTaint(tolerated, taints);
   return taints.every((taint) => taint.effect !== 'NoExecute' || isTolerated(taint, tolerated));
 }
 
@@ -93,9 +93,9 @@ export function nextSteps(
   const isAvailable = (pod: Pod): boolean =>
     !isPodTerminating(pod) && millisUntilAvailable(pod, set.spec.minReadySeconds ?? 0, nowMillis) === 0;
   const { type = 'RollingUpdate', rollingUpdate = {} } = set.spec.updateStrategy ?? {};
-  const wanted = nodes.filter((node) => shouldRunOn(set, node, false));
-  const surge = resolveShare(rollingUpdate.maxSurge ?? 0, wanted.length, Math.ceil);
-  const unavailableMax = resolveShare(rollingUpdate.maxUnavailable ?? 1, wanted.length, Math.ceil);
+  const eligibleNodes = nodes.filter((node) => shouldRunOn(set, node, false));
+  const surge = resolveShare(rollingUpdate.maxSurge ?? 0, eligibleNodes.length, Math.ceil);
+  const unavailableMax = resolveShare(rollingUpdate.maxUnavailable ?? 1, eligibleNodes.length, Math.ceil);
   /** Nodes whose only daemon pod has an old template. */
   const old: { readonly node: string; readonly pod: Pod }[] = [];
   let unavailable = 0;
@@ -112,19 +112,19 @@ export function nextSteps(
       continue;
     }
     if (own.length === 0) create.push(name);
-    const [present, past] = [true, false].map((isNew) =>
+    const [newPods, oldPods] = [true, false].map((isNew) =>
       alive.filter((pod) => (pod.metadata.labels?.[revisionLabel] === hash) === isNew).toSorted(oldestFirst),
     ) as [Pod[], Pod[]];
-    remove.push(...present.slice(1), ...past.slice(1));
+    remove.push(...newPods.slice(1), ...oldPods.slice(1));
     if (!alive.some(isAvailable)) unavailable++;
-    if (past[0] === undefined) continue;
-    if (present[0] === undefined) old.push({ node: name, pod: past[0] });
+    if (oldPods[0] === undefined) continue;
+    if (newPods[0] === undefined) old.push({ node: name, pod: oldPods[0] });
     // The surge pod is available, so the old one can be deleted.
-    else if (isAvailable(present[0])) remove.push(past[0]);
+    else if (isAvailable(newPods[0])) remove.push(oldPods[0]);
     else surging++;
   }
   // Delete the pods of nodes that no longer exist.
-  for (const left of byNode.values()) remove.push(...left.filter((pod) => !isPodTerminating(pod)));
+  for (const orphaned of byNode.values()) remove.push(...orphaned.filter((pod) => !isPodTerminating(pod)));
   if (type === 'OnDelete') return { create, remove };
   for (const { node, pod } of old) {
     if (surge > 0) {
@@ -140,7 +140,7 @@ export function nextSteps(
   return { create, remove };
 }
 
-export function countedStatus(
+export function calculateStatus(
   set: DaemonSet,
   nodes: readonly Node[],
   pods: readonly Pod[],

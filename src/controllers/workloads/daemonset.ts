@@ -14,7 +14,7 @@ import { reconcilingController } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
 import { nextAvailabilityMillis } from './replicaset-decision.ts';
 import { revisionLabel, templateHash } from './template-hash.ts';
-import { countedStatus, nextSteps, specOn } from './daemonset-decision.ts';
+import { calculateStatus, nextSteps, podSpecForNode } from './daemonset-decision.ts';
 import { TemplateHistory } from './template-history.ts';
 
 const workers = 2;
@@ -61,8 +61,11 @@ class DaemonSetReconciler {
       added: addAll,
       updated: (before, after) => {
         // Only labels and taints affect daemons, so heartbeats are ignored.
-        const [was, is] = [before, after].map(({ metadata, spec }) => [metadata.labels, spec.taints]);
-        if (!equalJson(was, is)) addAll();
+        const [oldValues, newValues] = [before, after].map(({ metadata, spec }) => [
+          metadata.labels,
+          spec.taints,
+        ]);
+        if (!equalJson(oldValues, newValues)) addAll();
       },
       deleted: addAll,
     });
@@ -72,7 +75,7 @@ class DaemonSetReconciler {
     const set = this.#pods.owners.get(key);
     if (set === undefined || set.metadata.deletionTimestamp !== undefined) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
-    const isSettled = this.#pods.expectationsSatisfied(key);
+    const expectationsSatisfied = this.#pods.expectationsSatisfied(key);
     const templates = await this.#history.sync(set);
     const hash =
       templates.update.metadata.labels?.[revisionLabel] ??
@@ -82,7 +85,7 @@ class DaemonSetReconciler {
     const nowMillis = this.#context.platform.clock.wallMillis();
     const waitMillis = nextAvailabilityMillis(set, pods, nowMillis);
     if (waitMillis !== undefined) this.#queue.addAfter(key, waitMillis);
-    if (isSettled) {
+    if (expectationsSatisfied) {
       const { create, remove } = nextSteps(set, nodes, pods, hash, nowMillis);
       const due = remove.filter((pod) => !hasJustFailed(pod, nowMillis));
       if (due.length < remove.length) this.#queue.addAfter(key, failedPodAgeMillisMin);
@@ -96,11 +99,11 @@ class DaemonSetReconciler {
       };
       const newPods = create.map((node) => {
         const pod = podFromTemplate(set, template, { generateName: `${set.metadata.name}-`, labels });
-        return { ...pod, spec: specOn(node, pod.spec) };
+        return { ...pod, spec: podSpecForNode(node, pod.spec) };
       });
       if (newPods.length > 0) await this.#podControl.create(set, newPods);
     }
-    const status = countedStatus(
+    const status = calculateStatus(
       set,
       nodes,
       pods,

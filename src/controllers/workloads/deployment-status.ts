@@ -23,21 +23,24 @@ const total = (
 ) => sets.reduce((sum, { status }) => sum + (status?.[field] ?? 0), 0);
 
 export function isComplete({ spec, metadata }: Deployment, status: DeploymentStatus): boolean {
-  const wanted = spec.replicas ?? 1;
+  const desiredReplicas = spec.replicas ?? 1;
   return (
-    (status.updatedReplicas ?? 0) === wanted &&
-    (status.replicas ?? 0) === wanted &&
-    (status.availableReplicas ?? 0) === wanted &&
+    (status.updatedReplicas ?? 0) === desiredReplicas &&
+    (status.replicas ?? 0) === desiredReplicas &&
+    (status.availableReplicas ?? 0) === desiredReplicas &&
     (status.observedGeneration ?? 0) >= (metadata.generation ?? 0)
   );
 }
 
 /** Returns the status with the replica counts and the Available condition, leaving Progressing unchanged. */
-export function countedStatus(deployment: Deployment, { newest, all, nowMillis }: Rollout): DeploymentStatus {
+export function calculateStatus(
+  deployment: Deployment,
+  { newest, all, nowMillis }: Rollout,
+): DeploymentStatus {
   const { status: before = {}, metadata, spec } = deployment;
   const availableReplicas = total(all, 'availableReplicas');
-  const wanted = spec.replicas ?? 1;
-  const isAvailable = availableReplicas >= wanted - boundsOf(deployment).maxUnavailable;
+  const desiredReplicas = spec.replicas ?? 1;
+  const isAvailable = availableReplicas >= desiredReplicas - boundsOf(deployment).maxUnavailable;
   const available: ConditionUpdate = isAvailable
     ? {
         type: 'Available',
@@ -68,24 +71,25 @@ export function countedStatus(deployment: Deployment, { newest, all, nowMillis }
 }
 
 /**
- * Like `countedStatus`, but also updates Progressing to show whether the rollout is advancing, complete or
+ * Like `calculateStatus`, but also updates Progressing to show whether the rollout is advancing, complete or
  * stalled.
  */
-export function progressedStatus(deployment: Deployment, rollout: Rollout): DeploymentStatus {
-  const counted = countedStatus(deployment, rollout);
+export function calculateRolloutStatus(deployment: Deployment, rollout: Rollout): DeploymentStatus {
+  const calculated = calculateStatus(deployment, rollout);
   const { newest, all, nowMillis } = rollout;
   const { progressDeadlineSeconds = 600 } = deployment.spec;
-  const conditions = (counted.conditions ?? []).filter(({ type }) => type !== 'ReplicaFailure');
+  const conditions = (calculated.conditions ?? []).filter(({ type }) => type !== 'ReplicaFailure');
   const failure = all
     .flatMap(({ status }) => status?.conditions ?? [])
     .find(({ type }) => type === 'ReplicaFailure');
-  const failed = failure === undefined ? conditions : withCondition(conditions, failure, nowMillis);
+  const conditionsWithFailure =
+    failure === undefined ? conditions : withCondition(conditions, failure, nowMillis);
   if (progressDeadlineSeconds === noDeadline) {
-    return { ...counted, conditions: failed.filter(({ type }) => type !== 'Progressing') };
+    return { ...calculated, conditions: conditionsWithFailure.filter(({ type }) => type !== 'Progressing') };
   }
-  const before = counted.conditions?.find(({ type }) => type === 'Progressing');
+  const before = calculated.conditions?.find(({ type }) => type === 'Progressing');
   const wasComplete =
-    counted.replicas === counted.updatedReplicas && before?.reason === 'NewReplicaSetAvailable';
+    calculated.replicas === calculated.updatedReplicas && before?.reason === 'NewReplicaSetAvailable';
   const subject =
     newest === undefined
       ? `Deployment "${deployment.metadata.name}"`
@@ -97,18 +101,18 @@ export function progressedStatus(deployment: Deployment, rollout: Rollout): Depl
     restart = false,
   ): DeploymentStatus => {
     const update: ConditionUpdate = { type: 'Progressing', status, reason, message: `${subject} ${message}` };
-    return { ...counted, conditions: withCondition(failed, update, nowMillis, restart) };
+    return { ...calculated, conditions: withCondition(conditionsWithFailure, update, nowMillis, restart) };
   };
-  if (isComplete(deployment, counted))
+  if (isComplete(deployment, calculated))
     return withProgress('True', 'NewReplicaSetAvailable', 'has successfully progressed.');
-  if (wasComplete) return { ...counted, conditions: failed };
-  if (hasProgressed(deployment.status ?? {}, counted)) {
+  if (wasComplete) return { ...calculated, conditions: conditionsWithFailure };
+  if (hasProgressed(deployment.status ?? {}, calculated)) {
     return withProgress('True', 'ReplicaSetUpdated', 'is progressing.', true);
   }
   if (isOverdue(deployment, nowMillis)) {
     return withProgress('False', 'ProgressDeadlineExceeded', 'has timed out progressing.');
   }
-  return { ...counted, conditions: failed };
+  return { ...calculated, conditions: conditionsWithFailure };
 }
 
 function hasProgressed(before: DeploymentStatus, after: DeploymentStatus): boolean {

@@ -13,11 +13,11 @@ import { isPodTerminal } from '../../api/pods/state.ts';
 import { forEachParallel, reconcilingController } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
 import {
-  countedStatus,
+  calculateStatus,
   deadlineMillis,
   isComplete,
   isSameStatus,
-  progressedStatus,
+  calculateRolloutStatus,
   withCondition,
   type Rollout,
   type ConditionUpdate,
@@ -59,7 +59,7 @@ export const deployment: Controller = reconcilingController(
 );
 
 /** A Deployment's ReplicaSets: the one with the current template, and the others. */
-interface Sets {
+interface DeploymentReplicaSets {
   readonly newest: ReplicaSet | undefined;
   readonly old: readonly ReplicaSet[];
   /** The condition to record if the newest ReplicaSet was just created. */
@@ -90,37 +90,40 @@ class DeploymentReconciler {
     const pods = informers.get(podResource);
     this.#podLister = pods.lister;
     // The Recreate strategy waits until the last old pod is deleted.
-    pods.addHandler({ deleted: (pod) => this.#podGone(pod) });
+    pods.addHandler({ deleted: (pod) => this.#onPodDelete(pod) });
   }
 
   async reconcile(key: ObjectKey): Promise<void> {
     const deployment = this.#owned.owners.get(key);
     if (deployment === undefined) return;
-    const sets = this.#sorted(deployment, await this.#owned.claim(deployment));
+    const sets = this.#classify(deployment, await this.#owned.claim(deployment));
     if (deployment.metadata.deletionTimestamp !== undefined) {
-      return this.#write(deployment, countedStatus(deployment, this.#rollout(sets)));
+      return this.#writeStatus(deployment, calculateStatus(deployment, this.#rollout(sets)));
     }
     const paused = this.#pauseChange(deployment);
-    if (paused !== undefined) return this.#write(deployment, paused);
+    if (paused !== undefined) return this.#writeStatus(deployment, paused);
     if (deployment.spec.paused === true || wasResized(deployment, sets)) {
       await this.#resize(deployment, proportionalSizes(deployment, sets.newest, sets.old));
       if (deployment.spec.paused === true) await this.#pruneHistory(deployment, sets);
-      return this.#write(deployment, countedStatus(deployment, this.#rollout(sets)));
+      return this.#writeStatus(deployment, calculateStatus(deployment, this.#rollout(sets)));
     }
     const after =
       deployment.spec.strategy?.type === 'Recreate'
-        ? await this.#recreate(deployment, sets)
-        : await this.#roll(deployment, sets);
+        ? await this.#rolloutRecreate(deployment, sets)
+        : await this.#rolloutRolling(deployment, sets);
     if (after === undefined) return;
-    const status = progressedStatus(
+    const status = calculateRolloutStatus(
       this.#withCondition(deployment, after.conditionUpdate),
       this.#rollout(after),
     );
     if (isComplete(deployment, status)) await this.#pruneHistory(deployment, after);
-    await this.#write(deployment, status);
+    await this.#writeStatus(deployment, status);
   }
 
-  async #roll(deployment: Deployment, sets: Sets): Promise<Sets | undefined> {
+  async #rolloutRolling(
+    deployment: Deployment,
+    sets: DeploymentReplicaSets,
+  ): Promise<DeploymentReplicaSets | undefined> {
     const newest = await this.#ensureNewest(deployment, sets);
     if (newest === undefined) return undefined;
     await this.#resize(deployment, rollingStep(deployment, newest, sets.old));
@@ -128,7 +131,10 @@ class DeploymentReconciler {
   }
 
   /** Runs one step of the Recreate strategy, which starts no new pod until all old ones are gone. */
-  async #recreate(deployment: Deployment, sets: Sets): Promise<Sets | undefined> {
+  async #rolloutRecreate(
+    deployment: Deployment,
+    sets: DeploymentReplicaSets,
+  ): Promise<DeploymentReplicaSets | undefined> {
     const active = sets.old.filter((set) => replicasOf(set) > 0);
     if (active.length > 0) {
       await this.#resize(
@@ -148,7 +154,10 @@ class DeploymentReconciler {
    * Creates or updates the ReplicaSet of the current template. Returns undefined if a later reconcile must
    * find it.
    */
-  async #ensureNewest(deployment: Deployment, { newest, old }: Sets): Promise<ReplicaSet | undefined> {
+  async #ensureNewest(
+    deployment: Deployment,
+    { newest, old }: DeploymentReplicaSets,
+  ): Promise<ReplicaSet | undefined> {
     const next = nextRevision(old);
     const revision = String(next);
     const annotations = inheritedAnnotations(deployment);
@@ -220,7 +229,7 @@ class DeploymentReconciler {
         reason: 'ReplicaSetCreateError',
         message,
       };
-      await this.#write(deployment, this.#withCondition(deployment, update).status ?? {});
+      await this.#writeStatus(deployment, this.#withCondition(deployment, update).status ?? {});
       throw error;
     }
   }
@@ -232,10 +241,10 @@ class DeploymentReconciler {
   async #handleCollision(deployment: Deployment, name: string): Promise<undefined> {
     const { namespace = '', uid } = deployment.metadata;
     const found = await this.#replicaSets.get(name, namespace);
-    const isOurs = controllerOf(found)?.uid === uid && found.spec.template !== undefined;
-    if (isOurs && isSameTemplate(found.spec.template, deployment.spec.template)) return undefined;
+    const isControlled = controllerOf(found)?.uid === uid && found.spec.template !== undefined;
+    if (isControlled && isSameTemplate(found.spec.template, deployment.spec.template)) return undefined;
     const { status = {} } = deployment;
-    await this.#write(deployment, { ...status, collisionCount: (status.collisionCount ?? 0) + 1 });
+    await this.#writeStatus(deployment, { ...status, collisionCount: (status.collisionCount ?? 0) + 1 });
     return undefined;
   }
 
@@ -304,13 +313,13 @@ class DeploymentReconciler {
   }
 
   /** Deletes the oldest ReplicaSets beyond `revisionHistoryLimit`. */
-  async #pruneHistory(deployment: Deployment, { old }: Sets): Promise<void> {
+  async #pruneHistory(deployment: Deployment, { old }: DeploymentReplicaSets): Promise<void> {
     const { revisionHistoryLimit = 10 } = deployment.spec;
     const byRevision = old
       .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
       .toSorted((a, b) => Number(revisionOf(a) - revisionOf(b)) || oldestFirst(a, b));
     // ReplicaSets that still have pods count towards the limit, but are not deleted.
-    const tooMany = byRevision
+    const excess = byRevision
       .slice(0, Math.max(0, byRevision.length - revisionHistoryLimit))
       .filter(
         ({ metadata, spec, status }) =>
@@ -318,7 +327,7 @@ class DeploymentReconciler {
           (status?.replicas ?? 0) === 0 &&
           (metadata.generation ?? 0) <= (status?.observedGeneration ?? 0),
       );
-    await forEachParallel(tooMany, async ({ metadata: { name, namespace = '', uid } }) => {
+    await forEachParallel(excess, async ({ metadata: { name, namespace = '', uid } }) => {
       try {
         await this.#replicaSets.delete(name, { namespace, uid });
       } catch (error) {
@@ -327,7 +336,7 @@ class DeploymentReconciler {
     });
   }
 
-  async #write(deployment: Deployment, status: DeploymentStatus): Promise<void> {
+  async #writeStatus(deployment: Deployment, status: DeploymentStatus): Promise<void> {
     const key = keyOf(deployment);
     const deadline = deadlineMillis({ ...deployment, status });
     // Schedule a check, because a stalled rollout produces no events.
@@ -339,7 +348,7 @@ class DeploymentReconciler {
     );
   }
 
-  #sorted(deployment: Deployment, owned: readonly ReplicaSet[]): Sets {
+  #classify(deployment: Deployment, owned: readonly ReplicaSet[]): DeploymentReplicaSets {
     const { template } = deployment.spec;
     const sets = owned.toSorted(oldestFirst);
     const newest = sets.find(
@@ -348,7 +357,7 @@ class DeploymentReconciler {
     return { newest, old: sets.filter((set) => set !== newest) };
   }
 
-  #rollout({ newest, old }: Sets): Rollout {
+  #rollout({ newest, old }: DeploymentReplicaSets): Rollout {
     const nowMillis = this.#context.platform.clock.wallMillis();
     return { newest, all: newest === undefined ? old : [newest, ...old], nowMillis };
   }
@@ -360,7 +369,7 @@ class DeploymentReconciler {
     );
   }
 
-  #podGone(pod: Pod): void {
+  #onPodDelete(pod: Pod): void {
     const namespace = pod.metadata.namespace ?? '';
     const set = this.#setLister.get(`${namespace}/${controllerOf(pod)?.name ?? ''}`);
     const owner = set === undefined ? undefined : controllerOf(set);
@@ -370,7 +379,10 @@ class DeploymentReconciler {
 }
 
 /** Returns the condition for a newly created ReplicaSet, or undefined if it existed before. */
-function creationCondition(before: Sets, { metadata: { name } }: ReplicaSet): ConditionUpdate | undefined {
+function creationCondition(
+  before: DeploymentReplicaSets,
+  { metadata: { name } }: ReplicaSet,
+): ConditionUpdate | undefined {
   const type = 'Progressing';
   return before.newest === undefined
     ? { type, status: 'True', reason: 'NewReplicaSetCreated', message: `Created new replica set "${name}"` }
@@ -378,7 +390,7 @@ function creationCondition(before: Sets, { metadata: { name } }: ReplicaSet): Co
 }
 
 /** Reports whether the desired replica count has changed since the ReplicaSets were last scaled. */
-function wasResized({ spec }: Deployment, { newest, old }: Sets): boolean {
+function wasResized({ spec }: Deployment, { newest, old }: DeploymentReplicaSets): boolean {
   return [...(newest === undefined ? [] : [newest]), ...old].some((set) => {
     const desired = numberIn(set, desiredReplicasAnnotation);
     return replicasOf(set) > 0 && desired !== undefined && desired !== (spec.replicas ?? 1);
