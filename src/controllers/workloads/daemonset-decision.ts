@@ -5,7 +5,7 @@ import type { Pod, PodSpec } from '../../api/types/pod.ts';
 import type { DaemonSet, DaemonSetStatus } from '../../api/types/apps.ts';
 import { compareStrings } from '../../base/order.ts';
 import { isPodReady, isPodTerminal, isPodTerminating, millisUntilAvailable } from '../../api/pods/state.ts';
-import { resolveShare } from './rollout.ts';
+import { scaleIntOrPercent } from './rollout.ts';
 import { revisionLabel } from './template-hash.ts';
 
 /** Decides which pods of a DaemonSet to create and delete (daemon_controller.go, update.go). */
@@ -94,8 +94,12 @@ export function nextSteps(
     !isPodTerminating(pod) && millisUntilAvailable(pod, set.spec.minReadySeconds ?? 0, nowMillis) === 0;
   const { type = 'RollingUpdate', rollingUpdate = {} } = set.spec.updateStrategy ?? {};
   const eligibleNodes = nodes.filter((node) => shouldRunOn(set, node, false));
-  const surge = resolveShare(rollingUpdate.maxSurge ?? 0, eligibleNodes.length, Math.ceil);
-  const unavailableMax = resolveShare(rollingUpdate.maxUnavailable ?? 1, eligibleNodes.length, Math.ceil);
+  const surge = scaleIntOrPercent(rollingUpdate.maxSurge ?? 0, eligibleNodes.length, Math.ceil);
+  const unavailableMax = scaleIntOrPercent(
+    rollingUpdate.maxUnavailable ?? 1,
+    eligibleNodes.length,
+    Math.ceil,
+  );
   /** Nodes whose only daemon pod has an old template. */
   const old: { readonly node: string; readonly pod: Pod }[] = [];
   let unavailable = 0;

@@ -34,7 +34,7 @@ import {
   desiredReplicasAnnotation,
   maxReplicasAnnotation,
   newestReplicas,
-  numberIn,
+  intAnnotation,
   oldestFirst,
   proportionalSizes,
   replicasOf,
@@ -392,7 +392,7 @@ function creationCondition(
 /** Reports whether the desired replica count has changed since the ReplicaSets were last scaled. */
 function wasResized({ spec }: Deployment, { newest, old }: DeploymentReplicaSets): boolean {
   return [...(newest === undefined ? [] : [newest]), ...old].some((set) => {
-    const desired = numberIn(set, desiredReplicasAnnotation);
+    const desired = intAnnotation(set, desiredReplicasAnnotation);
     return replicasOf(set) > 0 && desired !== undefined && desired !== (spec.replicas ?? 1);
   });
 }

@@ -3,7 +3,7 @@ import type { Condition } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { DisruptionStatus, PodDisruptionBudget } from '../../api/types/policy.ts';
 import { isPodReady, isPodTerminating } from '../../api/pods/state.ts';
-import { resolveShare } from './rollout.ts';
+import { scaleIntOrPercent } from './rollout.ts';
 
 /**
  * Computes the status of a PodDisruptionBudget as a pure function of the budget and its pods (disruption.go).
@@ -23,7 +23,7 @@ export function needsScale({ spec }: PodDisruptionBudget): boolean {
 export function disruptionStatus(
   budget: PodDisruptionBudget,
   pods: readonly Pod[],
-  wanted: number,
+  expectedCount: number,
   nowMillis: number,
 ): DisruptionStatus {
   const disrupted = stillDisrupted(budget, pods, nowMillis);
@@ -34,17 +34,17 @@ export function disruptionStatus(
   const { maxUnavailable, minAvailable = 1 } = budget.spec;
   const desiredHealthy =
     maxUnavailable === undefined
-      ? resolveShare(minAvailable, wanted, Math.ceil)
-      : Math.max(0, wanted - resolveShare(maxUnavailable, wanted, Math.ceil));
-  const disruptionsAllowed = wanted === 0 ? 0 : Math.max(0, currentHealthy - desiredHealthy);
+      ? scaleIntOrPercent(minAvailable, expectedCount, Math.ceil)
+      : Math.max(0, expectedCount - scaleIntOrPercent(maxUnavailable, expectedCount, Math.ceil));
+  const disruptionsAllowed = expectedCount === 0 ? 0 : Math.max(0, currentHealthy - desiredHealthy);
   const isAllowed = disruptionsAllowed > 0;
   return {
-    ...observed(budget),
+    ...observedGenerationOf(budget),
     ...(names.length > 0 && { disruptedPods: disrupted }),
     disruptionsAllowed,
     currentHealthy,
     desiredHealthy,
-    expectedPods: wanted,
+    expectedPods: expectedCount,
     conditions: [
       allowedCondition(budget, isAllowed, isAllowed ? 'SufficientPods' : 'InsufficientPods', '', nowMillis),
     ],
@@ -62,7 +62,7 @@ export function failedStatus(
     desiredHealthy: 0,
     expectedPods: 0,
     ...budget.status,
-    ...observed(budget),
+    ...observedGenerationOf(budget),
     disruptionsAllowed: 0,
     conditions: [allowedCondition(budget, false, 'SyncFailed', message, nowMillis)],
   };
@@ -97,7 +97,7 @@ function evictedMillis(time: string): number {
   return parseTime(time) ?? 0;
 }
 
-function observed({
+function observedGenerationOf({
   metadata: { generation },
 }: PodDisruptionBudget): Pick<DisruptionStatus, 'observedGeneration'> {
   return generation === undefined ? {} : { observedGeneration: generation };
@@ -112,8 +112,9 @@ function allowedCondition(
 ): Condition {
   const type = 'DisruptionAllowed';
   const status = isAllowed ? 'True' : 'False';
-  const was = before?.conditions?.find((each) => each.type === type);
-  const lastTransitionTime = was?.status === status ? was.lastTransitionTime : formatTime(nowMillis);
+  const previous = before?.conditions?.find((each) => each.type === type);
+  const lastTransitionTime =
+    previous?.status === status ? previous.lastTransitionTime : formatTime(nowMillis);
   return {
     type,
     status,

@@ -41,7 +41,7 @@ export const disruption: Controller = reconcilingController(
 );
 
 /** An object with a replica count. */
-interface Scaled extends ApiObject {
+interface ScalableObject extends ApiObject {
   readonly spec: { readonly replicas?: number };
 }
 
@@ -58,7 +58,7 @@ class DisruptionReconciler {
   readonly #budgets: Lister<PodDisruptionBudget>;
   readonly #pods: Lister<Pod>;
   /** Listers for the common owner kinds. Other kinds are queried through their scale subresource. */
-  readonly #owners: ReadonlyMap<string, Lister<Scaled>>;
+  readonly #owners: ReadonlyMap<string, Lister<ScalableObject>>;
 
   constructor(context: ControllerContext, queue: WorkQueue) {
     const { client, informers } = context;
@@ -80,7 +80,7 @@ class DisruptionReconciler {
       },
       deleted: addBudgetsOf,
     });
-    const kinds: readonly ResourceRef<Scaled>[] = [
+    const kinds: readonly ResourceRef<ScalableObject>[] = [
       deployments,
       replicaSets,
       replicationControllers,
@@ -98,11 +98,11 @@ class DisruptionReconciler {
     );
     if (pods.length === 0)
       this.#context.recorder.record(budget, 'Normal', 'NoPods', 'No matching pods found');
-    const wanted = needsScale(budget) ? await this.#expectedPodCount(budget, pods) : pods.length;
+    const expectedCount = needsScale(budget) ? await this.#expectedPodCount(budget, pods) : pods.length;
     const statusOf = (current: PodDisruptionBudget): DisruptionStatus =>
-      typeof wanted === 'number'
-        ? disruptionStatus(current, pods, wanted, clock.wallMillis())
-        : failedStatus(current, wanted, clock.wallMillis());
+      typeof expectedCount === 'number'
+        ? disruptionStatus(current, pods, expectedCount, clock.wallMillis())
+        : failedStatus(current, expectedCount, clock.wallMillis());
     // After a conflict, recompute from the newer budget, which includes the evictions since.
     await writeStatus(this.#client, budget, (current) => {
       const status = statusOf(current);
@@ -142,12 +142,12 @@ class DisruptionReconciler {
     const { namespace = '' } = pod.metadata;
     if (!this.#owners.has(kindNameOf(owner))) return this.#getScale(owner, namespace);
     const set = this.#cachedOwner(owner, namespace);
-    const above = set && controllerOf(set);
-    const scaled = (above && this.#cachedOwner(above, namespace)) ?? set;
+    const parentRef = set && controllerOf(set);
+    const scaled = (parentRef && this.#cachedOwner(parentRef, namespace)) ?? set;
     return scaled && { uid: scaled.metadata.uid, replicas: scaled.spec.replicas ?? 1 };
   }
 
-  #cachedOwner(owner: OwnerReference, namespace: string): Scaled | undefined {
+  #cachedOwner(owner: OwnerReference, namespace: string): ScalableObject | undefined {
     const found = this.#owners.get(kindNameOf(owner))?.get(`${namespace}/${owner.name}`);
     return found?.metadata.uid === owner.uid ? found : undefined;
   }

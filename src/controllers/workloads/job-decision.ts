@@ -2,10 +2,10 @@ import { isPodReady, isPodTerminal, isPodTerminating } from '../../api/pods/stat
 import { formatTime, parseTime } from '../../api/formats/time.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Job, JobStatus } from '../../api/types/batch.ts';
-import { endOf, failuresUpTo, retryAtMillis, type IndexFailures } from './job-failures.ts';
-import { indexOf, textOfIndexes } from './job-indexes.ts';
+import { finishTimeOf, failuresUpTo, retryAtMillis, type IndexFailures } from './job-failures.ts';
+import { indexOf, formatIndexes } from './job-indexes.ts';
 import { isTracked, progressOf, totalOf, type Progress } from './job-progress.ts';
-import { conditionsAfter, verdictOn } from './job-outcome.ts';
+import { nextConditions, evaluateOutcome } from './job-outcome.ts';
 
 /** Decides a Job's next steps as a pure function of the Job and its pods (job_controller.go). */
 
@@ -20,52 +20,52 @@ export interface JobPlan {
    */
   readonly release: readonly Pod[];
   readonly remove: readonly Pod[];
-  readonly create: readonly Attempt[];
+  readonly create: readonly PodToCreate[];
   /** Delay after which to reconcile again, even without an event. */
   readonly afterMillis: number | undefined;
 }
 
 /** A pod to create. Both fields are meaningful only for an Indexed Job. */
-export interface Attempt {
+export interface PodToCreate {
   readonly index: number;
   readonly failures: IndexFailures;
 }
 
 /** Returns the steps to take now. `nowMillis` is wall time. */
-export function planOf(job: Job, pods: readonly Pod[], nowMillis: number): JobPlan {
+export function planJob(job: Job, pods: readonly Pod[], nowMillis: number): JobPlan {
   const { spec, status: before = {} } = job;
   const isSuspended = spec.suspend === true;
   const startTime = before.startTime ?? formatTime(nowMillis);
   const deadline = (parseTime(startTime) ?? 0) + (spec.activeDeadlineSeconds ?? Infinity) * 1000;
-  const soFar = progressOf(job, pods);
-  const verdict = verdictOn(job, soFar, !isSuspended && nowMillis >= deadline);
-  const progress = verdict?.type === 'Failed' ? progressOf(job, pods, true) : soFar;
-  const { active, good, bad, successes, failures } = progress;
-  const isStopping = verdict !== undefined || isSuspended;
+  const currentProgress = progressOf(job, pods);
+  const outcome = evaluateOutcome(job, currentProgress, !isSuspended && nowMillis >= deadline);
+  const progress = outcome?.type === 'Failed' ? progressOf(job, pods, true) : currentProgress;
+  const { active, succeededPods, failedPods, successes, failures } = progress;
+  const isStopping = outcome !== undefined || isSuspended;
   const remove = isStopping ? active : excessPods(job, progress);
-  const stays = active.filter((pod) => !remove.includes(pod));
-  const leaving = pods.filter((pod) => isPodTerminating(pod) && !isPodTerminal(pod));
+  const remaining = active.filter((pod) => !remove.includes(pod));
+  const terminatingPods = pods.filter((pod) => isPodTerminating(pod) && !isPodTerminal(pod));
   const lastFailed = lastFailedByIndex(job, progress);
-  const present = [...active, ...(spec.podReplacementPolicy === 'Failed' ? leaving : [])];
+  const present = [...active, ...(spec.podReplacementPolicy === 'Failed' ? terminatingPods : [])];
   const { create, dueMillis } = isStopping
     ? { create: [], dueMillis: Infinity }
-    : attemptsOf(job, { pods, present, progress, witnesses: lastFailed }, nowMillis);
+    : podsToCreate(job, { pods, present, progress, lastFailed }, nowMillis);
   const nextMillis = isStopping ? Infinity : Math.min(dueMillis, deadline);
-  const terminating = leaving.length + remove.length;
+  const terminating = terminatingPods.length + remove.length;
   const isFinal =
-    verdict !== undefined && terminating + successes.waiting.length + failures.waiting.length === 0;
-  const conditions = conditionsAfter(before.conditions ?? [], isSuspended, verdict, isFinal, nowMillis);
+    outcome !== undefined && terminating + successes.uncounted.length + failures.uncounted.length === 0;
+  const conditions = nextConditions(before.conditions ?? [], isSuspended, outcome, isFinal, nowMillis);
   const finished =
-    verdict === undefined
-      ? [...good, ...bad.filter((pod) => lastFailed.get(indexOf(pod)) !== pod), ...remove]
+    outcome === undefined
+      ? [...succeededPods, ...failedPods.filter((pod) => lastFailed.get(indexOf(pod)) !== pod), ...remove]
       : pods;
   return {
     status: {
       ...(conditions.length > 0 && { conditions }),
-      ...((!isSuspended || verdict !== undefined) && { startTime }),
-      ...(isFinal && verdict.type === 'Complete' && { completionTime: formatTime(nowMillis) }),
-      active: stays.length + create.length,
-      ready: stays.filter(isPodReady).length,
+      ...((!isSuspended || outcome !== undefined) && { startTime }),
+      ...(isFinal && outcome.type === 'Complete' && { completionTime: formatTime(nowMillis) }),
+      active: remaining.length + create.length,
+      ready: remaining.filter(isPodReady).length,
       terminating,
       ...countsOf(job, progress),
     },
@@ -83,16 +83,20 @@ function countsOf(
   return {
     succeeded: successes.counted,
     failed: failures.counted,
-    ...(spec.completionMode === 'Indexed' && { completedIndexes: textOfIndexes(completedIndexes) }),
-    ...(spec.backoffLimitPerIndex !== undefined && { failedIndexes: textOfIndexes(failedIndexes) }),
+    ...(spec.completionMode === 'Indexed' && { completedIndexes: formatIndexes(completedIndexes) }),
+    ...(spec.backoffLimitPerIndex !== undefined && { failedIndexes: formatIndexes(failedIndexes) }),
     uncountedTerminatedPods: {
-      ...(successes.waiting.length > 0 && { succeeded: successes.waiting }),
-      ...(failures.waiting.length > 0 && { failed: failures.waiting }),
+      ...(successes.uncounted.length > 0 && { succeeded: successes.uncounted }),
+      ...(failures.uncounted.length > 0 && { failed: failures.uncounted }),
     },
   };
 }
 
-function isOpen({ spec }: Job, { completedIndexes, failedIndexes }: Progress, index: number): boolean {
+function isIndexPending(
+  { spec }: Job,
+  { completedIndexes, failedIndexes }: Progress,
+  index: number,
+): boolean {
   return (
     index >= 0 && index < (spec.completions ?? 0) && !completedIndexes.has(index) && !failedIndexes.has(index)
   );
@@ -103,7 +107,7 @@ function excessPods(job: Job, progress: Progress): readonly Pod[] {
   const { completionMode, parallelism = 1 } = job.spec;
   const seen = new Set<number>();
   const isNeeded = (index: number): boolean =>
-    isOpen(job, progress, index) && seen.size < seen.add(index).size;
+    isIndexPending(job, progress, index) && seen.size < seen.add(index).size;
   const useful = progress.active.filter((pod) => completionMode !== 'Indexed' || isNeeded(indexOf(pod)));
   const kept = new Set(useful.slice(0, parallelism));
   return progress.active.filter((pod) => !kept.has(pod));
@@ -116,8 +120,8 @@ function excessPods(job: Job, progress: Progress): readonly Pod[] {
 function lastFailedByIndex(job: Job, progress: Progress): ReadonlyMap<number, Pod> {
   if (job.spec.backoffLimitPerIndex === undefined) return new Map();
   const running = new Set(progress.active.map(indexOf));
-  const waiting = progress.bad.filter(
-    (pod) => isOpen(job, progress, indexOf(pod)) && !running.has(indexOf(pod)),
+  const waiting = progress.failedPods.filter(
+    (pod) => isIndexPending(job, progress, indexOf(pod)) && !running.has(indexOf(pod)),
   );
   return new Map(
     waiting.toSorted((a, b) => attemptCount(job, a) - attemptCount(job, b)).map((pod) => [indexOf(pod), pod]),
@@ -134,15 +138,15 @@ interface CreationState {
   /** Pods that cannot be replaced yet. */
   readonly present: readonly Pod[];
   readonly progress: Progress;
-  readonly witnesses: ReadonlyMap<number, Pod>;
+  readonly lastFailed: ReadonlyMap<number, Pod>;
 }
 
 /** Returns the pods to create now, and the time at which the first delayed one is due. */
-function attemptsOf(
+function podsToCreate(
   job: Job,
-  { pods, present, progress, witnesses: lastFailed }: CreationState,
+  { pods, present, progress, lastFailed }: CreationState,
   nowMillis: number,
-): { readonly create: readonly Attempt[]; readonly dueMillis: number } {
+): { readonly create: readonly PodToCreate[]; readonly dueMillis: number } {
   const { parallelism = 1, completions, completionMode, backoffLimitPerIndex } = job.spec;
   const pausedUntil = backoffLimitPerIndex === undefined ? backoffEndMillis(pods, progress) : 0;
   if (pausedUntil > nowMillis) return { create: [], dueMillis: pausedUntil };
@@ -150,11 +154,12 @@ function attemptsOf(
   // Without `completions`, no more pods start once one has succeeded.
   const open = completions === undefined ? (succeeded > 0 ? 0 : parallelism) : completions - succeeded;
   const count = Math.min(creationsAtOnceMax, Math.min(parallelism, open) - present.length);
-  const taken = new Set(present.map(indexOf));
-  const create: Attempt[] = [];
+  const runningIndexes = new Set(present.map(indexOf));
+  const create: PodToCreate[] = [];
   let dueMillis = Infinity;
   for (let index = 0; create.length < count && index < (completions ?? count); index++) {
-    if (completionMode === 'Indexed' && (taken.has(index) || !isOpen(job, progress, index))) continue;
+    if (completionMode === 'Indexed' && (runningIndexes.has(index) || !isIndexPending(job, progress, index)))
+      continue;
     const last = lastFailed.get(index);
     const atMillis = last === undefined ? 0 : retryAtMillis(last, attemptCount(job, last));
     if (atMillis > nowMillis) dueMillis = Math.min(dueMillis, atMillis);
@@ -169,13 +174,15 @@ function attemptsOf(
 
 /** Returns the end of the exponential backoff after consecutive failures. A success resets it. */
 function backoffEndMillis(pods: readonly Pod[], { successes, failures }: Progress): number {
-  const ended = pods
+  const finishedPods = pods
     .filter(isPodTerminal)
-    .map((pod) => ({ pod, end: endOf(pod) }))
+    .map((pod) => ({ pod, end: finishTimeOf(pod) }))
     .toSorted((a, b) => a.end - b.end);
-  const inARow = ended.slice(ended.findLastIndex(({ pod }) => pod.status?.phase === 'Succeeded') + 1);
-  const last = inARow.at(-1);
+  const consecutiveFailures = finishedPods.slice(
+    finishedPods.findLastIndex(({ pod }) => pod.status?.phase === 'Succeeded') + 1,
+  );
+  const last = consecutiveFailures.at(-1);
   // The status also counts failed pods that have since been deleted.
-  const count = Math.max(inARow.length, totalOf(successes) === 0 ? totalOf(failures) : 0);
+  const count = Math.max(consecutiveFailures.length, totalOf(successes) === 0 ? totalOf(failures) : 0);
   return last === undefined ? 0 : retryAtMillis(last.pod, count);
 }

@@ -36,10 +36,10 @@ export function matchFailurePolicy(
 function matchOf({ onExitCodes, onPodConditions }: FailureRule, pod: Pod): string | undefined {
   const podKey = `${pod.metadata.namespace ?? ''}/${pod.metadata.name}`;
   if (onExitCodes === undefined) {
-    const met = pod.status?.conditions?.find(({ type, status }) =>
-      onPodConditions?.some((one) => one.type === type && one.status === status),
+    const matched = pod.status?.conditions?.find(({ type, status }) =>
+      onPodConditions?.some((pattern) => pattern.type === type && pattern.status === status),
     );
-    return met && `Pod ${podKey} has condition ${met.type}`;
+    return matched && `Pod ${podKey} has condition ${matched.type}`;
   }
   const { containerName, operator, values } = onExitCodes;
   for (const { name, state } of containerStatusesOf(pod)) {
@@ -79,11 +79,11 @@ export function failureAnnotations({ counted, ignored }: IndexFailures): Readonl
 
 /** Returns the wall-clock time of the next retry after `count` failures, of which `last` is the latest. */
 export function retryAtMillis(last: Pod, count: number): number {
-  return endOf(last) + Math.min(backoffMillis.most, backoffMillis.first * 2 ** (count - 1));
+  return finishTimeOf(last) + Math.min(backoffMillis.most, backoffMillis.first * 2 ** (count - 1));
 }
 
 /** Returns when the pod's last container finished, or its creation time if that is unknown. */
-export function endOf(pod: Pod): number {
+export function finishTimeOf(pod: Pod): number {
   const ends = containerStatusesOf(pod).flatMap(({ state }) => state?.terminated?.finishedAt ?? []);
   return parseTime(ends.toSorted().at(-1) ?? pod.metadata.creationTimestamp) ?? 0;
 }

@@ -11,7 +11,7 @@ export function indexOf({ metadata: { annotations } }: Pod): number {
 }
 
 /** Parses text such as `0,3-5` into inclusive ranges. */
-export function rangesIn(text = ''): readonly { readonly first: number; readonly last: number }[] {
+export function parseIndexRanges(text = ''): readonly { readonly first: number; readonly last: number }[] {
   return text.split(',').flatMap((part) => {
     const [first = 0, last = first] = part.split('-').map(Number);
     return part === '' ? [] : { first, last };
@@ -19,14 +19,14 @@ export function rangesIn(text = ''): readonly { readonly first: number; readonly
 }
 
 /** Expands text such as `0,3-5` to 0, 3, 4, 5. */
-export function indexesIn(text = ''): readonly number[] {
-  return rangesIn(text).flatMap(({ first, last }) =>
+export function parseIndexes(text = ''): readonly number[] {
+  return parseIndexRanges(text).flatMap(({ first, last }) =>
     Array.from({ length: last - first + 1 }, (_, i) => first + i),
   );
 }
 
 /** Formats indexes as compressed ranges. Two consecutive indexes are written as `0,1`. */
-export function textOfIndexes(indexes: ReadonlySet<number>): string {
+export function formatIndexes(indexes: ReadonlySet<number>): string {
   const firsts = [...indexes].filter((index) => !indexes.has(index - 1)).toSorted((a, b) => a - b);
   const runs = firsts.map((first) => {
     let last = first;

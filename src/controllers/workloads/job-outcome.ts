@@ -2,7 +2,7 @@ import { formatTime } from '../../api/formats/time.ts';
 import type { Condition } from '../../api/types/meta.ts';
 import type { Job } from '../../api/types/batch.ts';
 import { containerStatusesOf, matchFailurePolicy } from './job-failures.ts';
-import { rangesIn } from './job-indexes.ts';
+import { parseIndexRanges } from './job-indexes.ts';
 import { totalOf, type Progress } from './job-progress.ts';
 
 /** Decides a Job's outcome and its terminal conditions. */
@@ -13,19 +13,19 @@ export function isJobFinished({ status }: Job): boolean {
   );
 }
 
-export interface Verdict {
+export interface JobOutcome {
   readonly type: 'Complete' | 'Failed';
   readonly reason: string;
   readonly message: string;
 }
 
-const targets = { Complete: 'SuccessCriteriaMet', Failed: 'FailureTarget' } as const;
+const interimConditions = { Complete: 'SuccessCriteriaMet', Failed: 'FailureTarget' } as const;
 
 /** Returns the outcome that the conditions already record. It is final. */
-function verdictIn(conditions: readonly Condition[]): Verdict | undefined {
+function recordedOutcome(conditions: readonly Condition[]): JobOutcome | undefined {
   for (const type of ['Complete', 'Failed'] as const) {
     const recorded = conditions.find(
-      (condition) => condition.type === targets[type] && condition.status === 'True',
+      (condition) => condition.type === interimConditions[type] && condition.status === 'True',
     );
     if (recorded !== undefined)
       return { type, reason: recorded.reason ?? '', message: recorded.message ?? '' };
@@ -37,24 +37,32 @@ function verdictIn(conditions: readonly Condition[]): Verdict | undefined {
  * Returns the Job's outcome, or undefined if it continues. Failure takes precedence over success.
  * `isPastDeadline` means that `activeDeadlineSeconds` has elapsed.
  */
-export function verdictOn(job: Job, progress: Progress, isLate: boolean): Verdict | undefined {
+export function evaluateOutcome(
+  job: Job,
+  progress: Progress,
+  isPastDeadline: boolean,
+): JobOutcome | undefined {
   return (
-    verdictIn(job.status?.conditions ?? []) ?? failureOf(job, progress, isLate) ?? successOf(job, progress)
+    recordedOutcome(job.status?.conditions ?? []) ??
+    failureOf(job, progress, isPastDeadline) ??
+    successOf(job, progress)
   );
 }
 
-function failureOf(job: Job, progress: Progress, isLate: boolean): Verdict | undefined {
+function failureOf(job: Job, progress: Progress, isPastDeadline: boolean): JobOutcome | undefined {
   const { backoffLimit = 6, maxFailedIndexes = Infinity, completions = 0, template } = job.spec;
-  const { active, bad, failures, failedIndexes, completedIndexes } = progress;
-  const failed = (reason: string, message: string): Verdict => ({ type: 'Failed', reason, message });
-  const fatal = bad.map((pod) => matchFailurePolicy(job, pod)).find(({ action }) => action === 'FailJob');
+  const { active, failedPods, failures, failedIndexes, completedIndexes } = progress;
+  const failed = (reason: string, message: string): JobOutcome => ({ type: 'Failed', reason, message });
+  const fatal = failedPods
+    .map((pod) => matchFailurePolicy(job, pod))
+    .find(({ action }) => action === 'FailJob');
   if (fatal !== undefined) return failed('PodFailurePolicy', fatal.message);
   // With restartPolicy OnFailure, the pod never fails, so count its container restarts.
   const restarted = template.spec.restartPolicy === 'OnFailure' ? active.flatMap(containerStatusesOf) : [];
   const restarts = restarted.reduce((sum, { restartCount }) => sum + restartCount, 0);
   if (totalOf(failures) > backoffLimit || restarts >= Math.max(1, backoffLimit))
     return failed('BackoffLimitExceeded', 'Job has reached the specified backoff limit');
-  if (isLate) return failed('DeadlineExceeded', 'Job was active longer than specified deadline');
+  if (isPastDeadline) return failed('DeadlineExceeded', 'Job was active longer than specified deadline');
   if (failedIndexes.size > maxFailedIndexes)
     return failed(
       'MaxFailedIndexesExceeded',
@@ -65,15 +73,15 @@ function failureOf(job: Job, progress: Progress, isLate: boolean): Verdict | und
   return undefined;
 }
 
-function successOf({ spec }: Job, { active, successes, completedIndexes }: Progress): Verdict | undefined {
+function successOf({ spec }: Job, { active, successes, completedIndexes }: Progress): JobOutcome | undefined {
   const rule = (spec.successPolicy?.rules ?? []).findIndex(({ succeededIndexes, succeededCount }) => {
     // Work with ranges, because a rule may cover two billion indexes.
-    const ranges = rangesIn(succeededIndexes ?? `0-${(spec.completions ?? 1) - 1}`);
-    const named = ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+    const ranges = parseIndexRanges(succeededIndexes ?? `0-${(spec.completions ?? 1) - 1}`);
+    const indexCount = ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
     const count = [...completedIndexes].filter((index) =>
       ranges.some(({ first, last }) => first <= index && index <= last),
     ).length;
-    return count > 0 && count >= (succeededCount ?? named);
+    return count > 0 && count >= (succeededCount ?? indexCount);
   });
   if (rule >= 0)
     return { type: 'Complete', reason: 'SuccessPolicy', message: `Matched rules at index ${rule}` };
@@ -87,10 +95,10 @@ function successOf({ spec }: Job, { active, successes, completedIndexes }: Progr
 }
 
 /** Returns the Job's updated conditions. `isFinal` means that no pod is running or uncounted. */
-export function conditionsAfter(
+export function nextConditions(
   before: readonly Condition[],
   isSuspended: boolean,
-  verdict: Verdict | undefined,
+  outcome: JobOutcome | undefined,
   isFinal: boolean,
   nowMillis: number,
 ): readonly Condition[] {
@@ -109,10 +117,10 @@ export function conditionsAfter(
       lastTransitionTime: time,
     });
   }
-  if (verdict === undefined) return conditions;
+  if (outcome === undefined) return conditions;
   // The outcome is recorded twice: when it is decided, and when all pods have finished.
-  for (const type of [targets[verdict.type], ...(isFinal ? [verdict.type] : [])]) {
-    const { reason, message } = verdict;
+  for (const type of [interimConditions[outcome.type], ...(isFinal ? [outcome.type] : [])]) {
+    const { reason, message } = outcome;
     if (conditions.some((condition) => condition.type === type)) continue;
     conditions.push({ type, status: 'True', reason, message, lastProbeTime: time, lastTransitionTime: time });
   }

@@ -2,7 +2,7 @@ import { isPodActive, isPodTerminal } from '../../api/pods/state.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Job } from '../../api/types/batch.ts';
 import { failuresUpTo, hasFailed, matchFailurePolicy } from './job-failures.ts';
-import { indexesIn, indexOf } from './job-indexes.ts';
+import { parseIndexes, indexOf } from './job-indexes.ts';
 
 /** Computes a Job's progress from the counts in its status and its current pods. */
 
@@ -17,28 +17,28 @@ export function isTracked({ metadata }: Pod): boolean {
  * The pods with one outcome: the number permanently counted, and the uids of those that still have the
  * finalizer.
  */
-export interface Tally {
+export interface PodCount {
   readonly counted: number;
-  readonly waiting: readonly string[];
+  readonly uncounted: readonly string[];
 }
 
-export function totalOf({ counted, waiting }: Tally): number {
-  return counted + waiting.length;
+export function totalOf({ counted, uncounted }: PodCount): number {
+  return counted + uncounted.length;
 }
 
 export interface Progress {
   readonly active: readonly Pod[];
   /** Succeeded and failed pods that are still tracked. */
-  readonly good: readonly Pod[];
-  readonly bad: readonly Pod[];
-  readonly successes: Tally;
-  readonly failures: Tally;
+  readonly succeededPods: readonly Pod[];
+  readonly failedPods: readonly Pod[];
+  readonly successes: PodCount;
+  readonly failures: PodCount;
   readonly completedIndexes: ReadonlySet<number>;
   readonly failedIndexes: ReadonlySet<number>;
 }
 
 /** Returns the Job's progress. With `hasJobFailed`, every pod that has not succeeded counts as failed. */
-export function progressOf(job: Job, pods: readonly Pod[], isLost = false): Progress {
+export function progressOf(job: Job, pods: readonly Pod[], hasJobFailed = false): Progress {
   const { spec, status = {} } = job;
   const { succeeded: recordedSucceeded = [], failed: recordedFailed = [] } =
     status.uncountedTerminatedPods ?? {};
@@ -46,39 +46,39 @@ export function progressOf(job: Job, pods: readonly Pod[], isLost = false): Prog
   // A terminating pod that was recorded as failed stays failed, even if it then succeeds.
   const hasSucceeded = (pod: Pod): boolean =>
     pod.status?.phase === 'Succeeded' && !recordedFailed.includes(pod.metadata.uid);
-  const good = tracked.filter(hasSucceeded);
-  const bad = tracked.filter(
-    (pod) => !hasSucceeded(pod) && (isLost || isPodTerminal(pod) || hasFailed(job, pod)),
+  const succeededPods = tracked.filter(hasSucceeded);
+  const failedPods = tracked.filter(
+    (pod) => !hasSucceeded(pod) && (hasJobFailed || isPodTerminal(pod) || hasFailed(job, pod)),
   );
   const isIndexed = spec.completionMode === 'Indexed';
   // `completions` can be reduced while the Job runs.
   const indexes = (text: string | undefined, more: readonly Pod[]): readonly number[] =>
     isIndexed
-      ? [...indexesIn(text), ...more.map(indexOf)].filter(
+      ? [...parseIndexes(text), ...more.map(indexOf)].filter(
           (index) => index >= 0 && index < (spec.completions ?? 0),
         )
       : [];
-  const completedIndexes = new Set(indexes(status.completedIndexes, good));
-  const givenUp = indexes(
+  const completedIndexes = new Set(indexes(status.completedIndexes, succeededPods));
+  const exhaustedIndexes = indexes(
     status.failedIndexes,
-    bad.filter((pod) => endsItsIndex(job, pod)),
+    failedPods.filter((pod) => failsIndex(job, pod)),
   );
-  const counting = bad.filter((pod) => matchFailurePolicy(job, pod).action !== 'Ignore');
+  const countedFailures = failedPods.filter((pod) => matchFailurePolicy(job, pod).action !== 'Ignore');
   return {
     active: pods.filter(isPodActive),
-    good,
-    bad,
+    succeededPods,
+    failedPods,
     // In an Indexed Job, the completed indexes already record the successes.
     successes: isIndexed
-      ? { counted: completedIndexes.size, waiting: [] }
-      : tally(status.succeeded ?? 0, recordedSucceeded, good, tracked),
-    failures: tally(status.failed ?? 0, recordedFailed, counting, tracked),
+      ? { counted: completedIndexes.size, uncounted: [] }
+      : countPods(status.succeeded ?? 0, recordedSucceeded, succeededPods, tracked),
+    failures: countPods(status.failed ?? 0, recordedFailed, countedFailures, tracked),
     completedIndexes,
-    failedIndexes: new Set(givenUp.filter((index) => !completedIndexes.has(index))),
+    failedIndexes: new Set(exhaustedIndexes.filter((index) => !completedIndexes.has(index))),
   };
 }
 
-function endsItsIndex(job: Job, pod: Pod): boolean {
+function failsIndex(job: Job, pod: Pod): boolean {
   const { backoffLimitPerIndex: limit } = job.spec;
   if (limit === undefined || !hasFailed(job, pod)) return false;
   return matchFailurePolicy(job, pod).action === 'FailIndex' || failuresUpTo(job, pod).counted > limit;
@@ -88,14 +88,14 @@ function endsItsIndex(job: Job, pod: Pod): boolean {
  * Counts finished pods in three steps: record the uid, remove the finalizer, then increment the counter. No
  * pod is missed or counted twice, wherever the controller is interrupted.
  */
-function tally(
+function countPods(
   counted: number,
-  known: readonly string[],
-  now: readonly Pod[],
+  recordedUids: readonly string[],
+  finishedPods: readonly Pod[],
   tracked: readonly Pod[],
-): Tally {
+): PodCount {
   const uids = new Set(tracked.map(({ metadata }) => metadata.uid));
-  const waiting = known.filter((uid) => uids.has(uid));
-  const more = now.map(({ metadata }) => metadata.uid).filter((uid) => !known.includes(uid));
-  return { counted: counted + known.length - waiting.length, waiting: [...waiting, ...more] };
+  const uncounted = recordedUids.filter((uid) => uids.has(uid));
+  const more = finishedPods.map(({ metadata }) => metadata.uid).filter((uid) => !recordedUids.includes(uid));
+  return { counted: counted + recordedUids.length - uncounted.length, uncounted: [...uncounted, ...more] };
 }

@@ -14,7 +14,7 @@ import { controllerOf } from '../ownership.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
 import { forEachParallel, reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
-import { planOf, type Attempt } from './job-decision.ts';
+import { planJob, type PodToCreate } from './job-decision.ts';
 import { failureAnnotations } from './job-failures.ts';
 import { indexAnnotation } from './job-indexes.ts';
 import { isTracked, trackingFinalizer } from './job-progress.ts';
@@ -22,7 +22,7 @@ import { isJobFinished } from './job-outcome.ts';
 
 const workers = 5;
 /** Jobs whose `managedBy` has another value belong to another controller. */
-const ownName = 'kubernetes.io/job-controller';
+const controllerName = 'kubernetes.io/job-controller';
 
 /** Runs a Job's pods until enough have succeeded or too many have failed. */
 export const job: Controller = reconcilingController('job-controller', workers, (context, queue) => {
@@ -52,7 +52,7 @@ class JobReconciler {
     });
     this.#podControl = new PodControl(context, this.#pods.expectations);
     this.#allPods = enqueueFrom(context.informers.get(podResource), queue, (pod) =>
-      this.#seemsOrphaned(pod) ? [pod.metadata.namespace ?? ''] : [],
+      this.#mayBeOrphaned(pod) ? [pod.metadata.namespace ?? ''] : [],
     );
     context.informers
       .get(jobs)
@@ -61,16 +61,16 @@ class JobReconciler {
 
   /** Removes the tracking finalizer from pods whose Job is gone. Otherwise, they could never be deleted. */
   async releaseOrphans(namespace: string): Promise<void> {
-    const suspects = listNamespace(this.#allPods, namespace).filter((pod) => this.#seemsOrphaned(pod));
-    if (suspects.length === 0) return;
+    const candidates = listNamespace(this.#allPods, namespace).filter((pod) => this.#mayBeOrphaned(pod));
+    if (candidates.length === 0) return;
     // Confirm with the server, because the Job may not be cached yet (M3 in controller-manager.ts).
     const existing = new Set(
       (await this.#jobs.list({ namespace })).items.map(({ metadata }) => metadata.uid),
     );
-    await this.#removeFinalizers(suspects.filter((pod) => !existing.has(controllerOf(pod)?.uid ?? '')));
+    await this.#removeFinalizers(candidates.filter((pod) => !existing.has(controllerOf(pod)?.uid ?? '')));
   }
 
-  #seemsOrphaned(pod: Pod): boolean {
+  #mayBeOrphaned(pod: Pod): boolean {
     if (!isTracked(pod)) return false;
     const owner = controllerOf(pod);
     if (owner === undefined) return true;
@@ -80,14 +80,14 @@ class JobReconciler {
 
   async reconcile(key: ObjectKey): Promise<void> {
     const job = this.#pods.owners.get(key);
-    if (job === undefined || (job.spec.managedBy ?? ownName) !== ownName) return;
+    if (job === undefined || (job.spec.managedBy ?? controllerName) !== controllerName) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
-    const isSettled = this.#pods.expectationsSatisfied(key);
+    const expectationsSatisfied = this.#pods.expectationsSatisfied(key);
     const pods = await this.#pods.claim(job);
     if (isJobFinished(job) || job.metadata.deletionTimestamp !== undefined)
       return this.#removeFinalizers(pods.filter(isTracked));
-    if (!isSettled) return;
-    const plan = planOf(job, pods, this.#context.platform.clock.wallMillis());
+    if (!expectationsSatisfied) return;
+    const plan = planJob(job, pods, this.#context.platform.clock.wallMillis());
     // Write the status first, without retrying on conflict, because it records which pods have been counted.
     if (!equalJson(plan.status, job.status)) await this.#jobs.updateStatus({ ...job, status: plan.status });
     this.#recordEvents(job, plan.status.conditions ?? []);
@@ -96,7 +96,7 @@ class JobReconciler {
     if (plan.create.length > 0) {
       await this.#podControl.create(
         job,
-        plan.create.map((attempt) => podOf(job, attempt)),
+        plan.create.map((attempt) => newPod(job, attempt)),
       );
     }
     if (plan.afterMillis !== undefined) this.#queue.addAfter(key, plan.afterMillis);
@@ -125,7 +125,7 @@ class JobReconciler {
   }
 }
 
-function podOf(job: Job, { index, failures }: Attempt): NewObject<Pod> {
+function newPod(job: Job, { index, failures }: PodToCreate): NewObject<Pod> {
   const { template, completionMode, backoffLimitPerIndex } = job.spec;
   const { name } = job.metadata;
   const finalizers = [...(template.metadata?.finalizers ?? []), trackingFinalizer];

@@ -24,11 +24,14 @@ export interface Scaling {
  */
 export function scale(owner: ReplicaOwner, pods: readonly Pod[], nowMillis: number): Scaling {
   if (owner.metadata.deletionTimestamp !== undefined) return { createCount: 0, deletions: [] };
-  const wanted = owner.spec.replicas ?? 1;
-  if (pods.length <= wanted)
-    return { createCount: Math.min(wanted - pods.length, burstReplicas), deletions: [] };
+  const desiredReplicas = owner.spec.replicas ?? 1;
+  if (pods.length <= desiredReplicas)
+    return { createCount: Math.min(desiredReplicas - pods.length, burstReplicas), deletions: [] };
   const ranked = pods.toSorted(byDeletionRank(pods, nowMillis));
-  return { createCount: 0, deletions: ranked.slice(0, Math.min(pods.length - wanted, burstReplicas)) };
+  return {
+    createCount: 0,
+    deletions: ranked.slice(0, Math.min(pods.length - desiredReplicas, burstReplicas)),
+  };
 }
 
 /** Returns a comparator that sorts pods by deletion preference, with the criteria of ActivePodsWithRanks. */

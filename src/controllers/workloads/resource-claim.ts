@@ -59,15 +59,15 @@ class ClaimReconciler {
     if (pod === undefined || !isPodActive(pod)) return;
     const { name, namespace = '', uid } = pod.metadata;
     const statuses: { readonly name: string; readonly resourceClaimName: string }[] = [];
-    for (const { name: use, resourceClaimTemplateName } of pod.spec.resourceClaims ?? []) {
+    for (const { name: podClaimName, resourceClaimTemplateName } of pod.spec.resourceClaims ?? []) {
       if (resourceClaimTemplateName === undefined) continue;
       const template = this.#templates.get(`${namespace}/${resourceClaimTemplateName}`);
-      const resourceClaimName = claimName(pod, use);
+      const resourceClaimName = claimName(pod, podClaimName);
       if (this.#claims.get(`${namespace}/${resourceClaimName}`) === undefined) {
         if (template === undefined) continue;
-        await this.#create(pod, use, resourceClaimName, template);
+        await this.#create(pod, podClaimName, resourceClaimName, template);
       }
-      statuses.push({ name: use, resourceClaimName });
+      statuses.push({ name: podClaimName, resourceClaimName });
     }
     if (statuses.length === 0 || equalJson(statuses, pod.status?.resourceClaimStatuses)) return;
     const change = { metadata: { uid }, status: { resourceClaimStatuses: statuses } };
@@ -79,7 +79,12 @@ class ClaimReconciler {
     }
   }
 
-  async #create(pod: Pod, use: string, name: string, { spec }: ResourceClaimTemplate): Promise<void> {
+  async #create(
+    pod: Pod,
+    podClaimName: string,
+    name: string,
+    { spec }: ResourceClaimTemplate,
+  ): Promise<void> {
     const { namespace = '' } = pod.metadata;
     const { labels, annotations } = spec.metadata ?? {};
     const client = this.#context.client.resource(resourceClaims);
@@ -91,7 +96,7 @@ class ClaimReconciler {
           name,
           namespace,
           ...(labels && { labels }),
-          annotations: { ...annotations, [claimNameAnnotation]: use },
+          annotations: { ...annotations, [claimNameAnnotation]: podClaimName },
           ownerReferences: [controllerReference(pod)],
         },
         spec: spec.spec,
@@ -121,14 +126,22 @@ class ClaimReconciler {
       isFree && allocation !== undefined && (gone.size > 0 || deletionTimestamp !== undefined);
     if (gone.size > 0 || deallocates) {
       // The update requeues the claim.
-      return writeStatus(client, claim, ({ status: { allocation: held, ...rest } = {}, ...current }) => {
-        const left = (rest.reservedFor ?? []).filter((user) => !gone.has(user.uid));
-        const keeps = left.length > 0 && held !== undefined;
-        return {
-          ...current,
-          status: { ...rest, reservedFor: left, ...(keeps && { allocation: held }) },
-        };
-      });
+      return writeStatus(
+        client,
+        claim,
+        ({ status: { allocation: currentAllocation, ...rest } = {}, ...current }) => {
+          const remaining = (rest.reservedFor ?? []).filter((user) => !gone.has(user.uid));
+          const keepsAllocation = remaining.length > 0 && currentAllocation !== undefined;
+          return {
+            ...current,
+            status: {
+              ...rest,
+              reservedFor: remaining,
+              ...(keepsAllocation && { allocation: currentAllocation }),
+            },
+          };
+        },
+      );
     }
     if (isFree && allocation === undefined && (claim.metadata.finalizers ?? []).includes(finalizer))
       return removeFinalizer(client, claim, finalizer);
@@ -165,9 +178,9 @@ class ClaimReconciler {
 
 /** Returns the queue keys of a pod and of the claims that it uses. */
 function keysOfPod(pod: Pod): readonly string[] {
-  const { resourceClaims: uses = [] } = pod.spec;
-  if (uses.length === 0) return [];
-  const names = uses.map(({ name, resourceClaimName }) => resourceClaimName ?? claimName(pod, name));
+  const { resourceClaims: podClaims = [] } = pod.spec;
+  if (podClaims.length === 0) return [];
+  const names = podClaims.map(({ name, resourceClaimName }) => resourceClaimName ?? claimName(pod, name));
   return [`pod ${keyOf(pod)}`, ...names.map((name) => `${pod.metadata.namespace ?? ''}/${name}`)];
 }
 
@@ -175,7 +188,7 @@ function keysOfPod(pod: Pod): readonly string[] {
  * Returns a deterministic name, so that a stale cache cannot cause a duplicate claim (M2 in
  * controller-manager.ts).
  */
-function claimName({ metadata: { name, uid } }: Pod, use: string): string {
-  const end = `-${uid.slice(-5)}`;
-  return `${`${name}-${use}`.slice(0, nameCharsMax - end.length)}${end}`;
+function claimName({ metadata: { name, uid } }: Pod, podClaimName: string): string {
+  const suffix = `-${uid.slice(-5)}`;
+  return `${`${name}-${podClaimName}`.slice(0, nameCharsMax - suffix.length)}${suffix}`;
 }

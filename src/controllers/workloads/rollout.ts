@@ -17,7 +17,11 @@ export interface Bounds {
 }
 
 /** Resolves a percentage of `total` with the given rounding. An integer is returned unchanged. */
-export function resolveShare(value: IntOrPercent, total: number, round: (share: number) => number): number {
+export function scaleIntOrPercent(
+  value: IntOrPercent,
+  total: number,
+  round: (share: number) => number,
+): number {
   return typeof value === 'number' ? value : round((Number.parseInt(value, 10) * total) / 100);
 }
 
@@ -25,8 +29,8 @@ export function boundsOf({ spec }: Deployment): Bounds {
   const { rollingUpdate, type = 'RollingUpdate' } = spec.strategy ?? {};
   const replicas = spec.replicas ?? 1;
   if (type === 'Recreate') return { maxSurge: 0, maxUnavailable: 0 };
-  const maxSurge = resolveShare(rollingUpdate?.maxSurge ?? '25%', replicas, Math.ceil);
-  const maxUnavailable = resolveShare(rollingUpdate?.maxUnavailable ?? '25%', replicas, Math.floor);
+  const maxSurge = scaleIntOrPercent(rollingUpdate?.maxSurge ?? '25%', replicas, Math.ceil);
+  const maxUnavailable = scaleIntOrPercent(rollingUpdate?.maxUnavailable ?? '25%', replicas, Math.floor);
   // If rounding made both 0, the rollout could never progress.
   return {
     maxSurge,
@@ -61,11 +65,11 @@ export function newestReplicas(
   newest: ReplicaSet | undefined,
   all: readonly ReplicaSet[],
 ): number {
-  const wanted = deployment.spec.replicas ?? 1;
-  if (deployment.spec.strategy?.type === 'Recreate') return wanted;
+  const desiredReplicas = deployment.spec.replicas ?? 1;
+  if (deployment.spec.strategy?.type === 'Recreate') return desiredReplicas;
   const current = newest === undefined ? 0 : replicasOf(newest);
-  const room = wanted + boundsOf(deployment).maxSurge - sum(all, replicasOf);
-  return room <= 0 ? current : current + Math.min(room, wanted - current);
+  const surgeAllowance = desiredReplicas + boundsOf(deployment).maxSurge - sum(all, replicasOf);
+  return surgeAllowance <= 0 ? current : current + Math.min(surgeAllowance, desiredReplicas - current);
 }
 
 /**
@@ -77,30 +81,31 @@ export function rollingStep(
   newest: ReplicaSet,
   old: readonly ReplicaSet[],
 ): readonly Resize[] {
-  const wanted = deployment.spec.replicas ?? 1;
+  const desiredReplicas = deployment.spec.replicas ?? 1;
   const all = [newest, ...old];
-  const target = replicasOf(newest) > wanted ? wanted : newestReplicas(deployment, newest, all);
+  const target =
+    replicasOf(newest) > desiredReplicas ? desiredReplicas : newestReplicas(deployment, newest, all);
   if (target !== replicasOf(newest)) return [{ set: newest, replicas: target }];
-  const minAvailable = wanted - boundsOf(deployment).maxUnavailable;
+  const minAvailable = desiredReplicas - boundsOf(deployment).maxUnavailable;
   const newestUnavailable = replicasOf(newest) - availableOf(newest);
   const removable = sum(all, replicasOf) - minAvailable - newestUnavailable;
   if (sum(old, replicasOf) === 0 || removable <= 0) return [];
   const sizes = new Map(old.toSorted(oldestFirst).map((set) => [set, replicasOf(set)]));
-  let left = removable;
+  let remaining = removable;
   for (const [set, replicas] of sizes) {
-    const taken = Math.min(left, replicas - availableOf(set));
-    if (taken <= 0) continue;
-    sizes.set(set, replicas - taken);
-    left -= taken;
+    const scaleDownCount = Math.min(remaining, replicas - availableOf(set));
+    if (scaleDownCount <= 0) continue;
+    sizes.set(set, replicas - scaleDownCount);
+    remaining -= scaleDownCount;
   }
   // Do not count pods that a set is already scaling away, even if its status still does.
   // kube-controller-manager counts them, and can fall below the minimum.
-  left = sum(all, (set) => Math.min(availableOf(set), replicasOf(set))) - minAvailable;
+  remaining = sum(all, (set) => Math.min(availableOf(set), replicasOf(set))) - minAvailable;
   for (const [set, replicas] of sizes) {
-    const taken = Math.min(left, replicas);
-    if (taken <= 0) continue;
-    sizes.set(set, replicas - taken);
-    left -= taken;
+    const scaleDownCount = Math.min(remaining, replicas);
+    if (scaleDownCount <= 0) continue;
+    sizes.set(set, replicas - scaleDownCount);
+    remaining -= scaleDownCount;
   }
   return [...sizes]
     .filter(([set, replicas]) => replicas !== replicasOf(set))
@@ -116,18 +121,18 @@ export function proportionalSizes(
   newest: ReplicaSet | undefined,
   old: readonly ReplicaSet[],
 ): readonly Resize[] {
-  const wanted = deployment.spec.replicas ?? 1;
+  const desiredReplicas = deployment.spec.replicas ?? 1;
   const all = newest === undefined ? old : [newest, ...old];
   const active = all.filter((set) => replicasOf(set) > 0);
   if (active.length <= 1) {
     const only = active[0] ?? newest ?? old.toSorted(oldestFirst).at(-1);
-    return only === undefined ? [] : [{ set: only, replicas: wanted }];
+    return only === undefined ? [] : [{ set: only, replicas: desiredReplicas }];
   }
   if (newest !== undefined && isSaturated(deployment, newest)) {
     return old.filter((set) => replicasOf(set) > 0).map((set) => ({ set, replicas: 0 }));
   }
   if (deployment.spec.strategy?.type === 'Recreate') return [];
-  const allowed = wanted > 0 ? wanted + boundsOf(deployment).maxSurge : 0;
+  const allowed = desiredReplicas > 0 ? desiredReplicas + boundsOf(deployment).maxSurge : 0;
   const total = sum(active, replicasOf);
   const toAdd = allowed - total;
   // Among sets of equal size, scale up the newest first and scale down the oldest first.
@@ -136,7 +141,7 @@ export function proportionalSizes(
   let added = 0;
   const sizes = ordered.map((set) => {
     if (toAdd === 0) return replicasOf(set);
-    const share = shareOf(set, deployment, allowed);
+    const share = proportionOf(set, deployment, allowed);
     const change = toAdd > 0 ? Math.min(share, toAdd - added) : Math.max(share, toAdd - added);
     added += change;
     return replicasOf(set) + change;
@@ -146,12 +151,12 @@ export function proportionalSizes(
 }
 
 /** Returns a set's proportional change when the allowed total goes from its recorded value to `allowed`. */
-function shareOf(set: ReplicaSet, deployment: Deployment, allowed: number): number {
-  const before = numberIn(set, maxReplicasAnnotation) ?? deployment.status?.replicas ?? 0;
+function proportionOf(set: ReplicaSet, deployment: Deployment, allowed: number): number {
+  const before = intAnnotation(set, maxReplicasAnnotation) ?? deployment.status?.replicas ?? 0;
   return before === 0 ? 0 : Math.round((replicasOf(set) * allowed) / before) - replicasOf(set);
 }
 
-export function numberIn({ metadata }: ReplicaSet, annotation: string): number | undefined {
+export function intAnnotation({ metadata }: ReplicaSet, annotation: string): number | undefined {
   const value = metadata.annotations?.[annotation];
   return value !== undefined && /^\d+$/.test(value) ? Number(value) : undefined;
 }
@@ -160,10 +165,10 @@ export function numberIn({ metadata }: ReplicaSet, annotation: string): number |
  * Reports whether the newest set has all desired pods available, so that the old sets are no longer needed.
  */
 function isSaturated(deployment: Deployment, newest: ReplicaSet): boolean {
-  const wanted = deployment.spec.replicas ?? 1;
+  const desiredReplicas = deployment.spec.replicas ?? 1;
   return (
-    replicasOf(newest) === wanted &&
-    numberIn(newest, desiredReplicasAnnotation) === wanted &&
-    availableOf(newest) === wanted
+    replicasOf(newest) === desiredReplicas &&
+    intAnnotation(newest, desiredReplicasAnnotation) === desiredReplicas &&
+    availableOf(newest) === desiredReplicas
   );
 }

@@ -4,7 +4,7 @@ import type { StatefulSet, StatefulSetStatus } from '../../api/types/apps.ts';
 import { isPodReady, isPodTerminal, isPodTerminating, millisUntilAvailable } from '../../api/pods/state.ts';
 import { controllerReference } from '../ownership.ts';
 import { burstReplicas } from './replicaset-decision.ts';
-import { resolveShare } from './rollout.ts';
+import { scaleIntOrPercent } from './rollout.ts';
 import { revisionLabel } from './template-hash.ts';
 
 /**
@@ -38,8 +38,8 @@ export function keepsOldTemplate({ spec }: StatefulSet, ordinal: number): boolea
 export function claimOwners(set: StatefulSet, pod?: Pod): readonly OwnerReference[] {
   const { replicas = 1, ordinals, persistentVolumeClaimRetentionPolicy: policy } = set.spec;
   if (pod !== undefined && policy?.whenScaled === 'Delete') {
-    const place = ordinalOf(set, pod)! - (ordinals?.start ?? 0);
-    if (place < 0 || place >= replicas) return [controllerReference(pod)];
+    const offset = ordinalOf(set, pod)! - (ordinals?.start ?? 0);
+    if (offset < 0 || offset >= replicas) return [controllerReference(pod)];
   }
   return policy?.whenDeleted === 'Delete' ? [controllerReference(set)] : [];
 }
@@ -62,7 +62,7 @@ export function nextSteps(
   const { spec } = set;
   const first = spec.ordinals?.start ?? 0;
   const last = first + (spec.replicas ?? 1) - 1;
-  const isInOrder = spec.podManagementPolicy !== 'Parallel';
+  const isOrdered = spec.podManagementPolicy !== 'Parallel';
   const isHealthy = (pod: Pod): boolean => !isPodTerminating(pod) && isAvailable(set, pod, nowMillis);
   const byOrdinal = new Map(pods.map((pod) => [ordinalOf(set, pod)!, pod]));
   const create: number[] = [];
@@ -73,26 +73,26 @@ export function nextSteps(
     else if (isPodTerminal(pod) && !isPodTerminating(pod)) remove.push(pod);
     if (create.length === burstReplicas) return { create, remove };
     // With OrderedReady, later pods must wait for this one.
-    if (isInOrder && (pod === undefined || !isHealthy(pod))) return { create, remove };
+    if (isOrdered && (pod === undefined || !isHealthy(pod))) return { create, remove };
   }
-  const tooMany = [...byOrdinal]
+  const condemned = [...byOrdinal]
     .filter(([ordinal]) => ordinal < first || ordinal > last)
     .toSorted(([a], [b]) => b - a);
-  const lowestUnhealthy = tooMany.findLast(([, pod]) => !isHealthy(pod))?.[1];
-  for (const [, pod] of tooMany) {
+  const lowestUnhealthy = condemned.findLast(([, pod]) => !isHealthy(pod))?.[1];
+  for (const [, pod] of condemned) {
     // With OrderedReady, an unhealthy pod is deleted only when all pods with lower ordinals are healthy.
-    const mustWait = isInOrder && !isHealthy(pod) && pod !== lowestUnhealthy;
+    const mustWait = isOrdered && !isHealthy(pod) && pod !== lowestUnhealthy;
     if (!isPodTerminating(pod) && !mustWait) remove.push(pod);
-    if (isInOrder) return { create, remove };
+    if (isOrdered) return { create, remove };
   }
   if (spec.updateStrategy?.type === 'OnDelete') return { create, remove };
-  const wanted = resolveShare(
+  const maxUnavailable = scaleIntOrPercent(
     spec.updateStrategy?.rollingUpdate?.maxUnavailable ?? 1,
     spec.replicas ?? 1,
     Math.ceil,
   );
   let unavailable = 0;
-  for (let ordinal = last; ordinal >= first && unavailable < Math.max(1, wanted); ordinal--) {
+  for (let ordinal = last; ordinal >= first && unavailable < Math.max(1, maxUnavailable); ordinal--) {
     const pod = byOrdinal.get(ordinal);
     const isOld = pod !== undefined && pod.metadata.labels?.[revisionLabel] !== updateRevision;
     if (isOld && keepsOldTemplate(set, ordinal)) break;
@@ -111,7 +111,7 @@ function isAvailable({ spec }: StatefulSet, pod: Pod, nowMillis: number): boolea
 }
 
 /** Returns the set's status. `currentRevision` is the revision that pods had before the update. */
-export function countedStatus(
+export function calculateStatus(
   set: StatefulSet,
   pods: readonly Pod[],
   {

@@ -17,7 +17,7 @@ import { reconcilingController } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
 import {
   claimOwners,
-  countedStatus,
+  calculateStatus,
   keepsOldTemplate,
   nextSteps,
   ordinalOf,
@@ -27,7 +27,7 @@ import { templateOf, TemplateHistory, type Templates } from './template-history.
 
 const workers = 5;
 /** Delay before rechecking whether an old claim has been deleted. */
-const claimGoneMillis = 1000;
+const claimRecheckMillis = 1000;
 
 /** Maintains pods with stable names, and claims that persist when a pod is recreated. */
 export const statefulSet: Controller = reconcilingController(
@@ -68,28 +68,28 @@ class StatefulSetReconciler {
     const set = this.#pods.owners.get(key);
     if (set === undefined || set.metadata.deletionTimestamp !== undefined) return;
     // Check expectations before reading the cache, so that an event in between is not missed.
-    const isSettled = this.#pods.expectationsSatisfied(key);
+    const expectationsSatisfied = this.#pods.expectationsSatisfied(key);
     const templates = await this.#history.sync(set);
     const pods = await this.#pods.claim(set, (pod) => ordinalOf(set, pod) !== undefined);
     const nowMillis = this.#context.platform.clock.wallMillis();
     const updateRevision = templates.update.metadata.name;
     const known = templates.all.find(({ metadata }) => metadata.name === set.status?.currentRevision);
     const currentRevision = (known ?? templates.update).metadata.name;
-    if (isSettled) {
+    if (expectationsSatisfied) {
       for (const pod of pods) await this.#syncClaimOwners(set, pod);
       const { create, remove } = nextSteps(set, pods, updateRevision, nowMillis);
       if (remove.length > 0) await this.#podControl.delete(set, remove);
       const newPods: NewObject<Pod>[] = [];
       for (const ordinal of create) {
         if (await this.#createClaims(set, ordinal))
-          newPods.push(podOf(set, ordinal, templates, currentRevision));
-        else this.#queue.addAfter(key, claimGoneMillis);
+          newPods.push(newPod(set, ordinal, templates, currentRevision));
+        else this.#queue.addAfter(key, claimRecheckMillis);
       }
       if (newPods.length > 0) await this.#podControl.create(set, newPods);
     }
     const { collisionCount } = templates;
     const revisions = { currentRevision, updateRevision, collisionCount };
-    const status = countedStatus(set, pods, revisions, nowMillis);
+    const status = calculateStatus(set, pods, revisions, nowMillis);
     await writeStatus(this.#sets, set, (current) =>
       equalJson(current.status, status) ? undefined : { ...current, status },
     );
@@ -146,18 +146,18 @@ class StatefulSetReconciler {
       const { ownerReferences: before = [] } = claim.metadata;
       const others = before.filter((owner) => !isOurs(owner));
       // A claim with another controller is left to that controller.
-      const wanted = others.some(({ controller }) => controller === true) ? [] : claimOwners(set, pod);
-      if (equalJson(before.filter(isOurs), wanted)) continue;
+      const desiredOwners = others.some(({ controller }) => controller === true) ? [] : claimOwners(set, pod);
+      if (equalJson(before.filter(isOurs), desiredOwners)) continue;
       await this.#claimClient.update({
         ...claim,
-        metadata: { ...claim.metadata, ownerReferences: [...others, ...wanted] },
+        metadata: { ...claim.metadata, ownerReferences: [...others, ...desiredOwners] },
       });
     }
   }
 }
 
 /** Returns the pod for an ordinal, with its stable name, host name and volumes. */
-function podOf(
+function newPod(
   set: StatefulSet,
   ordinal: number,
   { all, update }: Templates,

@@ -7,12 +7,12 @@ export const templateHashLabel = 'pod-template-hash';
 export const revisionLabel = 'controller-revision-hash';
 
 /** Characters that cannot spell words (apimachinery's rand.SafeEncodeString). */
-const safe = 'bcdfghjklmnpqrstvwxz2456789';
+const safeAlphabet = 'bcdfghjklmnpqrstvwxz2456789';
 
 /** Returns the hash of a template. A different `collisionCount` gives a different hash. */
 export function templateHash(template: PodTemplateSpec, collisionCount: number): string {
   const hash = fnv1a32(`${sortedJson(template)}${collisionCount === 0 ? '' : ` ${collisionCount}`}`);
-  return [...String(hash)].map((digit) => safe[digit.charCodeAt(0) % safe.length]).join('');
+  return [...String(hash)].map((digit) => safeAlphabet[digit.charCodeAt(0) % safeAlphabet.length]).join('');
 }
 
 /** Reports whether two templates are equal, ignoring the hash label that a ReplicaSet adds. */

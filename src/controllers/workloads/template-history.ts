@@ -67,8 +67,8 @@ export class TemplateHistory<O extends RevisionedOwner> {
    */
   async prune({ spec }: O, { all }: Templates, inUse: ReadonlySet<string>): Promise<void> {
     const unused = all.filter(({ metadata }) => !inUse.has(metadata.name));
-    const tooMany = unused.slice(0, Math.max(0, unused.length - (spec.revisionHistoryLimit ?? 10)));
-    await forEachParallel(tooMany, async ({ metadata: { name, namespace = '', uid } }) => {
+    const excess = unused.slice(0, Math.max(0, unused.length - (spec.revisionHistoryLimit ?? 10)));
+    await forEachParallel(excess, async ({ metadata: { name, namespace = '', uid } }) => {
       try {
         await this.#client.delete(name, { namespace, uid });
       } catch (error) {
@@ -87,7 +87,7 @@ export class TemplateHistory<O extends RevisionedOwner> {
     const { name, namespace = '', uid, annotations } = owner.metadata;
     for (let collisionCount = firstCount; ; collisionCount++) {
       const hash = templateHash(template, collisionCount);
-      const taken = async (error: unknown): Promise<ControllerRevision | undefined> => {
+      const onCreateError = async (error: unknown): Promise<ControllerRevision | undefined> => {
         if (!isApiError(error, 'AlreadyExists') || collisionCount >= firstCount + namesMax) throw error;
         const found = await this.#client.get(`${name}-${hash}`, namespace);
         // The existing revision may be this owner's own, not yet in the cache.
@@ -107,7 +107,7 @@ export class TemplateHistory<O extends RevisionedOwner> {
           data: patchOf(template),
           revision,
         })
-        .catch(taken);
+        .catch(onCreateError);
       if (update !== undefined) return { update, all: [...existing, update], collisionCount };
     }
   }

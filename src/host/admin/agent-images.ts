@@ -25,8 +25,10 @@ export async function openAgentImageStores(
 ): Promise<readonly (readonly [string, ImageStore])[]> {
   const directory = resolve(dataDir);
   const isAgent = (path: string): boolean => existsSync(join(path, 'agent.json'));
-  const below = existsSync(directory) ? readdirSync(directory).map((name) => join(directory, name)) : [];
-  const agents = isAgent(directory) ? [directory] : below.filter(isAgent);
+  const subdirectories = existsSync(directory)
+    ? readdirSync(directory).map((name) => join(directory, name))
+    : [];
+  const agents = isAgent(directory) ? [directory] : subdirectories.filter(isAgent);
   if (agents.length === 0) {
     throw new UserError(`no agent found in ${directory}: specify its data directory with --data-dir`);
   }
