@@ -5,7 +5,7 @@ import { rotatedPath, rotationsOf } from './log-files.ts';
 import type { LogFile } from './log-files.ts';
 import type { FilesystemUsage } from './runtime.ts';
 
-/** The size of a file in bytes, or undefined if it does not exist. */
+/** Returns the size of a file in bytes, or undefined if it does not exist. */
 export async function readFileSize(disk: Disk, path: string): Promise<number | undefined> {
   const file = await openIfExists(disk, path);
   return await file?.size().finally(() => file.close());

@@ -12,7 +12,7 @@ export interface ContainerRecord {
   readonly attempt: number;
   readonly image: string;
   readonly imageRef: string;
-  /** The ids of the images that it mounts as volumes. */
+  /** The IDs of the images that the container mounts as volumes. */
   readonly volumeImageRefs?: readonly string[];
   readonly createdAtMillis: number;
   state: RuntimeContainer['state'];
@@ -21,7 +21,7 @@ export interface ContainerRecord {
   exitCode?: number;
   reason?: string;
   message?: string;
-  /** Set while Running: what is needed to exec into and signal the container. */
+  /** The handle for exec and signals, set while Running. `place` is its stored name in state.json. */
   place?: ContainerHandle;
   /** Set while Created: the configuration to start the container with. */
   config?: ContainerConfig;

@@ -273,7 +273,7 @@ export interface RuntimeContainer {
   readonly image: string;
   readonly imageRef: string;
   readonly state: 'Created' | 'Running' | 'Exited';
-  /** This and the following times are on the wall clock. */
+  /** The creation time. It and the following times are on the wall clock. */
   readonly createdAtMillis: number;
   readonly startedAtMillis?: number;
   readonly finishedAtMillis?: number;

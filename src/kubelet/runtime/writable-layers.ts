@@ -13,12 +13,12 @@ const pauseMillisMin = 5_000;
 const pauseFactor = 4;
 /** How long a caller waits for a measurement before it receives the previous one. */
 const waitMillisMax = 1_000;
-/** After this time du is killed. The layers that it has not reached retain their previous figures. */
+/** The timeout of du. Layers that it has not reached retain their previous measurements. */
 const measureMillisMax = 60_000;
 
 /**
- * Measures and frees what containers have written to their root file systems. A container chooses how many
- * files that is, so du does the work off the agent's thread, for all containers at once.
+ * Measures and frees what containers have written to their root file systems. The number of files is
+ * unbounded, so du does the work off the agent's thread, for all containers at once.
  */
 export class WritableLayers {
   readonly #platform: Platform;
@@ -34,7 +34,7 @@ export class WritableLayers {
     this.#tools = tools;
   }
 
-  /** Returns the latest figures by run directory, after a new measurement if one is due and finishes soon. */
+  /** Returns the latest usage by run directory, after a new measurement if one is due and finishes soon. */
   async usage(runDirectories: readonly string[]): Promise<ReadonlyMap<string, FilesystemUsage>> {
     const { clock, containment } = this.#platform;
     const isDue = this.#measuring === undefined && clock.monotonicMillis() >= this.#dueAtMillis;
@@ -67,7 +67,7 @@ export class WritableLayers {
 
   async #measure(runDirectories: readonly string[]): Promise<void> {
     const previous = this.#usage;
-    // The largest come last, so that they cannot use up the time for the others.
+    // Measure the largest layers last, so that they cannot use up the time for the others.
     const inodesOf = (directory: string): number => previous.get(directory)?.inodesUsed ?? 0;
     const ordered = runDirectories.toSorted((a, b) => inodesOf(a) - inodesOf(b));
     const paths: string[] = [];
@@ -121,7 +121,7 @@ function upperPathsOf(runDirectory: string): readonly string[] {
   return upperDirectories.map((name) => `${runDirectory}/${name}`);
 }
 
-/** Undefined unless every path has a total. */
+/** Returns the sum of the paths' totals, or undefined if there are no paths or one has no total. */
 function sumOf(paths: readonly string[], totals: ReadonlyMap<string, number>): number | undefined {
   if (paths.length === 0 || !paths.every((path) => totals.has(path))) return undefined;
   return paths.reduce((sum, path) => sum + totals.get(path)!, 0);

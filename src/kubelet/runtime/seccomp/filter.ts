@@ -55,7 +55,7 @@ export function compileFilter(profile: SeccompProfile, architecture: Architectur
   return encode(program);
 }
 
-/** BPF_MAXINSNS. */
+/** The kernel's limit on the length of a program (BPF_MAXINSNS). */
 const instructionsMax = 4096;
 const numberOffset = 0;
 const architectureOffset = 4;

@@ -7,9 +7,9 @@ export interface SeccompFilter {
 }
 
 interface LastStep {
-  /** Installing it requires CAP_SYS_ADMIN or no_new_privs. */
+  /** The filter to install, which requires CAP_SYS_ADMIN or no_new_privs. */
   readonly filter: SeccompFilter | undefined;
-  /** The number of capset(2). If set, only the permitted capabilities are kept. */
+  /** The system call number of capset(2). If set, only the permitted capabilities are kept. */
   readonly capset?: number | undefined;
   /** If set, the environment is replaced by the values (`NAME=VALUE`) of that many variables E0, E1, ... */
   readonly variableCount?: number;
@@ -33,10 +33,11 @@ export function lastStepArguments(
 }
 
 /**
- * It first closes the descriptors that the agent passed on by accident, which a shell can do only up to 9.
- * capget(2) is the call before capset(2), and 0x20080522 is the version of their structures. PR_SET_SECCOMP
- * is 22 and SECCOMP_MODE_FILTER is 2. `struct sock_fprog` is a length and a pointer. Only execve is called
- * once the filter is installed, so a profile does not need to allow more than its program uses.
+ * The Perl program that runs last before the container's command. It first closes the descriptors that the
+ * agent leaked, which a shell can do only up to 9. capget(2) is the call before capset(2), and 0x20080522 is
+ * the version of their structures. PR_SET_SECCOMP is 22 and SECCOMP_MODE_FILTER is 2. `struct sock_fprog` is
+ * a length and a pointer. Only execve is called once the filter is installed, so a profile does not need to
+ * allow more than its program uses.
  */
 export const lastStepProgram = `
 my ($prctl, $filter, $capset, $count) = splice @ARGV, 0, 4;

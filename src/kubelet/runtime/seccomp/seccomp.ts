@@ -71,7 +71,7 @@ export class Seccomp {
     this.#directory = directory;
   }
 
-  /** The number of capset(2) on this machine. */
+  /** The system call number of capset(2) on this machine. */
   get capset(): number {
     return must(this.#architecture.callNumbers.get('capset'));
   }
@@ -100,5 +100,5 @@ export class Seccomp {
   }
 }
 
-/** One instruction: SECCOMP_RET_ALLOW. */
+/** A filter that allows every call. Its only instruction returns SECCOMP_RET_ALLOW. */
 const allowAll = '060000000000ff7f';
