@@ -2,7 +2,10 @@ import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { listIfExists, readFileIfExists, writeFileAtomically } from '../runtime/files.ts';
 
-/** Volumes share the pod's directory, and their names have no dots. */
+/**
+ * The subdirectory that holds the records. Its name cannot collide with a volume's, because those have no
+ * dots.
+ */
 const directoryName = 'volume.images';
 
 /**
