@@ -8,7 +8,7 @@ import type { AttachOptions, ContainerProcess, TerminalSize } from './runtime.ts
  * is closed when the client detaches.
  */
 export async function attachTo(
-  { program, log, ended }: RunningContainer,
+  { program, log, exited: ended }: RunningContainer,
   handle: ContainerHandle,
   options: AttachOptions,
   resize: (size: TerminalSize) => void,

@@ -479,7 +479,7 @@ export class EmbeddedRuntime implements Runtime {
     // If this fails, the next agent process finds the exit status in the shim's directory.
     await this.#attempt('record the exit', container, () => this.#recordExit(container, end ?? unknown));
     this.#running.delete(container.id);
-    running.markEnded();
+    running.markExited();
     const sandbox = this.#sandboxes.get(container.sandboxId);
     if (sandbox !== undefined) await this.#attempt('notify', container, () => this.#notify(sandbox));
   }

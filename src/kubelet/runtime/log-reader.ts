@@ -15,10 +15,10 @@ export async function* readContainerLog(
 ): AsyncGenerator<Uint8Array, void, void> {
   const { writer, clock } = source;
   const output = new LogOutput(options);
-  const trail = await LogCursor.open(source);
+  const cursor = await LogCursor.open(source);
   try {
     for (;;) {
-      const entries = await trail.next();
+      const entries = await cursor.next();
       if (entries === undefined || signal.aborted) break;
       output.addHistory(entries);
       yield* output.take();
@@ -31,7 +31,7 @@ export async function* readContainerLog(
     while (!signal.aborted && !output.full) {
       // Sampled before the read, so that everything written before the close is read.
       const { closed } = writer;
-      const entries = await trail.next();
+      const entries = await cursor.next();
       if (entries !== undefined) {
         output.add(entries);
         yield* output.take();
@@ -40,7 +40,7 @@ export async function* readContainerLog(
       }
     }
   } finally {
-    await trail.close();
+    await cursor.close();
   }
 }
 

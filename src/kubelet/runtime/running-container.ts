@@ -9,7 +9,7 @@ export class RunningContainer {
   readonly log: ContainerLog;
   readonly #clock: Clock;
   readonly #signal: (action: 'stop' | 'kill') => Promise<void>;
-  readonly #ended = deferred<void>();
+  readonly #exited = deferred<void>();
   #killTimer: Timer | undefined;
   #killAtMillis = Number.POSITIVE_INFINITY;
 
@@ -26,8 +26,8 @@ export class RunningContainer {
   }
 
   /** Resolves once the container's exit has been recorded. */
-  get ended(): Promise<void> {
-    return this.#ended.promise;
+  get exited(): Promise<void> {
+    return this.#exited.promise;
   }
 
   /**
@@ -45,12 +45,12 @@ export class RunningContainer {
           this.#killTimer = this.#clock.setTimer(timeoutMillis, () => resolve(this.#kill()));
         });
         // `killed` never settles if the timer is cancelled.
-        await Promise.all([Promise.race([killed, this.#ended.promise]), isFirst && this.#signal('stop')]);
+        await Promise.all([Promise.race([killed, this.#exited.promise]), isFirst && this.#signal('stop')]);
       } else {
         await this.#kill();
       }
     }
-    await this.#ended.promise;
+    await this.#exited.promise;
   }
 
   async #kill(): Promise<void> {
@@ -64,9 +64,9 @@ export class RunningContainer {
   }
 
   /** Must be called once the container's exit has been recorded. */
-  markEnded(): void {
+  markExited(): void {
     this.#killTimer?.cancel();
-    this.#ended.resolve();
+    this.#exited.resolve();
   }
 
   /** Stops tracking the container and leaves it running. */

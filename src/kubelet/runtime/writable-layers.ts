@@ -80,11 +80,11 @@ export class WritableLayers {
     for (const directory of ordered) {
       const own = upperPathsOf(directory).filter((path) => measured.has(path));
       const [usedBytes, inodesUsed] = [sumOf(own, bytes), sumOf(own, inodes)];
-      const figures =
+      const layerUsage =
         usedBytes === undefined
           ? previous.get(directory)
           : { usedBytes, inodesUsed: inodesUsed ?? inodesOf(directory) };
-      if (figures !== undefined) usage.set(directory, figures);
+      if (layerUsage !== undefined) usage.set(directory, layerUsage);
     }
     this.#usage = usage;
   }

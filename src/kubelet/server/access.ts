@@ -10,7 +10,7 @@ import { textResponse } from './responses.ts';
  * The group of API server and administrator certificates. Its members are authorized even if no API server is
  * available.
  */
-const administrators = 'system:masters';
+const adminGroup = 'system:masters';
 
 /** How long authorization decisions are cached, as in the upstream kubelet. */
 const allowedMillis = 300_000;
@@ -68,7 +68,7 @@ export class KubeletAccess {
           401,
           'Unauthorized: present a client certificate of this cluster or a bearer token\n',
         );
-      if (caller.groups.includes(administrators)) return undefined;
+      if (caller.groups.includes(adminGroup)) return undefined;
       for (const each of new Set([subresource, 'proxy'])) {
         if (await this.#isAllowed(caller, verb, each)) return undefined;
       }
