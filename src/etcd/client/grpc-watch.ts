@@ -503,8 +503,8 @@ class WatchStream {
       const { watch, watchId } = registration;
       if (watchId >= request.beforeId || !this.#awaitingProgress.has(registration)) continue;
       const delivered = watch.progress(at);
-      // Keeps waiting if the watch is ahead of this member, which will catch up, or if the consumer asked
-      // again after this request was sent.
+      // Keeps waiting if the watch is ahead of this member, which will catch up, or if the consumer requested
+      // progress again after this request was sent.
       if (!delivered || registration.wantedRequest > request.number) continue;
       watch.wantsProgress = false;
       this.#awaitingProgress.delete(registration);
