@@ -7,7 +7,7 @@ import type { RequestAuth } from '../member/request.ts';
 import type { HeaderEncoder } from '../wire/header.ts';
 
 /**
- * The dependencies of etcd's gRPC services, which this directory has one per file. A service decodes and
+ * The dependencies of etcd's gRPC services. This directory has one file per service. A service decodes and
  * validates a request, calls the member, and encodes the response. The data semantics are in mvcc.
  */
 export interface ServiceContext {
@@ -30,8 +30,7 @@ export interface ServiceOptions {
 }
 
 /**
- * Converts an error to a gRPC status. For an unexpected error, ending the call with that status contains the
- * bug.
+ * Converts an error to a gRPC status. An unexpected error (a bug) fails only the call that it occurred in.
  */
 export function statusOf(error: unknown): GrpcStatus {
   if (error instanceof EtcdError) return { code: grpcCodes.indexOf(error.code), message: error.message };

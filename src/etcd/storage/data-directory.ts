@@ -27,7 +27,10 @@ export class MemberRemovedError extends DataDirectoryError {
   override readonly name = 'MemberRemovedError';
 }
 
-/** This member no longer has log entries that it acknowledged, so it must not take part under its ID. */
+/**
+ * Reports that this member no longer has log entries that it acknowledged, so it must not participate under
+ * its ID.
+ */
 export class LostDataError extends DataDirectoryError {
   override readonly name = 'LostDataError';
   readonly memberId: MemberId;

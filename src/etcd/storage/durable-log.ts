@@ -117,7 +117,9 @@ export class DurableLog {
     }
   }
 
-  /** Creates the first backend with the founders in it, then writes the first record of an empty log. */
+  /**
+   * Creates the first backend with the initial members in it, then writes the first record of an empty log.
+   */
   static async #initialize(
     platform: Platform,
     backends: Backends,

@@ -42,8 +42,9 @@ export async function findEtcdData(disk: Disk, directory: string): Promise<strin
 }
 
 /**
- * Writes nothing, so call it before anything is created in `directory`. A directory that also has drydock's
- * own log is accepted, because older releases created their store next to etcd's files.
+ * Rejects a data directory of etcd. It writes nothing, so call it before anything is created in `directory`.
+ * A directory that also has drydock's own log is accepted, because older releases created their store next to
+ * etcd's files.
  *
  * @throws DataDirectoryError if `directory` contains only the data of etcd
  */

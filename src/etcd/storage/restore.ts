@@ -16,8 +16,8 @@ import { restoreSnapshotFile } from './snapshot-file.ts';
 const oldCluster = /^(applied$|member\/|removed\/|cluster\/|alarm\/)/;
 
 /**
- * Creates the data directory of a founder of a new cluster from a snapshot file (etcdutl snapshot restore).
- * The new membership comes from `cluster`. The old members and alarms are dropped.
+ * Creates the data directory of an initial member of a new cluster from a snapshot file (etcdutl snapshot
+ * restore). The new membership comes from `cluster`. The old members and alarms are dropped.
  *
  * @throws SnapshotFileError, DiskError, WalError
  */
