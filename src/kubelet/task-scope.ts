@@ -7,7 +7,7 @@ import { deferred } from '../base/deferred.ts';
  */
 export class TaskScope {
   readonly #running = new Set<AbortController>();
-  readonly #ended = deferred<void>();
+  readonly #finished = deferred<void>();
   readonly #outer: AbortSignal;
   readonly #stop = (): void => {
     this.#stopped = true;
@@ -26,17 +26,17 @@ export class TaskScope {
     const controller = new AbortController();
     if (this.#stopped) controller.abort();
     this.#running.add(controller);
-    void this.#follow(task, controller);
+    void this.#runTask(task, controller);
   }
 
   /** Resolves when all tasks have returned. Call it once, after the first `add`. */
   async join(): Promise<void> {
-    await this.#ended.promise;
+    await this.#finished.promise;
     this.#outer.removeEventListener('abort', this.#stop);
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
-  async #follow(task: (signal: AbortSignal) => Promise<void>, controller: AbortController): Promise<void> {
+  async #runTask(task: (signal: AbortSignal) => Promise<void>, controller: AbortController): Promise<void> {
     try {
       await task(controller.signal);
     } catch (error) {
@@ -44,6 +44,6 @@ export class TaskScope {
       this.#stop();
     }
     this.#running.delete(controller);
-    if (this.#running.size === 0) this.#ended.resolve();
+    if (this.#running.size === 0) this.#finished.resolve();
   }
 }

@@ -54,7 +54,7 @@ export class PortForwarding {
   #forward(stream: SpdyStream, errors: SpdyStream | undefined, port: number): SpdyStreamEvents {
     const early: Uint8Array[] = [];
     let socket: ByteStream | undefined;
-    let hasEnded = false;
+    let hasClientEnded = false;
     let isFinished = false;
     const finish = (failure?: string): void => {
       isFinished = true;
@@ -76,7 +76,7 @@ export class PortForwarding {
       this.#sockets.add(connected);
       this.#release(stream);
       for (const bytes of early.splice(0)) send(bytes);
-      if (hasEnded) connected.end();
+      if (hasClientEnded) connected.end();
     };
     const events: StreamEvents = {
       data: (bytes) => {
@@ -92,7 +92,7 @@ export class PortForwarding {
     return {
       data: send,
       ended: () => {
-        hasEnded = true;
+        hasClientEnded = true;
         socket?.end();
       },
       broken: () => {

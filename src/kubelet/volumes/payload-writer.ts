@@ -5,8 +5,8 @@ import type { Payload } from './volume.ts';
 
 const directoryMode = 0o755;
 /** The symbolic link to the directory that holds the current files. */
-const current = '..data';
-const next = '..data_tmp';
+const dataLink = '..data';
+const newDataLink = '..data_tmp';
 
 /**
  * Replaces all files of a volume atomically (V2 in volume.ts). The files are written to a new directory, and
@@ -39,16 +39,16 @@ export async function writePayload(
     await files.setAccess(file.path, { mode });
   }
   await setOwnership(`${directory}/${generation}`);
-  await removeIfExists(disk, `${directory}/${next}`);
-  await files.makeLink(`${directory}/${next}`, generation);
-  await disk.rename(`${directory}/${next}`, `${directory}/${current}`);
+  await removeIfExists(disk, `${directory}/${newDataLink}`);
+  await files.makeLink(`${directory}/${newDataLink}`, generation);
+  await disk.rename(`${directory}/${newDataLink}`, `${directory}/${dataLink}`);
   const visible = new Set([...payload.keys()].map((path) => path.split('/', 1)[0]!));
   const existing = new Set(await disk.list(directory));
   for (const name of visible) {
-    if (!existing.has(name)) await files.makeLink(`${directory}/${name}`, `${current}/${name}`);
+    if (!existing.has(name)) await files.makeLink(`${directory}/${name}`, `${dataLink}/${name}`);
   }
   for (const name of existing) {
-    if (name === current || name === generation || visible.has(name)) continue;
+    if (name === dataLink || name === generation || visible.has(name)) continue;
     if (name.startsWith('..')) await disk.removeTree(`${directory}/${name}`);
     else await disk.remove(`${directory}/${name}`);
   }
