@@ -133,7 +133,7 @@ export class GrpcWatches {
           for (const watch of this.#watches) if (!watch.isPaused) stream.create(watch);
         },
         message: (bytes) => stream?.received(bytes),
-        ended: (error, cause) => this.#ended(must(stream), error, cause),
+        ended: (error, cause) => this.#onEnded(must(stream), error, cause),
       });
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
@@ -144,7 +144,7 @@ export class GrpcWatches {
     }
   }
 
-  #ended(stream: WatchStream, error: EtcdError, cause: EndCause): void {
+  #onEnded(stream: WatchStream, error: EtcdError, cause: EndCause): void {
     if (cause === 'token' && this.#tokenRejections < tokenRejectionsMax) this.#tokenRejections++;
     else if (cause !== 'broken') {
       this.#dropStream(stream);
