@@ -17,7 +17,7 @@ export async function createComponentPlatform(hostname: string, pkiDirectory: st
   return platform;
 }
 
-/** Another running process holds the lock on the data directory. */
+/** Thrown when another running process holds the lock on the data directory. */
 export class DirectoryInUseError extends UserError {}
 
 /**
@@ -50,13 +50,16 @@ const sameSignalMillis = 1000;
 
 /** How long a shutdown may take. An agent needs up to 40 s to stop its pods, and systemd waits for 90 s. */
 const shutdownMillisMax = 60_000;
-/** How long a listener, request or thread that was left open may keep the process alive after its component ended. */
+/**
+ * How long a listener, request or thread that was left open may keep the process alive after its component
+ * has stopped.
+ */
 const lingerMillisMax = 1000;
 
 /**
- * Runs a component until SIGINT, SIGTERM or SIGHUP. `run` must end when its signal aborts, and may ask for more
- * time to do so with `extendShutdown`. The process then exits even if the shutdown fails or hangs. A second signal
- * ends it at once.
+ * Runs a component until SIGINT, SIGTERM or SIGHUP. `run` must return when its signal aborts, and may request
+ * more time to do so with `extendShutdown`. The process then exits even if the shutdown fails or hangs. A
+ * second signal terminates it immediately.
  */
 export async function runUntilSignal(
   run: (signal: AbortSignal, extendShutdown: (millis: number) => void) => Promise<void>,
@@ -84,7 +87,7 @@ export async function runUntilSignal(
   } finally {
     for (const name of signals) process.off(name, onSignal);
     clearTimeout(deadline);
-    // By then the caller has reported a failure and set the exit code.
+    // By the time this timer fires, the caller has reported any failure and set the exit code.
     setTimeout(() => process.exit(), lingerMillisMax).unref();
   }
 }

@@ -42,13 +42,13 @@ import { fetchMemberStatus } from '../../cluster/server/member-status.ts';
 const tunnelsMillisMax = 3_000;
 
 export interface ServerStatus extends StoreMember {
-  /** Undefined if the process has exited or runs on another host. */
+  /** The server's PID. Undefined if the process has exited or runs on another host. */
   readonly pid: number | undefined;
 }
 
 export interface ClusterStatus {
   readonly servers: readonly ServerStatus[];
-  /** Absent if no API server responds. */
+  /** The nodes and workloads. Absent if no API server responds. */
   readonly work?: WorkloadSummary;
 }
 

@@ -26,7 +26,8 @@ import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { machineName } from '../machine-address.ts';
 
 /**
- * `lacking`: drydock runs with a fallback or without the feature. `failed`: drydock cannot run on this host.
+ * The result of a check. `lacking` means that drydock runs with a fallback or without the feature, and
+ * `failed` that it cannot run on this host.
  */
 type Verdict = 'good' | 'lacking' | 'failed';
 
@@ -34,12 +35,12 @@ export interface Finding {
   readonly what: string;
   readonly verdict: Verdict;
   readonly found: string;
-  /** Absent if the check passed. */
+  /** How to fix the problem. Absent if the check passed. */
   readonly remedy?: string;
 }
 
 const megabyte = 1024 * 1024;
-/** With slower fsyncs, the store has spurious leader elections. */
+/** Maximum acceptable fsync latency. With slower fsyncs, the store has spurious leader elections. */
 const syncMillisMax = 20;
 /** Maximum clock skew. Certificates are backdated by five minutes, which this stays well within. */
 const clockSecondsMax = 60;
@@ -150,7 +151,7 @@ async function checkIsolation(): Promise<readonly Finding[]> {
   }
 }
 
-/** Reports what a probe container has exercised. */
+/** Returns a finding for each feature that the probe container tested. */
 function probedFeatures(problems: IsolationProblems): readonly Finding[] {
   const features = [
     ['limits', problems.limits, 'the CPU and memory limits of pods are not all enforced'],

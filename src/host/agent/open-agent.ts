@@ -114,7 +114,8 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   });
   writeFileAtomically(join(pkiDirectory, tlsFiles.ca), ca);
   try {
-    // Once the Node exists, a token no longer gets a certificate for its name.
+    // Request a certificate only if there is none, because once the Node exists, a token can no longer obtain
+    // one for its name.
     if (!(await hasClientCertificate(pkiDirectory, nodeName)))
       await obtainCertificate({ ...requester, client: bootstrapClient }, 'client');
   } catch (error) {

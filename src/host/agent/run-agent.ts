@@ -38,7 +38,7 @@ export async function runAgent(
   const proxyIdentity = await createComponentPlatform(nodeName, join(pkiDirectory, proxyComponent));
   // Two agents with one data directory would stop each other's pods.
   await withDirectoryLocked(platform, directory, async () => {
-    // First, so that an agent that cannot listen leaves its data unchanged.
+    // Check the port first, so that an agent that cannot listen leaves its data unchanged.
     await checkPortsFree([config.kubeletListen], 'change it in agent.json');
     const adapters: AgentAdapters = {
       ...runtimeAdapters(platform, directory, config, options),

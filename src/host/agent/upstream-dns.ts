@@ -5,9 +5,9 @@ import { parseResolverFile } from '../../kubelet/pod/sandbox-config.ts';
 const resolvedStub = '127.0.0.53';
 
 /**
- * Returns the servers that receive queries for names outside the cluster. The agent runs in the host's network, so it
- * reaches systemd-resolved's stub, which follows DHCP and per-link domains. The stub's own upstream servers come last,
- * for when it does not respond.
+ * Returns the DNS servers that receive queries for names outside the cluster. The agent runs in the host's
+ * network, so it can reach systemd-resolved's stub, which follows DHCP and per-link domains. The stub's own
+ * upstream servers come last, as a fallback.
  */
 export function upstreamServers(ownAddress: string, serversIn = nameServersIn): readonly string[] {
   const configured = serversIn('/etc/resolv.conf');

@@ -12,7 +12,10 @@ type Stored<T, K extends keyof T> = Omit<T, K> & Partial<Pick<T, K>>;
 export type StoredServer<T extends ServerSettings> = Stored<T, 'mode'>;
 export type StoredAgent<T extends AgentSettings> = Stored<T, AgentModes>;
 
-/** A process that advertises a loopback address can only be part of a cluster on its own machine. */
+/**
+ * Returns the deployment mode for an advertised address. A process that advertises a loopback address can
+ * only be part of a cluster on its own machine.
+ */
 export function deploymentModeOf(advertisedHost: string): DeploymentMode {
   return isLoopback(advertisedHost) ? 'single-host' : 'multi-host';
 }

@@ -6,7 +6,7 @@ import { writeFileAtomically } from '../files/atomic-file.ts';
 import { kubeconfig } from '../files/kubeconfig.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 
-/** File name in --cert-dir. */
+/** File name of the administrator's kubeconfig in --cert-dir. */
 export const administratorFile = 'admin.kubeconfig';
 
 /**

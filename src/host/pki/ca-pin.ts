@@ -1,4 +1,4 @@
-/** The cryptography behind join tokens. */
+/** Generates join tokens and computes the CA pin that they contain. */
 
 import { createHash, randomInt, X509Certificate } from 'node:crypto';
 import { hostname } from 'node:os';
@@ -10,7 +10,7 @@ import { rejectNodeServers } from './certificates.ts';
 
 const alphabet = 'abcdefghijklmnopqrstuvwxyz0123456789';
 
-/** Generates a token for the cluster whose CA certificate is `ca`, as PEM. */
+/** Generates a token for the cluster whose CA certificate, in PEM, is `ca`. */
 export function newJoinToken(ca: string): JoinToken {
   const randomText = (length: number): string =>
     Array.from({ length }, () => alphabet[randomInt(alphabet.length)]).join('');

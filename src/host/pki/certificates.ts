@@ -9,8 +9,9 @@ import type { Platform } from '../../platform/platform.ts';
 import { UserError } from '../../base/user-error.ts';
 
 /**
- * For connections to API servers and store members. Earlier releases signed kubelet serving certificates with
- * the cluster CA, for addresses that the node chose, so the CA's signature alone does not identify a server.
+ * The TLS policy for connections to API servers and store members. It rejects node certificates: earlier
+ * releases signed kubelet serving certificates with the cluster CA, for addresses that the node chose, so the
+ * CA's signature alone does not identify a server.
  */
 export const rejectNodeServers: TlsPolicy = { rejectedServerGroup: 'system:nodes' };
 
@@ -48,7 +49,7 @@ export async function loadCertificate(owner: string, directory: string): Promise
   return { ...material, policy: rejectNodeServers };
 }
 
-/** How soon a process uses a certificate that was renewed on disk. */
+/** Interval between checks for a certificate that was renewed on disk. */
 const pollMillis = 10_000;
 
 /** Calls `use` whenever the certificate in `directory` has been renewed, so that no restart is needed. */
