@@ -22,7 +22,10 @@ export interface ClusterCa {
   readonly key: string;
 }
 
-/** `commonName` is an input of the key derivation, so it must never change. `file` is below a server's pki. */
+/**
+ * The derived CAs. `commonName` is an input of the key derivation, so it must never change. `file` is
+ * relative to a server's PKI directory.
+ */
 export const derivedCas = {
   kubeletServing: { commonName: 'drydock-kubelet-serving-ca', file: 'kubelet-serving-ca.crt' },
   frontProxy: { commonName: 'drydock-front-proxy-ca', file: 'front-proxy/ca.crt' },
@@ -32,11 +35,17 @@ type DerivedCa = (typeof derivedCas)[keyof typeof derivedCas];
 
 /** The order of the P-256 group. */
 const curveOrder = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
-/** 128 bits more than a key, so that the reduction has no measurable bias (FIPS 186-5, A.2.1). */
+/**
+ * Length of the HKDF output. It has 128 bits more than a key, so that the reduction has no measurable bias
+ * (FIPS 186-5, A.2.1).
+ */
 const seedBytes = 48;
 const coordinateBytes = 32;
 
-/** Reads the cluster CA of a server. Returns undefined if it has no key. @throws UserError if the key is damaged */
+/**
+ * Reads the cluster CA of a server. Returns undefined if it has no key. @throws UserError if the key is
+ * corrupt
+ */
 export function readClusterCa(pkiDirectory: string): ClusterCa | undefined {
   const path = join(pkiDirectory, authorityKeyFile);
   const [cert, key] = [readTextIfExists(join(pkiDirectory, tlsFiles.ca)), readTextIfExists(path)];
@@ -51,7 +60,7 @@ export function readClusterCa(pkiDirectory: string): ClusterCa | undefined {
   return { cert, key };
 }
 
-/** Derives a P-256 key with HKDF-SHA256 from the private number of the cluster CA's key. */
+/** Derives a P-256 key with HKDF-SHA256 from the private scalar of the cluster CA's key. */
 function deriveKey(cluster: ClusterCa, { commonName }: DerivedCa): KeyObject {
   const secret = must(createPrivateKey(cluster.key).export({ format: 'jwk' }).d);
   const seed = Buffer.from(hkdfSync('sha256', Buffer.from(secret, 'base64url'), '', commonName, seedBytes));
@@ -78,7 +87,7 @@ export async function deriveCa(cluster: ClusterCa, ca: DerivedCa): Promise<Autho
   return createAuthorityForKey(ca.commonName, deriveKey(cluster, ca), cluster.cert);
 }
 
-/** Returns the stored certificate of the CA. Writes it first if it is missing, damaged or for another key. */
+/** Returns the stored certificate of the CA. Writes it first if it is missing, corrupt or for another key. */
 export async function ensureCaCertificate(
   pkiDirectory: string,
   cluster: ClusterCa,

@@ -8,14 +8,17 @@ import { loadCertificate } from './certificates.ts';
 import { UserError } from '../../base/user-error.ts';
 import { deriveCa, derivedCas, ensureCaCertificate, type ClusterCa } from './derived-cas.ts';
 
-/** The name that kubeadm uses. */
+/** The common name of the client certificate, as in kubeadm. */
 const clientName = 'front-proxy-client';
 
 export function frontProxyDirectoryOf(pkiDirectory: string): string {
   return join(pkiDirectory, 'front-proxy');
 }
 
-/** How aggregated API servers authenticate forwarded requests. `ca` is the front-proxy CA, as PEM. */
+/**
+ * Returns the settings by which aggregated API servers authenticate forwarded requests. `ca` is the
+ * front-proxy CA in PEM.
+ */
 export function requestHeaderOf(ca: string): RequestHeaderOptions {
   return {
     ca,
@@ -43,7 +46,7 @@ export async function issueFrontProxyCertificate(
   return material;
 }
 
-/** Returns the stored client certificate. Issues one if it is missing or damaged, as after an upgrade. */
+/** Returns the stored client certificate. Issues one if it is missing, as after an upgrade, or corrupt. */
 export async function ensureFrontProxyCertificate(
   pkiDirectory: string,
   cluster: ClusterCa,

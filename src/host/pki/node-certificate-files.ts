@@ -17,7 +17,8 @@ const locations = {
 
 export function nodeCertificateFiles(pkiDirectory: string): NodeCertificateStore {
   return {
-    // The X.509 library takes 200 ms to load, and an agent needs it once in months.
+    // Import lazily: the X.509 library takes 200 ms to load, and an agent needs it only once every few
+    // months.
     createRequest: async (subject) =>
       (await import('../../platform/os/crypto/pki.ts')).requestCertificate(subject),
     save(kind, issued) {
@@ -56,7 +57,10 @@ export function readNodeCertificate(
   return existsSync(path) ? new X509Certificate(readFileSync(path)) : undefined;
 }
 
-/** Reports whether clients of the cluster CA accept it as a server certificate, as before the kubelet serving CA. */
+/**
+ * Reports whether the certificate is a server certificate signed by the cluster CA, as issued before the
+ * kubelet serving CA existed.
+ */
 export function isLegacyCertificate(pkiDirectory: string, kind: NodeCertificate): boolean {
   const certificate = readNodeCertificate(pkiDirectory, kind);
   const clusterCa = new X509Certificate(readFileSync(join(pkiDirectory, tlsFiles.ca)));

@@ -6,8 +6,9 @@ import { deriveCa, derivedCas, type ClusterCa } from './derived-cas.ts';
 const transitionalLifeMillis = 60 * 60 * 1000;
 
 /**
- * Signs CertificateSigningRequests: kubelet serving certificates with the kubelet serving CA, all others with the
- * cluster CA. Until `isKubeletCaTrusted` returns true, the cluster CA also signs the former, but for one hour only.
+ * Returns the signer for CertificateSigningRequests. It signs kubelet serving certificates with the kubelet
+ * serving CA, and all others with the cluster CA. Until `isKubeletCaTrusted` returns true, the cluster CA
+ * also signs kubelet serving certificates, with a lifetime of one hour.
  */
 export function createSigner(
   cluster: ClusterCa,

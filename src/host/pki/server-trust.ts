@@ -19,13 +19,19 @@ import { authorityKeyFile } from '../../platform/os/net/tls.ts';
 
 export interface ServerTrustOptions {
   readonly config: ServerConfig;
-  /** Undefined on a server without the key. It then uses the certificates that it has stored, if any. */
+  /**
+   * The cluster CA. Undefined on a server without its key, which then uses any certificates that it has
+   * stored.
+   */
   readonly clusterCa: ClusterCa | undefined;
   readonly client: ApiClient;
   readonly listServers: () => Promise<readonly string[]>;
 }
 
-/** Creates the certificates that a data directory of an earlier release lacks. */
+/**
+ * Loads the CAs and client certificates that the API server needs, first creating those that a data directory
+ * of an earlier release lacks.
+ */
 export async function openServerTrust(platform: Platform, options: ServerTrustOptions): Promise<ServerTrust> {
   const { config, clusterCa, client, listServers } = options;
   const { name, pkiDirectory } = config;
@@ -59,7 +65,10 @@ export async function openServerTrust(platform: Platform, options: ServerTrustOp
   };
 }
 
-/** The only client that trusts the kubelet serving CA. It also trusts the cluster CA, for agents of earlier releases. */
+/**
+ * Returns the HTTP client for kubelets, which is the only client that trusts the kubelet serving CA. It also
+ * trusts the cluster CA, for agents of earlier releases.
+ */
 function openKubeletHttp(
   platform: Platform,
   pkiDirectory: string,
@@ -76,7 +85,10 @@ function openKubeletHttp(
   return http;
 }
 
-/** The aggregator reads the returned object for each request, so a renewal updates it in place. */
+/**
+ * Returns the front-proxy client certificate. The aggregator reads the returned object for each request, so a
+ * renewal updates it in place.
+ */
 async function openProxyClient(
   platform: Platform,
   pkiDirectory: string,

@@ -2,7 +2,7 @@ import type { Logger } from '../../platform/logger.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 
-/** Where `drydock cni` writes by default. */
+/** The path to which `drydock cni` writes the CNI configuration by default. */
 const configurationPath = '/etc/cni/net.d/10-drydock.conflist';
 
 /** Replaces the pod CIDR in containerd's CNI configuration, which containerd reloads by itself. */

@@ -40,7 +40,7 @@ export async function openNodeRuntime(
     readonly directory: string;
     readonly podCidr: string;
     readonly choice: RuntimeName;
-    /** Defaults to a loopback network. */
+    /** The pod network. Defaults to a loopback network. */
     readonly network?: PodNetwork | undefined;
   },
 ): Promise<NodeRuntime> {

@@ -15,14 +15,14 @@ import type { ClusterCa } from '../pki/derived-cas.ts';
 import { openServerTrust } from '../pki/server-trust.ts';
 import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
 
-/** The size of each of the two files that `drydock explain` reads. */
+/** Maximum size of the decision log and of its one backup, which `drydock explain` reads. */
 const decisionLogMegabytesMax = 16;
 
 interface ControlPlaneHost extends Pick<ControlPlaneAdapters, 'identities' | 'tokenKeys'> {
   readonly platform: Platform;
   readonly directory: string;
   readonly config: ServerConfig;
-  /** Undefined on a server without the key of the cluster CA. */
+  /** The cluster CA. Undefined on a server without its key. */
   readonly clusterCa: ClusterCa | undefined;
   readonly saveSnapshot: (path: string) => Promise<void>;
 }

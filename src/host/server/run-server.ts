@@ -64,7 +64,10 @@ export async function runServer(
   await runTogether(tasks, signal);
 }
 
-/** Validates all that it can before the store opens, so that a server that cannot start leaves its data unchanged. */
+/**
+ * Returns the server's adapters. Validates as much as possible before the store opens, so that a server that
+ * cannot start leaves its data unchanged.
+ */
 async function prepareServer(
   platform: Platform,
   directory: string,
@@ -117,7 +120,10 @@ function serverCertificateFiles(directory: string, config: ServerConfig): Server
   };
 }
 
-/** A member that has served and restarts without its log has lost its votes and the writes it acknowledged. */
+/**
+ * Throws a UserError if a member that has served before has no WAL, because it has lost its votes and the
+ * writes that it acknowledged.
+ */
 function rejectLostLog(directory: string, name: string): void {
   const store = join(directory, 'etcd');
   const log = join(store, 'wal');
@@ -129,7 +135,7 @@ function rejectLostLog(directory: string, name: string): void {
   );
 }
 
-/** Returns no entries if `path` is missing or a file. */
+/** Lists a directory. Returns no entries if `path` is missing or is a file. */
 function listDirectory(path: string): readonly string[] {
   return existsSync(path) && !isFile(path) ? readdirSync(path) : [];
 }
