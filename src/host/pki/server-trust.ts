@@ -37,7 +37,10 @@ export async function openServerTrust(platform: Platform, options: ServerTrustOp
   const { name, pkiDirectory } = config;
   if (clusterCa === undefined) {
     const remedy = `copy the cluster's ${authorityKeyFile} to ${pkiDirectory}`;
-    platform.logger.warn('requests for certificates stay pending while this server leads', { remedy });
+    platform.logger.warn(
+      'cluster CA key is missing, certificate requests will stay pending while this server leads',
+      { remedy },
+    );
   } else {
     await ensureCaCertificate(pkiDirectory, clusterCa, derivedCas.kubeletServing);
     await ensureFrontProxyCertificate(pkiDirectory, clusterCa);
