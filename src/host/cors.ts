@@ -26,7 +26,8 @@ export function withCors(platform: Platform, origins: readonly string[]): Platfo
     (handle: HttpHandler): HttpHandler =>
     async (request) => {
       const { origin } = request.headers;
-      if (origin === undefined || !allowed.some((one) => one.matcher(origin).find())) return handle(request);
+      if (origin === undefined || !allowed.some((pattern) => pattern.matcher(origin).find()))
+        return handle(request);
       const headers = { ...corsHeaders, 'access-control-allow-origin': origin };
       // A preflight request carries no credentials, so it must not reach the handler.
       const response: HttpResponse =

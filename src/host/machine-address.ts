@@ -26,7 +26,7 @@ export async function machineAddress(): Promise<string> {
     // There is no default route, so use the first external IPv4 address.
     const external = Object.values(networkInterfaces())
       .flat()
-      .find((one) => one !== undefined && !one.internal && one.family === 'IPv4');
+      .find((candidate) => candidate !== undefined && !candidate.internal && candidate.family === 'IPv4');
     if (external !== undefined) return external.address;
     throw new UserError(
       'this host has only loopback addresses: specify the address at which other hosts reach it with --advertise-address',

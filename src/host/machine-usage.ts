@@ -15,12 +15,12 @@ export function readMachineUsage(): MachineUsage {
     cpuUsageNanos: busyMillis * nanosPerMilli,
     memoryTotalBytes: totalmem(),
     memoryAvailableBytes: availableBytes() ?? freemem(),
-    ...processes(),
+    ...readProcessCounts(),
   };
 }
 
 /** Returns the number of threads and its limit, which is the lower of pid_max and threads-max. */
-function processes(): Pick<MachineUsage, 'processes'> {
+function readProcessCounts(): Pick<MachineUsage, 'processes'> {
   try {
     const running = Number(/\/(\d+) /.exec(readFileSync('/proc/loadavg', 'utf8'))?.[1]);
     const bounds = ['pid_max', 'threads-max'].map((name) =>

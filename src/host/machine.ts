@@ -29,9 +29,9 @@ export function describeMachine(directory: string): Pick<KubeletOptions, 'capaci
       architecture,
       kernelVersion: release(),
       osImage: osImage(),
-      machineID: firstLine('/etc/machine-id'),
+      machineID: readFirstLines('/etc/machine-id'),
       systemUUID: '',
-      bootID: firstLine('/proc/sys/kernel/random/boot_id'),
+      bootID: readFirstLines('/proc/sys/kernel/random/boot_id'),
       kubeletVersion,
       kubeProxyVersion: '',
     },
@@ -55,14 +55,16 @@ export function memoryDirectoryFor(directory: string): { readonly memoryDirector
 }
 
 function osImage(): string {
-  const pretty = /^PRETTY_NAME="?([^"\n]*)"?$/m.exec(firstLine('/etc/os-release', Number.POSITIVE_INFINITY));
+  const pretty = /^PRETTY_NAME="?([^"\n]*)"?$/m.exec(
+    readFirstLines('/etc/os-release', Number.POSITIVE_INFINITY),
+  );
   return pretty?.[1] ?? type();
 }
 
 /**
  * Returns the first `lines` lines of a file, or '' if it cannot be read. Not every system has these files.
  */
-function firstLine(path: string, lines = 1): string {
+function readFirstLines(path: string, lines = 1): string {
   try {
     return readFileSync(path, 'utf8').split('\n').slice(0, lines).join('\n');
   } catch {

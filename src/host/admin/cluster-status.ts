@@ -93,8 +93,8 @@ interface Servers {
  */
 export async function findServers(options: ClusterLocation): Promise<Servers> {
   const { dataDir, kubeconfig } = options;
-  const isNamed = dataDir !== undefined || existsSync(join('.drydock', 'cluster.json'));
-  if (kubeconfig === undefined && isNamed) return findLocalServers(resolve(dataDir ?? '.drydock'));
+  const hasLocalCluster = dataDir !== undefined || existsSync(join('.drydock', 'cluster.json'));
+  if (kubeconfig === undefined && hasLocalCluster) return findLocalServers(resolve(dataDir ?? '.drydock'));
   const serverDirectory = defaultDataDirectory('server');
   const localServer = readServerConfig(serverDirectory);
   if (kubeconfig === undefined && localServer === undefined) return findLocalServers(resolve('.drydock'));
@@ -164,16 +164,16 @@ export async function queryWorkloads(
     userAgent: 'drydock-status',
     requestTimeoutMillis: 3000,
   });
-  const all = async <T extends ApiObject>(ref: ResourceRef<T>): Promise<readonly T[]> =>
+  const listAll = async <T extends ApiObject>(ref: ResourceRef<T>): Promise<readonly T[]> =>
     (await client.resource(ref).list()).items;
   try {
     const [tunnelled, nodes, pods, deployments, statefulSets, daemonSets] = await Promise.all([
       queryTunnelledNodes(platform, locations),
-      all(resources.nodes),
-      all(resources.pods),
-      all(resources.deployments),
-      all(resources.statefulSets),
-      all(resources.daemonSets),
+      listAll(resources.nodes),
+      listAll(resources.pods),
+      listAll(resources.deployments),
+      listAll(resources.statefulSets),
+      listAll(resources.daemonSets),
     ]);
     const rollouts = [
       ...deployments.map(deploymentRollout),

@@ -9,7 +9,7 @@ import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 
 const dayMillis = 24 * 60 * 60 * 1000;
-interface FoundCertificate {
+interface CertificateInfo {
   readonly file: string;
   readonly of: string;
   /** Expiry time in RFC 3339 format. */
@@ -18,12 +18,12 @@ interface FoundCertificate {
 }
 
 /** Returns the subject and expiry of every .crt file under `directory`, as printed by `certs check --json`. */
-export function findCertificates(folder: string): readonly FoundCertificate[] {
-  if (!existsSync(folder)) return [];
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+export function findCertificates(directory: string): readonly CertificateInfo[] {
+  if (!existsSync(directory)) return [];
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.crt'))
     .map((name) => {
-      const file = join(folder, name);
+      const file = join(directory, name);
       const { subject, validTo } = new X509Certificate(readFileSync(file));
       const expiryMillis = Date.parse(validTo);
       return {

@@ -29,11 +29,11 @@ import { machineName } from '../machine-address.ts';
  * The result of a check. `lacking` means that drydock runs with a fallback or without the feature, and
  * `failed` that it cannot run on this host.
  */
-type Verdict = 'good' | 'lacking' | 'failed';
+type CheckStatus = 'good' | 'lacking' | 'failed';
 
 export interface Finding {
   readonly what: string;
-  readonly verdict: Verdict;
+  readonly verdict: CheckStatus;
   readonly found: string;
   /** How to fix the problem. Absent if the check passed. */
   readonly remedy?: string;
@@ -41,9 +41,9 @@ export interface Finding {
 
 const megabyte = 1024 * 1024;
 /** Maximum acceptable fsync latency. With slower fsyncs, the store has spurious leader elections. */
-const syncMillisMax = 20;
+const fsyncMillisMax = 20;
 /** Maximum clock skew. Certificates are backdated by five minutes, which this stays well within. */
-const clockSecondsMax = 60;
+const clockSkewSecondsMax = 60;
 
 /** Runs the preflight checks on this host. With `serverUrl`, also checks that server's reachability and clock. */
 export async function checkHost(serverUrl: string | undefined): Promise<readonly Finding[]> {
@@ -59,7 +59,7 @@ export async function checkHost(serverUrl: string | undefined): Promise<readonly
 
 function checkMachine(): readonly Finding[] {
   const memoryMegabytes = Math.round(totalmem() / megabyte);
-  const syncMillis = measureSync();
+  const syncMillis = measureFsyncMillis();
   return [
     finding(
       'memory',
@@ -69,9 +69,9 @@ function checkMachine(): readonly Finding[] {
     ),
     finding(
       'disk',
-      syncMillis <= syncMillisMax ? 'good' : 'lacking',
+      syncMillis <= fsyncMillisMax ? 'good' : 'lacking',
       `${syncMillis.toFixed(1)} ms per fsync`,
-      `the store needs fsyncs under ${syncMillisMax} ms: use a faster or dedicated disk`,
+      `the store needs fsyncs under ${fsyncMillisMax} ms: use a faster or dedicated disk`,
     ),
     finding(
       'root',
@@ -205,7 +205,7 @@ async function checkClock(url: string): Promise<Finding> {
     const seconds = Math.round(Math.abs(Date.now() - Date.parse(response.headers['date'] ?? '')) / 1000);
     return finding(
       `clock of ${httpsUrl(server)}`,
-      seconds <= clockSecondsMax ? 'good' : 'failed',
+      seconds <= clockSkewSecondsMax ? 'good' : 'failed',
       `${seconds} s apart`,
       'new certificates would not be valid on this host: synchronize its clock (timedatectl set-ntp true)',
     );
@@ -231,14 +231,14 @@ function checkTool(name: string, args: readonly string[], packageName: string, c
   }
 }
 
-function finding(what: string, verdict: Verdict, found: string, remedy: string): Finding {
+function finding(what: string, verdict: CheckStatus, found: string, remedy: string): Finding {
   return { what, verdict, found, ...(verdict !== 'good' && { remedy }) };
 }
 
 /** Returns the median time in milliseconds of a 4 KiB write followed by an fsync. */
-function measureSync(): number {
-  const folder = mkdtempSync(temporaryPrefix());
-  const file = openSync(join(folder, 'file'), 'w');
+function measureFsyncMillis(): number {
+  const directory = mkdtempSync(temporaryPrefix());
+  const file = openSync(join(directory, 'file'), 'w');
   try {
     const millis = Array.from({ length: 9 }, () => {
       const startedAt = performance.now();
@@ -249,7 +249,7 @@ function measureSync(): number {
     return millis.toSorted((a, b) => a - b)[4]!;
   } finally {
     closeSync(file);
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 

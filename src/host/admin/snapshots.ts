@@ -65,7 +65,7 @@ export function readSnapshotContent(path: string, skipHash: boolean): Uint8Array
  * etcd recommends adding one billion. The current time also exceeds the starting revision of an earlier
  * restore of the same file.
  */
-function bump(revision: number): number {
+function bumpRevision(revision: number): number {
   return Math.max(revision + 1e9, Date.now());
 }
 
@@ -92,7 +92,12 @@ export async function restoreServer(
       createOsPlatform({ hostname: config.name }),
       new LmdbBackends(),
       content,
-      { directory: staging, name: config.name, cluster: { token: next.clusterToken, members: self }, bump },
+      {
+        directory: staging,
+        name: config.name,
+        cluster: { token: next.clusterToken, members: self },
+        bump: bumpRevision,
+      },
     );
     if (existsSync(data)) renameSync(data, replaced);
     renameSync(staging, data);

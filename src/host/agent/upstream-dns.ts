@@ -9,12 +9,12 @@ const resolvedStub = '127.0.0.53';
  * network, so it can reach systemd-resolved's stub, which follows DHCP and per-link domains. The stub's own
  * upstream servers come last, as a fallback.
  */
-export function upstreamServers(ownAddress: string, serversIn = nameServersIn): readonly string[] {
-  const configured = serversIn('/etc/resolv.conf');
-  const fallback = configured.includes(resolvedStub) ? serversIn('/run/systemd/resolve/resolv.conf') : [];
+export function upstreamServers(ownAddress: string, readServers = readNameServers): readonly string[] {
+  const configured = readServers('/etc/resolv.conf');
+  const fallback = configured.includes(resolvedStub) ? readServers('/run/systemd/resolve/resolv.conf') : [];
   return [...new Set([...configured, ...fallback])].filter((server) => server !== ownAddress);
 }
 
-function nameServersIn(path: string): readonly string[] {
+function readNameServers(path: string): readonly string[] {
   return existsSync(path) ? parseResolverFile(readFileSync(path, 'utf8')).servers : [];
 }

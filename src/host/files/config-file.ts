@@ -33,17 +33,17 @@ export function readConfig<T>(path: string, schema: JSONSchemaType<T>, remedy: s
   try {
     value = JSON.parse(text);
   } catch (error) {
-    const [what] = String((error as Error).message).split('\n');
-    throw new UserError(`${path} is corrupt (${what}): ${remedy}`, { cause: error });
+    const [reason] = String((error as Error).message).split('\n');
+    throw new UserError(`${path} is corrupt (${reason}): ${remedy}`, { cause: error });
   }
   const validate = ajv.compile(schema);
   if (validate(value)) return value;
   const [problem] = validate.errors ?? [];
-  const where =
+  const location =
     problem?.instancePath === ''
       ? 'the top-level value'
       : problem?.instancePath.slice(1).replaceAll('/', '.');
-  throw new UserError(`${path} is corrupt (${where} ${problem?.message}): ${remedy}`);
+  throw new UserError(`${path} is corrupt (${location} ${problem?.message}): ${remedy}`);
 }
 
 /**

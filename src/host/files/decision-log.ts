@@ -43,7 +43,7 @@ export function openDecisionLog(path: string, megabytesMax: number): (record: De
  *
  * @throws UserError
  */
-export function writeDecisions(path: string): (record: DecisionRecord) => void {
+export function openSimulatedDecisionLog(path: string): (record: DecisionRecord) => void {
   const write = (text: string, flag: 'w' | 'a'): void => {
     try {
       writeFileSync(path, text, { flag });

@@ -23,7 +23,7 @@ export interface Backup {
 }
 
 const dayMillis = 86_400_000;
-const compressed = '.gz';
+const gzipSuffix = '.gz';
 
 /**
  * An append-only log with size-based rotation. A full file is renamed with a UTC timestamp, as in
@@ -37,7 +37,7 @@ export class RotatingFile {
   #stream: WriteStream;
   #bytes = 0;
   /** Tail of the promise chain that compresses backups one at a time. */
-  #compressed = Promise.resolve();
+  #compression = Promise.resolve();
 
   /**
    * Opens the log. `fail` is called for every I/O error and must throw, including if the file cannot be
@@ -52,7 +52,7 @@ export class RotatingFile {
       this.#removeOld();
       return this.#open();
     });
-    this.#compressSoon();
+    this.#scheduleCompression();
   }
 
   write(text: string): void {
@@ -79,7 +79,7 @@ export class RotatingFile {
     const written = finished(this.#stream.end());
     this.#stream = this.#open();
     this.#removeOld();
-    this.#compressSoon(written);
+    this.#scheduleCompression(written);
   }
 
   #backupPath(millis: number): string {
@@ -99,14 +99,14 @@ export class RotatingFile {
   /**
    * Once `written` resolves, compresses all uncompressed backups, including those left by an earlier process.
    */
-  #compressSoon(written: Promise<void> = Promise.resolve()): void {
+  #scheduleCompression(written: Promise<void> = Promise.resolve()): void {
     if (!this.#rotation.compresses) return;
     const work = async (): Promise<void> => {
       await written;
       for (const { name } of listBackups(this.#path))
-        if (!name.endsWith(compressed)) await this.#compress(name);
+        if (!name.endsWith(gzipSuffix)) await this.#compress(name);
     };
-    this.#compressed = this.#compressed.then(work).catch(this.#fail);
+    this.#compression = this.#compression.then(work).catch(this.#fail);
   }
 
   async #compress(name: string): Promise<void> {
@@ -114,7 +114,7 @@ export class RotatingFile {
     // The retention limits may have deleted the backup in the meantime.
     if (!existsSync(path)) return;
     const source = createReadStream(path, { fd: openSync(path, 'r') });
-    await pipeline(source, createGzip(), createWriteStream(path + compressed, { mode: 0o600 }));
+    await pipeline(source, createGzip(), createWriteStream(path + gzipSuffix, { mode: 0o600 }));
     this.#remove(name);
   }
 
@@ -135,7 +135,7 @@ export class RotatingFile {
 export function listBackups(path: string): readonly Backup[] {
   const logPath = parse(path);
   return readdirSync(dirname(path)).flatMap((name) => {
-    const plain = name.endsWith(compressed) ? name.slice(0, -compressed.length) : name;
+    const plain = name.endsWith(gzipSuffix) ? name.slice(0, -gzipSuffix.length) : name;
     if (!plain.startsWith(`${logPath.name}-`) || !plain.endsWith(logPath.ext)) return [];
     const time = plain.slice(logPath.name.length + 1, plain.length - logPath.ext.length);
     return /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}$/.test(time) ? [{ name, time }] : [];

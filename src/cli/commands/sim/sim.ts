@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import type { Scenario } from '../../../../sim/scenario/scenario.ts';
 import { scenarioText } from '../../../../sim/swarm/generate-scenario.ts';
 import { UserError } from '../../../base/user-error.ts';
-import { writeDecisions } from '../../../host/files/decision-log.ts';
+import { openSimulatedDecisionLog } from '../../../host/files/decision-log.ts';
 import { integerOption } from '../../../host/options.ts';
 import { addHistoryCommand } from './history.ts';
 import { addListCommand } from './list.ts';
@@ -141,7 +141,8 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
     return;
   }
   const onLog = options.log === true ? (line: string) => void process.stderr.write(`${line}\n`) : undefined;
-  const onDecision = options.decisions === undefined ? undefined : writeDecisions(options.decisions);
+  const onDecision =
+    options.decisions === undefined ? undefined : openSimulatedDecisionLog(options.decisions);
   const report = await runTimedSimulation(scenario, {
     seed,
     twice: options.checkDeterminism === true,
