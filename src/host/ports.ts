@@ -12,7 +12,7 @@ import { UserError } from '../base/user-error.ts';
  */
 export async function checkPortsFree(addresses: readonly Address[], remedy: string): Promise<void> {
   for (const address of addresses) {
-    const failure = await bindingFailure(address);
+    const failure = await tryBind(address);
     if (failure === undefined) continue;
     throw new UserError(
       failure === 'EADDRINUSE'
@@ -32,14 +32,14 @@ const portAttemptsMax = 200;
 
 /** Returns `count` distinct ports that are currently free on 127.0.0.1. */
 export async function freePorts(count: number): Promise<readonly number[]> {
-  const found = new Set<number>();
-  for (let attempt = 0; attempt < portAttemptsMax && found.size < count; attempt++) {
+  const ports = new Set<number>();
+  for (let attempt = 0; attempt < portAttemptsMax && ports.size < count; attempt++) {
     const port = portMin + Math.floor(Math.random() * (portMax - portMin));
-    if (found.has(port)) continue;
-    if ((await bindingFailure({ host: '127.0.0.1', port })) === undefined) found.add(port);
+    if (ports.has(port)) continue;
+    if ((await tryBind({ host: '127.0.0.1', port })) === undefined) ports.add(port);
   }
-  assert(found.size === count, () => `failed to find ${count} free ports from ${portMin} to ${portMax}`);
-  return [...found];
+  assert(ports.size === count, () => `failed to find ${count} free ports from ${portMin} to ${portMax}`);
+  return [...ports];
 }
 
 /**
@@ -58,8 +58,8 @@ export async function reserveLoopbackBlocks(
   count: number,
   remedy: string,
 ): Promise<() => void> {
-  const held: Server[] = [];
-  const release = (): void => held.forEach((server) => server.close());
+  const listeners: Server[] = [];
+  const release = (): void => listeners.forEach((server) => server.close());
   for (let block = first; block < first + count; block++) {
     const server = createServer((socket) => socket.destroy());
     const failure = await listen(server, { host: `127.${block}.255.254`, port: reservationPort });
@@ -72,13 +72,13 @@ export async function reserveLoopbackBlocks(
       );
     }
     // These listeners must not keep the process alive after a later startup error.
-    held.push(server.unref());
+    listeners.push(server.unref());
   }
   return release;
 }
 
 /** Tries to bind `address`. Returns the system error code on failure, or undefined if the address is free. */
-export async function bindingFailure(address: Address): Promise<string | undefined> {
+export async function tryBind(address: Address): Promise<string | undefined> {
   const server = createServer();
   const failure = await listen(server, address);
   if (failure === undefined) await new Promise((closed) => server.close(closed));

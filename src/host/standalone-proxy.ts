@@ -25,7 +25,7 @@ import type { Address } from '../platform/network.ts';
  * The proxy is unhealthy if an update is still unapplied after this long. kube-proxy allows twice its sync
  * period.
  */
-const behindMillisMax = 60_000;
+const syncLagMillisMax = 60_000;
 const retryMillis = 1_000;
 
 export interface StandaloneProxyOptions {
@@ -62,7 +62,7 @@ export async function runStandaloneProxy(
   const health = (): Page => {
     const { behindMillis } = proxy;
     // Report unhealthy until the first rules are applied, so that load balancers send no traffic here.
-    const isHealthy = behindMillis === 0 || (metrics.hasApplied && behindMillis < behindMillisMax);
+    const isHealthy = behindMillis === 0 || (metrics.hasApplied && behindMillis < syncLagMillisMax);
     return isHealthy ? [200, 'ok'] : [503, `Service updates are ${Math.round(behindMillis / 1000)} s behind`];
   };
   const healthPages = { '/healthz': health, '/livez': health };

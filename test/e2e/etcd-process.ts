@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
 import { assert, must } from '../../src/base/assert.ts';
-import { bindingFailure, portMax, portMin } from '../../src/host/ports.ts';
+import { tryBind, portMax, portMin } from '../../src/host/ports.ts';
 import { findTool } from '../tools.ts';
 
 const root = resolve(import.meta.dirname, '../..');
@@ -202,7 +202,7 @@ export async function freePorts(): Promise<Ports> {
 async function freePort(): Promise<number> {
   for (let attempt = 0; attempt < portsEach; attempt++) {
     const port = portMin + worker * portsEach + (portsTaken++ % portsEach);
-    if ((await bindingFailure({ host: '127.0.0.1', port })) === undefined) return port;
+    if ((await tryBind({ host: '127.0.0.1', port })) === undefined) return port;
   }
   throw new Error(`all ${portsEach} ports of worker ${worker} are busy`);
 }

@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import { parseWords, withBuiltLayout } from '../../src/host/runtime/image-build.ts';
+import { parseCommand, withBuiltLayout } from '../../src/host/runtime/image-build.ts';
 import { ImageStore } from '../../src/kubelet/runtime/images/image-store.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { bindCapability } from '../kubelet/runtime/awkward-images.ts';
@@ -96,7 +96,7 @@ it('builds reproducibly and removes its temporary files', async () => {
 });
 
 it('parses a command as words or as a JSON array', () => {
-  expect(parseWords('/bin/app  --port 80')).toEqual(['/bin/app', '--port', '80']);
-  expect(parseWords('["say", "two words"]')).toEqual(['say', 'two words']);
-  expect(() => parseWords('["say", 2]')).toThrow('not a JSON array of strings');
+  expect(parseCommand('/bin/app  --port 80')).toEqual(['/bin/app', '--port', '80']);
+  expect(parseCommand('["say", "two words"]')).toEqual(['say', 'two words']);
+  expect(() => parseCommand('["say", 2]')).toThrow('not a JSON array of strings');
 });

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 
 import { defaultPath } from '../../kubelet/runtime/images/manifest.ts';
 import { UserError } from '../../base/user-error.ts';
-import { parseWords, withBuiltLayout } from '../../host/runtime/image-build.ts';
+import { parseCommand, withBuiltLayout } from '../../host/runtime/image-build.ts';
 import { architecture } from '../../host/machine.ts';
 import {
   openAgentImageStores,
@@ -41,8 +41,8 @@ Examples:
       '--output <path>',
       'write an OCI layout here instead of importing into the agents: a tar archive if the path ends in .tar, otherwise a directory',
     )
-    .option('--entrypoint <command>', 'entrypoint, as space-separated words or a JSON array', parseWords)
-    .option('--cmd <args>', 'default arguments, in the same form as --entrypoint', parseWords)
+    .option('--entrypoint <command>', 'entrypoint, as space-separated words or a JSON array', parseCommand)
+    .option('--cmd <args>', 'default arguments, in the same form as --entrypoint', parseCommand)
     .option('--env <name=value>', 'environment variable; repeatable', collect)
     .option('--user <user>', 'user name or UID to run as, optionally followed by :GROUP (default: root)')
     .option('--workdir <path>', 'working directory (default: /)')

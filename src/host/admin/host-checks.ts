@@ -21,7 +21,7 @@ import type { IsolationProblems } from '../../kubelet/runtime/isolation/choose-i
 import { probeLayerCount } from '../../kubelet/runtime/isolation/isolation-probe.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { httpsUrl } from '../../cluster/address.ts';
-import { bindingFailure } from '../ports.ts';
+import { tryBind } from '../ports.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { machineName } from '../machine-address.ts';
 
@@ -183,7 +183,7 @@ async function checkPorts(): Promise<readonly Finding[]> {
   ] as const;
   return Promise.all(
     required.map(async ([port, user]) => {
-      const failure = await bindingFailure({ host: '0.0.0.0', port });
+      const failure = await tryBind({ host: '0.0.0.0', port });
       return finding(
         `port ${port}`,
         failure === undefined ? 'good' : 'failed',

@@ -75,6 +75,6 @@ export function isDue(pkiDirectory: string, kind: NodeCertificate, nowMillis: nu
   const { validFrom, validTo, serialNumber } = certificate;
   const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
   // The jitter comes from the serial number, so that it is constant for each certificate.
-  const share = 0.7 + 0.2 * (Number.parseInt(serialNumber.slice(-4), 16) / 0xffff);
-  return nowMillis >= from + (to - from) * share;
+  const renewalFraction = 0.7 + 0.2 * (Number.parseInt(serialNumber.slice(-4), 16) / 0xffff);
+  return nowMillis >= from + (to - from) * renewalFraction;
 }

@@ -3,7 +3,7 @@ import type { SignCertificate } from '../../platform/credentials.ts';
 import { deriveCa, derivedCas, type ClusterCa } from './derived-cas.ts';
 
 /** The lifetime of a kubelet serving certificate that the cluster CA signs during a rolling upgrade. */
-const transitionalLifeMillis = 60 * 60 * 1000;
+const transitionalLifetimeMillis = 60 * 60 * 1000;
 
 /**
  * Returns the signer for CertificateSigningRequests. It signs kubelet serving certificates with the kubelet
@@ -14,19 +14,19 @@ export function createSigner(
   cluster: ClusterCa,
   isKubeletCaTrusted: () => Promise<boolean>,
 ): SignCertificate {
-  return async (request, terms) => {
+  return async (request, options) => {
     // The X.509 library is slow to load, and a server may never have to sign.
     const { authorityOf } = await import('../../platform/os/crypto/pki.ts');
     const { certificateSignerOf } = await import('../../platform/os/crypto/certificate-signer.ts');
-    const isServing = terms.signerName === kubeletServingSigner;
+    const isServing = options.signerName === kubeletServingSigner;
     if (isServing && (await isKubeletCaTrusted())) {
-      return certificateSignerOf(await deriveCa(cluster, derivedCas.kubeletServing))(request, terms);
+      return certificateSignerOf(await deriveCa(cluster, derivedCas.kubeletServing))(request, options);
     }
     const notAfterMillis = isServing
-      ? Math.min(terms.notAfterMillis, terms.notBeforeMillis + transitionalLifeMillis)
-      : terms.notAfterMillis;
+      ? Math.min(options.notAfterMillis, options.notBeforeMillis + transitionalLifetimeMillis)
+      : options.notAfterMillis;
     return certificateSignerOf(await authorityOf(cluster.cert, cluster.key))(request, {
-      ...terms,
+      ...options,
       notAfterMillis,
     });
   };

@@ -45,7 +45,7 @@ export async function openServerTrust(platform: Platform, options: ServerTrustOp
     await ensureCaCertificate(pkiDirectory, clusterCa, derivedCas.kubeletServing);
     await ensureFrontProxyCertificate(pkiDirectory, clusterCa);
   }
-  const own = await loadCertificate(name, pkiDirectory);
+  const serverTls = await loadCertificate(name, pkiDirectory);
   const kubeletCa = readTextIfExists(join(pkiDirectory, derivedCas.kubeletServing.file));
   const frontProxyCa = readTextIfExists(join(pkiDirectory, derivedCas.frontProxy.file));
   const rollout =
@@ -53,13 +53,13 @@ export async function openServerTrust(platform: Platform, options: ServerTrustOp
       ? undefined
       : new KubeletCaRollout(platform, { client, serverName: name, listServers, ca: kubeletCa });
   const authentication = clientTrust(
-    own.ca,
+    serverTls.ca,
     frontProxyCa === undefined ? undefined : requestHeaderOf(frontProxyCa),
   );
   return {
     apiServer: {
       checkCertificateRequest,
-      kubelets: { http: openKubeletHttp(platform, pkiDirectory, own, kubeletCa ?? '') },
+      kubelets: { http: openKubeletHttp(platform, pkiDirectory, serverTls, kubeletCa ?? '') },
       ...(frontProxyCa !== undefined && { proxyClient: await openProxyClient(platform, pkiDirectory) }),
     },
     bootstrapObjects: authentication === undefined ? [] : [authentication],
@@ -75,7 +75,7 @@ export async function openServerTrust(platform: Platform, options: ServerTrustOp
 function openKubeletHttp(
   platform: Platform,
   pkiDirectory: string,
-  own: TlsMaterial,
+  serverTls: TlsMaterial,
   kubeletCa: string,
 ): Http {
   const forKubelets = ({ ca, cert, key }: TlsMaterial): TlsMaterial => ({
@@ -83,7 +83,7 @@ function openKubeletHttp(
     cert,
     key,
   });
-  const http = new OsHttp(forKubelets(own), platform.containment);
+  const http = new OsHttp(forKubelets(serverTls), platform.containment);
   watchCertificate(platform, pkiDirectory, (renewed) => http.renewTls(forKubelets(renewed)));
   return http;
 }

@@ -53,13 +53,13 @@ export async function withBuiltLayout(
 async function writeLayout(layout: string, { directory, name, architecture, config }: ImageBuild) {
   const blobs = join(layout, 'blobs/sha256');
   mkdirSync(blobs, { recursive: true });
-  const draft = join(blobs, 'layer');
-  packDirectory(directory, draft);
+  const temporaryLayer = join(blobs, 'layer');
+  packDirectory(directory, temporaryLayer);
   const hash = createHash('sha256');
-  await pipeline(createReadStream(draft), hash);
+  await pipeline(createReadStream(temporaryLayer), hash);
   const digest = hash.digest('hex');
-  const size = statSync(draft).size;
-  renameSync(draft, join(blobs, digest));
+  const size = statSync(temporaryLayer).size;
+  renameSync(temporaryLayer, join(blobs, digest));
   const layer = { mediaType: 'application/vnd.oci.image.layer.v1.tar', digest: `sha256:${digest}`, size };
   const add = (mediaType: string, value: object): Descriptor => {
     const text = JSON.stringify(value);
@@ -78,7 +78,7 @@ async function writeLayout(layout: string, { directory, name, architecture, conf
     }),
     layers: [layer],
   };
-  const described = {
+  const descriptor = {
     ...add(manifest.mediaType, manifest),
     platform: { os: 'linux', architecture },
     // containerd reads the image name from the first annotation, and other tools read the second.
@@ -87,7 +87,7 @@ async function writeLayout(layout: string, { directory, name, architecture, conf
       'org.opencontainers.image.ref.name': name.slice(name.lastIndexOf(':') + 1),
     },
   };
-  writeFileSync(join(layout, 'index.json'), JSON.stringify({ schemaVersion: 2, manifests: [described] }));
+  writeFileSync(join(layout, 'index.json'), JSON.stringify({ schemaVersion: 2, manifests: [descriptor] }));
   writeFileSync(join(layout, 'oci-layout'), JSON.stringify({ imageLayoutVersion: '1.0.0' }));
 }
 
@@ -108,11 +108,11 @@ function packDirectory(directory: string, archive: string): void {
 }
 
 /** Parses a command in either Dockerfile form: `app --port 80` or `["app", "--greeting", "two words"]`. */
-export function parseWords(text: string): readonly string[] {
+export function parseCommand(text: string): readonly string[] {
   if (!text.startsWith('[')) return text.split(/\s+/).filter((word) => word !== '');
   try {
-    const words: unknown = JSON.parse(text);
-    if (Array.isArray(words) && words.every((word) => typeof word === 'string')) return words;
+    const args: unknown = JSON.parse(text);
+    if (Array.isArray(args) && args.every((word) => typeof word === 'string')) return args;
   } catch {
     // Fall through to the error below.
   }

@@ -10,13 +10,16 @@ import { writeFileAtomically } from '../files/atomic-file.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { formatJoinToken } from '../../cluster/join/join-token.ts';
-import { createJoinToken, tokenHoursDefault, type Joiner } from './join-tokens.ts';
+import { createJoinToken, tokenHoursDefault, type JoinRole } from './join-tokens.ts';
 import { kubeconfigFile } from './server-files.ts';
 
 const retryMillis = 100;
 
 /** Files in the first server's data directory that hold the initial join tokens, for scripts. */
-export const tokenFiles: Readonly<Record<Joiner, string>> = { server: 'server-token', agent: 'agent-token' };
+export const tokenFiles: Readonly<Record<JoinRole, string>> = {
+  server: 'server-token',
+  agent: 'agent-token',
+};
 
 /**
  * Creates the initial join tokens once the first server is serving, and prints how to use and join the
@@ -38,7 +41,7 @@ export async function printJoinInstructions(
   signal: AbortSignal,
 ): Promise<void> {
   const ca = readFileSync(join(config.pkiDirectory, tlsFiles.ca), 'utf8');
-  const createToken = async (joiner: Joiner): Promise<string> => {
+  const createToken = async (joiner: JoinRole): Promise<string> => {
     const token = formatJoinToken(await createJoinToken(client, { ca, joiner, hours: tokenHoursDefault }));
     writeFileAtomically(join(directory, tokenFiles[joiner]), `${token}\n`);
     return token;
@@ -50,7 +53,7 @@ export async function printJoinInstructions(
       const isTerminal = process.stdout.isTTY;
       // Print the tokens only to a terminal. Other output may go to a log whose readers must not be able to
       // join.
-      const tokenArgument = (joiner: Joiner, token: string): string =>
+      const tokenArgument = (joiner: JoinRole, token: string): string =>
         isTerminal ? token : `$(cat ${join(directory, tokenFiles[joiner])})`;
       print(`
 The cluster runs. To use it from this host:

@@ -12,13 +12,13 @@ import { serverJoinersGroup, type JoinToken } from '../../cluster/join/join-toke
 import { newJoinToken } from '../pki/ca-pin.ts';
 
 /** The role that a token allows a host to join as. */
-export type Joiner = 'agent' | 'server';
+export type JoinRole = 'agent' | 'server';
 
 export const tokenHoursDefault = 24;
 
 export interface ListedToken {
   readonly id: string;
-  readonly joiner: Joiner;
+  readonly joiner: JoinRole;
   /** Expiry as wall-clock time. Undefined if the token never expires. */
   readonly expiryMillis: number | undefined;
 }
@@ -28,7 +28,7 @@ export interface ListedToken {
  */
 export async function createJoinToken(
   client: ApiClient,
-  { ca, joiner, hours }: { readonly ca: string; readonly joiner: Joiner; readonly hours: number },
+  { ca, joiner, hours }: { readonly ca: string; readonly joiner: JoinRole; readonly hours: number },
 ): Promise<JoinToken> {
   const token = newJoinToken(ca);
   const groups = joiner === 'server' ? { 'auth-extra-groups': serverJoinersGroup } : {};

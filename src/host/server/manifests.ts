@@ -31,7 +31,7 @@ export async function runManifestLoop(
   const applied = new Map<string, number>();
   let lastWarning = '';
   while (!signal.aborted) {
-    for (const name of filesIn(directory)) {
+    for (const name of listManifestFiles(directory)) {
       const path = join(directory, name);
       try {
         const changedMillis = statSync(path, { throwIfNoEntry: false })?.mtimeMs;
@@ -75,7 +75,9 @@ async function apply(client: ApiClient, path: string): Promise<number> {
   let { served } = await discoverResources(client);
   for (const object of objects.value) {
     const find = () =>
-      served.find((one) => one.kind === object.kind && apiVersionOf(one) === object.apiVersion);
+      served.find(
+        (candidate) => candidate.kind === object.kind && apiVersionOf(candidate) === object.apiVersion,
+      );
     if (find() === undefined) ({ served } = await discoverResources(client));
     const resource = find();
     if (resource === undefined) {
@@ -95,7 +97,7 @@ async function apply(client: ApiClient, path: string): Promise<number> {
   return objects.value.length;
 }
 
-function filesIn(directory: string): readonly string[] {
+function listManifestFiles(directory: string): readonly string[] {
   if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
   return readdirSync(directory)
     .filter((name) => /\.(ya?ml|json)$/.test(name))

@@ -93,8 +93,8 @@ export async function openServer(
     ...local,
     clusterToken: randomBytes(16).toString('hex'),
     members: [self],
-    serviceCidr: checkedCidr('--service-cidr', options.serviceCidr ?? serviceCidrDefault),
-    clusterCidr: checkedCidr('--cluster-cidr', options.clusterCidr ?? clusterCidrDefault),
+    serviceCidr: validateCidr('--service-cidr', options.serviceCidr ?? serviceCidrDefault),
+    clusterCidr: validateCidr('--cluster-cidr', options.clusterCidr ?? clusterCidrDefault),
     failover: options.failover ?? 'default',
   };
   await bootstrapCluster(directory, config);
@@ -124,19 +124,15 @@ async function joinCluster(
     );
   }
   const token = parseJoinToken(options.token);
-  const introduction = await discoverCluster(
-    parseServerUrl('--join', options.join!),
-    token,
-    discoveryAdapters,
-  );
-  const { logger } = introduction.platform;
-  logger.info('joining cluster', { server: httpsUrl(introduction.server), name: self.name });
-  const { cluster, authorityKey, tokenKey } = await requestJoin(introduction, token, self);
+  const discovered = await discoverCluster(parseServerUrl('--join', options.join!), token, discoveryAdapters);
+  const { logger } = discovered.platform;
+  logger.info('joining cluster', { server: httpsUrl(discovered.server), name: self.name });
+  const { cluster, authorityKey, tokenKey } = await requestJoin(discovered, token, self);
   logger.info('added to the cluster as a learner', {
     servers: cluster.members.map(({ name }) => name).join(' '),
   });
   const config: ServerConfig = { ...cluster, ...local, hasJoined: true };
-  await saveJoinedServer(directory, config, { ca: introduction.ca, authorityKey, tokenKey });
+  await saveJoinedServer(directory, config, { ca: discovered.ca, authorityKey, tokenKey });
   return config;
 }
 
@@ -160,7 +156,7 @@ function rejectConflictingFlags(directory: string, stored: ServerConfig, options
   }
 }
 
-function checkedCidr(flag: string, cidr: string): string {
+function validateCidr(flag: string, cidr: string): string {
   if (AddressRange.of(cidr) !== undefined) return cidr;
   throw new UserError(`invalid ${flag} "${cidr}": expected a CIDR such as 10.96.0.0/16`, { exitCode: 2 });
 }

@@ -41,7 +41,7 @@ export class Children {
     const log = openSync(logFile, 'a', 0o600);
     const entry = scriptPath('drydock');
     // Use a separate process group, so that Ctrl-C reaches only `up`, which then stops the children in order.
-    const process_ = spawn(process.execPath, [entry, ...args], {
+    const childProcess = spawn(process.execPath, [entry, ...args], {
       stdio: ['ignore', log, log],
       detached: true,
       env: { ...process.env, NO_COLOR: '1' },
@@ -49,15 +49,22 @@ export class Children {
     const logStart = fstatSync(log).size;
     closeSync(log);
     const exited = new Promise<string>((resolve) => {
-      process_.once('exit', (code, signal) => resolve(signal ?? `exit code ${code}`));
-      process_.once('error', (error) => resolve(error.message));
+      childProcess.once('exit', (code, signal) => resolve(signal ?? `exit code ${code}`));
+      childProcess.once('error', (error) => resolve(error.message));
     });
-    const child: Child = { name, pid: process_.pid ?? 0, logFile, logStart, exitStatus: undefined, exited };
-    void exited.then((how) => {
-      child.exitStatus = how;
+    const child: Child = {
+      name,
+      pid: childProcess.pid ?? 0,
+      logFile,
+      logStart,
+      exitStatus: undefined,
+      exited,
+    };
+    void exited.then((status) => {
+      child.exitStatus = status;
     });
     this.all.push(child);
-    this.#processes.set(child, process_);
+    this.#processes.set(child, childProcess);
     return child;
   }
 
@@ -67,9 +74,9 @@ export class Children {
   async stopAll(): Promise<void> {
     const stop = async (child: Child): Promise<void> => {
       if (child.exitStatus !== undefined) return;
-      const process_ = this.#processes.get(child)!;
-      process_.kill('SIGTERM');
-      const timer = setTimeout(() => process_.kill('SIGKILL'), stopMillisMax);
+      const childProcess = this.#processes.get(child)!;
+      childProcess.kill('SIGTERM');
+      const timer = setTimeout(() => childProcess.kill('SIGKILL'), stopMillisMax);
       await child.exited;
       clearTimeout(timer);
     };

@@ -52,10 +52,10 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
   const loopbackBlock = integerOption('--loopback-block', options.loopbackBlock, 1, 223);
   const saved = readSavedPlan(dataDirectory);
   if (saved === undefined) rejectOrphanedServers(dataDirectory);
-  const same =
+  const matchesSaved =
     saved === undefined ||
     (saved.servers === servers && saved.basePort === basePort && saved.loopbackBlock === loopbackBlock);
-  if (!same) {
+  if (!matchesSaved) {
     throw new UserError(
       `${dataDirectory} contains a cluster with different settings: start it with --servers ${saved.servers} --base-port ${saved.basePort} --loopback-block ${saved.loopbackBlock}, or choose another --data-dir`,
     );
@@ -72,8 +72,8 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
 export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
   if (readSavedPlan(dataDirectory) === undefined) {
     const { token, servers, basePort, loopbackBlock } = plan;
-    const kept: SavedPlan = { token, servers: servers.length, basePort, loopbackBlock };
-    writeConfig(join(dataDirectory, 'cluster.json'), kept);
+    const saved: SavedPlan = { token, servers: servers.length, basePort, loopbackBlock };
+    writeConfig(join(dataDirectory, 'cluster.json'), saved);
   }
   for (const server of plan.servers) writeConfig(join(dataDirectory, server.name, 'server.json'), server);
   for (const agent of plan.agents) writeConfig(join(dataDirectory, agent.nodeName, 'agent.json'), agent);
