@@ -88,8 +88,8 @@ Examples:
 }
 
 /**
- * The same as Go's default. At 50, a small heap was collected every 1,400 writes, which took a tenth of their
- * CPU time.
+ * Heap growth between collections, equal to Go's default (GOGC). At 50, a small heap was collected every
+ * 1,400 writes, which took a tenth of their CPU time.
  */
 const heapGrowthPercent = 100;
 const inlinedBytesMax = 150;
@@ -147,7 +147,7 @@ async function runApiServer(
     processFacts: readProcessMetrics,
     storageMediaType: flags['storage-media-type'] as StorageMediaType,
     ...authorization,
-    // As in kube-apiserver: with AlwaysAllow, anonymous requests would have full access.
+    // As in kube-apiserver, AlwaysAllow disables anonymous requests, because they would have full access.
     anonymousAuth: !modes.includes('AlwaysAllow') && anonymousAuth,
     ...authentication,
     maxRequestsInflight: readMaxInflight(flags),

@@ -127,7 +127,10 @@ export function selectControllers(selectors: readonly string[]): readonly Contro
   return [...selected];
 }
 
-/** `apiServerCa` is the CA with which this process verifies the API server. It is the default root CA. */
+/**
+ * Reads the cluster's CAs, keys and CIDRs from the flags. `apiServerCa`, with which this process verifies the
+ * API server, is the default root CA.
+ */
 async function readClusterFacts(flags: Flags, apiServerCa: string): Promise<ClusterSettings> {
   const tokenFlag = 'service-account-private-key-file';
   const tokenKey = readFlagFile(flags, tokenFlag);

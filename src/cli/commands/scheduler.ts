@@ -16,7 +16,10 @@ import { integerOption } from '../../host/options.ts';
 import { readSchedulerConfiguration } from '../flags/scheduler-configuration-file.ts';
 import { flagGroups, type FlagName } from '../flags/scheduler-flag-table.ts';
 
-/** The limit exists because `drydock explain` reads the whole file into memory. */
+/**
+ * Maximum value of --decision-log-maxsize. It is limited because `drydock explain` reads the whole file into
+ * memory.
+ */
 const decisionLogMegabytesMax = 400;
 
 const flagSet = new FlagSet<FlagName>(flagGroups);
