@@ -10,7 +10,7 @@ import { usageError } from '../../../host/options.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 import { readTextFile } from '../../../host/files/input-file.ts';
 
-/** One year, like the self-signed certificates of kube-apiserver. */
+/** Validity of a self-signed certificate: one year, as in kube-apiserver. */
 const selfSignedDays = 365;
 
 /** Reads the serving certificate and the client CA, and generates either if its flags are unset. */
