@@ -35,18 +35,20 @@ export function addCertsCommand(program: Command): void {
       )
       .option('--json', 'print JSON'),
   ).action((options: CertsOptions & { readonly json?: boolean }) => {
-    const found = dataDirectoriesOf(options).flatMap((directory) => findCertificates(join(directory, 'pki')));
-    if (found.length === 0)
+    const certificates = dataDirectoriesOf(options).flatMap((directory) =>
+      findCertificates(join(directory, 'pki')),
+    );
+    if (certificates.length === 0)
       throw new UserError('no certificates found: this host has no server or agent data directory');
     process.stdout.write(
       options.json === true
-        ? `${JSON.stringify(found, null, 2)}\n`
+        ? `${JSON.stringify(certificates, null, 2)}\n`
         : `${textTable(
             ['CERTIFICATE', 'SUBJECT', 'EXPIRES', 'DAYS'],
-            found.map(({ file, of, ends, days }) => [file, of, ends, days]),
+            certificates.map(({ file, of, ends, days }) => [file, of, ends, days]),
           )}\n`,
     );
-    const expiring = found.find(({ days }) => days < expiryWarningDays);
+    const expiring = certificates.find(({ days }) => days < expiryWarningDays);
     if (expiring !== undefined) {
       throw new UserError(
         `${expiring.file} expires in ${expiring.days} days: renew it with \`drydock certs rotate\``,

@@ -76,7 +76,7 @@ async function runControllerManager(explicit: ExplicitFlags<FlagName>, signal: A
     name: String(flags['leader-elect-resource-name']),
   };
   const manager = new ControllerManager(connection.platform, {
-    ...(await readClusterFacts(flags, connection.ca)),
+    ...(await readClusterSettings(flags, connection.ca)),
     client: connection.client,
     identity: hostname(),
     controllers: selected,
@@ -131,7 +131,7 @@ export function selectControllers(selectors: readonly string[]): readonly Contro
  * Reads the cluster's CAs, keys and CIDRs from the flags. `apiServerCa`, with which this process verifies the
  * API server, is the default root CA.
  */
-async function readClusterFacts(flags: Flags, apiServerCa: string): Promise<ClusterSettings> {
+async function readClusterSettings(flags: Flags, apiServerCa: string): Promise<ClusterSettings> {
   const tokenFlag = 'service-account-private-key-file';
   const tokenKey = readFlagFile(flags, tokenFlag);
   return {

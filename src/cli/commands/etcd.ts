@@ -82,14 +82,14 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   const clientHttpUrls = readUrls('listen-client-http-urls', String(flags['listen-client-http-urls'] ?? ''));
   const peerUrls = readUrls('listen-peer-urls', String(flags['listen-peer-urls']));
   const metricsUrls = readUrls('listen-metrics-urls', String(flags['listen-metrics-urls'] ?? ''));
-  const secure = (flag: string, urls: readonly EtcdUrl[]): boolean => {
+  const isSecure = (flag: string, urls: readonly EtcdUrl[]): boolean => {
     if (urls.length === 0) throw usageError(`--${flag} requires at least one URL`);
     if (urls.some((url) => url.secure !== urls[0]!.secure)) {
       throw usageError(`invalid --${flag}: all URLs must use the same scheme, http or https`);
     }
     return urls[0]!.secure;
   };
-  const clientSecure = secure('listen-client-urls', clientUrls);
+  const clientSecure = isSecure('listen-client-urls', clientUrls);
   if (clientHttpUrls.some((url) => url.secure !== clientSecure)) {
     throw usageError(
       '--listen-client-http-urls and --listen-client-urls must use the same scheme, http or https',
@@ -108,7 +108,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   const clientTls = clientSecure
     ? await readClientTls(flags, dataDirectory, hostsOf([...clientUrls, ...clientHttpUrls]))
     : undefined;
-  const peerTls = secure('listen-peer-urls', peerUrls)
+  const peerTls = isSecure('listen-peer-urls', peerUrls)
     ? await readPeerTls(flags, dataDirectory, hostsOf(peerUrls))
     : undefined;
   const logger = createLogger(flags);
