@@ -32,7 +32,10 @@ export function addComponentFlags<Name extends string>(command: Command, flagSet
   command.parseOptions = (args) => parseOptions(args.map(flagWithDashes));
 }
 
-/** Kubernetes components accept `--secure_port` for `--secure-port`, and `-v=4` for `--v=4`. */
+/**
+ * Normalizes a flag's spelling, because Kubernetes components accept `--secure_port` for `--secure-port`, and
+ * `-v=4` for `--v=4`.
+ */
 function flagWithDashes(arg: string): string {
   const verbosity = /^-v(?:=?(\d+))?$/.exec(arg);
   if (verbosity !== null) return verbosity[1] === undefined ? '--v' : `--v=${verbosity[1]}`;
