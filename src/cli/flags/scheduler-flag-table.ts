@@ -50,7 +50,7 @@ const decisions = [
   text(
     'recording',
     undefined,
-    'file to record all scheduler inputs to, so that `drydock bench again` can replay the decisions (drydock only)',
+    'file to record all scheduler inputs to, so that `drydock bench replay-recording` can replay the decisions (drydock only)',
   ),
   count('recording-maxsize', '1000', 'size in megabytes at which recording stops'),
 ] as const;
