@@ -1,6 +1,6 @@
 import type { Http } from '../../src/platform/http.ts';
 import type { Links } from '../../src/platform/links.ts';
-import type { Network } from '../../src/platform/network.ts';
+import type { Network } from '../../src/platform/platform.ts';
 import type { Streams } from '../../src/platform/streams.ts';
 import type { Incarnation } from '../core/incarnation.ts';
 import type { Fabric } from './fabric.ts';
