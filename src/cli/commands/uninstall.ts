@@ -22,15 +22,15 @@ First remove the host from its cluster, by running these on another server:
 The drydock program and any non-default --data-dir are not removed.`,
     )
     .action(async (options: { readonly yes?: boolean; readonly containerRuntimeEndpoint?: string }) => {
-      const found = installedPaths();
-      if (found.length === 0) {
+      const paths = installedPaths();
+      if (paths.length === 0) {
         process.stdout.write('nothing to uninstall on this host\n');
         return;
       }
       if (options.yes !== true) {
-        throw new UserError(`this would permanently remove ${found.join(', ')}: pass --yes to confirm`);
+        throw new UserError(`this would permanently remove ${paths.join(', ')}: pass --yes to confirm`);
       }
       await uninstall(options.containerRuntimeEndpoint);
-      process.stdout.write(`removed ${found.join(', ')}\n`);
+      process.stdout.write(`removed ${paths.join(', ')}\n`);
     });
 }

@@ -68,18 +68,18 @@ function readPodSecurity(path: string | undefined): PodSecurityOptions | undefin
     throw usageError(
       `invalid --${fileFlag}: ${path} is not an AdmissionConfiguration of apiserver.config.k8s.io/v1`,
     );
-  let found: PodSecurityOptions | undefined;
+  let options: PodSecurityOptions | undefined;
   for (const plugin of listOf(file['plugins']).map(mapOf)) {
     const name = textOf(plugin['name']);
     if (name !== 'PodSecurity')
       throw usageError(`invalid --${fileFlag}: plugin ${name} is not configurable; only PodSecurity is`);
     const configPath = textOf(plugin['path']);
     // A relative path is resolved against the directory of the AdmissionConfiguration file.
-    found = parsePodSecurity(
+    options = parsePodSecurity(
       configPath === '' ? mapOf(plugin['configuration']) : readYaml(resolve(dirname(path), configPath)),
     );
   }
-  return found;
+  return options;
 }
 
 function parsePodSecurity(configuration: JsonMap): PodSecurityOptions {

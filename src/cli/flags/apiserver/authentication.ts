@@ -33,9 +33,12 @@ export function readAuthentication(
   flags: ApiServerFlags,
   serviceAccountIssuers: readonly string[],
 ): Pick<ApiServerOptions, 'openId' | 'tokenWebhook'> & Required<Pick<ApiServerOptions, 'anonymousAuth'>> {
-  const byFlag = flags['anonymous-auth'] !== false;
-  const { issuers, anonymousAuth = byFlag } = readConfiguration(flags, serviceAccountIssuers);
-  if (!byFlag && anonymousAuth !== false)
+  const isAnonymousAllowedByFlag = flags['anonymous-auth'] !== false;
+  const { issuers, anonymousAuth = isAnonymousAllowedByFlag } = readConfiguration(
+    flags,
+    serviceAccountIssuers,
+  );
+  if (!isAnonymousAllowedByFlag && anonymousAuth !== false)
     throw usageError(
       '--anonymous-auth=false conflicts with --authentication-config, which enables anonymous requests',
     );
@@ -61,9 +64,9 @@ function readConfiguration(
   serviceAccountIssuers: readonly string[],
 ): AuthenticationConfiguration {
   const path = flags['authentication-config']?.toString();
-  const given = oidcFlags.filter((flag) => flags[flag] !== undefined);
-  if (path === undefined) return { issuers: given.length === 0 ? [] : [readOidcIssuer(flags)] };
-  if (given.length > 0)
+  const explicitFlags = oidcFlags.filter((flag) => flags[flag] !== undefined);
+  if (path === undefined) return { issuers: explicitFlags.length === 0 ? [] : [readOidcIssuer(flags)] };
+  if (explicitFlags.length > 0)
     throw usageError('--authentication-config and the --oidc-* flags are mutually exclusive');
   const text = readTextFile('authentication-config', path);
   try {

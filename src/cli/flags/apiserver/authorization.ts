@@ -13,16 +13,16 @@ const configFlag = 'authorization-webhook-config-file';
 export function readAuthorization(flags: ApiServerFlags): Pick<ApiServerOptions, 'authorizationWebhook'> & {
   readonly authorizationMode: readonly AuthorizationMode[];
 } {
-  const given = listValue(flags['authorization-mode']);
-  const unknown = given.find((mode) => !isAuthorizationMode(mode));
+  const modes = listValue(flags['authorization-mode']);
+  const unknown = modes.find((mode) => !isAuthorizationMode(mode));
   if (unknown !== undefined) throw usageError(`invalid --authorization-mode: unknown mode "${unknown}"`);
-  const duplicate = given.find((mode, i) => given.indexOf(mode) < i);
+  const duplicate = modes.find((mode, i) => modes.indexOf(mode) < i);
   if (duplicate !== undefined)
     throw usageError(`invalid --authorization-mode: mode "${duplicate}" is specified more than once`);
   const authorizationMode =
-    given.length === 0 ? (['AlwaysAllow'] as const) : given.filter(isAuthorizationMode);
+    modes.length === 0 ? (['AlwaysAllow'] as const) : modes.filter(isAuthorizationMode);
   const config = flags[configFlag]?.toString();
-  if ((config !== undefined) !== given.includes('Webhook')) {
+  if ((config !== undefined) !== modes.includes('Webhook')) {
     throw usageError(`--authorization-mode Webhook and --${configFlag} must be specified together`);
   }
   return {

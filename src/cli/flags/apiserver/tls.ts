@@ -19,13 +19,14 @@ export async function readServingTls(
   addresses: readonly string[],
   advertised: Address,
 ): Promise<ServerTls> {
-  const given = flags['tls-cert-file'] !== undefined || flags['tls-private-key-file'] !== undefined;
+  const hasCertificateFlags =
+    flags['tls-cert-file'] !== undefined || flags['tls-private-key-file'] !== undefined;
   const directory = String(flags['cert-dir']);
-  const { cert, key } = given
+  const { cert, key } = hasCertificateFlags
     ? { cert: readRequired(flags, 'tls-cert-file'), key: readRequired(flags, 'tls-private-key-file') }
     : await ensureSelfSigned(
         { cert: join(directory, 'apiserver.crt'), key: join(directory, 'apiserver.key') },
-        { commonName: 'kube-apiserver', hosts: serviceNames(addresses), days: selfSignedDays },
+        { commonName: 'kube-apiserver', hosts: servingCertificateHosts(addresses), days: selfSignedDays },
       );
   const ca =
     readOptional(flags, 'client-ca-file') || (await ensureAdministrator(directory, advertised, cert));
@@ -96,7 +97,7 @@ export function readRequestHeader(flags: ApiServerFlags): Pick<ApiServerOptions,
 /**
  * Returns the hosts for the serving certificate, including the DNS names that pods use for the API server.
  */
-function serviceNames(addresses: readonly string[]): readonly string[] {
+function servingCertificateHosts(addresses: readonly string[]): readonly string[] {
   const service = ['kubernetes', 'kubernetes.default', 'kubernetes.default.svc'];
   return [...certificateHosts(addresses), ...service];
 }

@@ -22,8 +22,8 @@ export function readTuning(
   | 'watchSecondsMin'
 > {
   const text = (flag: FlagName): string => String(flags[flag]);
-  const count = (flag: FlagName, least = 0, most = secondsMax): number =>
-    integerOption(`--${flag}`, text(flag), least, most);
+  const count = (flag: FlagName, min = 0, max = secondsMax): number =>
+    integerOption(`--${flag}`, text(flag), min, max);
   const transportSecurity = listValue(flags['strict-transport-security-directives']);
   const nodePort = count('kubernetes-service-node-port', 0, 65_535);
   return {
