@@ -443,7 +443,7 @@ describe('the peer port', { timeout: 120_000 }, () => {
               responses,
               JSON.stringify(invalid, (_, one: unknown) => String(one)),
             )
-            .toMatchObject([{ type: 'refused', reason: 'it sends what no member says' }]);
+            .toMatchObject([{ type: 'refused', reason: 'malformed peer message' }]);
         }),
       );
     }

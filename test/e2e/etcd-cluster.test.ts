@@ -278,7 +278,7 @@ describe('a member of a drydock etcd cluster', () => {
       ],
       { millisMax: 4000 },
     );
-    expect(stranger.output).toMatch(/rejected by peer: it is of cluster \w+, this is \w+/);
+    expect(stranger.output).toMatch(/rejected by peer: cluster ID mismatch: got \w+, expected \w+/);
     expect(stranger.output).not.toContain('ready to serve');
     const unknown = await runDrydock(
       [
