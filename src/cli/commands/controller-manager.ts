@@ -25,7 +25,7 @@ import {
   type FlagValues,
   type ExplicitFlags,
 } from '../flags/flag-set.ts';
-import { actAsComponent, componentLogger, electionTiming } from '../flags/kube-command.ts';
+import { configureComponentCommand, componentLogger, electionTiming } from '../flags/kube-command.ts';
 import { checkTlsParts } from '../../host/pki/tls-files.ts';
 import { openTokenKeyRing } from '../../host/pki/token-key.ts';
 import { usageError } from '../../host/options.ts';
@@ -53,7 +53,7 @@ Examples:
   Only the Job controller, alongside a manager started with --controllers='*,-job':
     drydock controller-manager --kubeconfig admin.conf --controllers job --leader-elect-resource-name jobs --secure-port 0`,
     );
-  actAsComponent(command, flagSet, runControllerManager);
+  configureComponentCommand(command, flagSet, runControllerManager);
 }
 
 async function runControllerManager(explicit: ExplicitFlags<FlagName>, signal: AbortSignal): Promise<void> {

@@ -6,7 +6,7 @@ import { parseIpPrefix } from '../../linux/command-values.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { connect } from '../../host/api-connection.ts';
 import { FlagSet, listValue, type FlagValues, type ExplicitFlags } from '../flags/flag-set.ts';
-import { actAsComponent, componentLogger } from '../flags/kube-command.ts';
+import { configureComponentCommand, componentLogger } from '../flags/kube-command.ts';
 import { readProxyConfiguration } from '../flags/proxy-configuration-file.ts';
 import { flagGroups, type FlagName } from '../flags/proxy-flag-table.ts';
 import { usageError } from '../../host/options.ts';
@@ -35,7 +35,7 @@ Examples:
   Remove the proxy's rules:
     drydock proxy --cleanup`,
     );
-  actAsComponent(command, flagSet, runProxy);
+  configureComponentCommand(command, flagSet, runProxy);
 }
 
 async function runProxy(explicit: ExplicitFlags<FlagName>, signal: AbortSignal): Promise<void> {

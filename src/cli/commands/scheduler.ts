@@ -9,7 +9,7 @@ import { SchedulerMetrics } from '../../scheduler/driver/scheduler-metrics.ts';
 import { connect } from '../../host/api-connection.ts';
 import { serveComponentPages } from '../flags/component-serving.ts';
 import { openDecisionLog } from '../../host/files/decision-log.ts';
-import { actAsComponent, componentLogger } from '../flags/kube-command.ts';
+import { configureComponentCommand, componentLogger } from '../flags/kube-command.ts';
 import { openRecording } from '../../host/files/recording-file.ts';
 import { FlagSet, type FlagValues, type ExplicitFlags } from '../flags/flag-set.ts';
 import { integerOption } from '../../host/options.ts';
@@ -40,7 +40,7 @@ Examples:
   Replace the default scheduler with a built-in policy, and log each decision:
     drydock scheduler --kubeconfig .drydock/kubeconfig --policy best-fit --decision-log decisions.jsonl`,
     );
-  actAsComponent(command, flagSet, runScheduler);
+  configureComponentCommand(command, flagSet, runScheduler);
 }
 
 async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSignal): Promise<void> {

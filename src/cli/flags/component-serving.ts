@@ -75,10 +75,10 @@ export async function serveComponentPages(
 async function readTls(component: string, flags: FlagValues<ServingFlag>, host: string) {
   const read = (flag: ServingFlag): string => readFlagFile(flags, flag) ?? '';
   const ca = read('client-ca-file');
-  const given = { cert: read('tls-cert-file'), key: read('tls-private-key-file') };
-  if ((given.cert === '') !== (given.key === ''))
+  const configured = { cert: read('tls-cert-file'), key: read('tls-private-key-file') };
+  if ((configured.cert === '') !== (configured.key === ''))
     throw usageError('--tls-cert-file and --tls-private-key-file must be specified together');
-  const { cert, key } = given.cert === '' ? await loadSelfSigned(component, flags, host) : given;
+  const { cert, key } = configured.cert === '' ? await loadSelfSigned(component, flags, host) : configured;
   checkTlsParts([
     ['tls-private-key-file', { cert, key }],
     ['client-ca-file', ca === '' ? {} : { ca }],

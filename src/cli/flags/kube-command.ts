@@ -13,10 +13,10 @@ import { usageError, integerOption } from '../../host/options.ts';
  * Makes `command` behave like a Kubernetes component: adds its flags and `--version`, and calls `run` until a
  * termination signal arrives.
  */
-export function actAsComponent<Name extends string>(
+export function configureComponentCommand<Name extends string>(
   command: Command,
   flagSet: FlagSet<Name>,
-  run: (given: ExplicitFlags<Name>, signal: AbortSignal) => Promise<void>,
+  run: (explicit: ExplicitFlags<Name>, signal: AbortSignal) => Promise<void>,
 ): void {
   command.addOption(new Option('--version', 'print the Kubernetes version and exit')).action(async () => {
     if (command.getOptionValue('version') === true) process.stdout.write(`Kubernetes ${defaultVersion}\n`);
@@ -29,14 +29,14 @@ export function actAsComponent<Name extends string>(
 export function addComponentFlags<Name extends string>(command: Command, flagSet: FlagSet<Name>): void {
   flagSet.addTo(command);
   const parseOptions = command.parseOptions.bind(command);
-  command.parseOptions = (args) => parseOptions(args.map(flagWithDashes));
+  command.parseOptions = (args) => parseOptions(args.map(normalizeFlag));
 }
 
 /**
  * Normalizes a flag's spelling, because Kubernetes components accept `--secure_port` for `--secure-port`, and
  * `-v=4` for `--v=4`.
  */
-function flagWithDashes(arg: string): string {
+function normalizeFlag(arg: string): string {
   const verbosity = /^-v(?:=?(\d+))?$/.exec(arg);
   if (verbosity !== null) return verbosity[1] === undefined ? '--v' : `--v=${verbosity[1]}`;
   return arg.replace(/^--[a-z][a-z0-9_-]*/, (name) => name.replaceAll('_', '-'));

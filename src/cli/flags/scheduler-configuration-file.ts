@@ -18,10 +18,10 @@ import { readTextFile } from '../../host/files/input-file.ts';
 /** Builds the scheduler configuration from `--config` or `--policy` and the other flags. @throws UserError */
 export function readSchedulerConfiguration(
   flags: FlagValues<FlagName>,
-  given: ExplicitFlags<FlagName>,
+  explicit: ExplicitFlags<FlagName>,
 ): SchedulerConfiguration {
   const [config, policy] = [flags.config, flags.policy].map((value) => value?.toString());
-  return withFlags(readConfigurationOrPolicy(config, policy), flags, given);
+  return withFlags(readConfigurationOrPolicy(config, policy), flags, explicit);
 }
 
 /**
@@ -76,27 +76,27 @@ function withTlsFiles(extender: ExtenderConfiguration, directory: string): Exten
     certData: tlsConfig.certData ?? read(tlsConfig.certFile),
     keyData: tlsConfig.keyData ?? read(tlsConfig.keyFile),
   };
-  const known = Object.fromEntries(Object.entries(texts).filter(([, text]) => text !== undefined));
-  return { ...extender, tlsConfig: { ...tlsConfig, ...known } };
+  const present = Object.fromEntries(Object.entries(texts).filter(([, text]) => text !== undefined));
+  return { ...extender, tlsConfig: { ...tlsConfig, ...present } };
 }
 
 /** Overrides the file with the flags that were set explicitly (options.go: ApplyLeaderElectionTo). */
 function withFlags(
   configuration: SchedulerConfiguration,
   flags: FlagValues<FlagName>,
-  given: ExplicitFlags<FlagName>,
+  explicit: ExplicitFlags<FlagName>,
 ): SchedulerConfiguration {
   const { leaderElection: election } = configuration;
-  const text = (flag: FlagName, otherwise: string): string =>
-    given.has(flag) ? String(flags[flag]) : otherwise;
+  const text = (flag: FlagName, fallback: string): string =>
+    explicit.has(flag) ? String(flags[flag]) : fallback;
   const timing = electionTiming((flag, field) =>
-    given.has(flag) ? durationMillis(flag, String(flags[flag])) : election.timing[field],
+    explicit.has(flag) ? durationMillis(flag, String(flags[flag])) : election.timing[field],
   );
   return {
     ...configuration,
     kubeconfig: text('kubeconfig', configuration.kubeconfig),
     leaderElection: {
-      isEnabled: given.has('leader-elect') ? flags['leader-elect'] === true : election.isEnabled,
+      isEnabled: explicit.has('leader-elect') ? flags['leader-elect'] === true : election.isEnabled,
       timing,
       namespace: text('leader-elect-resource-namespace', election.namespace),
       name: text('leader-elect-resource-name', election.name),

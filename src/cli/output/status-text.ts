@@ -23,8 +23,8 @@ export function statusText({ servers, work }: ClusterStatus): string {
     return `${members}\n\nThe API is unavailable: a majority of the servers must be running.`;
   const { nodesReady, nodeCount, tunnelled, pods, rollouts, needing } = work;
   const counts = podStates
-    .filter((look) => pods[look] > 0)
-    .map((look) => `${pods[look]} ${podStateLabels[look]}`);
+    .filter((state) => pods[state] > 0)
+    .map((state) => `${pods[state]} ${podStateLabels[state]}`);
   const parts = [
     members,
     `${nodesReady} of ${nodeCount} nodes ready; pods: ${counts.length === 0 ? 'none' : counts.join(', ')}`,

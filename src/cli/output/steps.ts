@@ -22,18 +22,19 @@ export class Steps {
    */
   async run<T>(title: string, work: (detail: (text: string) => void) => Promise<T>): Promise<T> {
     const startedAt = performance.now();
-    const took = (): string => stderrColors.dim(`${((performance.now() - startedAt) / 1000).toFixed(2)} s`);
+    const formatDuration = (): string =>
+      stderrColors.dim(`${((performance.now() - startedAt) / 1000).toFixed(2)} s`);
     let latest = '';
     let frame = 0;
-    const draw = (): void => {
+    const render = (): void => {
       const mark = frames[frame++ % frames.length]!;
       this.#out.write(`\r\x1b[K${stderrColors.cyan(mark)} ${title} ${stderrColors.dim(latest)}`);
     };
-    const timer = this.#out.isTTY ? setInterval(draw, 80) : undefined;
+    const timer = this.#out.isTTY ? setInterval(render, 80) : undefined;
     const finish = (mark: string, text: string): void => {
       clearInterval(timer);
       this.#out.write(
-        `${this.#out.isTTY ? '\r\x1b[K' : ''}${mark} ${title} ${stderrColors.dim(text)} ${took()}\n`,
+        `${this.#out.isTTY ? '\r\x1b[K' : ''}${mark} ${title} ${stderrColors.dim(text)} ${formatDuration()}\n`,
       );
     };
     try {

@@ -49,15 +49,15 @@ export function withDoubleDashes(args: readonly string[]): string[] {
  */
 export function readEtcdFlags(command: Command, warn: (warning: string) => void = () => {}): EtcdFlags {
   const file = command.getOptionValue('configFile') as string | undefined;
-  const given = file === undefined ? flagSet.explicitFlags(command) : readConfigFile(file);
+  const explicit = file === undefined ? flagSet.explicitFlags(command) : readConfigFile(file);
   if (file !== undefined && flagSet.explicitFlags(command).size > 0) {
     warn(`--config-file ${file} is set, ignoring other flags and environment variables`);
   }
   for (const name of unknownVariables()) warn(`unrecognized environment variable: ${name}`);
-  const gates = given.get('feature-gates');
+  const gates = explicit.get('feature-gates');
   if (gates !== undefined)
-    for (const [name, value] of parseFeatureGates(String(gates))) given.set(name, value);
-  return flagSet.values(given, warn);
+    for (const [name, value] of parseFeatureGates(String(gates))) explicit.set(name, value);
+  return flagSet.values(explicit, warn);
 }
 
 /** Returns the ETCD_* variables that match no flag, so that a typo is not silently ignored. */
@@ -95,18 +95,18 @@ function readConfigFile(path: string): ExplicitFlags<FlagName> {
   const content: unknown = document.toJS() ?? {};
   if (typeof content !== 'object' || content === null || Array.isArray(content))
     throw usageError(`invalid --config-file ${path}: expected a mapping of flag names to values`);
-  const given: ExplicitFlags<FlagName> = new Map();
+  const explicit: ExplicitFlags<FlagName> = new Map();
   for (const [name, value] of Object.entries(content)) {
     const rename = sections[name];
-    if (rename === undefined) setFromFile(given, path, name, value);
+    if (rename === undefined) setFromFile(explicit, path, name, value);
     else
       for (const [inner, each] of Object.entries((value ?? {}) as object))
-        setFromFile(given, path, rename(inner), each);
+        setFromFile(explicit, path, rename(inner), each);
   }
-  return given;
+  return explicit;
 }
 
-function setFromFile(given: ExplicitFlags<FlagName>, path: string, name: string, value: unknown): void {
+function setFromFile(explicit: ExplicitFlags<FlagName>, path: string, name: string, value: unknown): void {
   if (value === null || value === '') return;
   // Ignore the v2 proxy settings, which every file copied from etcd's sample contains.
   if (name === 'proxy' ? value === 'off' : name.startsWith('proxy-')) return;
@@ -121,7 +121,7 @@ function setFromFile(given: ExplicitFlags<FlagName>, path: string, name: string,
       `invalid --config-file ${path}: ${name} is "${text}", expected ${flag.choices.join(' or ')}`,
     );
   }
-  given.set(flag.name, text);
+  explicit.set(flag.name, text);
 }
 
 /** Converts feature gates such as `InitialCorruptCheck=true` to the equivalent flags. */
@@ -155,15 +155,15 @@ export function readUrls(flag: string, text: string): readonly EtcdUrl[] {
 }
 
 function readUrl(flag: string, text: string): EtcdUrl {
-  const found = /^(https?):\/\/(?:\[([0-9a-fA-F:.]+)\]|([^/:[\]]+)):(\d{1,5})\/?$/.exec(text);
-  const port = Number(found?.[4]);
-  if (found === null || port > 65_535) {
+  const match = /^(https?):\/\/(?:\[([0-9a-fA-F:.]+)\]|([^/:[\]]+)):(\d{1,5})\/?$/.exec(text);
+  const port = Number(match?.[4]);
+  if (match === null || port > 65_535) {
     throw usageError(`invalid --${flag} "${text}": expected http://HOST:PORT or https://HOST:PORT`);
   }
   return {
     text: text.replace(/\/$/, ''),
-    secure: found[1] === 'https',
-    address: { host: (found[2] ?? found[3])!, port },
+    secure: match[1] === 'https',
+    address: { host: (match[2] ?? match[3])!, port },
   };
 }
 

@@ -149,6 +149,6 @@ function loadSelfSigned(
 
 /** Parses an allow-list. Returns undefined if it is empty, which allows every name. */
 function parseAllowList(value: string | boolean | undefined): readonly string[] | undefined {
-  const found = listValue(value);
-  return found.length === 0 ? undefined : found;
+  const names = listValue(value);
+  return names.length === 0 ? undefined : names;
 }
