@@ -2,7 +2,7 @@ import { bytes, int64, int64Id, message, method, nested, type ServiceType } from
 import { KeyValue } from './kv.ts';
 import { ResponseHeader } from './rpc.ts';
 
-/** v3lockpb and v3electionpb (server/etcdserver/api/v3lock, v3election) */
+/** The messages and services of v3lockpb and v3electionpb (server/etcdserver/api/v3lock, v3election). */
 
 const header = nested(1, () => ResponseHeader);
 

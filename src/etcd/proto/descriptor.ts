@@ -78,7 +78,7 @@ export interface DescriptorFile {
   readonly symbols: readonly string[];
 }
 
-/** FieldDescriptorProto.Type */
+/** The values of FieldDescriptorProto.Type. */
 const typeNumbers = {
   int64: 3,
   int64Id: 3,

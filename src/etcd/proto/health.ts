@@ -1,6 +1,6 @@
 import { enumeration, googleMessage, method, type ServiceType, string } from '../../grpc/message-type.ts';
 
-/** grpc.health.v1 (grpc/doc/health-checking.md) */
+/** The messages and service of grpc.health.v1 (grpc/doc/health-checking.md). */
 
 export const servingStatus = {
   name: 'grpc.health.v1.HealthCheckResponse.ServingStatus',

@@ -1,6 +1,6 @@
 import { bytes, enumeration, int64, int64Id, message, nested } from '../../grpc/message-type.ts';
 
-/** mvccpb (api/mvccpb/kv.proto) */
+/** The messages of mvccpb (api/mvccpb/kv.proto). */
 
 export const KeyValue = message('mvccpb.KeyValue', {
   key: bytes(1),
