@@ -91,7 +91,9 @@ export function checkTxn(
   return undefined;
 }
 
-/** Revoking a lease, or attaching a key to it, requires write permission for all of its keys. */
+/**
+ * Authorizes revoking a lease or attaching a key to it, which requires write permission for all of its keys.
+ */
 export function checkLease(
   id: LeaseId,
   permissions: Permissions,
