@@ -217,7 +217,7 @@ export class Transport {
       self: id,
       release: options.release,
       peer: (member) => this.#peer(member),
-      present: () => ({ applied: state.machine.applied, view: state.view() }),
+      currentState: () => ({ applied: state.machine.applied, view: state.view() }),
       sent: (to, received) => {
         const peerMetrics = this.peers.metrics.of(to);
         (received ? peerMetrics.snapshotsSent : peerMetrics.snapshotsNotSent).add();

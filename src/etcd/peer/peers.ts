@@ -290,9 +290,9 @@ class DialledPeer {
   /** Connects, and resolves with the reason once the link has closed. */
   async #dial(): Promise<string> {
     const { clock, network } = this.#platform;
-    let ended: (reason: string) => void = () => {};
+    let resolveClosed: (reason: string) => void = () => {};
     const end = new Promise<string>((resolve) => {
-      ended = resolve;
+      resolveClosed = resolve;
     });
     let rejection: Rejection | undefined;
     const link = await network.links.connect(this.address, {
@@ -305,7 +305,7 @@ class DialledPeer {
         );
         this.#link?.close();
       },
-      closed: ended,
+      closed: resolveClosed,
     });
     if (this.#stop.signal.aborted) {
       link.close();

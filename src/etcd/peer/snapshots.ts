@@ -14,7 +14,7 @@ export interface SnapshotsOptions {
   readonly release: string;
   readonly peer: (member: MemberId) => Peer | undefined;
   /** Returns the applied state's metadata and a view of it. */
-  readonly present: () => { readonly applied: SnapshotMetadata; readonly view: BackendView };
+  readonly currentState: () => { readonly applied: SnapshotMetadata; readonly view: BackendView };
   /** Called when a transfer has ended, with whether the member received the snapshot. */
   readonly sent: (to: MemberId, received: boolean) => void;
   /** Opens an empty backend for the state at an index. */
@@ -46,15 +46,15 @@ export class Snapshots {
 
   /** Sends the current state, which is at least as new as the snapshot that Raft requested. */
   async send(message: MsgSnap): Promise<void> {
-    const { platform, clusterId, self, release, peer, present, sent } = this.#options;
+    const { platform, clusterId, self, release, peer, currentState, sent } = this.#options;
     const { to, snapshot } = message;
-    const address = peer(to);
-    if (address === undefined || this.#sendingTo.has(to)) {
+    const target = peer(to);
+    if (target === undefined || this.#sendingTo.has(to)) {
       sent(to, false);
       return;
     }
     this.#sendingTo.add(to);
-    const { applied, view } = present();
+    const { applied, view } = currentState();
     assert(
       applied.index >= snapshot.metadata.index,
       'snapshot requested by Raft must not be ahead of the applied index',
@@ -63,7 +63,7 @@ export class Snapshots {
       clusterId,
       self,
       release,
-      peer: address,
+      peer: target,
       message: { ...message, snapshot: { ...snapshot, metadata: applied } },
       view,
     });

@@ -198,9 +198,9 @@ export class JsonReader {
     const char = this.#peek();
     if (char === 'u') {
       const digits = this.#text.slice(this.#at + 1, this.#at + 5);
-      const good = /^[0-9a-fA-F]*/.exec(digits)![0].length;
-      if (good < 4) {
-        this.#at += 1 + good;
+      const validDigits = /^[0-9a-fA-F]*/.exec(digits)![0].length;
+      if (validDigits < 4) {
+        this.#at += 1 + validDigits;
         this.#unexpected('in \\u hexadecimal character escape');
       }
       this.#at += 5;
