@@ -196,9 +196,9 @@ export class LeaseExpiry {
       }))
       .toSorted((a, b) => a.expiryMillis - b.expiryMillis || compareIds(a.id, b.id));
     for (const [i, lease] of tracked.entries()) {
-      const aSecondBehind = tracked[i - expiriesPerSecondMax];
-      if (aSecondBehind !== undefined) {
-        lease.expiryMillis = Math.max(lease.expiryMillis, aSecondBehind.expiryMillis + 1000);
+      const earlierLease = tracked[i - expiriesPerSecondMax];
+      if (earlierLease !== undefined) {
+        lease.expiryMillis = Math.max(lease.expiryMillis, earlierLease.expiryMillis + 1000);
       }
       this.#start(lease);
     }
