@@ -1,14 +1,3 @@
-import type { Http } from './http.ts';
-import type { Links } from './links.ts';
-import type { Streams } from './streams.ts';
-
-/** A host's network: HTTP, message links between members, and byte streams. */
-export interface Network {
-  readonly http: Http;
-  readonly links: Links;
-  readonly streams: Streams;
-}
-
 /**
  * A network address. `host` is an IP address or a host name. For a Unix socket, `host` is the absolute path
  * and `port` is 0. Unix sockets can be used to connect byte streams and to serve HTTP.

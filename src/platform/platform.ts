@@ -17,12 +17,19 @@ import type { Containment } from './containment.ts';
 import type { Disk } from './disk.ts';
 import type { FaultPoints } from './fault-points.ts';
 import type { Files } from './files.ts';
+import type { Http } from './http.ts';
+import type { Links } from './links.ts';
 import type { Logger } from './logger.ts';
-import type { Network } from './network.ts';
 import type { Processes } from './processes.ts';
 import type { Random } from './random.ts';
+import type { Streams } from './streams.ts';
 
-export type { Network };
+/** A host's network: HTTP, message links between members, and byte streams. */
+export interface Network {
+  readonly http: Http;
+  readonly links: Links;
+  readonly streams: Streams;
+}
 
 export interface Platform {
   /** The name of this host, which is unique in its cluster. */
