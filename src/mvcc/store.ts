@@ -602,7 +602,7 @@ export class Store {
     return builder.finish();
   }
 
-  /** Visits the first `limit` kvs of the range in key order, and returns the total number in the range. */
+  /** Visits the first `kvsMax` kvs of the range in key order, and returns the total number in the range. */
   #visit(request: RangeRequest, wanted: number, visit: (history: KeyHistory, at: number) => void): number {
     const main = (request.revision ?? 0) > 0 ? request.revision! : this.#readRevision;
     if (isSingleKey(request)) {
