@@ -248,7 +248,7 @@ function canonical(ip: string): string {
   return parsed === undefined ? ip : ipText(parsed);
 }
 
-/** `7.1.244.10.in-addr.arpa` → `10.244.1.7`. */
+/** Returns the address of a reverse name: `10.244.1.7` for `7.1.244.10.in-addr.arpa`. */
 function addressOfReverseName(name: string): string | undefined {
   const [, four, six] = /^(?:([\d.]+)\.in-addr|([\da-f.]+)\.ip6)\.arpa$/.exec(name) ?? [];
   if (four !== undefined) return canonical(four.split('.').toReversed().join('.'));

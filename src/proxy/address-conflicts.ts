@@ -4,9 +4,10 @@ import type { SkippedValue } from '../linux/skipped-values.ts';
 import type { ProxyRule } from './proxy-rule.ts';
 
 /**
- * Gives each address and port to one rule. The API lets two Services name the same external IP, and nftables
- * rejects the whole transaction if a map gets two values for one key. A ClusterIP wins over an external
- * address; otherwise the earlier rule wins. Rules without a conflict are returned as the same objects.
+ * Assigns each address and port to one rule. The API lets two Services name the same external IP, and
+ * nftables rejects the whole transaction if a map gets two values for one key. A ClusterIP wins over an
+ * external address; otherwise the earlier rule wins. Rules without a conflict are returned as the same
+ * objects.
  */
 export function withoutConflicts(rules: readonly ProxyRule[], skipped: SkippedValue[]): readonly ProxyRule[] {
   const owners = new Map(rules.map(({ key, service }) => [key, service]));

@@ -67,7 +67,10 @@ export function buildProxyTable(
   return withoutConflicts([...rules.values()], skipped).toSorted((a, b) => compareStrings(a.key, b.key));
 }
 
-/** The change that turns `before` into `after`. It includes `uncertainKeys` even if their rules are equal. */
+/**
+ * Returns the change that turns `before` into `after`. It includes `uncertainKeys` even if their rules are
+ * equal.
+ */
 export function diffProxyTables(
   before: ProxyTable,
   after: ProxyTable,

@@ -2,7 +2,7 @@ import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 
-/** The most that a client may send before an endpoint is connected. More closes the connection. */
+/** The number of bytes that a client may send before an endpoint is connected. More closes the connection. */
 const earlyBytesMax = 1024 * 1024;
 
 /**

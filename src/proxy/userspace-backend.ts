@@ -183,7 +183,7 @@ class ServiceListener {
     };
   }
 
-  /** An exception in work that no caller awaits must not end the agent. */
+  /** Runs work that no caller awaits, and contains its exceptions so that they do not terminate the agent. */
   #runDetached(work: Promise<void>, cleanUp = (): void => {}): void {
     work.catch((error: unknown) => {
       cleanUp();

@@ -30,7 +30,7 @@ export function bodyInWebSocket(
       socket.close();
     } catch (error) {
       socket.close(internalError);
-      // Becomes an unhandled rejection, which a server process contains.
+      // Any other error becomes an unhandled rejection, which a server process logs and survives.
       if (!(error instanceof NetworkError)) throw error;
     }
   }
