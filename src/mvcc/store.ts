@@ -526,8 +526,8 @@ export class Store {
     const limit = (request.limit ?? 0) > 0 ? request.limit! : Infinity;
     const plain = isPlain(request);
     const found: KeyValue[] = [];
-    const wanted = request.countOnly === true ? 0 : scannedMax(request, limit);
-    const count = this.#visit(request, wanted, (history, at) => {
+    const kvsMax = request.countOnly === true ? 0 : scannedMax(request, limit);
+    const count = this.#visit(request, kvsMax, (history, at) => {
       found.push(decodeKeyValue(this.#record(history, at), history.mainAt(at)));
     });
     if (request.countOnly === true) return { kvs: found, count, more: false };
@@ -603,31 +603,31 @@ export class Store {
   }
 
   /** Visits the first `kvsMax` kvs of the range in key order, and returns the total number in the range. */
-  #visit(request: RangeRequest, wanted: number, visit: (history: KeyHistory, at: number) => void): number {
+  #visit(request: RangeRequest, kvsMax: number, visit: (history: KeyHistory, at: number) => void): number {
     const main = (request.revision ?? 0) > 0 ? request.revision! : this.#readRevision;
     if (isSingleKey(request)) {
       const history = this.#index.get(request.key);
       const at = history === undefined ? -1 : history.at(main);
       if (at < 0) return 0;
-      if (wanted > 0) visit(history!, at);
+      if (kvsMax > 0) visit(history!, at);
       return 1;
     }
     const end = endOf(request);
     let count = 0;
     if (main === this.#readRevision) {
       const cursor = this.#index.existing(request.key, end);
-      while (count < wanted && cursor.next()) {
+      while (count < kvsMax && cursor.next()) {
         const history = cursor.value;
         visit(history, history.length - 1);
         count++;
       }
-      return count < wanted ? count : this.#index.existingCount(request.key, end);
+      return count < kvsMax ? count : this.#index.existingCount(request.key, end);
     }
     const cursor = this.#index.all(request.key, end);
     while (cursor.next()) {
       const at = cursor.value.at(main);
       if (at < 0) continue;
-      if (count++ < wanted) visit(cursor.value, at);
+      if (count++ < kvsMax) visit(cursor.value, at);
     }
     return count;
   }
