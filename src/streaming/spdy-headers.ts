@@ -3,7 +3,7 @@ import { Deflate, Inflate, Z_SYNC_FLUSH } from 'pako';
 import { assert } from '../base/assert.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
 
-/** Header names are lowercase. */
+/** The headers of a SPDY stream. Names are lowercase. */
 export type SpdyHeaders = Readonly<Record<string, string>>;
 
 const headerBytesMax = 256 * 1024;

@@ -7,8 +7,8 @@ import { UnreadReplies } from './unread-replies.ts';
 import { UnreadBytes } from './unread-bytes.ts';
 
 /**
- * This directory implements the protocols of upgraded HTTP connections: the server side of WebSocket, and
- * SPDY/3.1, which kubectl and kubelets use for exec, attach and port forwarding, and yamux.
+ * This directory implements the protocols of upgraded HTTP connections: the server side of WebSocket,
+ * SPDY/3.1 (which kubectl and kubelets use for exec, attach and port forwarding), and yamux.
  *
  * It provides only framing over a platform ByteStream. The API server and the kubelet give the streams their
  * meaning.
@@ -26,7 +26,7 @@ const messageBytesMax = 16 * 1024 * 1024;
  * clients send.
  */
 const fragmentsMax = 4096;
-/** RFC 6455, section 5.5. */
+/** The maximum payload of a ping (RFC 6455, section 5.5). */
 const pingBytesMax = 125;
 
 const opcodes = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 } as const;
