@@ -4,7 +4,7 @@ import type { Endpoint, EndpointSlice, Service } from '../api/types/service.ts';
 import type { Lister } from '../client/informer.ts';
 import { listNamespace } from '../client/object-store.ts';
 import { anyType, recordTypes } from './dns-message.ts';
-import type { DnsAnswer, DnsRecord } from './dns-message.ts';
+import type { DnsResponse, DnsRecord } from './dns-message.ts';
 
 export interface ClusterZoneOptions {
   /** The cluster domain, such as `cluster.local`. */
@@ -49,7 +49,7 @@ export class ClusterZone {
   }
 
   /** Resolves a name, ignoring case. Returns undefined if the name is outside the cluster's zone. */
-  resolve(name: string, type: number): DnsAnswer | Alias | undefined {
+  resolve(name: string, type: number): DnsResponse | Alias | undefined {
     const { domain } = this.#options;
     const lower = name.toLowerCase();
     const address = addressOfReverseName(lower);
@@ -57,7 +57,7 @@ export class ClusterZone {
       const target = this.#nameOf(address);
       return target === undefined
         ? undefined
-        : buildAnswer(type, name, [{ type: 'PTR', name, data: target }]);
+        : buildResponse(type, name, [{ type: 'PTR', name, data: target }]);
     }
     if (lower !== domain && !lower.endsWith(`.${domain}`)) return undefined;
     const labels = lower
@@ -68,9 +68,9 @@ export class ClusterZone {
     if (records === undefined) return { code: 'NXDOMAIN', answers: [], zone: domain };
     const [first] = records;
     if (first?.type === 'CNAME' && type !== recordTypes.CNAME) return { alias: { ...first, type: 'CNAME' } };
-    const answer = buildAnswer(type, domain, records);
+    const response = buildResponse(type, domain, records);
     const targets = new Set(
-      answer.answers.flatMap((record) => (record.type === 'SRV' ? [record.target] : [])),
+      response.answers.flatMap((record) => (record.type === 'SRV' ? [record.target] : [])),
     );
     const additional = [...targets].flatMap(
       (target) =>
@@ -82,7 +82,7 @@ export class ClusterZone {
           target,
         ) ?? [],
     );
-    return additional.length > 0 ? { ...answer, additional } : answer;
+    return additional.length > 0 ? { ...response, additional } : response;
   }
 
   /**
@@ -208,7 +208,7 @@ function readyEndpointsOf({ endpoints, ports }: EndpointSlice): readonly NamedEn
     );
 }
 
-function buildAnswer(type: number, zone: string, records: readonly DnsRecord[]): DnsAnswer {
+function buildResponse(type: number, zone: string, records: readonly DnsRecord[]): DnsResponse {
   const answers = records.filter((record) => type === anyType || recordTypes[record.type] === type);
   return { code: 'NOERROR', answers, zone };
 }

@@ -39,7 +39,7 @@ export interface DnsQuery {
   readonly hasOptions: boolean;
 }
 
-export interface DnsAnswer {
+export interface DnsResponse {
   readonly code: 'NOERROR' | 'SERVFAIL' | 'NXDOMAIN' | 'NOTIMP' | 'REFUSED';
   readonly answers: readonly DnsRecord[];
   /** Address records for the targets of the answers. They are omitted if they do not fit. */
@@ -87,13 +87,13 @@ export function writeQuery(id: number, name: string, type: number): Uint8Array {
  * Encodes a response of at most `bytesMax` bytes. If it does not fit, the TC flag is set so that the client
  * retries over TCP.
  */
-export function writeAnswer(
+export function writeResponse(
   query: DnsQuery,
-  answer: DnsAnswer,
+  response: DnsResponse,
   ttlSeconds: number,
   bytesMax = 65_535,
 ): Uint8Array {
-  const { answers, additional = [], zone } = answer;
+  const { answers, additional = [], zone } = response;
   const authority: readonly DnsRecord[] =
     answers.length === 0 && zone !== undefined ? [{ type: 'SOA', name: zone }] : [];
   const write = (own: readonly DnsRecord[], more: readonly DnsRecord[], isTruncated: boolean): Uint8Array => {
@@ -105,7 +105,7 @@ export function writeAnswer(
       (query.isRecursionDesired ? 0x0100 : 0) |
       // Recursion is available.
       0x0080 |
-      codes[answer.code];
+      codes[response.code];
     writer.shorts(query.id, flags, 1, own.length, authority.length, more.length + (query.hasOptions ? 1 : 0));
     writer.name(query.name);
     writer.shorts(query.type, classIn);

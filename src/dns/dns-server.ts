@@ -18,8 +18,8 @@ import type { Datagrams, DatagramSocket } from '../platform/datagrams.ts';
 import type { Address, Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ClusterZone } from './cluster-zone.ts';
-import { readAddresses, readQuery, writeAnswer, writeQuery } from './dns-message.ts';
-import type { DnsAnswer, DnsQuery, DnsRecord } from './dns-message.ts';
+import { readAddresses, readQuery, writeResponse, writeQuery } from './dns-message.ts';
+import type { DnsResponse, DnsQuery, DnsRecord } from './dns-message.ts';
 import { TcpSession } from './tcp-session.ts';
 import { Upstream } from './upstream.ts';
 
@@ -80,8 +80,8 @@ export class DnsServer {
   async #listen(platform: Platform): Promise<void> {
     const { listen, datagrams } = this.#options;
     const socket: DatagramSocket | undefined = await datagrams?.open(listen, (bytes, from) => {
-      void this.#respond(bytes, 'udp').then((answer) => {
-        if (answer !== undefined) socket?.send(answer, from);
+      void this.#respond(bytes, 'udp').then((response) => {
+        if (response !== undefined) socket?.send(response, from);
       });
     });
     this.#socket = socket;
@@ -98,8 +98,8 @@ export class DnsServer {
     try {
       const query = readQuery(message);
       if (query === undefined) return undefined;
-      const reply = (answer: DnsAnswer): Uint8Array =>
-        writeAnswer(query, answer, ttlSeconds, transport === 'udp' ? query.udpBytesMax : undefined);
+      const reply = (response: DnsResponse): Uint8Array =>
+        writeResponse(query, response, ttlSeconds, transport === 'udp' ? query.udpBytesMax : undefined);
       failure = reply({ code: 'SERVFAIL', answers: [] });
       const local = this.#options.zone.resolve(query.name, query.type);
       if (local === undefined) return (await this.#upstream.forward(message, transport)) ?? failure;
@@ -119,7 +119,7 @@ export class DnsServer {
   async #resolveAlias(name: string, { type }: DnsQuery): Promise<readonly DnsRecord[]> {
     const local = this.#options.zone.resolve(name, type);
     if (local !== undefined) return 'alias' in local ? [local.alias] : local.answers;
-    const answer = await this.#upstream.forward(writeQuery(0, name, type), 'udp');
-    return answer === undefined ? [] : (readAddresses(answer) ?? []);
+    const response = await this.#upstream.forward(writeQuery(0, name, type), 'udp');
+    return response === undefined ? [] : (readAddresses(response) ?? []);
   }
 }

@@ -21,11 +21,11 @@ export class TcpSession implements StreamEvents {
   constructor(
     clock: Clock,
     stream: ByteStream,
-    answer: (query: Uint8Array) => Promise<Uint8Array | undefined>,
+    response: (query: Uint8Array) => Promise<Uint8Array | undefined>,
   ) {
     this.#clock = clock;
     this.#stream = stream;
-    this.#resolve = answer;
+    this.#resolve = response;
     this.#resetIdleTimer();
   }
 
@@ -58,15 +58,15 @@ export class TcpSession implements StreamEvents {
     }
     this.#state = 'answering';
     this.#stream.pause();
-    void this.#resolve(query).then((answer) => this.#send(answer));
+    void this.#resolve(query).then((response) => this.#send(response));
   }
 
-  #send(answer: Uint8Array | undefined): void {
+  #send(response: Uint8Array | undefined): void {
     if (this.#state === 'closed') return;
-    if (answer === undefined) return this.#stream.destroy();
+    if (response === undefined) return this.#stream.destroy();
     this.#resetIdleTimer();
     this.#state = 'writing';
-    if (this.#stream.write(framed(answer))) this.#next();
+    if (this.#stream.write(framed(response))) this.#next();
   }
 
   #resetIdleTimer(): void {

@@ -40,7 +40,7 @@ function familyScript({ table, address, loopback }: NftFamily, networks: Nftable
   const destination = cmd`${table} daddr . meta l4proto . th dport`;
   const destinationType = cmd`${address} . inet_proto . inet_service`;
   const toNode = cmd`fib daddr type local ${table} daddr != ${loopback}`;
-  const masqueradeOutsiders =
+  const masqueradeExternal =
     pods.length === 0
       ? cmd``
       : cmd`${table} daddr @cluster-ips ${table} saddr != { ${joinValues(pods, ', ')} } jump mark-for-masquerade`;
@@ -65,7 +65,7 @@ table ${table} ${tableName} {
   }
   chain mark-for-masquerade { meta mark set meta mark or ${mark}; }
   chain find-service {
-    ${masqueradeOutsiders}
+    ${masqueradeExternal}
     ${destination} vmap @services
     ${toNode} meta l4proto . th dport vmap @nodeports
   }

@@ -21,7 +21,7 @@ export class NftablesTable {
    * Unreferenced chains, which are deleted with the next change because kernels before 6.2 release them with
    * a delay.
    */
-  #abandoned = new Set<CommandText>();
+  #unreferencedChains = new Set<CommandText>();
 
   constructor(cidrs: NftablesCidrs) {
     this.#cidrs = cidrs;
@@ -33,7 +33,7 @@ export class NftablesTable {
 
   /** Returns the script that replaces the whole table. */
   script(): CommandText {
-    this.#abandoned.clear();
+    this.#unreferencedChains.clear();
     const lines = new ScriptLines();
     for (const { objects } of this.#rules.values()) lines.change(noObjects, objects);
     for (const element of this.#shared.keys()) lines.added.push(cmd`add element ${element} }`);
@@ -45,8 +45,8 @@ export class NftablesTable {
     // Rendered before any state changes, so that an exception leaves the table as it was.
     const rendered = set.map((rule) => [rule, nftObjectsOf(rule, this.#cidrs.podCidrs)] as const);
     const lines = new ScriptLines();
-    for (const chain of this.#abandoned) lines.last.push(cmd`delete chain ${chain}`);
-    const abandoned = new Set<CommandText>();
+    for (const chain of this.#unreferencedChains) lines.last.push(cmd`delete chain ${chain}`);
+    const unreferenced = new Set<CommandText>();
     const counts = new Map<CommandText, number>();
     const count = (elements: readonly CommandText[], by: number): void => {
       for (const element of elements) counts.set(element, (counts.get(element) ?? 0) + by);
@@ -57,9 +57,9 @@ export class NftablesTable {
       else this.#rules.set(key, { rule, objects });
       count(before.shared, -1);
       count(objects.shared, 1);
-      for (const chain of lines.change(before, objects)) abandoned.add(chain);
+      for (const chain of lines.change(before, objects)) unreferenced.add(chain);
       for (const chain of objects.chains.keys()) {
-        if (this.#abandoned.delete(chain))
+        if (this.#unreferencedChains.delete(chain))
           lines.last.splice(lines.last.indexOf(cmd`delete chain ${chain}`), 1);
       }
     };
@@ -73,7 +73,7 @@ export class NftablesTable {
       if (before === 0 && after > 0) lines.added.push(cmd`add element ${element} }`);
       if (before > 0 && after === 0) lines.removed.push(cmd`delete element ${element} }`);
     }
-    this.#abandoned = abandoned;
+    this.#unreferencedChains = unreferenced;
     return lines.text();
   }
 }

@@ -9,8 +9,8 @@ export class ProxyMetrics {
   #lastSeconds: number | undefined;
   #ruleCount = 0;
 
-  constructor(processFacts: () => ProcessStats, containment: Containment = noContainment) {
-    addProcessMetrics(this.#metrics, processFacts);
+  constructor(processStats: () => ProcessStats, containment: Containment = noContainment) {
+    addProcessMetrics(this.#metrics, processStats);
     addContainmentMetrics(this.#metrics, containment);
     this.#durations = this.#metrics.histogram(
       'kubeproxy_sync_proxy_rules_duration_seconds',

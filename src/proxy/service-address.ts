@@ -8,12 +8,12 @@ import { formatIpv4, parseCidr, parseIpv4 } from '../base/ipv4.ts';
  *
  * @example mapServiceAddress('127.96.0.10', '127.96.0.0/16', '127.97.0.0/16') === '127.97.0.10'
  */
-export function mapServiceAddress(clusterIP: string, serviceCidr: string, localBlock: string): string {
+export function mapServiceAddress(clusterIP: string, serviceCidr: string, localCidr: string): string {
   const from = must(
     parseCidr(serviceCidr),
     () => `invalid serviceCidr "${serviceCidr}": expected an IPv4 CIDR`,
   );
-  const to = must(parseCidr(localBlock), () => `invalid localBlock "${localBlock}": expected an IPv4 CIDR`);
+  const to = must(parseCidr(localCidr), () => `invalid localBlock "${localCidr}": expected an IPv4 CIDR`);
   assert(to.size >= from.size, 'the local CIDR must be at least as large as the Service CIDR');
   const address = parseIpv4(clusterIP);
   // A manually assigned address outside the Service CIDR is not mapped.

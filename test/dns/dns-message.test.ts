@@ -1,12 +1,18 @@
 import { describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import { readAddresses, readQuery, recordTypes, writeAnswer, writeQuery } from '../../src/dns/dns-message.ts';
+import {
+  readAddresses,
+  readQuery,
+  recordTypes,
+  writeResponse,
+  writeQuery,
+} from '../../src/dns/dns-message.ts';
 import type { DnsRecord } from '../../src/dns/dns-message.ts';
 
 function answerWith(record: DnsRecord): Uint8Array {
   const query = must(readQuery(writeQuery(1, record.name, recordTypes[record.type])));
-  return writeAnswer(query, { code: 'NOERROR', answers: [record] }, 5);
+  return writeResponse(query, { code: 'NOERROR', answers: [record] }, 5);
 }
 
 describe('a DNS response', () => {
