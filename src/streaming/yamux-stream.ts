@@ -3,11 +3,11 @@ import type { Identity } from '../platform/network.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 
 /** The initial window of a stream, as the yamux specification defines it. */
-const firstWindowBytes = 262_144;
+const initialWindowBytes = 262_144;
 /** The receive window. It allows 10 MB/s at a round-trip time of 100 ms. */
 const windowBytes = 1_048_576;
 /** The window increment that is sent when a stream opens. */
-export const moreWindowBytes: number = windowBytes - firstWindowBytes;
+export const windowIncrementBytes: number = windowBytes - initialWindowBytes;
 /** Frames are limited so that one stream does not delay the others. */
 const frameBytesMax = 32_768;
 
@@ -36,11 +36,11 @@ export class YamuxStream implements ByteStream {
   /** The stream's handlers, which are set right after it is opened or accepted. */
   events: StreamEvents | undefined;
   readonly #session: YamuxSession;
-  #sendWindow = firstWindowBytes;
+  #sendWindow = initialWindowBytes;
   readonly #queue: Uint8Array[] = [];
-  #isAwaited = false;
+  #isWriterWaiting = false;
   #isEnding = false;
-  #hasEnded = false;
+  #isFinSent = false;
   /** Received data that has not been delivered yet. It never exceeds the window. */
   #undelivered: Uint8Array[] = [];
   #unreadBytes = 0;
@@ -67,8 +67,8 @@ export class YamuxStream implements ByteStream {
     if (this.#isClosed || this.#isEnding || bytes.length === 0) return true;
     this.#queue.push(bytes);
     this.#session.wake(this);
-    this.#isAwaited = this.#queue.length > 0;
-    return !this.#isAwaited;
+    this.#isWriterWaiting = this.#queue.length > 0;
+    return !this.#isWriterWaiting;
   }
 
   end(): void {
@@ -99,11 +99,11 @@ export class YamuxStream implements ByteStream {
   /** Returns the next frame, or undefined if there is nothing to send or the window is exhausted. */
   next(): YamuxData | undefined {
     const payload = this.#take(Math.min(this.#sendWindow, frameBytesMax));
-    const isLast = this.#isEnding && this.#queue.length === 0 && !this.#hasEnded;
+    const isLast = this.#isEnding && this.#queue.length === 0 && !this.#isFinSent;
     if (payload.length === 0 && !isLast) return undefined;
     this.#sendWindow -= payload.length;
     if (isLast) {
-      this.#hasEnded = true;
+      this.#isFinSent = true;
       queueMicrotask(() => this.#closeIfDone());
     }
     return { payload, isLast };
@@ -111,8 +111,8 @@ export class YamuxStream implements ByteStream {
 
   /** Called after a frame is sent. Notifies a waiting writer if the queue is now empty. */
   settled(): void {
-    if (!this.#isAwaited || this.#queue.length > 0) return;
-    this.#isAwaited = false;
+    if (!this.#isWriterWaiting || this.#queue.length > 0) return;
+    this.#isWriterWaiting = false;
     this.events?.drained();
   }
 
@@ -177,7 +177,7 @@ export class YamuxStream implements ByteStream {
   }
 
   #closeIfDone(): void {
-    if (this.#isClosed || !this.#hasEnded || !this.#isEndDelivered) return;
+    if (this.#isClosed || !this.#isFinSent || !this.#isEndDelivered) return;
     this.#isClosed = true;
     this.#session.forget(this, false);
     this.events?.closed();

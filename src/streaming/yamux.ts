@@ -4,10 +4,10 @@ import { NetworkError } from '../platform/errors.ts';
 import type { Identity } from '../platform/network.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 import { UnreadReplies } from './unread-replies.ts';
-import { moreWindowBytes, YamuxStream } from './yamux-stream.ts';
+import { windowIncrementBytes, YamuxStream } from './yamux-stream.ts';
 import type { YamuxSession } from './yamux-stream.ts';
 
-const headBytes = 12;
+const headerBytes = 12;
 const types = { data: 0, window: 1, ping: 2, goAway: 3 } as const;
 const flags = { syn: 1, ack: 2, fin: 4, rst: 8 } as const;
 /** The maximum number of concurrent streams per connection. */
@@ -39,8 +39,8 @@ export class Yamux implements StreamEvents, YamuxSession {
   readonly #streams = new Map<number, YamuxStream>();
   /** The streams that have data to send, in round-robin order. */
   readonly #sendQueue = new Set<YamuxStream>();
-  readonly #head = new Uint8Array(headBytes);
-  #headLength = 0;
+  readonly #header = new Uint8Array(headerBytes);
+  #headerLength = 0;
   /** The remaining payload length of the current frame, and the stream that it belongs to. */
   #payloadLeft = 0;
   #payloadOf: YamuxStream | undefined;
@@ -76,7 +76,7 @@ export class Yamux implements StreamEvents, YamuxSession {
     this.#nextId += 2;
     stream.events = events;
     this.#streams.set(stream.id, stream);
-    this.#write(types.window, flags.syn, stream.id, moreWindowBytes);
+    this.#write(types.window, flags.syn, stream.id, windowIncrementBytes);
     return stream;
   }
 
@@ -100,12 +100,12 @@ export class Yamux implements StreamEvents, YamuxSession {
         if (this.#payloadLeft === 0) this.#handleFlags(this.#payloadOf, this.#payloadFlags);
         continue;
       }
-      const part = bytes.subarray(at, at + headBytes - this.#headLength);
-      this.#head.set(part, this.#headLength);
-      this.#headLength += part.length;
+      const part = bytes.subarray(at, at + headerBytes - this.#headerLength);
+      this.#header.set(part, this.#headerLength);
+      this.#headerLength += part.length;
       at += part.length;
-      if (this.#headLength < headBytes) return;
-      this.#headLength = 0;
+      if (this.#headerLength < headerBytes) return;
+      this.#headerLength = 0;
       if (!this.#handleHeader()) return this.#transport.destroy();
     }
   }
@@ -129,8 +129,8 @@ export class Yamux implements StreamEvents, YamuxSession {
 
   /** Handles a frame header. Returns false on a protocol error. */
   #handleHeader(): boolean {
-    const view = new DataView(this.#head.buffer);
-    const [version, type] = this.#head;
+    const view = new DataView(this.#header.buffer);
+    const [version, type] = this.#header;
     const [flag, id, length] = [view.getUint16(2), view.getUint32(4), view.getUint32(8)];
     if (version !== 0) return false;
     if (type === types.ping) {
@@ -165,7 +165,7 @@ export class Yamux implements StreamEvents, YamuxSession {
     }
     const stream = new YamuxStream(this, id);
     this.#streams.set(id, stream);
-    this.#reply(types.window, flags.ack, id, moreWindowBytes);
+    this.#reply(types.window, flags.ack, id, windowIncrementBytes);
     stream.events = this.#events.opened(stream);
     return true;
   }
@@ -212,7 +212,7 @@ export class Yamux implements StreamEvents, YamuxSession {
 
   #write(type: number, flag: number, id: number, length: number, payload?: Uint8Array): void {
     if (this.#isClosed) return;
-    const head = new Uint8Array(headBytes);
+    const head = new Uint8Array(headerBytes);
     const view = new DataView(head.buffer);
     head[1] = type;
     view.setUint16(2, flag);
