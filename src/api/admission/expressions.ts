@@ -119,8 +119,9 @@ export class ExpressionRules {
     }
     const { type, problem } = program.value;
     if (results.length > 0 && !results.some((result) => isSameType(result, type))) {
-      const wanted = results.length === 1 ? nameOf(results[0]!) : `one of [${results.map(nameOf).join(' ')}]`;
-      this.#errors.invalid(field, `must evaluate to ${wanted} but got ${nameOf(type)}`, source);
+      const expected =
+        results.length === 1 ? nameOf(results[0]!) : `one of [${results.map(nameOf).join(' ')}]`;
+      this.#errors.invalid(field, `must evaluate to ${expected} but got ${nameOf(type)}`, source);
     } else if (problem !== undefined) {
       this.#errors.add('Internal', field, undefined, `program instantiation failed: ${problem}`);
     }

@@ -21,8 +21,8 @@ export function heterogeneousLiteralIssues({ aggregates, types }: Checked): read
   const issuesOf = (parts: readonly Part[]): readonly Issue[] => {
     const mismatch = parts.find((part) => !isSameType(typeOf(parts[0]!), typeOf(part)));
     if (mismatch === undefined) return [];
-    const [wanted, found] = [parts[0]!, mismatch].map(typeOf).map(typeText);
-    return [{ at: mismatch.value.at, message: `expected type '${wanted}' but found '${found}'` }];
+    const [expected, found] = [parts[0]!, mismatch].map(typeOf).map(typeText);
+    return [{ at: mismatch.value.at, message: `expected type '${expected}' but found '${found}'` }];
   };
   return aggregates.flatMap((aggregate) =>
     aggregate.kind === 'list'

@@ -14,8 +14,8 @@ export const cleanupFinalizer = 'customresourcecleanup.apiextensions.k8s.io';
  */
 export function statusOf(definition: JsonMap, others: readonly JsonMap[], now: string): JsonMap {
   const status = mapOf(definition['status']);
-  const wanted = mapOf(mapOf(definition['spec'])['names']);
-  const { names, conflict } = acceptedNames(wanted, mapOf(status['acceptedNames']), others);
+  const requested = mapOf(mapOf(definition['spec'])['names']);
+  const { names, conflict } = acceptedNames(requested, mapOf(status['acceptedNames']), others);
   let next: JsonMap = equalJson(names, status['acceptedNames'])
     ? status
     : { ...status, acceptedNames: names };
@@ -71,7 +71,7 @@ const kindNames = (names: JsonMap): readonly string[] => [names['kind'], names['
  * Accepts each requested name that is free. For a name that conflicts, the previously accepted one is kept.
  */
 function acceptedNames(
-  wanted: JsonMap,
+  requested: JsonMap,
   accepted: JsonMap,
   others: readonly JsonMap[],
 ): { readonly names: JsonMap; readonly conflict?: Omit<Condition, 'type'> } {
@@ -88,7 +88,7 @@ function acceptedNames(
   const names: Record<string, unknown> = { ...accepted };
   let conflict: Omit<Condition, 'type'> | undefined;
   for (const [part, taken, reason] of checks) {
-    const value = wanted[part];
+    const value = requested[part];
     const own = Array.isArray(value) ? value.map(textOf) : [textOf(value)];
     const used = own.filter((name) => name !== '' && taken.has(name));
     if (used.length === 0) {
@@ -99,8 +99,8 @@ function acceptedNames(
       conflict = { status: 'False', reason, message };
     }
   }
-  if (wanted['categories'] === undefined) delete names['categories'];
-  else names['categories'] = wanted['categories'];
+  if (requested['categories'] === undefined) delete names['categories'];
+  else names['categories'] = requested['categories'];
   return conflict === undefined ? { names } : { names, conflict };
 }
 

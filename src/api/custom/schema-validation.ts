@@ -270,12 +270,12 @@ function asGoStruct(rule: JsonMap): JsonMap {
 /** Validates x-kubernetes-list-type, -list-map-keys and -map-type against the type of the schema. */
 function checkCollectionTypes(schema: JsonMap, field: string, errors: FieldErrors): void {
   const type = textOf(schema['type']);
-  const check = (name: string, wanted: string, values: readonly string[]): string | undefined => {
+  const check = (name: string, expectedType: string, values: readonly string[]): string | undefined => {
     const value = schema[name];
     if (value === undefined || value === null) return undefined;
-    const detail = `must be ${wanted} if ${name} is specified`;
+    const detail = `must be ${expectedType} if ${name} is specified`;
     if (type === '') errors.required(`${field}.type`, detail);
-    else if (type !== wanted) errors.invalid(`${field}.type`, detail, type);
+    else if (type !== expectedType) errors.invalid(`${field}.type`, detail, type);
     if (!values.includes(textOf(value))) errors.notSupported(`${field}.${name}`, value, values);
     return textOf(value);
   };

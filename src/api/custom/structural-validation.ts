@@ -80,8 +80,8 @@ const documentationKeywords: ReadonlySet<string> = new Set(['example', 'external
  * generateName in metadata.
  */
 function checkTypeMeta(properties: JsonMap, level: Level, field: string, errors: FieldErrors): void {
-  const wanted = { kind: 'string', apiVersion: 'string', metadata: 'object' };
-  for (const [name, type] of Object.entries(wanted)) {
+  const expectedTypes = { kind: 'string', apiVersion: 'string', metadata: 'object' };
+  for (const [name, type] of Object.entries(expectedTypes)) {
     const found = properties[name];
     if (isMap(found) && found['type'] !== type) {
       errors.invalid(`${field}.properties[${name}].type`, `must be ${type}`, textOf(found['type']));

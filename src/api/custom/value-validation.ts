@@ -136,9 +136,9 @@ class Validation {
       'Maximum boundary': maximum,
     };
     for (const [role, number] of Object.entries(numbers)) {
-      const wanted = isJsonNumber(number) ? missedRange(Number(number), type, format) : undefined;
-      if (wanted !== undefined)
-        this.#addUnscopedError(errors, `${role} value must be of type ${wanted} in ${name}`);
+      const expected = isJsonNumber(number) ? missedRange(Number(number), type, format) : undefined;
+      if (expected !== undefined)
+        this.#addUnscopedError(errors, `${role} value must be of type ${expected} in ${name}`);
     }
     if (typeof multipleOf === 'number' && multipleOf <= 0) {
       const detail = `factor MultipleOf declared for ${name} must be positive: ${multipleOf}`;
@@ -241,11 +241,11 @@ function typeProblem(
   value: unknown,
 ): { readonly wanted: string; readonly found: string } | undefined {
   if (value === null && schema['nullable'] === true) return undefined;
-  const wanted = schema['x-kubernetes-int-or-string'] === true ? 'integer,string' : textOf(schema['type']);
+  const expected = schema['x-kubernetes-int-or-string'] === true ? 'integer,string' : textOf(schema['type']);
   const found = typeOf(value);
   const fits =
-    wanted === '' || wanted.split(',').includes(found) || (wanted === 'number' && found === 'integer');
-  return fits ? undefined : { wanted, found };
+    expected === '' || expected.split(',').includes(found) || (expected === 'number' && found === 'integer');
+  return fits ? undefined : { wanted: expected, found };
 }
 
 /** Returns the JSON Schema type of a value. */

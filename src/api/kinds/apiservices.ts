@@ -73,11 +73,11 @@ function checkSpec(object: JsonMap, errors: FieldErrors): void {
   const spec = mapOf(object['spec']);
   const [group, version] = [textOf(spec['group']), textOf(spec['version'])];
   const name = textAt(object, 'metadata.name');
-  const wanted = `${version}.${group}`;
-  if (name !== wanted && pathSegmentProblems(name).length === 0) {
+  const expectedName = `${version}.${group}`;
+  if (name !== expectedName && pathSegmentProblems(name).length === 0) {
     errors.invalid(
       'metadata.name',
-      `must be \`spec.version+"."+spec.group\`: ${JSON.stringify(wanted)}`,
+      `must be \`spec.version+"."+spec.group\`: ${JSON.stringify(expectedName)}`,
       name,
     );
   }

@@ -90,28 +90,32 @@ function decodeValue(
       `.${field} of type string`;
     return err(unrecognized(message, bytes, type));
   }
-  const wanted = kindOfType(type);
+  const expected = kindOfType(type);
   if (typeof type !== 'string') {
     if (textOr(source['kind'], '') === '') return err(missingKind(bytes, type));
     const given = textOr(source['apiVersion'], '');
-    if (given !== wanted.apiVersion) return err(wrongVersion(given, wanted.apiVersion));
-    if (source['kind'] !== wanted.kind) return err(wrongCustomKind(source, wanted));
+    if (given !== expected.apiVersion) return err(wrongVersion(given, expected.apiVersion));
+    if (source['kind'] !== expected.kind) return err(wrongCustomKind(source, expected));
   }
-  const apiVersion = textOr(source['apiVersion'], wanted.apiVersion);
-  const kind = textOr(source['kind'], wanted.kind);
+  const apiVersion = textOr(source['apiVersion'], expected.apiVersion);
+  const kind = textOr(source['kind'], expected.kind);
   const isOptions = typeNameOf(type).startsWith('meta/');
-  if (kind !== wanted.kind || (!isReadAs(apiVersion, wanted) && !isOptions)) {
-    return err(wrongKind(apiVersion, kind, wanted));
+  if (kind !== expected.kind || (!isReadAs(apiVersion, expected) && !isOptions)) {
+    return err(wrongKind(apiVersion, kind, expected));
   }
   const canonical = canonicalizeAs(
-    normalizeManagedFieldsReset({ ...source, kind, apiVersion: isOptions ? apiVersion : wanted.apiVersion }),
+    normalizeManagedFieldsReset({
+      ...source,
+      kind,
+      apiVersion: isOptions ? apiVersion : expected.apiVersion,
+    }),
     type,
   );
-  if (!canonical.ok) return err(cannotBeHandled(withNumberAsSent(canonical.error, bytes), wanted));
+  if (!canonical.ok) return err(cannotBeHandled(withNumberAsSent(canonical.error, bytes), expected));
   const strictErrors = strictErrorsOf(canonical.value.unknownFields);
   if (mode === 'Strict' && strictErrors.length > 0) {
     const message = `strict decoding error: ${strictErrors.join(', ')}`;
-    return err(cannotBeHandled(message, wanted));
+    return err(cannotBeHandled(message, expected));
   }
   return ok({ object: canonical.value.value, warnings: mode === 'Warn' ? strictErrors : [] });
 }

@@ -68,7 +68,7 @@ export interface ClientServingOptions {
   readonly progressNotifyMillis: number;
   readonly keepalive: KeepaliveOptions;
   /** The source of the `process_*` metrics. Absent in simulation. */
-  readonly processFacts?: () => ProcessStats;
+  readonly processStats?: () => ProcessStats;
 }
 
 /** The allowance for a gRPC message beyond the request size limit (etcd's grpcOverheadBytes). */
@@ -121,7 +121,7 @@ export class EtcdService {
   ): Promise<EtcdService> {
     addMemberMetrics(metrics, member);
     addContainmentMetrics(metrics, platform.containment);
-    if (options.processFacts !== undefined) addProcessMetrics(metrics, options.processFacts);
+    if (options.processStats !== undefined) addProcessMetrics(metrics, options.processStats);
     const listeners: Listener[] = [];
     try {
       const tokens = await openTokenProvider(member, platform, {

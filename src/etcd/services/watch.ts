@@ -23,7 +23,7 @@ import {
   encodeWatchNotice,
   type WatchResponseHead,
 } from '../wire/responses.ts';
-import { wantsLeader } from './leader.ts';
+import { requiresLeader } from './leader.ts';
 import { streamStatusOf, type ServiceContext } from './service.ts';
 
 /** Go's names for the codes that appear in the cancel reason of a rejected watch. */
@@ -102,7 +102,7 @@ class WatchStream implements CallEvents {
     this.#shared = shared;
     this.#call = call;
     if (context.member.learner) this.#end(notSupportedForLearnerError());
-    if (this.#ended || !wantsLeader(call)) return;
+    if (this.#ended || !requiresLeader(call)) return;
     if (context.member.leader === noMember) this.#end(noLeaderError());
     else this.#watchLeader();
   }

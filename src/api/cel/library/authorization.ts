@@ -130,9 +130,9 @@ class Decision extends Foreign {
   readonly typeName = typeName('Decision');
   readonly answer: AccessDecision;
 
-  constructor(answer: AccessDecision) {
+  constructor(decision: AccessDecision) {
     super();
-    this.answer = answer;
+    this.answer = decision;
   }
 
   equals(other: Foreign): boolean {
@@ -195,8 +195,8 @@ export const authorizationLibrary: Library = {
     member([pathCheck, string], decision, decide, checkCost),
     member([resourceCheck, string], decision, decide, checkCost),
   ],
-  allowed: [member([decision], bool, ({ answer }) => answer.isAllowed)],
-  reason: [member([decision], string, ({ answer }) => answer.reason)],
+  allowed: [member([decision], bool, ({ answer: decision }) => decision.isAllowed)],
+  reason: [member([decision], string, ({ answer: decision }) => decision.reason)],
   // The authorizers of this server return no opinion instead of an error.
   errored: [member([decision], bool, () => false)],
   error: [member([decision], string, () => '')],

@@ -86,7 +86,7 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
       timeoutMillis: millis('grpc-keepalive-timeout'),
     },
     readFile: (path) => readTextFile('auth-token', path),
-    processFacts: readProcessMetrics,
+    processStats: readProcessMetrics,
   };
 }
 
