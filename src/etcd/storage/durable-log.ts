@@ -123,16 +123,19 @@ export class DurableLog {
   static async #initialize(
     platform: Platform,
     backends: Backends,
-    { directory, initialMembers: founders }: DurableLogOptions,
+    { directory, initialMembers }: DurableLogOptions,
     wal: Wal,
     lock: DiskLock,
   ): Promise<Omit<OpenedLog, 'cutBytes'>> {
     const backend = await createBackend(platform, backends, backendDirectory(directory, 0));
     const start =
-      founders.length === 0
+      initialMembers.length === 0
         ? emptySnapshot
-        : bootstrapSnapshot({ ...emptySnapshot.metadata.confState, voters: founders.map(({ id }) => id) });
-    if (founders.length > 0) new Membership(backend).bootstrap(founders);
+        : bootstrapSnapshot({
+            ...emptySnapshot.metadata.confState,
+            voters: initialMembers.map(({ id }) => id),
+          });
+    if (initialMembers.length > 0) new Membership(backend).bootstrap(initialMembers);
     writeApplied(backend, start.metadata);
     backend.commit();
     await backend.flush();

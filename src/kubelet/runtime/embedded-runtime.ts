@@ -240,11 +240,11 @@ export class EmbeddedRuntime implements Runtime {
     let program: DetachedProcess;
     try {
       const plan = await this.#plan(container, sandbox, { config, imageMounts });
-      const { launch, place } = await this.#options.isolation.prepare(plan);
+      const { launch, handle } = await this.#options.isolation.prepare(plan);
       container.state = 'Running';
       container.startedAtMillis = clock.wallMillis();
       const { input, terminal = false } = config;
-      container.place = { ...place, ...(input !== undefined && { input }), ...(terminal && { terminal }) };
+      container.place = { ...handle, ...(input !== undefined && { input }), ...(terminal && { terminal }) };
       await this.#save(sandbox);
       program = await processes.launch({
         directory: runDirectory,
@@ -308,13 +308,13 @@ export class EmbeddedRuntime implements Runtime {
   async containerStats(): Promise<readonly ContainerStats[]> {
     const containers = new Map(
       [...this.#running].flatMap(([id, { program }]) => {
-        const place = this.#containers.get(id)?.place;
-        return place === undefined ? [] : [[id, { place, program }] as const];
+        const handle = this.#containers.get(id)?.place;
+        return handle === undefined ? [] : [[id, { handle, program }] as const];
       }),
     );
     const stats = await this.#options.isolation.stats(containers);
     const atMillis = this.#platform.clock.wallMillis();
-    const runDirectories = [...containers.values()].flatMap(({ place }) => place.runFolder ?? []);
+    const runDirectories = [...containers.values()].flatMap(({ handle }) => handle.runFolder ?? []);
     const layers = await this.#writableLayers?.usage(runDirectories);
     const complete: ContainerStats[] = [];
     for (const each of stats) {
@@ -340,12 +340,12 @@ export class EmbeddedRuntime implements Runtime {
 
   async exec(containerId: string, options: ExecOptions): Promise<ContainerProcess> {
     const running = this.#running.get(containerId);
-    const place = this.#containers.get(containerId)?.place;
-    if (running === undefined || place === undefined) {
+    const handle = this.#containers.get(containerId)?.place;
+    if (running === undefined || handle === undefined) {
       throw new RuntimeError('NotFound', `container ${containerId} is not running`);
     }
     try {
-      const child = await this.#options.isolation.exec(place, running.program, options);
+      const child = await this.#options.isolation.exec(handle, running.program, options);
       return { ...child, resize: options.terminal ? this.#resizer(child.pid) : () => {} };
     } catch (error) {
       if (!(error instanceof ProcessError)) throw error;
@@ -355,12 +355,12 @@ export class EmbeddedRuntime implements Runtime {
 
   async attach(containerId: string, options: AttachOptions): Promise<ContainerProcess> {
     const running = this.#running.get(containerId);
-    const place = this.#containers.get(containerId)?.place;
-    if (running === undefined || place === undefined) {
+    const handle = this.#containers.get(containerId)?.place;
+    if (running === undefined || handle === undefined) {
       throw new RuntimeError('NotFound', `container ${containerId} is not running`);
     }
-    const resize = place.terminal === true ? this.#resizer(running.program.pid) : () => {};
-    return await attachTo(running, place, options, resize);
+    const resize = handle.terminal === true ? this.#resizer(running.program.pid) : () => {};
+    return await attachTo(running, handle, options, resize);
   }
 
   subscribe(changed: (podUid: string) => void): () => void {
@@ -434,10 +434,10 @@ export class EmbeddedRuntime implements Runtime {
   }
 
   #follow(container: ContainerRecord, program: DetachedProcess, log: ContainerLog): void {
-    const place = must(container.place);
+    const handle = must(container.place);
     const { isolation } = this.#options;
     const running = new RunningContainer(this.#platform.clock, program, log, (signal) =>
-      isolation.signal(place, program, signal),
+      isolation.signal(handle, program, signal),
     );
     this.#running.set(container.id, running);
     void this.#watch(container, running);
@@ -511,9 +511,9 @@ export class EmbeddedRuntime implements Runtime {
     container.exitCode = end.exitCode;
     container.reason = end.reason;
     if (end.message !== undefined) container.message = end.message;
-    const { place } = container;
+    const handle = container.place;
     const finished =
-      place && (await this.#attempt('clean up', container, () => this.#options.isolation.finish(place)));
+      handle && (await this.#attempt('clean up', container, () => this.#options.isolation.finish(handle)));
     if (finished?.isOutOfMemory === true && end.exitCode !== 0) container.reason = 'OOMKilled';
     delete container.place;
     container.state = 'Exited';

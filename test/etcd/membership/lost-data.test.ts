@@ -138,7 +138,7 @@ describe.each(['new', 'existing'] as const)('a member on an emptied disk, with s
   });
 });
 
-describe.each(['new', 'existing'] as const)('a founder that starts late, with state %s', (state) => {
+describe.each(['new', 'existing'] as const)('an initial member that starts late, with state %s', (state) => {
   it('joins the running cluster', async () => {
     const hosts = new Hosts();
     await hosts.start('ab');
@@ -198,10 +198,10 @@ describe('lost data', () => {
 
   it('is recognized in the member lists of older releases, which do not record starts', () => {
     const existing = configOf('abc', { state: 'existing' });
-    const [founder] = initialMembersOf(existing, 'names');
-    const joiner = { ...founder, id: memberIdOf('random', 'a') };
-    expect(hasStarted(founder, existing)).toBe(false);
-    expect(hasStarted({ ...founder, clientUrls: ['http://a:2379'] }, configOf('abc'))).toBe(true);
+    const [initialMember] = initialMembersOf(existing, 'names');
+    const joiner = { ...initialMember, id: memberIdOf('random', 'a') };
+    expect(hasStarted(initialMember, existing)).toBe(false);
+    expect(hasStarted({ ...initialMember, clientUrls: ['http://a:2379'] }, configOf('abc'))).toBe(true);
     expect(hasStarted({ ...joiner, name: '' }, existing)).toBe(false);
     expect(hasStarted(joiner, existing)).toBe(true);
   });
@@ -228,7 +228,7 @@ describe('cluster and member IDs', () => {
     expect(new Set([...ids, ...others]).size).toBe(8);
   });
 
-  it('of an older release are kept, and adopted by a founder that starts late', async () => {
+  it('of an older release are kept, and adopted by an initial member that starts late', async () => {
     const config = configOf('abc', { bootstrapOnly: false });
     const clusterId = nameBasedClusterId(config);
     expect([clusterId, memberIdOf('test', 'a')]).toEqual(['637d0f712a5557cb', '9e6d0c6857b8266']);

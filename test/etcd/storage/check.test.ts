@@ -31,12 +31,12 @@ function worldOf(disk: MemoryDisk): { platform: Platform; backends: JournalBacke
 async function filled(count: number): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   const { platform, backends } = worldOf(disk);
-  const founder = { id, name: 'a', peerUrls: ['http://a:2380'], clientUrls: [], learner: false };
+  const initialMember = { id, name: 'a', peerUrls: ['http://a:2380'], clientUrls: [], learner: false };
   const { log, backend } = await DurableLog.open(platform, backends, {
     directory,
     segmentBytes: 1000,
     identity: { clusterId: 'c1', memberId: id, name: 'a' },
-    initialMembers: [founder],
+    initialMembers: [initialMember],
   });
   const machine = new StateMachine(backend);
   const { confState } = machine.applied;

@@ -12,12 +12,12 @@ import { World } from '../../../sim/core/world.ts';
 import { engine } from '../../sim/engine.ts';
 
 const member = memberId('a');
-const founder = { id: member, name: 'a', peerUrls: ['http://a:2380'], clientUrls: [], learner: false };
+const initialMember = { id: member, name: 'a', peerUrls: ['http://a:2380'], clientUrls: [], learner: false };
 const options = {
   directory: '/var/lib/store',
   segmentBytes: 1_000_000,
   identity: { clusterId: 'c', memberId: member, name: 'a' },
-  founders: [founder],
+  initialMembers: [initialMember],
 };
 const confState = { voters: [member], learners: [] };
 
@@ -64,7 +64,7 @@ async function incarnations(...all: ((platform: Platform) => Promise<void>)[]): 
 }
 
 describe('a durable log', () => {
-  it('starts at index 1 with its founders, durably', async () => {
+  it('starts at index 1 with its initial members, durably', async () => {
     await incarnations(
       async (platform) => {
         await open(platform);
@@ -72,7 +72,7 @@ describe('a durable log', () => {
       async (platform) => {
         const { applied, backend, log } = await open(platform);
         expect(applied).toEqual({ index: 1, term: 0, confState });
-        expect(new Membership(backend).members()).toEqual([founder]);
+        expect(new Membership(backend).members()).toEqual([initialMember]);
         expect(termsOf(log)).toEqual([]);
       },
     );

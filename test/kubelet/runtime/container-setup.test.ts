@@ -365,13 +365,13 @@ describe('the setup of a container', { ...requires('namespaces', 'busybox'), tim
     const { isolation } = choice;
     vi.spyOn(isolation, 'prepare').mockImplementationOnce(async (plan) => {
       // This call reaches the original, because the mock applies only once.
-      const { launch, place } = await isolation.prepare(plan);
-      const { toolsPath: _toolsPath, ...legacy } = place;
+      const { launch, handle } = await isolation.prepare(plan);
+      const { toolsPath: _toolsPath, ...legacy } = handle;
       // That release also left a shell between `script` and the container.
       const command = ['script', '-qefc', 'sh outside.sh; exit', '/dev/null'] as const;
       return {
         launch: { ...launch, command, workingDirectory: plan.runDirectory },
-        place: { ...legacy, boundingSet: '-all,+kill' },
+        handle: { ...legacy, boundingSet: '-all,+kill' },
       };
     });
     const id = await start('trap "exit 5" TERM; echo up; while :; do sleep 0.1; done', {

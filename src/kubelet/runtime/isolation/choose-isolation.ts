@@ -73,7 +73,7 @@ async function probeLevel(
   { directory, toolPath, profileDirectory }: IsolationRequest,
   base: IsolationBase,
   hasUserNamespace: boolean,
-): Promise<Omit<IsolationChoice, 'refusals'>> {
+): Promise<Pick<IsolationChoice, 'isolation' | 'problems'>> {
   const problems: IsolationProblems = {};
   const report = (problem: string): void => void (problems.seccomp = problem);
   const seccomp = await Seccomp.detect(platform, toolPath, report, profileDirectory);

@@ -7,7 +7,7 @@ import type { Privileges } from './privileges.ts';
 
 /** The running container in which `exec` starts a process. */
 export interface ExecTarget {
-  readonly place: ContainerHandle;
+  readonly handle: ContainerHandle;
   /** The host's PID of its first process. */
   readonly pid: number;
   /** The content of its `identityFile`. */
@@ -39,19 +39,19 @@ const withPipes = `exec 3<&0 7>&2 2>/dev/null
 
 /** Returns the host command that runs a program in a container, with the privileges of its first process. */
 export function buildExecCommand(
-  { place, pid, identity, cgroupDirectories, privileges }: ExecTarget,
+  { handle, pid, identity, cgroupDirectories, privileges }: ExecTarget,
   { command, terminal }: Pick<ExecOptions, 'command' | 'terminal'>,
 ): Pick<ProcessSpec, 'command' | 'environment'> {
   const [ids = '', home = ''] = identity.split('\n');
   const [uid = '', gid = '', groups = ''] = ids.split(' ');
-  const { toolsPath = legacyToolsPath, workingDirectory } = place;
+  const { toolsPath = legacyToolsPath, workingDirectory } = handle;
   const variables = Object.entries({
     ...(home !== '' && { HOME: home }),
     ...(terminal && { TERM: 'xterm' }),
-    ...place.environment,
+    ...handle.environment,
   });
   // The tools of an older release may not include perl.
-  const own = place.toolsPath === undefined ? { ...privileges, capset: undefined } : privileges;
+  const own = handle.toolsPath === undefined ? { ...privileges, capset: undefined } : privileges;
   // nsenter is not given --root, because the container could have moved its first process to tools of its own
   // with chroot. It is not given --wdns either, which util-linux has only from 2.38.
   const script = `uid=${quote(uid)} gid=${quote(gid)} groups=${quote(groups)}

@@ -52,23 +52,23 @@ export async function probeIsolation(
     user: '',
     config: { name: 'probe', attempt: 0, image: 'host', command, environment: {}, resources },
   };
-  let place: ContainerHandle | undefined;
+  let handle: ContainerHandle | undefined;
   try {
     const prepared = await isolation.prepare(plan);
-    place = prepared.place;
+    handle = prepared.handle;
     const program = await processes.launch({ directory, ...prepared.launch });
     try {
-      const output = await readMarker(isolation, place, program).catch(messageOf);
+      const output = await readMarker(isolation, handle, program).catch(messageOf);
       return output === marker ? {} : { exec: output };
     } finally {
-      await isolation.signal(place, program, 'kill');
+      await isolation.signal(handle, program, 'kill');
       await program.exited;
       program.release();
     }
   } catch (error) {
     return { start: messageOf(error) };
   } finally {
-    if (place !== undefined) await isolation.finish(place);
+    if (handle !== undefined) await isolation.finish(handle);
     await isolation.removePod(plan.pod);
     await disk.removeTree(directory);
   }
@@ -76,11 +76,11 @@ export async function probeIsolation(
 
 async function readMarker(
   isolation: Isolation,
-  place: ContainerHandle,
+  handle: ContainerHandle,
   program: DetachedProcess,
 ): Promise<string> {
   let output = '';
-  const child = await isolation.exec(place, program, {
+  const child = await isolation.exec(handle, program, {
     command: ['cat', 'marker'],
     terminal: false,
     output: (_stream, bytes) => void (output += decodeUtf8(bytes)),

@@ -51,7 +51,7 @@ export interface Isolation {
   /** Signals the container. `stop` sends its graceful stop signal, and `kill` sends SIGKILL. */
   signal(container: ContainerHandle, program: DetachedProcess, action: 'stop' | 'kill'): Promise<void>;
   stats(
-    containers: ReadonlyMap<string, { readonly place: ContainerHandle; readonly program: DetachedProcess }>,
+    containers: ReadonlyMap<string, { readonly handle: ContainerHandle; readonly program: DetachedProcess }>,
   ): Promise<readonly Omit<ContainerStats, 'atMillis'>[]>;
   update(container: ContainerHandle, resources: ContainerResources): Promise<void>;
   /** Cleans up after a container has exited, and reports whether it was OOM-killed. */
@@ -98,7 +98,7 @@ export interface ImageMount {
 
 export interface PreparedContainer {
   readonly launch: Omit<LaunchSpec, 'directory'>;
-  readonly place: ContainerHandle;
+  readonly handle: ContainerHandle;
 }
 
 /**
@@ -115,6 +115,7 @@ export interface ContainerHandle {
   readonly boundingSet?: string;
   readonly noNewPrivileges?: boolean;
   readonly filter?: SeccompFilter;
+  /** The run directory of the container (`ContainerPlan.runDirectory`), with symbolic links resolved. */
   readonly runFolder?: string;
   /**
    * The path of the tools in the container. Absent if an older release started it, in which case they are in

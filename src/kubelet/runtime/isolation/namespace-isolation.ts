@@ -113,7 +113,7 @@ export class NamespaceIsolation implements Isolation {
         workingDirectory: '/',
         prepares: true,
       },
-      place: {
+      handle: {
         environment,
         workingDirectory,
         stopSignal: plan.stopSignal,
@@ -127,20 +127,20 @@ export class NamespaceIsolation implements Isolation {
     };
   }
 
-  async exec(place: ContainerHandle, program: DetachedProcess, options: ExecOptions): Promise<ChildProcess> {
+  async exec(handle: ContainerHandle, program: DetachedProcess, options: ExecOptions): Promise<ChildProcess> {
     const { disk, processes } = this.#platform;
     const { cgroups, toolPath } = this.#options;
     const pid = await this.#firstProcess(program);
-    const identity = await readFileIfExists(disk, identityFile(must(place.runFolder)));
+    const identity = await readFileIfExists(disk, identityFile(must(handle.runFolder)));
     if (pid === undefined || identity === undefined || identity.length === 0) {
       throw new RuntimeError('NotFound', 'the container has exited');
     }
     const target = {
-      place,
+      handle,
       pid,
       identity: decodeUtf8(identity),
-      cgroupDirectories: place.cgroup === undefined ? [] : (cgroups?.directories(place.cgroup) ?? []),
-      privileges: this.#privileges(must(place.boundingSet), place.noNewPrivileges, place.filter),
+      cgroupDirectories: handle.cgroup === undefined ? [] : (cgroups?.directories(handle.cgroup) ?? []),
+      privileges: this.#privileges(must(handle.boundingSet), handle.noNewPrivileges, handle.filter),
     };
     const { command, environment } = buildExecCommand(target, options);
     let firstOutput = '';
@@ -163,7 +163,7 @@ export class NamespaceIsolation implements Isolation {
     return { ...child, signal: (signal) => child.signal(signal), exited };
   }
 
-  async signal(place: ContainerHandle, program: DetachedProcess, action: 'stop' | 'kill'): Promise<void> {
+  async signal(handle: ContainerHandle, program: DetachedProcess, action: 'stop' | 'kill'): Promise<void> {
     const { processes } = this.#platform;
     const first = await this.#firstProcess(program);
     if (first === undefined) {
@@ -171,12 +171,12 @@ export class NamespaceIsolation implements Isolation {
       await processes.signal(program.pid, program.startId, 'SIGKILL');
       return;
     }
-    const signal = signalWord(action === 'kill' ? 'KILL' : place.stopSignal);
+    const signal = signalWord(action === 'kill' ? 'KILL' : handle.stopSignal);
     await runScript(processes, this.#options.toolPath, `kill -s ${signal} ${first}`);
   }
 
   async stats(
-    containers: ReadonlyMap<string, { readonly place: ContainerHandle; readonly program: DetachedProcess }>,
+    containers: ReadonlyMap<string, { readonly handle: ContainerHandle; readonly program: DetachedProcess }>,
   ): Promise<readonly Omit<ContainerStats, 'atMillis'>[]> {
     const { cgroups } = this.#options;
     if (cgroups === undefined) return await this.#processIsolation.stats(containers);
@@ -185,8 +185,8 @@ export class NamespaceIsolation implements Isolation {
       ? await this.#processIsolation.stats(containers)
       : [];
     const stats: Omit<ContainerStats, 'atMillis'>[] = [];
-    for (const [containerId, { place }] of containers) {
-      const usage = place.cgroup === undefined ? undefined : await cgroups.usage(place.cgroup);
+    for (const [containerId, { handle }] of containers) {
+      const usage = handle.cgroup === undefined ? undefined : await cgroups.usage(handle.cgroup);
       if (usage === undefined) continue;
       const { workingSetBytes } = measured.find((each) => each.containerId === containerId) ?? usage;
       stats.push({ containerId, ...usage, workingSetBytes });

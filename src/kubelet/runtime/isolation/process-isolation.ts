@@ -46,15 +46,15 @@ export class ProcessIsolation implements Isolation {
       ...Object.fromEntries(fallbacks),
       ...plan.environment,
     };
-    const place = { environment, workingDirectory, stopSignal };
+    const handle = { environment, workingDirectory, stopSignal };
     const own = config.terminal === true ? inTerminal(command) : command;
-    return { launch: { command: own, environment, workingDirectory }, place };
+    return { launch: { command: own, environment, workingDirectory }, handle };
   }
 
-  exec(place: ContainerHandle, _program: DetachedProcess, options: ExecOptions): Promise<ChildProcess> {
+  exec(handle: ContainerHandle, _program: DetachedProcess, options: ExecOptions): Promise<ChildProcess> {
     const { terminal, command, output, interactive } = options;
-    const { workingDirectory } = place;
-    const environment = terminal ? { TERM: 'xterm', ...place.environment } : place.environment;
+    const { workingDirectory } = handle;
+    const environment = terminal ? { TERM: 'xterm', ...handle.environment } : handle.environment;
     const own = terminal ? inTerminal(command) : command;
     return this.#platform.processes.spawn({
       workingDirectory,
@@ -65,18 +65,18 @@ export class ProcessIsolation implements Isolation {
     });
   }
 
-  async signal(place: ContainerHandle, program: DetachedProcess, action: 'stop' | 'kill'): Promise<void> {
+  async signal(handle: ContainerHandle, program: DetachedProcess, action: 'stop' | 'kill'): Promise<void> {
     const { processes } = this.#platform;
     const { pid, startId } = program;
-    const signal = action === 'kill' ? 'SIGKILL' : place.stopSignal;
+    const signal = action === 'kill' ? 'SIGKILL' : handle.stopSignal;
     const isStandardSignal = signal === 'SIGKILL' || signal === 'SIGTERM';
-    if (place.terminal === true || (!isStandardSignal && (await processes.isAlive(pid, startId)))) {
+    if (handle.terminal === true || (!isStandardSignal && (await processes.isAlive(pid, startId)))) {
       // With a terminal, the process leads its own group under script(1), which exits when it does.
-      const find = place.terminal === true ? 'read -r child _ <"/proc/$1/task/$1/children"' : 'child=$1';
+      const find = handle.terminal === true ? 'read -r child _ <"/proc/$1/task/$1/children"' : 'child=$1';
       const script = `${find}; [ -n "$child" ] && kill -s ${signalWord(signal)} -- "-$child"`;
       const { exited } = await processes.spawn({
         command: ['sh', '-c', script, 'drydock-signal', String(pid)],
-        environment: { PATH: place.environment['PATH'] ?? '' },
+        environment: { PATH: handle.environment['PATH'] ?? '' },
         workingDirectory: '/',
         output: () => {},
       });
