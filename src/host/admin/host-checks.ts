@@ -130,7 +130,11 @@ async function checkIsolation(): Promise<readonly Finding[]> {
   const platform = createOsPlatform({ hostname: machineName() });
   try {
     const toolPath = process.env['PATH'] ?? '';
-    const { isolation: found, refusals, problems } = await chooseIsolation(platform, { directory, toolPath });
+    const {
+      isolation: found,
+      rejections: refusals,
+      problems,
+    } = await chooseIsolation(platform, { directory, toolPath });
     return [
       finding(
         'isolation',

@@ -51,7 +51,11 @@ export async function openNodeRuntime(
   const network =
     options.network ?? (await LoopbackNetwork.open(platform.disk, join(directory, 'addresses'), podCidr));
   try {
-    const { isolation, refusals, problems } = await chooseIsolation(platform, {
+    const {
+      isolation,
+      rejections: refusals,
+      problems,
+    } = await chooseIsolation(platform, {
       directory: join(directory, 'isolation'),
       toolPath: programPath,
       ...(level !== undefined && { level }),

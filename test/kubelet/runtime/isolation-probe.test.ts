@@ -61,7 +61,7 @@ describe('the isolation probe', { ...requires('namespaces'), timeout: 90_000 }, 
 });
 
 it('names the AppArmor setting that forbids user namespaces', { timeout: 90_000 }, async () => {
-  const { isolation, refusals } = await chooseWithBroken('unshare', 'true', {
+  const { isolation, rejections: refusals } = await chooseWithBroken('unshare', 'true', {
     '/proc/sys/kernel/apparmor_restrict_unprivileged_userns': '1\n',
   });
   expect(isolation.level).toBe('process');

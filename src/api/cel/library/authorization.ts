@@ -128,11 +128,11 @@ class GroupCheck extends Foreign {
 
 class Decision extends Foreign {
   readonly typeName = typeName('Decision');
-  readonly answer: AccessDecision;
+  readonly result: AccessDecision;
 
   constructor(decision: AccessDecision) {
     super();
-    this.answer = decision;
+    this.result = decision;
   }
 
   equals(other: Foreign): boolean {
@@ -195,8 +195,8 @@ export const authorizationLibrary: Library = {
     member([pathCheck, string], decision, decide, checkCost),
     member([resourceCheck, string], decision, decide, checkCost),
   ],
-  allowed: [member([decision], bool, ({ answer: decision }) => decision.isAllowed)],
-  reason: [member([decision], string, ({ answer: decision }) => decision.reason)],
+  allowed: [member([decision], bool, ({ result: decision }) => decision.isAllowed)],
+  reason: [member([decision], string, ({ result: decision }) => decision.reason)],
   // The authorizers of this server return no opinion instead of an error.
   errored: [member([decision], bool, () => false)],
   error: [member([decision], string, () => '')],

@@ -16,7 +16,7 @@ export type IsolationProblems = Partial<Record<'limits' | 'layers' | 'exec' | 's
 export interface IsolationChoice {
   readonly isolation: Isolation;
   /** Why each stronger level is unavailable. */
-  readonly refusals: readonly string[];
+  readonly rejections: readonly string[];
   readonly problems: IsolationProblems;
 }
 
@@ -45,23 +45,23 @@ export async function chooseIsolation(
   platform: Platform,
   request: IsolationRequest,
 ): Promise<IsolationChoice> {
-  const refusals: string[] = [];
+  const rejections: string[] = [];
   for (const level of ['namespaces', 'user-namespaces'] as const) {
     if (request.level !== undefined && request.level !== level) continue;
     try {
       const base = await prepareBase(platform, request.directory, request.toolPath);
-      return { ...(await probeLevel(platform, request, base, level === 'user-namespaces')), refusals };
+      return { ...(await probeLevel(platform, request, base, level === 'user-namespaces')), rejections };
     } catch (error) {
       if (!(error instanceof ProcessError)) throw error;
       const remedies = level === 'user-namespaces' ? await findUserNamespaceRemedies(platform) : [];
-      refusals.push([`${level}: ${error.message}`, ...remedies].join('; '));
+      rejections.push([`${level}: ${error.message}`, ...remedies].join('; '));
     }
   }
   if (request.level !== undefined && request.level !== 'process') {
-    const message = `this host does not support the requested isolation: ${refusals.join('; ')}`;
+    const message = `this host does not support the requested isolation: ${rejections.join('; ')}`;
     throw new ProcessError('EOTHER', message);
   }
-  return { isolation: new ProcessIsolation(platform), refusals, problems: {} };
+  return { isolation: new ProcessIsolation(platform), rejections, problems: {} };
 }
 
 /**
