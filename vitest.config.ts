@@ -21,6 +21,8 @@ export default defineConfig({
     server: { deps: { external: [new RegExp(`^${root}/(src|sim|bench)/`)] } },
     execArgv: ['--import', './test/strip-types.js'],
     env: {
+      // On Debian a non-root user's PATH lacks these directories, and user namespaces need pivot_root from them.
+      PATH: `${process.env['PATH']}:/usr/sbin:/sbin`,
       // Loading extra CAs adds 0.1 s to each of about a thousand processes, and no test needs them.
       NODE_EXTRA_CA_CERTS: '',
       // An exception that a real cluster would contain must fail the test that caused it.
