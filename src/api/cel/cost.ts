@@ -45,7 +45,7 @@ export const listBaseCost = 10;
 export const mapBaseCost = 30;
 export const structBaseCost = 40;
 
-/** What the estimator knows about an argument of a call. */
+/** The size information that the estimator has for an argument of a call. */
 export interface Sized {
   readonly type: Type;
   readonly size: Range;
