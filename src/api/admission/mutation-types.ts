@@ -15,7 +15,7 @@ class AnyFields extends Map<string, Type> {
 }
 
 /** The type of a partial object, as in `Object{spec: Object.spec{…}}`. */
-const partNamed = (name: string): ObjectType => ({ kind: 'object', name, fields: new AnyFields() });
+const partialObjectType = (name: string): ObjectType => ({ kind: 'object', name, fields: new AnyFields() });
 
 /** The type of one patch operation, as in `JSONPatch{op: …}`. */
 const operationType: ObjectType = {
@@ -24,14 +24,14 @@ const operationType: ObjectType = {
   fields: new Map(Object.entries({ op: string, path: string, from: string, value: dyn })),
 };
 
-export const applyConfigurationType: Type = partNamed('Object');
+export const applyConfigurationType: Type = partialObjectType('Object');
 export const jsonPatchType: Type = listOf(operationType);
 
 /** The additional types and functions that mutation expressions can use. */
 export const mutationAdditions: Pick<Environment, 'findStruct' | 'functions'> = {
   findStruct(name) {
     if (name === operationType.name) return operationType;
-    return name === 'Object' || name.startsWith('Object.') ? partNamed(name) : undefined;
+    return name === 'Object' || name.startsWith('Object.') ? partialObjectType(name) : undefined;
   },
   functions: {
     'jsonpatch.escapeKey': [

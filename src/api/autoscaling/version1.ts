@@ -46,8 +46,8 @@ export const version1: Conversion = {
     const textOfPart = (name: string): unknown => annotations[prefix + name];
     const { targetCPUUtilizationPercentage: target, ...spec } = mapOf(object['spec']);
     const { currentCPUUtilizationPercentage: current, ...status } = mapOf(object['status']);
-    const metrics = listIn(textOfPart('metrics'), 'MetricSpec').map(fromV1Metric);
-    const states = listIn(textOfPart('current-metrics'), 'MetricStatus').map(fromV1MetricStatus);
+    const metrics = parseList(textOfPart('metrics'), 'MetricSpec').map(fromV1Metric);
+    const states = parseList(textOfPart('current-metrics'), 'MetricStatus').map(fromV1MetricStatus);
     const resource = (part: JsonMap): JsonMap => ({ type: 'Resource', resource: { name: 'cpu', ...part } });
     if (target !== undefined)
       metrics.push(resource({ target: { type: 'Utilization', averageUtilization: target } }));
@@ -64,7 +64,7 @@ export const version1: Conversion = {
         status: {
           ...status,
           ...(states.length === 0 ? {} : { currentMetrics: states }),
-          conditions: listIn(textOfPart('conditions'), 'HorizontalPodAutoscalerCondition'),
+          conditions: parseList(textOfPart('conditions'), 'HorizontalPodAutoscalerCondition'),
         },
       },
       {},
@@ -107,13 +107,13 @@ function listText(list: readonly JsonMap[], type: string): string {
 }
 
 /** Parses `text` as a list of the given type. Returns an empty list if it is invalid. */
-function listIn(text: unknown, type: string): readonly JsonMap[] {
-  const items = listOf(parsed(text)).map((item) => canonicalOf(item, `autoscaling/v1.${type}`));
+function parseList(text: unknown, type: string): readonly JsonMap[] {
+  const items = listOf(parseAnnotation(text)).map((item) => canonicalOf(item, `autoscaling/v1.${type}`));
   return items.every((item) => item !== undefined) ? items : [];
 }
 
 function behaviorIn(text: unknown): JsonMap | undefined {
-  const value = parsed(text);
+  const value = parseAnnotation(text);
   return isMap(value) ? canonicalOf(fromInternalForm(value, behaviorType), behaviorType) : undefined;
 }
 
@@ -123,6 +123,6 @@ function canonicalOf(value: unknown, type: string): JsonMap | undefined {
 }
 
 /** Parses an annotation. Invalid JSON is treated as absent. */
-function parsed(text: unknown): unknown {
+function parseAnnotation(text: unknown): unknown {
   return typeof text === 'string' ? parseEmbeddedJson(text) : undefined;
 }

@@ -134,7 +134,7 @@ class Checker {
         return literalType(expression.value);
       case 'identifier':
         return (
-          this.#named(expression, expression.name) ??
+          this.#typeOfName(expression, expression.name) ??
           this.#report(expression.at, `undeclared reference to '${expression.name}' (in container '')`)
         );
       case 'select':
@@ -158,7 +158,7 @@ class Checker {
   }
 
   /** Returns the type of a variable or of a type name used as a value. */
-  #named(expression: Expression, name: string): Type | undefined {
+  #typeOfName(expression: Expression, name: string): Type | undefined {
     const local = this.#scopes.findLast((scope) => scope.has(name))?.get(name);
     if (local !== undefined) return local;
     if (Object.hasOwn(this.#environment.variables, name)) {
@@ -173,7 +173,7 @@ class Checker {
 
   #select(select: Select): Type {
     const name = select.isTest ? undefined : qualifiedName(select);
-    const constant = name === undefined ? undefined : this.#named(select, name);
+    const constant = name === undefined ? undefined : this.#typeOfName(select, name);
     if (constant !== undefined) return constant;
     const operand = this.#resolved(this.check(select.operand));
     const type = this.#field(operand, select.field, select.at);
@@ -182,7 +182,7 @@ class Checker {
 
   /** Returns the type of a field. A field of an optional value is also optional. */
   #field(operand: Type, field: string, at: number): Type {
-    const inner = unwrapped(operand);
+    const inner = unwrapOptional(operand);
     if (inner !== undefined) return optionalOf(this.#field(inner, field, at));
     switch (operand.kind) {
       case 'dyn':
@@ -225,7 +225,7 @@ class Checker {
     this.check(field!);
     const name = field!.kind === 'literal' ? String(field!.value) : '';
     const found = this.#field(type, name, call.at);
-    return unwrapped(found) === undefined ? optionalOf(found) : found;
+    return unwrapOptional(found) === undefined ? optionalOf(found) : found;
   }
 
   /** Resolves the overloads of a call and returns their result type, or dyn if they differ. */
@@ -304,7 +304,7 @@ class Checker {
     const resolved = this.#resolved(type);
     if (isDynamic(resolved)) return resolved;
     return (
-      unwrapped(resolved) ??
+      unwrapOptional(resolved) ??
       this.#report(
         value.at,
         `expected type '${typeText(optionalOf(resolved))}' but found '${typeText(resolved)}'`,
@@ -344,7 +344,7 @@ class Checker {
   #comprehension(loop: Comprehension): Type {
     const range = this.#resolved(this.check(loop.range));
     const accumulated = this.check(loop.initial);
-    const [first, second] = this.#iterated(range, loop);
+    const [first, second] = this.#iterationTypes(range, loop);
     this.#scopes.push(new Map([[loop.accumulator, accumulated]]));
     const variables = new Map([[loop.variable, first]]);
     if (loop.second !== undefined) variables.set(loop.second, second);
@@ -360,7 +360,7 @@ class Checker {
   }
 
   /** Returns the types of the iteration variables. */
-  #iterated(range: Type, { second, range: { at } }: Comprehension): readonly [Type, Type] {
+  #iterationTypes(range: Type, { second, range: { at } }: Comprehension): readonly [Type, Type] {
     switch (range.kind) {
       case 'list':
         return second === undefined ? [range.element, dyn] : [int, range.element];
@@ -391,7 +391,7 @@ class Checker {
 }
 
 /** Returns the element type of an optional, or undefined for other types. */
-export function unwrapped(type: Type): Type | undefined {
+export function unwrapOptional(type: Type): Type | undefined {
   return type.kind === 'opaque' && type.name === 'optional_type' ? type.parameters[0] : undefined;
 }
 

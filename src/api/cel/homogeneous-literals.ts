@@ -1,5 +1,5 @@
 import type { Expression } from './ast.ts';
-import { unwrapped } from './checker.ts';
+import { unwrapOptional } from './checker.ts';
 import type { Checked } from './checker.ts';
 import type { Issue } from './issues.ts';
 import { isSameType, typeText } from './types.ts';
@@ -16,7 +16,7 @@ interface Part {
 export function heterogeneousLiteralIssues({ aggregates, types }: Checked): readonly Issue[] {
   const typeOf = ({ value, isOptional }: Part) => {
     const type = types.get(value)!;
-    return isOptional === true ? (unwrapped(type) ?? type) : type;
+    return isOptional === true ? (unwrapOptional(type) ?? type) : type;
   };
   const issuesOf = (parts: readonly Part[]): readonly Issue[] => {
     const mismatch = parts.find((part) => !isSameType(typeOf(parts[0]!), typeOf(part)));
