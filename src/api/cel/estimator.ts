@@ -78,14 +78,14 @@ class Estimator {
       case 'list': {
         const costs = expression.elements.map(({ value }) => this.cost(value));
         const sizes = expression.elements.map(({ value }) => this.#sizeOrUnknown(value));
-        this.#parts.set(expression, { key: one, value: spanning(sizes) });
+        this.#parts.set(expression, { key: one, value: unionOf(sizes) });
         return costs.reduce(plus, exactly(listBaseCost));
       }
       case 'map': {
         const costs = expression.entries.map(({ key, value }) => plus(this.cost(key), this.cost(value)));
         const keys = expression.entries.map(({ key }) => this.#sizeOrUnknown(key));
         const values = expression.entries.map(({ value }) => this.#sizeOrUnknown(value));
-        this.#parts.set(expression, { key: spanning(keys), value: spanning(values) });
+        this.#parts.set(expression, { key: unionOf(keys), value: unionOf(values) });
         return costs.reduce(plus, exactly(mapBaseCost));
       }
       case 'struct':
@@ -280,7 +280,7 @@ class Estimator {
 }
 
 /** Returns the union of the ranges. */
-function spanning(ranges: readonly Range[]): Range {
+function unionOf(ranges: readonly Range[]): Range {
   return ranges.length === 0 ? nothing : ranges.reduce(union);
 }
 

@@ -81,8 +81,8 @@ export class AccessAuthorizer extends Mapping {
     return new AccessAuthorizer(this.#authorize, this.#request, { namespace, name });
   }
 
-  at<Place extends PathTarget | ResourceTarget>(place: Place): AccessCheck<Place> {
-    return new AccessCheck(this, place);
+  at<Place extends PathTarget | ResourceTarget>(target: Place): AccessCheck<Place> {
+    return new AccessCheck(this, target);
   }
 
   check(verb: string, of: PathTarget | ResourceTarget): AccessDecision {
@@ -91,14 +91,14 @@ export class AccessAuthorizer extends Mapping {
 }
 
 /** A path or resource check that has no verb yet. */
-class AccessCheck<Place extends PathTarget | ResourceTarget> extends Foreign {
+class AccessCheck<Target extends PathTarget | ResourceTarget> extends Foreign {
   readonly authorizer: AccessAuthorizer;
-  readonly place: Place;
+  readonly place: Target;
 
-  constructor(authorizer: AccessAuthorizer, place: Place) {
+  constructor(authorizer: AccessAuthorizer, target: Target) {
     super();
     this.authorizer = authorizer;
-    this.place = place;
+    this.place = target;
   }
 
   get typeName(): string {
@@ -155,13 +155,16 @@ export const authorizerType: TypeOf<AccessAuthorizer> & ObjectType = {
 const checkCost = fixedCost(350_000);
 
 /** Defines a method that sets one attribute of a resource check. */
-const narrowed = (field: Exclude<keyof ResourceTarget, 'group' | 'resource'>) =>
-  member([resourceCheck, string], resourceCheck, ({ authorizer, place }, value) =>
-    authorizer.at({ ...place, [field]: value }),
+const attributeSetter = (field: Exclude<keyof ResourceTarget, 'group' | 'resource'>) =>
+  member([resourceCheck, string], resourceCheck, ({ authorizer, place: target }, value) =>
+    authorizer.at({ ...target, [field]: value }),
   );
 
-function decide({ authorizer, place }: AccessCheck<PathTarget | ResourceTarget>, verb: string): Decision {
-  return new Decision(authorizer.check(verb, place));
+function decide(
+  { authorizer, place: target }: AccessCheck<PathTarget | ResourceTarget>,
+  verb: string,
+): Decision {
+  return new Decision(authorizer.check(verb, target));
 }
 
 export const authorizationLibrary: Library = {
@@ -186,11 +189,11 @@ export const authorizationLibrary: Library = {
       return authorizer.at({ group, resource, ...rest });
     }),
   ],
-  subresource: [narrowed('subresource')],
-  namespace: [narrowed('namespace')],
-  name: [narrowed('name')],
-  fieldSelector: [narrowed('fieldSelector')],
-  labelSelector: [narrowed('labelSelector')],
+  subresource: [attributeSetter('subresource')],
+  namespace: [attributeSetter('namespace')],
+  name: [attributeSetter('name')],
+  fieldSelector: [attributeSetter('fieldSelector')],
+  labelSelector: [attributeSetter('labelSelector')],
   check: [
     member([pathCheck, string], decision, decide, checkCost),
     member([resourceCheck, string], decision, decide, checkCost),

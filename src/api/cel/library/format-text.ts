@@ -105,13 +105,13 @@ function based(value: Value, base: number, verb: string): string {
 }
 
 function shown(value: Value, isInside: boolean): string {
-  const text = written(value, isInside);
+  const text = formatValue(value, isInside);
   spendOn(text);
   return text;
 }
 
 /** Formats a value for `%s`. Strings inside lists and maps are quoted. */
-function written(value: Value, isInside: boolean): string {
+function formatValue(value: Value, isInside: boolean): string {
   if (value instanceof List) return `[${Array.from(value, (item) => shown(item, true)).join(', ')}]`;
   if (value instanceof Mapping) {
     const entries = Array.from(value.keys(), (key) => [shown(key, true), shown(value.get(key)!, true)]);

@@ -37,13 +37,16 @@ const zeros: readonly (readonly [Type, Value])[] = [
 ];
 
 /** Defines one overload for each type of list whose elements are comparable. */
-function ofOrdered(result: (type: Type) => Type, call: (list: List) => Value): readonly Overload[] {
+function orderedListOverloads(
+  result: (type: Type) => Type,
+  call: (list: List) => Value,
+): readonly Overload[] {
   return ordered.map((type) => member([listOf(type)], result(type), call, elementsCost));
 }
 
 /** The Kubernetes list functions, version 3 of cel-go's list extension, and the set functions. */
 export const listLibrary: Library = {
-  isSorted: ofOrdered(
+  isSorted: orderedListOverloads(
     () => bool,
     (items) => {
       for (let i = 1; i < items.length; i++)
@@ -51,11 +54,11 @@ export const listLibrary: Library = {
       return true;
     },
   ),
-  min: ofOrdered(
+  min: orderedListOverloads(
     (type) => type,
     (items) => extreme(items, 'min', -1),
   ),
-  max: ofOrdered(
+  max: orderedListOverloads(
     (type) => type,
     (items) => extreme(items, 'max', 1),
   ),

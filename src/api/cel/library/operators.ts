@@ -120,8 +120,8 @@ export const operatorLibrary: Library = {
   ],
   // The expansion of the transformMap() and transformMapEntry() macros.
   [operators.insert]: [
-    global([mapOf(a, b), a, b], mapOf(a, b), (map, key, value) => inserted(map, [[key, value]])),
-    global([mapOf(a, b), mapOf(a, b)], mapOf(a, b), (map, other) => inserted(map, entriesOf(other))),
+    global([mapOf(a, b), a, b], mapOf(a, b), (map, key, value) => insertInPlace(map, [[key, value]])),
+    global([mapOf(a, b), mapOf(a, b)], mapOf(a, b), (map, other) => insertInPlace(map, entriesOf(other))),
   ],
   [operators.index]: [
     global([listOf(a), int], a, elementAt),
@@ -200,7 +200,7 @@ function entriesOf(map: Mapping): (readonly [Value, Value])[] {
  * Inserts in place. This is safe because only macros call it, on an accumulator that nothing else can
  * reference yet.
  */
-function inserted(map: Mapping, entries: readonly (readonly [Value, Value])[]): Mapping {
+function insertInPlace(map: Mapping, entries: readonly (readonly [Value, Value])[]): Mapping {
   assert(map instanceof PlainMap, 'the accumulator of a map macro must be a PlainMap');
   for (const [key, value] of entries) {
     if (map.get(key) !== undefined) {

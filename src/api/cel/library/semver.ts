@@ -35,7 +35,7 @@ export const semverLibrary: Library = {
     global(
       [string, bool],
       semverType,
-      (text, isLoose) => semverOf(isLoose ? normalized(text) : text),
+      (text, isLoose) => semverOf(isLoose ? normalizeVersion(text) : text),
       readCost,
     ),
   ],
@@ -44,7 +44,7 @@ export const semverLibrary: Library = {
     global(
       [string, bool],
       bool,
-      (text, isLoose) => parseSemver(isLoose ? normalized(text) : text) !== undefined,
+      (text, isLoose) => parseSemver(isLoose ? normalizeVersion(text) : text) !== undefined,
       readCost,
     ),
   ],
@@ -85,7 +85,7 @@ function semverOf(text: string): Semver {
 /**
  * Normalizes a version such as `v1.0` to `1.0.0`: drops the `v` and leading zeros, and adds missing parts.
  */
-function normalized(text: string): string {
+function normalizeVersion(text: string): string {
   const [major = '', minor, ...rest] = text.replace(/^v/, '').split('.');
   const parts = [
     major,
