@@ -109,7 +109,7 @@ class Validation {
     }
   }
 
-  /** Of maxLength, minLength and pattern, only the first violation is reported. */
+  /** Validates a string. Only the first violation among maxLength, minLength and pattern is reported. */
   #text(schema: JsonMap, value: string, name: string, errors: FieldErrors): void {
     const { maxLength, minLength, pattern } = schema;
     const length = characterCount(value);
