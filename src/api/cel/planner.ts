@@ -76,7 +76,7 @@ class Planner {
         return (frame) => {
           const items: Value[] = [];
           for (const [index, element] of elements.entries()) {
-            const value = present(element(frame), optional[index]!);
+            const value = unwrapOptional(element(frame), optional[index]!);
             if (value !== undefined) items.push(value);
           }
           charge(frame, listBaseCost);
@@ -93,7 +93,7 @@ class Planner {
           const pairs: [Value, Value][] = [];
           for (const { key, value, isOptional } of entries) {
             const name = key(frame);
-            const item = present(value(frame), isOptional);
+            const item = unwrapOptional(value(frame), isOptional);
             if (item !== undefined) pairs.push([name, item]);
           }
           charge(frame, mapBaseCost);
@@ -105,7 +105,7 @@ class Planner {
         return (frame) => {
           const pairs: [Value, Value][] = [];
           for (const { name, step, isOptional } of fields) {
-            const value = present(step(frame), isOptional);
+            const value = unwrapOptional(step(frame), isOptional);
             if (value !== undefined) pairs.push([name, value]);
           }
           charge(frame, structBaseCost);
@@ -153,9 +153,9 @@ class Planner {
     const [first, second, third] = steps as [Step, Step, Step];
     switch (name) {
       case operators.and:
-        return either(first, second, false);
+        return logicalStep(first, second, false);
       case operators.or:
-        return either(first, second, true);
+        return logicalStep(first, second, true);
       case operators.conditional:
         return (frame) => (asBool(first(frame)) ? second(frame) : third(frame));
       case operators.notStrictlyFalse:
@@ -249,7 +249,7 @@ class Planner {
  * Evaluates `&&` (`decisive` is false) or `||` (true). An error in one operand is ignored if the other
  * determines the result.
  */
-function either(first: Step, second: Step, decisive: boolean): Step {
+function logicalStep(first: Step, second: Step, decisive: boolean): Step {
   return (frame) => {
     const left = attempt(first, frame);
     if (left === decisive) return decisive;
@@ -295,7 +295,7 @@ function asBool(value: Value): boolean {
 }
 
 /** Unwraps an optional element. Returns undefined if it is empty. */
-function present(value: Value, isOptional: boolean): Value | undefined {
+function unwrapOptional(value: Value, isOptional: boolean): Value | undefined {
   if (!isOptional) return value;
   if (!(value instanceof Optional)) throw noSuchOverload();
   return value.value;

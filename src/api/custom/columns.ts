@@ -69,7 +69,7 @@ function cellOf(type: string, read: JsonPath, object: JsonMap, nowMillis: number
   if (value === undefined) return null;
   switch (type) {
     case 'string':
-      return shown(value).slice(0, cellLengthMax);
+      return formatValue(value).slice(0, cellLengthMax);
     case 'integer':
       if (typeof value === 'bigint') return value;
       return typeof value === 'number' ? Math.trunc(value) : null;
@@ -87,7 +87,7 @@ function cellOf(type: string, read: JsonPath, object: JsonMap, nowMillis: number
 }
 
 /** Formats a value as Go prints it. Lists and objects become JSON. */
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   if (value === null) return '<no value>';
   if (typeof value === 'string') return value;
   return escapeJsonLikeGo(sortedJson(value));

@@ -40,7 +40,7 @@ export const urlLibrary: Library = {
     member([urlType], string, ({ parts }) => parts.host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1')),
   ],
   getPort: [member([urlType], string, ({ parts }) => /:(\d*)$/.exec(parts.host)?.[1] ?? '')],
-  getEscapedPath: [member([urlType], string, ({ parts }) => escaped(parts.path))],
+  getEscapedPath: [member([urlType], string, ({ parts }) => escapePath(parts.path))],
   getQuery: [member([urlType], mapOf(string, listOf(string)), ({ parts }) => queryMap(parts.query))],
 };
 
@@ -56,7 +56,7 @@ function urlOf(text: string): Url {
 }
 
 /** Percent-encodes the characters that are not allowed in a path. */
-function escaped(path: string): string {
+function escapePath(path: string): string {
   return path.replaceAll(/[^-\w.~!$&'()*+,;=:@/%]+/gu, (part) =>
     toHex(encodeUtf8(part)).toUpperCase().replaceAll(/../g, '%$&'),
   );
