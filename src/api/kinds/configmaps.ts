@@ -45,7 +45,7 @@ export function validateDataKey(key: string, field: string): FieldError[] {
   }));
 }
 
-/** kube-apiserver reports the size error of a ConfigMap at the path `[]`. */
+/** Returns the error for oversized data. kube-apiserver reports it for a ConfigMap at the path `[]`. */
 export function tooMuchData(field = '[]'): FieldError {
   return { type: 'TooLong', field, detail: `may not be more than ${dataMaxBytes} bytes` };
 }
