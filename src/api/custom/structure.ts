@@ -87,7 +87,7 @@ export function validateListTypes(schema: JsonMap, value: unknown, path: string)
     }
   } else if (Array.isArray(value)) {
     const listType = schema['x-kubernetes-list-type'];
-    if (listType === 'set') errors.addAll(repeated(value, path));
+    if (listType === 'set') errors.addAll(duplicateErrors(value, path));
     if (listType === 'map') errors.addAll(validateListMap(schema, value, path));
     if (!isMap(schema['items'])) return errors.list;
     for (const [index, item] of value.entries()) {
@@ -109,11 +109,11 @@ function validateListMap(schema: JsonMap, value: readonly unknown[], path: strin
       names.filter((name) => Object.hasOwn(mapOf(item), name)).map((name) => [name, mapOf(item)[name]]),
     ),
   );
-  return repeated(keys, path);
+  return duplicateErrors(keys, path);
 }
 
 /** Reports the second occurrence of each duplicate value. Further occurrences are not reported. */
-function repeated(values: readonly unknown[], path: string): readonly FieldError[] {
+function duplicateErrors(values: readonly unknown[], path: string): readonly FieldError[] {
   const errors = new FieldErrors();
   const counts = new Map<string, number>();
   for (const [index, value] of values.entries()) {
