@@ -46,7 +46,7 @@ class Validation {
         'TypeInvalid',
         this.#fieldPath(name),
         found,
-        `${name} in body must be of type ${wrongType.wanted}: "${found}"`,
+        `${name} in body must be of type ${wrongType.expected}: "${found}"`,
       );
     }
     if (value !== null) this.#combinations(schema, value, name, errors);
@@ -88,14 +88,14 @@ class Validation {
     const anyOf = schema['anyOf'] === undefined ? [] : results('anyOf');
     if (anyOf.length > 0 && anyOf.every((one) => one.errors.length > 0)) {
       this.#addUnscopedError(errors, `${shown} must validate at least one schema (anyOf)`);
-      errors.addAll(furthest(anyOf));
+      errors.addAll(bestAttemptErrors(anyOf));
     }
     const oneOf = schema['oneOf'] === undefined ? [] : results('oneOf');
     const valid = oneOf.filter((one) => one.errors.length === 0).length;
     if (oneOf.length > 0 && valid !== 1) {
       const found = valid === 0 ? 'Found none valid' : `Found ${valid} valid alternatives`;
       this.#addUnscopedError(errors, `${shown} must validate one and only one schema (oneOf). ${found}`);
-      if (valid === 0) errors.addAll(furthest(oneOf));
+      if (valid === 0) errors.addAll(bestAttemptErrors(oneOf));
     }
     const allOf = schema['allOf'] === undefined ? [] : results('allOf');
     for (const one of allOf) errors.addAll(one.errors);
@@ -136,7 +136,7 @@ class Validation {
       'Maximum boundary': maximum,
     };
     for (const [role, number] of Object.entries(numbers)) {
-      const expected = isJsonNumber(number) ? missedRange(Number(number), type, format) : undefined;
+      const expected = isJsonNumber(number) ? rangeViolation(Number(number), type, format) : undefined;
       if (expected !== undefined)
         this.#addUnscopedError(errors, `${role} value must be of type ${expected} in ${name}`);
     }
@@ -232,20 +232,20 @@ interface Attempt {
 }
 
 /** Returns the errors of the first alternative that visited the most values, to explain why all failed. */
-function furthest(attempts: readonly Attempt[]): readonly FieldError[] {
+function bestAttemptErrors(attempts: readonly Attempt[]): readonly FieldError[] {
   return attempts.reduce((best, one) => (one.visits > best.visits ? one : best)).errors;
 }
 
 function typeProblem(
   schema: JsonMap,
   value: unknown,
-): { readonly wanted: string; readonly found: string } | undefined {
+): { readonly expected: string; readonly found: string } | undefined {
   if (value === null && schema['nullable'] === true) return undefined;
   const expected = schema['x-kubernetes-int-or-string'] === true ? 'integer,string' : textOf(schema['type']);
   const found = typeOf(value);
   const fits =
     expected === '' || expected.split(',').includes(found) || (expected === 'number' && found === 'integer');
-  return fits ? undefined : { wanted: expected, found };
+  return fits ? undefined : { expected, found };
 }
 
 /** Returns the JSON Schema type of a value. */
@@ -264,7 +264,7 @@ function isInt64(value: number): boolean {
  * Returns a description of the type and format if `value` is out of range for them. Other formats impose no
  * range.
  */
-function missedRange(value: number, type: unknown, format: unknown): string | undefined {
+function rangeViolation(value: number, type: unknown, format: unknown): string | undefined {
   if (type === 'number')
     return format === 'float' && !Number.isFinite(Math.fround(value))
       ? 'number with format float'

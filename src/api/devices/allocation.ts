@@ -21,7 +21,7 @@ import { checkEach, checkPoolName, checkUnique } from './names.ts';
 
 /** Validates the `status` of a ResourceClaim: its allocation and its consumers. */
 
-const usersMax = 256;
+const consumersMax = 256;
 const resultsMax = 32;
 const configurationsMax = 64;
 const conditionsMax = 8;
@@ -34,7 +34,7 @@ export function checkClaimStatus(claim: JsonMap, old: JsonMap, errors: FieldErro
   const before = mapOf(old['status']);
   const { reservedFor, allocation, devices } = status;
   const field = 'status.reservedFor';
-  checkEach(reservedFor, usersMax, field, errors, (user, path) => {
+  checkEach(reservedFor, consumersMax, field, errors, (user, path) => {
     for (const name of ['resource', 'name', 'uid']) {
       if (textOf(user[name]) === '') errors.required(`${path}.${name}`);
     }
