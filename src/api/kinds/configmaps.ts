@@ -29,7 +29,7 @@ export const configMaps: Resource = define('v1', 'configmaps', {
       }
     }
     for (const key of Object.keys(binaryData)) errors.push(...validateDataKey(key, 'binaryData'));
-    if (dataLength(data, binaryData) > dataMaxBytes) errors.push(tooMuchData());
+    if (dataLength(data, binaryData) > dataMaxBytes) errors.push(dataTooLongError());
     return errors;
   },
   validateUpdate: (object, old) => validateImmutable(object, old, ['data', 'binaryData']),
@@ -46,7 +46,7 @@ export function validateDataKey(key: string, field: string): FieldError[] {
 }
 
 /** Returns the error for oversized data. kube-apiserver reports it for a ConfigMap at the path `[]`. */
-export function tooMuchData(field = '[]'): FieldError {
+export function dataTooLongError(field = '[]'): FieldError {
   return { type: 'TooLong', field, detail: `may not be more than ${dataMaxBytes} bytes` };
 }
 

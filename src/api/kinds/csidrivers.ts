@@ -46,9 +46,9 @@ export const csiDrivers: Resource = define('storage.k8s.io/v1', 'csidrivers', {
       },
     });
   },
-  prepareForCreate: withoutGated,
+  prepareForCreate: withoutGatedFields,
   prepareForUpdate(object, old) {
-    const result = withoutGated(object);
+    const result = withoutGatedFields(object);
     if (equalJson(result['spec'], old['spec'])) return result;
     // A new CSIDriver has no generation. The first change sets it to 1.
     const generation = Number(mapOf(old['metadata'])['generation'] ?? 0) + 1;
@@ -75,7 +75,7 @@ export const csiDrivers: Resource = define('storage.k8s.io/v1', 'csidrivers', {
 });
 
 /** Drops the field whose feature gate is disabled in Kubernetes 1.36. */
-function withoutGated(object: JsonMap): JsonMap {
+function withoutGatedFields(object: JsonMap): JsonMap {
   const { preventPodSchedulingIfMissing, ...spec } = mapOf(object['spec']);
   return preventPodSchedulingIfMissing === undefined ? object : withParts(object, { spec });
 }

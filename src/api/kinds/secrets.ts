@@ -10,7 +10,7 @@ import { pemBlocks } from '../formats/pem.ts';
 import type { Resource } from '../meta/resource.ts';
 import { readJson } from '../schema/json-reader.ts';
 import { ageOf, nameOf } from './cells.ts';
-import { tooMuchData, validateDataKey, validateImmutable } from './configmaps.ts';
+import { dataTooLongError, validateDataKey, validateImmutable } from './configmaps.ts';
 import { define, withParts } from './define.ts';
 
 const dataMaxBytes = 1024 * 1024;
@@ -64,7 +64,7 @@ function secretProblems(object: JsonMap): FieldErrors {
   const errors = new FieldErrors();
   const data = mapOf(object['data']);
   for (const key of Object.keys(data)) errors.addAll(validateDataKey(key, 'data'));
-  if (dataLength({}, data) > dataMaxBytes) errors.addAll([tooMuchData('data')]);
+  if (dataLength({}, data) > dataMaxBytes) errors.addAll([dataTooLongError('data')]);
   const type = textOf(object['type']);
   for (const key of requiredKeys[type] ?? []) {
     const field = `data[${key}]`;
