@@ -192,8 +192,8 @@ export class SchedulerCore {
   nextWakeMillis(): number | undefined {
     if (this.#attempt !== undefined) return undefined;
     let next = this.#queue.nextWakeMillis() ?? Infinity;
-    for (const { permitWait: waits } of this.#placed.values())
-      next = Math.min(next, waits?.untilMillis ?? Infinity);
+    for (const { permitWait } of this.#placed.values())
+      next = Math.min(next, permitWait?.untilMillis ?? Infinity);
     return next === Infinity ? undefined : next;
   }
 
@@ -373,10 +373,10 @@ export class SchedulerCore {
 
   /** Calls the extenders for one pod at a time. Once all have responded, places the pods. */
   #callExtenders(attempt: Attempt, now: number): readonly Action[] {
-    const { needsExtenders: asksExtenders } = this.#options;
-    for (const entry of asksExtenders === undefined ? [] : attempt.entries) {
+    const { needsExtenders } = this.#options;
+    for (const entry of needsExtenders === undefined ? [] : attempt.entries) {
       const { pod } = entry;
-      if (attempt.extenderResults.has(pod.uid) || !asksExtenders!(pod)) continue;
+      if (attempt.extenderResults.has(pod.uid) || !needsExtenders!(pod)) continue;
       const nodes = this.#cycleOf(pod).feasible(pod, this.snapshot());
       // With no feasible node, skip the extenders and let the filters report the reason.
       if (nodes.length === 0) continue;
@@ -409,13 +409,13 @@ export class SchedulerCore {
    * Places the pods in turn, each seeing the earlier reservations. Rolls back unless at least `needed` pods
    * fit.
    */
-  #place({ entries, needed, extenderResults: answers }: Attempt, now: number): readonly Action[] {
+  #place({ entries, needed, extenderResults }: Attempt, now: number): readonly Action[] {
     const placed: ReservedPod[] = [];
     const failed: FailedPod[] = [];
     for (const entry of entries) {
       // The pod may have been deleted while the extenders were being called.
       if (!this.#pending.has(entry.pod.uid)) continue;
-      const results = answers.get(entry.pod.uid);
+      const results = extenderResults.get(entry.pod.uid);
       const decision = this.#decideOn(entry, results, now);
       const outcome =
         decision.type === 'scheduled' ? this.#reserve(entry, decision) : toFailed(entry, decision);
@@ -504,7 +504,7 @@ export class SchedulerCore {
    * one.
    */
   #permit(placed: ReservedPod, now: number): readonly Action[] {
-    const held = [...this.#placed.values()].filter(({ permitWait: waits }) => waits !== undefined);
+    const held = [...this.#placed.values()].filter(({ permitWait }) => permitWait !== undefined);
     const actions = [...this.#permitOne(placed, held, now)];
     for (const each of held) {
       const others = [...held.filter((other) => other !== each), placed];
@@ -515,7 +515,7 @@ export class SchedulerCore {
   }
 
   #permitOne(placed: ReservedPod, others: readonly ReservedPod[], now: number): readonly Action[] {
-    const { entry, node, devices, permitWait: waits } = placed;
+    const { entry, node, devices, permitWait } = placed;
     this.#reservedUids.push(entry.pod.uid);
     const waiting = others.map((other) => other.entry.pod);
     for (const plugin of this.#pluginsOf(entry.pod)) {
@@ -526,8 +526,8 @@ export class SchedulerCore {
         this.#onPodRemovedFromNode(entry.pod, node, now);
         return this.#reject(rejectedBy(entry, plugin, permission), now);
       }
-      const untilMillis = waits?.untilMillis ?? now + permission.waitMillis;
-      if (waits === undefined) this.#queue.markInFlight(entry);
+      const untilMillis = permitWait?.untilMillis ?? now + permission.waitMillis;
+      if (permitWait === undefined) this.#queue.markInFlight(entry);
       this.#placed.set(entry.pod.uid, {
         ...placed,
         permitWait: { plugin: plugin.name, untilMillis },
@@ -542,11 +542,11 @@ export class SchedulerCore {
     const actions: Action[] = [];
     for (const placed of this.#placed.values()) {
       if (placed.permitWait === undefined || placed.permitWait.untilMillis > now) continue;
-      const { entry, node, permitWait: waits } = placed;
+      const { entry, node, permitWait } = placed;
       this.#unreserve(placed);
       this.#onPodRemovedFromNode(entry.pod, node, now);
-      const message = `timed out waiting for permit plugin ${waits.plugin}`;
-      actions.push(...this.#reject({ entry, message, rejectors: new Set([waits.plugin]) }, now));
+      const message = `timed out waiting for permit plugin ${permitWait.plugin}`;
+      actions.push(...this.#reject({ entry, message, rejectors: new Set([permitWait.plugin]) }, now));
     }
     return actions;
   }

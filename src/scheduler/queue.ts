@@ -192,8 +192,8 @@ export class SchedulingQueue {
       events.push(event);
       if (events.length > inFlightEventsMax) this.#inFlightEvents.set(uid, undefined);
     }
-    for (const [shape, { rejectors, requeuesOnAnyEvent: mayAlwaysBeHelped, pods }] of this.#unschedulable) {
-      if (!mayAlwaysBeHelped && !this.#rules.helps(event, shape, rejectors)) continue;
+    for (const [shape, { rejectors, requeuesOnAnyEvent, pods }] of this.#unschedulable) {
+      if (!requeuesOnAnyEvent && !this.#rules.helps(event, shape, rejectors)) continue;
       for (const [uid, waiting] of pods) {
         if (uid === sourceUid) continue;
         this.#forgetUnschedulable(uid);

@@ -50,7 +50,7 @@ async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSign
   const configuration = readSchedulerConfiguration(flags, explicit);
   for (const warning of [...warnings, ...configuration.warnings]) logger.warn(warning);
   const { profiles, backoff, extenders, kubeconfig, leaderElection } = configuration;
-  const { isEnabled: isWanted, timing, namespace, name } = leaderElection;
+  const { isEnabled, timing, namespace, name } = leaderElection;
   const { platform, client } = connect({
     flag: 'kubeconfig',
     kubeconfig,
@@ -72,7 +72,7 @@ async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSign
       profiles,
       backoff,
       leaderElection: timing,
-      lease: isWanted ? { namespace, name } : 'none',
+      lease: isEnabled ? { namespace, name } : 'none',
       metrics,
       ...(extenders.length > 0 && { extenders }),
       ...(onDecision !== undefined && { onDecision }),

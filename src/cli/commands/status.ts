@@ -27,8 +27,8 @@ export function addStatusCommand(program: Command): void {
     .option('--json', 'print JSON')
     .action(async (options: StatusOptions) => {
       const { dataDir = '.drydock' } = options;
-      const { platform, locations: places } = await findServers(options);
-      const servers = await queryServers(platform, places);
+      const { platform, locations } = await findServers(options);
+      const servers = await queryServers(platform, locations);
       if (servers.every(({ role }) => role === 'silent'))
         throw new UserError(noResponseMessage(dataDir, servers));
       if (options.leaderPid === true) {
@@ -40,7 +40,7 @@ export function addStatusCommand(program: Command): void {
         process.stdout.write(`${leader.pid}\n`);
         return;
       }
-      const work = await queryWorkloads(platform, places);
+      const work = await queryWorkloads(platform, locations);
       const status: ClusterStatus = { servers, ...(work !== undefined && { work }) };
       process.stdout.write(
         `${options.json === true ? JSON.stringify(status, null, 2) : statusText(status)}\n`,

@@ -41,11 +41,13 @@ export const certificateApproving: Controller = reconcilingController(
       const request = requests.get(key);
       if (request === undefined || decisionOf(request) !== undefined) return;
       const options = approvalOptions(request);
-      for (const { right, what } of options) {
-        if (!(await mayCreate(client, request, right))) continue;
+      for (const { subresource, description } of options) {
+        if (!(await mayCreate(client, request, subresource))) continue;
         const nameInUse =
-          protectsNodeNames && right === 'nodeclient' ? await findNodeNameInUse(client, request) : undefined;
-        if (nameInUse === undefined) return approve(client, request, what);
+          protectsNodeNames && subresource === 'nodeclient'
+            ? await findNodeNameInUse(client, request)
+            : undefined;
+        if (nameInUse === undefined) return approve(client, request, description);
         return decide(client, request, {
           type: 'Denied',
           reason: 'NodeNameTaken',
@@ -64,20 +66,20 @@ export const certificateApproving: Controller = reconcilingController(
  */
 function approvalOptions({
   spec,
-}: CertificateSigningRequest): readonly { readonly right: string; readonly what: string }[] {
+}: CertificateSigningRequest): readonly { readonly subresource: string; readonly description: string }[] {
   const { signerName, username, groups = [] } = spec;
   const requested = readRequest(requestBytes(spec.request) ?? emptyBytes);
   if (requested === undefined) return [];
   const usages = new Set(spec.usages);
   if (signerName === kubeletClientSigner && kubeletClientRule(requested, usages) === undefined) {
-    const anyNode = { right: 'nodeclient', what: 'kubelet client' };
+    const anyNode = { subresource: 'nodeclient', description: 'kubelet client' };
     return username === requested.commonName
-      ? [{ right: 'selfnodeclient', what: 'self kubelet client' }, anyNode]
+      ? [{ subresource: 'selfnodeclient', description: 'self kubelet client' }, anyNode]
       : [anyNode];
   }
   const isProxy = signerName === clientSigner && proxyClientRule(requested, usages) === undefined;
   return isProxy && groups.includes('system:nodes')
-    ? [{ right: 'nodeproxyclient', what: 'kube-proxy client' }]
+    ? [{ subresource: 'nodeproxyclient', description: 'kube-proxy client' }]
     : [];
 }
 
@@ -127,12 +129,12 @@ async function mayCreate(
 export async function approve(
   client: ApiClient,
   request: CertificateSigningRequest,
-  what: string,
+  description: string,
 ): Promise<void> {
   await decide(client, request, {
     type: 'Approved',
     reason: 'AutoApproved',
-    message: `Auto approving ${what} certificate after SubjectAccessReview.`,
+    message: `Auto approving ${description} certificate after SubjectAccessReview.`,
   });
 }
 

@@ -60,7 +60,7 @@ export const certificateSigning: Controller = reconcilingController(
         }
       }
       if (rejection !== undefined)
-        logger.info('rejected certificate signing request', { request: key, why: rejection });
+        logger.info('rejected certificate signing request', { request: key, reason: rejection });
       await writeStatus(client.resource(certificateSigningRequests), request, (current) =>
         current.status?.certificate === undefined && !hasFailed(current)
           ? withOutcome(current, signed, rejection)

@@ -14,7 +14,7 @@ export interface PodCollectionState {
   /** Names of nodes that have bound pods and have been missing for the whole quarantine period. */
   readonly missingNodes: ReadonlySet<string>;
   /** Uids of pods that have been terminating on an unreachable node for long enough to be force-deleted. */
-  readonly givenUp: ReadonlySet<string>;
+  readonly forceDeletable: ReadonlySet<string>;
 }
 
 export type CollectionReason =
@@ -38,7 +38,7 @@ export function podsToCollect(state: PodCollectionState): readonly { pod: Pod; r
       collected.push({ pod, reason: 'NeverScheduled' });
     else if (isPodTerminating(pod) && isOutOfService(state.nodes.get(nodeName ?? '')))
       collected.push({ pod, reason: 'NodeOutOfService' });
-    else if (state.givenUp.has(pod.metadata.uid)) collected.push({ pod, reason: 'NodeUnreachable' });
+    else if (state.forceDeletable.has(pod.metadata.uid)) collected.push({ pod, reason: 'NodeUnreachable' });
     else if (isPodTerminal(pod) && !isPodTerminating(pod)) terminated.push(pod);
   }
   const oldestFirst = terminated.toSorted(

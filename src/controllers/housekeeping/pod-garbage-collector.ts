@@ -62,15 +62,18 @@ class PodCollector {
       if (await this.#isGone(name)) missingNodes.add(name);
     }
     const forceDeleteMillis = timing.forceDeleteUnreachableAfterMillis ?? Infinity;
-    const givenUp = new Set(olderThan(this.#strandedSince, nowMillis - forceDeleteMillis));
-    await forEachParallel(podsToCollect({ pods, nodes, missingNodes, givenUp }), async ({ pod, reason }) => {
-      const { name, namespace = '' } = pod.metadata;
-      logger.info('force-deleting pod', { pod: name, namespace, reason });
-      await disruptPod(this.#context, pod, {
-        isForced: true,
-        ...(reason === 'NodeGone' && { cause: nodeGone }),
-      });
-    });
+    const forceDeletable = new Set(olderThan(this.#strandedSince, nowMillis - forceDeleteMillis));
+    await forEachParallel(
+      podsToCollect({ pods, nodes, missingNodes, forceDeletable }),
+      async ({ pod, reason }) => {
+        const { name, namespace = '' } = pod.metadata;
+        logger.info('force-deleting pod', { pod: name, namespace, reason });
+        await disruptPod(this.#context, pod, {
+          isForced: true,
+          ...(reason === 'NodeGone' && { cause: nodeGone }),
+        });
+      },
+    );
   }
 
   /** Confirms with the server that a node is gone, because the node cache may lag the pod cache. */

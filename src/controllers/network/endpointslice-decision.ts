@@ -52,7 +52,7 @@ export function reconcileSlices(
     namespace,
     labels: labelsOf(service),
     owner: controllerReference(service),
-    kept: families,
+    placeholderTypes: families,
     keyOf: ({ targetRef }: Endpoint): string => targetRef?.uid ?? '',
   };
   return sliceChanges(template, [...groups.values()], slices);

@@ -88,7 +88,7 @@ export function mirror(endpoints: Endpoints, slices: readonly EndpointSlice[]): 
     namespace,
     labels: { ...labels, [serviceNameLabel]: name, [managedByLabel]: managedBy },
     owner: controllerReference(endpoints),
-    kept: [],
+    placeholderTypes: [],
     keyOf: ({ addresses }: Endpoint): string => addresses[0] ?? '',
   };
   return sliceChanges(template, [...groups.values()], slices);

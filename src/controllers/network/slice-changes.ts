@@ -30,7 +30,7 @@ export interface SliceTemplate {
   readonly labels: Readonly<Record<string, string>>;
   readonly owner: OwnerReference;
   /** Address types that always have a slice, even an empty placeholder. */
-  readonly kept: readonly AddressType[];
+  readonly placeholderTypes: readonly AddressType[];
   keyOf(endpoint: Endpoint): string;
 }
 
@@ -81,7 +81,7 @@ export function sliceChanges(
   }
   const update: EndpointSlice[] = [];
   const remove: EndpointSlice[] = [];
-  const missing = new Set(template.kept);
+  const missing = new Set(template.placeholderTypes);
   for (const { addressType } of create) missing.delete(addressType);
   for (const { slice, endpoints } of drafts) if (endpoints.length > 0) missing.delete(slice.addressType);
   for (const { slice, endpoints } of drafts) {

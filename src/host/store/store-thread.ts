@@ -54,7 +54,7 @@ async function main(): Promise<void> {
     process.exit(0);
   };
   must(parentPort).on('message', (command: StoreThreadCommand) => {
-    void (command.type === 'ask' ? handleRequest(administration, command) : stop());
+    void (command.type === 'request' ? handleRequest(administration, command) : stop());
   });
   report({ type: 'started' });
   if (data.clientSocket === undefined) return;
@@ -74,17 +74,17 @@ async function handleRequest(
 ): Promise<void> {
   const call = administration[method] as (...rest: readonly unknown[]) => Promise<unknown>;
   try {
-    report({ type: 'answer', id, value: await call(...args) });
+    report({ type: 'response', id, value: await call(...args) });
   } catch (error) {
     if (!(error instanceof EtcdError) && !isEnvironmentError(error)) throw error;
     const code = error instanceof EtcdError ? error.code : 'internal';
-    report({ type: 'answer', id, error: { code, message: error.message } });
+    report({ type: 'response', id, error: { code, message: error.message } });
   }
 }
 
 main().catch((error: unknown) => {
   // Rethrow bugs, so that the thread exits and the parent prints the stack.
   if (!(error instanceof UserError) && !isEnvironmentError(error)) throw error;
-  report({ type: 'refused', message: error.message });
+  report({ type: 'start-failed', message: error.message });
   process.exit(1);
 });

@@ -23,7 +23,7 @@ export interface StoreThreadData {
 
 /** A request to call a StoreAdministration method. */
 export interface StoreRequest {
-  readonly type: 'ask';
+  readonly type: 'request';
   readonly id: number;
   readonly method: keyof StoreAdministration;
   readonly args: readonly unknown[];
@@ -36,10 +36,10 @@ export type StoreThreadCommand = { readonly type: 'stop' } | StoreRequest;
 export type StoreThreadReport =
   | { readonly type: 'loaded' }
   | { readonly type: 'started' }
-  | { readonly type: 'refused'; readonly message: string }
+  | { readonly type: 'start-failed'; readonly message: string }
   | { readonly type: 'failed'; readonly message: string }
   | {
-      readonly type: 'answer';
+      readonly type: 'response';
       readonly id: number;
       readonly value?: unknown;
       readonly error?: { readonly code: GrpcCode; readonly message: string };
@@ -68,8 +68,8 @@ export async function startStoreWorker(data: Omit<StoreThreadData, 'port'>): Pro
   await new Promise<void>((resolve, reject) => {
     worker.on('message', (report: StoreThreadReport) => {
       if (report.type === 'started') resolve();
-      else if (report.type === 'refused') reject(new UserError(report.message));
-      else if (report.type === 'answer') {
+      else if (report.type === 'start-failed') reject(new UserError(report.message));
+      else if (report.type === 'response') {
         const { id, value, error } = report;
         if (error === undefined) pending.get(id)?.resolve(value);
         else pending.get(id)?.reject(new EtcdError(error.code, error.message));
@@ -88,7 +88,7 @@ export async function startStoreWorker(data: Omit<StoreThreadData, 'port'>): Pro
       const response = deferred<unknown>();
       const id = nextId++;
       pending.set(id, response);
-      worker.postMessage({ type: 'ask', id, method, args } satisfies StoreThreadCommand);
+      worker.postMessage({ type: 'request', id, method, args } satisfies StoreThreadCommand);
       return response.promise;
     };
   return {

@@ -41,7 +41,7 @@ export interface Scheduled {
   readonly node: string;
   /** Indexes of the node's devices that are assigned to the pod. */
   readonly devices: readonly number[];
-  /** Present only if `explains` was set. */
+  /** Present only if `explain` was set. */
   readonly explanation?: Explanation;
 }
 
@@ -61,7 +61,7 @@ export interface Explanation {
 export interface Rejected {
   readonly node: NodeView;
   /** The rejection by the first failing plugin. */
-  readonly refusal: PluginRejection;
+  readonly pluginRejection: PluginRejection;
 }
 
 export interface ScorePart {
@@ -168,17 +168,18 @@ export class SchedulingCycle implements QueueRules {
   decide(
     pod: PodView,
     snapshot: NodeSnapshot,
-    {
-      extraPlugins: also = [],
-      explain: explains = false,
-      skipFailingNodes: skipsFailingNodes = false,
-    }: DecideOptions = {},
+    { extraPlugins = [], explain = false, skipFailingNodes = false }: DecideOptions = {},
   ): Decision {
-    const evaluator = skipsFailingNodes
+    const evaluator = skipFailingNodes
       ? new TolerantEvaluator(pod.shape, this.#filters, this.#scorers)
       : this.#evaluatorFor(pod.shape);
-    const filters = this.#cycleFilters(pod, snapshot, also);
-    if (this.#hasLocalScores && !explains && also.length === 0 && this.#isNodeLocal(filters, snapshot)) {
+    const filters = this.#cycleFilters(pod, snapshot, extraPlugins);
+    if (
+      this.#hasLocalScores &&
+      !explain &&
+      extraPlugins.length === 0 &&
+      this.#isNodeLocal(filters, snapshot)
+    ) {
       const best = evaluator.best(snapshot.nodes);
       if (best.length > 0) return this.#scheduled(pod, best);
     }
@@ -188,8 +189,8 @@ export class SchedulingCycle implements QueueRules {
       const everywhere = filters.find(({ filter }) => filter.everywhere !== undefined)?.filter.everywhere;
       return new LazyUnschedulable(snapshot.nodes.length, filtered, everywhere);
     }
-    const parts: ScorePart[] | undefined = explains ? [] : undefined;
-    const totals = this.#score(pod, feasible, snapshot, evaluator, also, parts);
+    const parts: ScorePart[] | undefined = explain ? [] : undefined;
+    const totals = this.#score(pod, feasible, snapshot, evaluator, extraPlugins, parts);
     const best = highestScoring(feasible, (_, i) => totals[i]!);
     const decision = this.#scheduled(pod, best);
     if (parts === undefined) return decision;
@@ -299,14 +300,18 @@ export class SchedulingCycle implements QueueRules {
     return caching;
   }
 
-  #cycleFilters(pod: PodView, snapshot: NodeSnapshot, also: Profile['plugins']): readonly CycleFilter[] {
+  #cycleFilters(
+    pod: PodView,
+    snapshot: NodeSnapshot,
+    extraPlugins: Profile['plugins'],
+  ): readonly CycleFilter[] {
     const filters: CycleFilter[] = [];
     const runPreFilter = (plugin: ClusterFilter): void => {
       const filter = plugin.preFilter(pod, snapshot);
       if (filter !== undefined) filters.push({ plugin: plugin.name, filter });
     };
     for (const plugin of this.#clusterFilters) runPreFilter(plugin);
-    for (const { plugin } of withPoint(also, 'preFilter')) runPreFilter(plugin);
+    for (const { plugin } of withPoint(extraPlugins, 'preFilter')) runPreFilter(plugin);
     return filters;
   }
 
@@ -345,12 +350,12 @@ export class SchedulingCycle implements QueueRules {
     for (; evaluated < nodes.length && feasible.length < numNodesToFind; evaluated++) {
       const at = start + evaluated;
       const node = nodes[at < nodes.length ? at : at - nodes.length]!;
-      const refusal = rejectionOf(node);
-      if (refusal === undefined) {
+      const pluginRejection = rejectionOf(node);
+      if (pluginRejection === undefined) {
         feasible.push(node);
       } else {
         infeasible.push(node);
-        rejections.push(refusal);
+        rejections.push(pluginRejection);
       }
     }
     this.#nextNode = start + evaluated;
@@ -377,9 +382,9 @@ export class SchedulingCycle implements QueueRules {
     if (nominees.length === 0) return undefined;
     const trial = new NodeTrial(node, pod.shape, this.#filters, filters);
     for (const nominee of nominees) trial.putBack(nominee);
-    const refusal = trial.refusal();
+    const pluginRejection = trial.refusal();
     trial.undo();
-    return refusal;
+    return pluginRejection;
   }
 
   /** Returns the weighted sum for each node. If `parts` is given, appends each plugin's scores to it. */
@@ -388,7 +393,7 @@ export class SchedulingCycle implements QueueRules {
     nodes: readonly NodeView[],
     snapshot: NodeSnapshot,
     evaluator: NodeEvaluator,
-    also: Profile['plugins'],
+    extraPlugins: Profile['plugins'],
     parts: ScorePart[] | undefined,
   ): readonly number[] {
     // Without an explanation, start from the cached sum of the scorers that need no normalization.
@@ -404,7 +409,7 @@ export class SchedulingCycle implements QueueRules {
       plugin.normalize?.(scores);
       count(plugin, weight);
     }
-    for (const { plugin, weight } of [...this.#clusterScorers, ...withPoint(also, 'preScore')]) {
+    for (const { plugin, weight } of [...this.#clusterScorers, ...withPoint(extraPlugins, 'preScore')]) {
       const scorer = plugin.preScore(pod, nodes, snapshot);
       if (scorer === undefined) continue;
       for (let i = 0; i < nodes.length; i++) scores[i] = scorer.score(nodes[i]!);
@@ -431,9 +436,9 @@ interface Filtered extends FilterResult {
 
 const noRejectedNodes = new RejectedNodeSet([], []);
 
-function rejectedOf({ rejected: refused, excluded: left = noRejectedNodes }: Filtered): readonly Rejected[] {
-  const { nodes, rejections } = refused.with(left);
-  return nodes.map((node, i) => ({ node, refusal: rejections[i]! }));
+function rejectedOf({ rejected, excluded = noRejectedNodes }: Filtered): readonly Rejected[] {
+  const { nodes, rejections } = rejected.with(excluded);
+  return nodes.map((node, i) => ({ node, pluginRejection: rejections[i]! }));
 }
 
 /** Returns the plugins that implement an extension point. */
@@ -471,15 +476,15 @@ function candidatesOf(filters: readonly CycleFilter[], snapshot: NodeSnapshot): 
     // Computed lazily, because most pods fit one of the few selected nodes.
     get excluded() {
       const plugins = restricting.map(({ plugin }) => plugin);
-      const refusal = {
+      const pluginRejection = {
         plugin: must(plugins[0]),
         rejection: unresolvable(`node(s) didn't satisfy plugin(s) [${plugins.join(' ')}]`),
       };
       const named = new Set(nodes);
-      const left = snapshot.nodes.filter((node) => !named.has(node));
+      const excluded = snapshot.nodes.filter((node) => !named.has(node));
       return new RejectedNodeSet(
-        left,
-        left.map(() => refusal),
+        excluded,
+        excluded.map(() => pluginRejection),
       );
     },
   };
@@ -503,8 +508,8 @@ class LazyUnschedulable implements Unschedulable {
   }
 
   get #rejectedNodes(): RejectedNodeSet {
-    const { rejected: refused, excluded: left = noRejectedNodes } = this.#filtered;
-    return (this.#all ??= refused.with(left));
+    const { rejected, excluded = noRejectedNodes } = this.#filtered;
+    return (this.#all ??= rejected.with(excluded));
   }
 
   get rejected(): readonly Rejected[] {

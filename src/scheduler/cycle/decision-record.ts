@@ -103,12 +103,12 @@ function groupRejections(rejected: readonly Rejected[], namedMax: number): reado
     string,
     { plugin: string; reasons: readonly string[]; nodes: string[]; count: number }
   >();
-  for (const { node, refusal } of rejected) {
-    const { reasons } = refusal.rejection;
-    const key = `${refusal.plugin}\n${reasons.join('\n')}`;
+  for (const { node, pluginRejection } of rejected) {
+    const { reasons } = pluginRejection.rejection;
+    const key = `${pluginRejection.plugin}\n${reasons.join('\n')}`;
     let group = groups.get(key);
     if (group === undefined)
-      groups.set(key, (group = { plugin: refusal.plugin, reasons, nodes: [], count: 0 }));
+      groups.set(key, (group = { plugin: pluginRejection.plugin, reasons, nodes: [], count: 0 }));
     group.count++;
     if (group.nodes.length < namedMax) group.nodes.push(node.name);
   }

@@ -16,7 +16,7 @@ export interface PluginRejection {
 }
 
 /**
- * A set of rejected nodes. `refusals[i]` is the first rejection of `nodes[i]`. Parallel arrays minimize
+ * A set of rejected nodes. `rejections[i]` is the first rejection of `nodes[i]`. Parallel arrays minimize
  * allocation for thousands of nodes, and the counts are memoized.
  */
 export class RejectedNodeSet {

@@ -27,7 +27,7 @@ interface Candidate {
   /** The victims, most important first. */
   readonly victims: readonly PodView[];
   /** The cost of preempting here. Costs are compared lexicographically, and the lowest wins. */
-  readonly harm: readonly number[];
+  readonly cost: readonly number[];
 }
 
 /**
@@ -142,7 +142,7 @@ function selectVictims(
     const violations = violating.filter((each) => !reprieve(each)).length;
     for (const each of others) reprieve(each);
     victims.sort(moreImportantFirst);
-    return { node: node.name, victims, harm: costOf(victims, violations) };
+    return { node: node.name, victims, cost: costOf(victims, violations) };
   });
 }
 
@@ -201,7 +201,7 @@ function coversPod({ budget, namespace }: Budget, { name, shape }: PodView): boo
 function cheapestCandidate(candidates: readonly Candidate[]): Nomination | undefined {
   let best: Candidate | undefined;
   for (const candidate of candidates)
-    if (best === undefined || isLess(candidate.harm, best.harm)) best = candidate;
+    if (best === undefined || isLess(candidate.cost, best.cost)) best = candidate;
   return best;
 }
 

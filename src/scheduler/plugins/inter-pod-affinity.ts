@@ -124,14 +124,10 @@ class AffinityCounts implements PodIndex {
   }
 
   podMoved({ shape }: PodView, node: NodeView, by: 1 | -1): void {
-    const {
-      affinity: wanted,
-      antiAffinity: unwanted,
-      existingAntiAffinity: rejecting,
-    } = this.#relationTo(shape);
-    for (const key of wanted) this.affinity.add(key, node, by);
-    for (const key of unwanted) this.antiAffinity.add(key, node, by);
-    for (const key of rejecting) this.existingAntiAffinity.add(key, node, by);
+    const { affinity, antiAffinity, existingAntiAffinity } = this.#relationTo(shape);
+    for (const key of affinity) this.affinity.add(key, node, by);
+    for (const key of antiAffinity) this.antiAffinity.add(key, node, by);
+    for (const key of existingAntiAffinity) this.existingAntiAffinity.add(key, node, by);
   }
 
   hasNoExistingAntiAffinity(): boolean {
@@ -154,9 +150,9 @@ class AffinityCounts implements PodIndex {
       const own = affinityTermsOf(this.shape);
       const keysOf = (terms: readonly AffinityTerm[], of: PodShape): string[] =>
         terms.filter((term) => matchesTerm(term, of, objects)).map(({ topologyKey }) => topologyKey);
-      const wanted = keysOf(own.affinity, other);
+      const affinityKeys = keysOf(own.affinity, other);
       relation = {
-        affinity: wanted.length === own.affinity.length ? wanted : [],
+        affinity: affinityKeys.length === own.affinity.length ? affinityKeys : [],
         antiAffinity: keysOf(own.antiAffinity, other),
         existingAntiAffinity: keysOf(affinityTermsOf(other).antiAffinity, this.shape),
       };
@@ -175,12 +171,12 @@ class AffinityFilter implements NodeFilter {
   }
 
   filter(node: NodeView): ReturnType<Required<NodeFilter>['filter']> {
-    const { shape, antiAffinity: unwanted, existingAntiAffinity: rejecting } = this.#counts;
+    const { shape, antiAffinity: antiAffinityCounts, existingAntiAffinity } = this.#counts;
     const { affinity, antiAffinity } = affinityTermsOf(shape);
     if (affinity.length > 0 && !this.#satisfiesAffinity(affinity, node)) return affinityMismatch;
     for (const { topologyKey } of antiAffinity)
-      if (unwanted.at(topologyKey, node) > 0) return antiAffinityMismatch;
-    return rejecting.total(node) > 0 ? existingAntiAffinityMismatch : undefined;
+      if (antiAffinityCounts.at(topologyKey, node) > 0) return antiAffinityMismatch;
+    return existingAntiAffinity.total(node) > 0 ? existingAntiAffinityMismatch : undefined;
   }
 
   podMoved(pod: PodView, node: NodeView, by: 1 | -1): void {
@@ -190,14 +186,14 @@ class AffinityFilter implements NodeFilter {
   }
 
   #satisfiesAffinity(affinity: readonly AffinityTerm[], node: NodeView): boolean {
-    const { affinity: wanted } = this.#counts;
+    const { affinity: affinityCounts } = this.#counts;
     let podsExist = true;
     for (const { topologyKey } of affinity) {
       if (!Object.hasOwn(node.labels, topologyKey)) return false;
-      if (wanted.at(topologyKey, node) <= 0) podsExist = false;
+      if (affinityCounts.at(topologyKey, node) <= 0) podsExist = false;
     }
     // Allow the first of a group of pods with affinity to each other, which has nothing to match yet.
-    return podsExist || (this.#counts.matchesItself() && wanted.isZero());
+    return podsExist || (this.#counts.matchesItself() && affinityCounts.isZero());
   }
 }
 

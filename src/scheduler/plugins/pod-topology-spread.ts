@@ -105,7 +105,7 @@ class SpreadFilter implements NodeFilter {
 }
 
 function limitsOf({ spreads }: SpreadCounts, shape: PodShape): readonly number[] {
-  return spreads.map(({ constraint: { maxSkew, minDomains = 1 }, matches: isAbout, eligible, counts }) => {
+  return spreads.map(({ constraint: { maxSkew, minDomains = 1 }, matches, eligible, counts }) => {
     let minCount = Infinity;
     let domains = 0;
     for (let domain = 0; domain < counts.length; domain++) {
@@ -115,7 +115,7 @@ function limitsOf({ spreads }: SpreadCounts, shape: PodShape): readonly number[]
     }
     // With fewer than `minDomains` domains, the missing ones count as empty.
     if (domains < minDomains) minCount = 0;
-    return minCount + maxSkew - (isAbout(shape) ? 1 : 0);
+    return minCount + maxSkew - (matches(shape) ? 1 : 0);
   });
 }
 

@@ -14,7 +14,7 @@ const silent = node('n1', 'Unknown', {
 const nothing = {
   nodes: new Map([['n1', node('n1')]]),
   missingNodes: new Set<string>(),
-  givenUp: new Set<string>(),
+  forceDeletable: new Set<string>(),
 };
 
 describe('podsToCollect', () => {
@@ -36,8 +36,8 @@ describe('podsToCollect', () => {
     expect(isTerminatingOnUnreachableNode(pod('a', { node: 'n1' }), nodes)).toBe(false);
     expect(isTerminatingOnUnreachableNode(pods[0]!, nothing.nodes)).toBe(false);
     expect(podsToCollect({ ...nothing, nodes, pods })).toEqual([]);
-    const givenUp = new Set([pods[0]!.metadata.uid]);
-    expect(podsToCollect({ ...nothing, nodes, pods, givenUp })).toEqual([
+    const forceDeletable = new Set([pods[0]!.metadata.uid]);
+    expect(podsToCollect({ ...nothing, nodes, pods, forceDeletable })).toEqual([
       { pod: pods[0], reason: 'NodeUnreachable' },
     ]);
   });
