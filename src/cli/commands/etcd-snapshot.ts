@@ -38,10 +38,7 @@ export function addEtcdSnapshotCommand(etcd: Command): void {
       'peer URLs of this member, advertised to the rest of the cluster',
       'http://localhost:2380',
     )
-    .option(
-      '--skip-hash-check',
-      'do not verify the integrity hash; required for a file copied from a data directory',
-    )
+    .option('--skip-hash-check', 'do not verify the SHA-256 hash at the end of the snapshot file')
     .addHelpText(
       'after',
       `
