@@ -215,7 +215,7 @@ export function fieldSetFromV1(fields: unknown, depth = 0): FieldSet | undefined
 }
 
 /**
- * For larger sets, `holdsAny` iterates over the FieldsV1 instead, because thousands of managers may be
+ * For larger sets, `containsAny` iterates over the FieldsV1 instead, because thousands of managers may be
  * checked against one large set.
  */
 const lookedUpStepsMax = 32;
