@@ -28,7 +28,7 @@ export interface Writer {
   readonly apiVersion: string;
   /** '' for the main resource. */
   readonly subresource: string;
-  /** RFC 3339, whole seconds. */
+  /** The time of the write, in RFC 3339 with whole seconds. */
   readonly time: string;
   /** The fields that the strategy resets on this write. The writer does not gain ownership of them. */
   readonly resetFields: FieldSet;
