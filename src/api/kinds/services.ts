@@ -151,7 +151,7 @@ function prepareServiceForUpdate(service: JsonMap, old: JsonMap): JsonMap {
   }
   if (usesNodePorts(before)) {
     if (!usesNodePorts(spec)) dropNodePorts(spec, before);
-    else if (getsNodePorts(spec) && getsNodePorts(before)) keepNodePorts(spec, before);
+    else if (allocatesNodePorts(spec) && allocatesNodePorts(before)) keepNodePorts(spec, before);
   }
   if (needsHealthCheck(before)) {
     if (needsHealthCheck(spec)) spec['healthCheckNodePort'] ??= before['healthCheckNodePort'];
@@ -182,7 +182,7 @@ function portsOf(spec: JsonMap): readonly JsonMap[] {
 }
 
 /** For a type that supports node ports, reports whether they are allocated automatically. */
-function getsNodePorts(spec: JsonMap): boolean {
+function allocatesNodePorts(spec: JsonMap): boolean {
   return spec['type'] === 'NodePort' || spec['allocateLoadBalancerNodePorts'] !== false;
 }
 

@@ -208,8 +208,8 @@ export function fieldSetFromV1(fields: unknown, depth = 0): FieldSet | undefined
     if (!isMap(below) || !/^[fkvi]:/s.test(step)) return undefined;
     const child = fieldSetFromV1(below, depth + 1);
     if (child === undefined) return undefined;
-    if (child.isEmpty || Object.hasOwn(below, '.')) set.add(normalStep(step));
-    if (!child.isEmpty) set.addBelow(normalStep(step), child);
+    if (child.isEmpty || Object.hasOwn(below, '.')) set.add(normalizeStep(step));
+    if (!child.isEmpty) set.addBelow(normalizeStep(step), child);
   }
   return set;
 }
@@ -218,32 +218,32 @@ export function fieldSetFromV1(fields: unknown, depth = 0): FieldSet | undefined
  * For larger sets, `containsAny` iterates over the FieldsV1 instead, because thousands of managers may be
  * checked against one large set.
  */
-const lookedUpStepsMax = 32;
+const directLookupStepsMax = 32;
 
 /** Reports whether FieldsV1 contains any path of `set`. If not, the caller can skip parsing it. */
-export function holdsAny(fields: JsonMap, set: FieldSet): boolean {
-  if (set.members.size + set.children.size > lookedUpStepsMax) {
+export function containsAny(fields: JsonMap, set: FieldSet): boolean {
+  if (set.members.size + set.children.size > directLookupStepsMax) {
     return Object.entries(fields as Record<string, JsonMap>).some(([step, below]) => {
       const child = set.children.get(step);
-      return (set.members.has(step) && isMember(below)) || (child !== undefined && holdsAny(below, child));
+      return (set.members.has(step) && isMember(below)) || (child !== undefined && containsAny(below, child));
     });
   }
   for (const step of set.members) {
     if (Object.hasOwn(fields, step) && isMember(fields[step] as JsonMap)) return true;
   }
   for (const [step, child] of set.children) {
-    if (Object.hasOwn(fields, step) && holdsAny(fields[step] as JsonMap, child)) return true;
+    if (Object.hasOwn(fields, step) && containsAny(fields[step] as JsonMap, child)) return true;
   }
   return false;
 }
 
 /** Reports whether FieldsV1 contains every path of `set`. */
-export function holdsAll(fields: JsonMap, set: FieldSet): boolean {
+export function containsAll(fields: JsonMap, set: FieldSet): boolean {
   for (const step of set.members) {
     if (!Object.hasOwn(fields, step) || !isMember(fields[step] as JsonMap)) return false;
   }
   for (const [step, child] of set.children) {
-    if (!Object.hasOwn(fields, step) || !holdsAll(fields[step] as JsonMap, child)) return false;
+    if (!Object.hasOwn(fields, step) || !containsAll(fields[step] as JsonMap, child)) return false;
   }
   return true;
 }
@@ -281,7 +281,7 @@ export function keyStep(keys: readonly (readonly [name: string, value: unknown])
 }
 
 /** Normalizes a key step, whose JSON can have any key order and whitespace. */
-function normalStep(step: string): string {
+function normalizeStep(step: string): string {
   if (!step.startsWith('k:')) return step;
   const keys = readJson(step.slice(2));
   return keys.ok && isMap(keys.value.value) ? keyStep(Object.entries(keys.value.value)) : step;

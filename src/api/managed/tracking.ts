@@ -15,7 +15,7 @@ import {
   withEntries,
 } from './entries.ts';
 import type { ManagedFieldsEntry } from './entries.ts';
-import { holdsAll, holdsAny } from './field-set.ts';
+import { containsAll, containsAny } from './field-set.ts';
 import type { FieldSet } from './field-set.ts';
 import { unownedFields } from './managers.ts';
 import { isEmptyValue } from './shape.ts';
@@ -142,7 +142,7 @@ function lostInVersion(
  */
 function edited(entry: ManagedFieldsEntry, without: FieldSet, plus?: FieldSet): JsonMap | undefined {
   const { fieldsV1 = {} } = entry;
-  if (!holdsAny(fieldsV1, without) && (plus === undefined || holdsAll(fieldsV1, plus)))
+  if (!containsAny(fieldsV1, without) && (plus === undefined || containsAll(fieldsV1, plus)))
     return isEmptyValue(fieldsV1) ? undefined : fieldsV1;
   const rest = fieldsOf(entry).difference(without);
   const fields = plus === undefined ? rest : rest.union(plus);
