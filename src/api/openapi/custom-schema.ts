@@ -10,8 +10,8 @@ const onlyInV3: ReadonlySet<string> = new Set(['allOf', 'anyOf', 'default', 'not
 const parts: ReadonlySet<string> = new Set(['items', 'properties']);
 
 /**
- * The OpenAPI v2 form of a custom resource's root schema. If the root preserves unknown fields, nothing is
- * published except its type, because kubectl would reject every field that is not listed.
+ * Returns the OpenAPI v2 form of a custom resource's root schema. If the root preserves unknown fields,
+ * nothing is published except its type, because kubectl would reject every field that is not listed.
  */
 export function customRootSchemaV2(schema: JsonMap): JsonMap {
   return schema['x-kubernetes-preserve-unknown-fields'] === true
