@@ -40,7 +40,7 @@ function shapeOfType(type: Exclude<FieldType, { kind: 'scalar' | 'variant' }>): 
         : { kind: 'map', child: () => type.element, isField: () => false };
     case 'list':
       if (type.listType !== 'set' && type.listType !== 'map') return leaf;
-      return { kind: 'list', element: type.element, step: stepper(type) };
+      return { kind: 'list', element: type.element, step: itemStepFunction(type) };
   }
 }
 
@@ -67,7 +67,7 @@ const anyMap: Shape = { kind: 'map', child: () => undefined, isField: () => fals
  * Returns a function that computes the path step of an item in a list of type set or map. Keys are sorted,
  * and an omitted key takes its default.
  */
-function stepper(type: ListType): (item: unknown) => string | undefined {
+function itemStepFunction(type: ListType): (item: unknown) => string | undefined {
   if (type.listType === 'set') return (item) => `v:${stringifyJson(item)}`;
   const keys = type.listMapKeys
     .toSorted()

@@ -82,13 +82,13 @@ export function trackUpdate(
     const version = entry.apiVersion;
     if (!lostIn.has(version))
       lostIn.set(version, lostInVersion(withEntries(before, []), bare, struct, writer, version));
-    const lostThere = lostIn.get(version);
+    const lostInThatVersion = lostIn.get(version);
     // The manager's API version no longer exists, so its field paths cannot be interpreted.
-    if (lostThere === undefined) continue;
+    if (lostInThatVersion === undefined) continue;
     if (!writerFields.isEmpty && identityOf(entry) === identity) {
-      fields = edited(entry, removedFields, writerFields);
+      fields = editFields(entry, removedFields, writerFields);
     } else {
-      const kept = edited(entry, lostThere);
+      const kept = editFields(entry, lostInThatVersion);
       if (kept !== undefined) entries.push(kept === entry.fieldsV1 ? entry : { ...entry, fieldsV1: kept });
     }
   }
@@ -140,7 +140,7 @@ function lostInVersion(
  * Returns the fields of an entry minus `without` and plus `plus`, or undefined if none remain. The usual case
  * of no change skips parsing.
  */
-function edited(entry: ManagedFieldsEntry, without: FieldSet, plus?: FieldSet): JsonMap | undefined {
+function editFields(entry: ManagedFieldsEntry, without: FieldSet, plus?: FieldSet): JsonMap | undefined {
   const { fieldsV1 = {} } = entry;
   if (!containsAny(fieldsV1, without) && (plus === undefined || containsAll(fieldsV1, plus)))
     return isEmptyValue(fieldsV1) ? undefined : fieldsV1;
