@@ -124,7 +124,7 @@ function checkUnique(container: JsonMap, path: string, names: Set<string>, error
 const messagePolicies = ['File', 'FallbackToLogsOnError'];
 const pullPolicies = ['Always', 'IfNotPresent', 'Never'];
 
-/** Validation common to all kinds of containers. */
+/** Validates the fields that all kinds of containers have. */
 function checkContainer(container: JsonMap, path: string, podContext: PodContext, errors: FieldErrors): void {
   const name = textOf(container['name']);
   if (name === '') errors.required(`${path}.name`);
