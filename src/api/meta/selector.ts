@@ -21,7 +21,9 @@ export type FieldMatcher = (object: ApiObject) => boolean;
 export function parseLabelSelector(text: string): Result<LabelMatcher, string> {
   const requirements = new LabelSelectorParser(text).parse();
   if (!requirements.ok) return requirements;
-  return ok((labels) => requirements.value.every((requirement) => meets(requirement, labels ?? {})));
+  return ok((labels) =>
+    requirements.value.every((requirement) => matchesRequirement(requirement, labels ?? {})),
+  );
 }
 
 /** Reports whether `labels` satisfy both `matchLabels` and `matchExpressions` of a selector. */
@@ -29,12 +31,12 @@ export function matchesLabelSelector(selector: LabelSelector, labels: Labels | u
   const own = labels ?? {};
   return (
     Object.entries(selector.matchLabels ?? {}).every(([key, value]) => own[key] === value) &&
-    (selector.matchExpressions ?? []).every((requirement) => meets(requirement, own))
+    (selector.matchExpressions ?? []).every((requirement) => matchesRequirement(requirement, own))
   );
 }
 
 /** Reports whether labels satisfy one requirement. As in Kubernetes, an absent label satisfies NotIn. */
-function meets({ key, operator, values = [] }: SelectorRequirement, labels: Labels): boolean {
+function matchesRequirement({ key, operator, values = [] }: SelectorRequirement, labels: Labels): boolean {
   const has = Object.hasOwn(labels, key);
   const value = has ? labels[key]! : '';
   switch (operator) {

@@ -23,7 +23,9 @@ export function customKinds(
   const selectable = fields.length > 0 && { 'x-kubernetes-selectable-fields': fields };
   const object = {
     type: 'object',
-    ...dialect.custom(withProperties(completed(publishedSchema, dialect), metaOf('ObjectMeta', dialect))),
+    ...dialect.custom(
+      withProperties(completeSchema(publishedSchema, dialect), metaOf('ObjectMeta', dialect)),
+    ),
     'x-kubernetes-group-version-kind': [{ group, kind, version }],
     ...selectable,
   };
@@ -47,10 +49,10 @@ export function customKinds(
  * Removes examples and external docs, and makes explicit what the Kubernetes extensions imply. Validating
  * clients would otherwise reject the schema or valid objects.
  */
-function completed(given: JsonMap, dialect: Dialect): JsonMap {
+function completeSchema(given: JsonMap, dialect: Dialect): JsonMap {
   const { example: _example, externalDocs: _link, ...schema } = given;
   const { properties, required } = schema;
-  const complete = (part: unknown): JsonMap => completed(mapOf(part), dialect);
+  const complete = (part: unknown): JsonMap => completeSchema(mapOf(part), dialect);
   const own: Record<string, unknown> =
     schema['x-kubernetes-int-or-string'] === true ? withBothTypes(schema) : schema;
   if (isMap(properties)) {

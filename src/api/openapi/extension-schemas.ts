@@ -30,9 +30,10 @@ export function withExtensionSchemas(own: JsonMap, others: readonly ExtensionSch
       .map(([path, item]) => [path, withParameters(item, parameters)] as const);
     const theirs = mapOf(other.document['definitions']);
     const names = new Map<string, string>();
-    for (const name of reachable(served, theirs)) names.set(name, freeName(name, theirs[name], definitions));
-    for (const [name, here] of names) definitions[here] = renamed(theirs[name], names);
-    for (const [path, item] of served) paths[path] = renamed(item, names);
+    for (const name of reachableDefinitions(served, theirs))
+      names.set(name, freeName(name, theirs[name], definitions));
+    for (const [name, here] of names) definitions[here] = renameReferences(theirs[name], names);
+    for (const [path, item] of served) paths[path] = renameReferences(item, names);
   }
   return { ...own, paths, definitions };
 }
@@ -49,7 +50,7 @@ function withParameters(value: unknown, parameters: JsonMap): unknown {
 }
 
 /** Returns the names of all definitions that `value` references, directly or indirectly. */
-function reachable(value: unknown, definitions: JsonMap): ReadonlySet<string> {
+function reachableDefinitions(value: unknown, definitions: JsonMap): ReadonlySet<string> {
   const found = new Set<string>();
   const pending = [value];
   while (pending.length > 0) {
@@ -73,14 +74,16 @@ function freeName(name: string, definition: unknown, taken: JsonMap): string {
 }
 
 /** Rewrites the references in `value` to the new definition names. */
-function renamed(value: unknown, names: ReadonlyMap<string, string>): unknown {
-  if (Array.isArray(value)) return value.map((one) => renamed(one, names));
+function renameReferences(value: unknown, names: ReadonlyMap<string, string>): unknown {
+  if (Array.isArray(value)) return value.map((one) => renameReferences(one, names));
   if (!isMap(value)) return value;
   const name = nameIn(value);
   return Object.fromEntries(
     Object.entries(value).map(([key, one]) => [
       key,
-      key === '$ref' && name !== undefined ? v2.refPrefix + (names.get(name) ?? name) : renamed(one, names),
+      key === '$ref' && name !== undefined
+        ? v2.refPrefix + (names.get(name) ?? name)
+        : renameReferences(one, names),
     ]),
   );
 }
