@@ -98,7 +98,7 @@ function checkIps(list: unknown, path: string, errors: FieldErrors): void {
     if (isRepeatedAt(ips, index)) errors.duplicate(`${path}[${index}]`, shown(ip));
 }
 
-/** Errors print addresses in the internal form of kube-apiserver. */
+/** Converts an address to the internal form of kube-apiserver, which errors print. */
 function shown(ip: string): JsonMap {
   return { IP: ip };
 }
