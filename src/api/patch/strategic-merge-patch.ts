@@ -130,7 +130,7 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
     const shape = shapeOf(struct, name);
     const before = result.get(name);
     if (Object.hasOwn(patch, name) || !Array.isArray(before) || !shape.merges) continue;
-    result.set(name, ordered(before, listIn(order, key), before, shape.mergeKey));
+    result.set(name, applyElementOrder(before, listIn(order, key), before, shape.mergeKey));
   }
   return Object.fromEntries(result);
 }
@@ -197,10 +197,10 @@ function mergeList(
     indexes.set(identity, index);
     result[index] = isKeyed(item) ? mergeMap(mapOf(result[index]), item, struct) : item;
   }
-  if (order === undefined) return ordered(result, kept, original, mergeKey);
+  if (order === undefined) return applyElementOrder(result, kept, original, mergeKey);
   const wanted = listIn(order, orderPrefix);
   checkOrder(kept, wanted, mergeKey);
-  return ordered(result, wanted, original, mergeKey);
+  return applyElementOrder(result, wanted, original, mergeKey);
 }
 
 /** Checks that the items of the patch are in the order that its $setElementOrder specifies. */
@@ -226,7 +226,7 @@ function checkOrder(
  * Sorts the items that `order` lists into that order. The other items keep their relative position from the
  * live list where possible (strategicpatch's `mergeSortedSlice`).
  */
-function ordered(
+function applyElementOrder(
   items: readonly unknown[],
   order: readonly unknown[],
   live: readonly unknown[],

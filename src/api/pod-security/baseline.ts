@@ -3,7 +3,7 @@ import type { JsonMap } from '../formats/json.ts';
 import type { CheckedPod, SecurityCheck, Violation } from './violations.ts';
 import {
   containersOf,
-  named,
+  formatNames,
   namesOf,
   plural,
   quoted,
@@ -68,7 +68,7 @@ export const baselineChecks: readonly SecurityCheck[] = [
       const bad = containersOf(pod).filter((container) => added(container).length > 0);
       if (bad.length === 0) return undefined;
       const capabilities = quoted(sortedSet(bad.flatMap(added)));
-      const detail = `${named('container', namesOf(bad))} must not include ${capabilities} in securityContext.capabilities.add`;
+      const detail = `${formatNames('container', namesOf(bad))} must not include ${capabilities} in securityContext.capabilities.add`;
       return { reason: 'non-default capabilities', detail };
     },
   },
@@ -89,7 +89,7 @@ export const baselineChecks: readonly SecurityCheck[] = [
         .filter(({ hostPath }) => isMap(hostPath));
       return bad.length === 0
         ? undefined
-        : { reason: 'hostPath volumes', detail: named('volume', namesOf(bad)) };
+        : { reason: 'hostPath volumes', detail: formatNames('volume', namesOf(bad)) };
     },
   },
   {
@@ -104,7 +104,7 @@ export const baselineChecks: readonly SecurityCheck[] = [
       if (bad.length === 0) return undefined;
       const ports = sortedSet(bad.flatMap(portsOf));
       const uses = bad.length === 1 ? 'uses' : 'use';
-      const detail = `${named('container', namesOf(bad))} ${uses} ${plural('hostPort', ports.length)} ${ports.join(', ')}`;
+      const detail = `${formatNames('container', namesOf(bad))} ${uses} ${plural('hostPort', ports.length)} ${ports.join(', ')}`;
       return { reason: 'hostPort', detail };
     },
   },
@@ -114,7 +114,7 @@ export const baselineChecks: readonly SecurityCheck[] = [
     check(pod) {
       const bad = containersOf(pod).filter((container) => securityOf(container, 'privileged') === true);
       if (bad.length === 0) return undefined;
-      const detail = `${named('container', namesOf(bad))} must not set securityContext.privileged=true`;
+      const detail = `${formatNames('container', namesOf(bad))} must not set securityContext.privileged=true`;
       return { reason: 'privileged', detail };
     },
   },
@@ -127,7 +127,7 @@ export const baselineChecks: readonly SecurityCheck[] = [
       const bad = containersOf(pod).filter((container) => mountOf(container) !== 'Default');
       if (bad.length === 0) return undefined;
       const types = quoted(sortedSet(bad.map(mountOf)));
-      const detail = `${named('container', namesOf(bad))} must not set securityContext.procMount to ${types}`;
+      const detail = `${formatNames('container', namesOf(bad))} must not set securityContext.procMount to ${types}`;
       return { reason: 'procMount', detail };
     },
   },
@@ -219,7 +219,7 @@ function hostsOfHandlers(pod: CheckedPod): Violation | undefined {
   const what = plural('probe or lifecycle host', hosts.length);
   return {
     reason: 'probe or lifecycle host',
-    detail: `${named('container', namesOf(bad))} ${uses} ${what} ${quoted(hosts)}`,
+    detail: `${formatNames('container', namesOf(bad))} ${uses} ${what} ${quoted(hosts)}`,
   };
 }
 
@@ -235,7 +235,7 @@ function seLinuxOptions(pod: CheckedPod, minor: number): Violation | undefined {
   if (options.length === 0) return undefined;
   const types = sortedSet(options.map(({ type }) => textOf(type)).filter((type) => !allowed.has(type)));
   const problems = [
-    ...(types.length > 0 ? [named('type', types)] : []),
+    ...(types.length > 0 ? [formatNames('type', types)] : []),
     ...(options.some(({ user }) => textOf(user) !== '') ? ['user may not be set'] : []),
     ...(options.some(({ role }) => textOf(role) !== '') ? ['role may not be set'] : []),
   ];

@@ -3,7 +3,7 @@ import type { JsonMap } from '../formats/json.ts';
 import type { CheckedPod, SecurityCheck } from './violations.ts';
 import {
   containersOf,
-  named,
+  formatNames,
   namesOf,
   plural,
   quoted,
@@ -37,7 +37,7 @@ export const restrictedChecks: readonly SecurityCheck[] = [
         (container) => securityOf(container, 'allowPrivilegeEscalation') !== false,
       );
       if (bad.length === 0) return undefined;
-      const detail = `${named('container', namesOf(bad))} must set securityContext.allowPrivilegeEscalation=false`;
+      const detail = `${formatNames('container', namesOf(bad))} must set securityContext.allowPrivilegeEscalation=false`;
       return { reason: 'allowPrivilegeEscalation != false', detail };
     },
   },
@@ -55,12 +55,12 @@ export const restrictedChecks: readonly SecurityCheck[] = [
       const adding = containersOf(pod).filter((container) => added(container).length > 0);
       const details: string[] = [];
       if (notDroppingAll.length > 0) {
-        const subjects = named('container', namesOf(notDroppingAll));
+        const subjects = formatNames('container', namesOf(notDroppingAll));
         details.push(`${subjects} must set securityContext.capabilities.drop=["ALL"]`);
       }
       if (adding.length > 0) {
         const names = quoted(sortedSet(adding.flatMap(added)));
-        const subjects = named('container', namesOf(adding));
+        const subjects = formatNames('container', namesOf(adding));
         details.push(`${subjects} must not include ${names} in securityContext.capabilities.add`);
       }
       if (details.length === 0) return undefined;
@@ -81,7 +81,7 @@ export const restrictedChecks: readonly SecurityCheck[] = [
       const what = `${plural('restricted volume type', types.length)} ${quoted(types)}`;
       return {
         reason: 'restricted volume types',
-        detail: `${named('volume', namesOf(bad))} ${uses} ${what}`,
+        detail: `${formatNames('volume', namesOf(bad))} ${uses} ${what}`,
       };
     },
   },
@@ -101,7 +101,7 @@ export const restrictedChecks: readonly SecurityCheck[] = [
       }
       const unset = containers.filter((container) => securityOf(container, 'runAsNonRoot') === undefined);
       if (podValue === true || unset.length === 0) return undefined;
-      const subjects = named('container', namesOf(unset));
+      const subjects = formatNames('container', namesOf(unset));
       return { reason, detail: `pod or ${subjects} must set securityContext.runAsNonRoot=true` };
     },
   },
@@ -139,7 +139,7 @@ export const restrictedChecks: readonly SecurityCheck[] = [
       }
       const unset = containers.filter((container) => typeOf(container) === undefined);
       if (typeOf(pod.spec) !== undefined || unset.length === 0) return undefined;
-      const detail = `pod or ${named('container', namesOf(unset))} must set securityContext.seccompProfile.type to "RuntimeDefault" or "Localhost"`;
+      const detail = `pod or ${formatNames('container', namesOf(unset))} must set securityContext.seccompProfile.type to "RuntimeDefault" or "Localhost"`;
       return { reason, detail };
     },
   },

@@ -40,7 +40,7 @@ export function securityOf(holder: JsonMap, field: string): unknown {
 }
 
 /** Formats a noun with its names, for example as `containers "a", "b"`. */
-export function named(what: string, names: readonly string[]): string {
+export function formatNames(what: string, names: readonly string[]): string {
   return `${plural(what, names.length)} ${quoted(names)}`;
 }
 
@@ -60,7 +60,7 @@ export function plural(word: string, count: number): string {
 export function settersText(isPod: boolean, containers: readonly JsonMap[]): string {
   const parts = [
     ...(isPod ? ['pod'] : []),
-    ...(containers.length > 0 ? [named('container', namesOf(containers))] : []),
+    ...(containers.length > 0 ? [formatNames('container', namesOf(containers))] : []),
   ];
   return parts.join(' and ');
 }
