@@ -135,7 +135,7 @@ function checkSource(spec: JsonMap, path: string, errors: FieldErrors): void {
     const value = spec[source.name];
     if (!isMap(value)) continue;
     if (found) {
-      const field = `${path}.${source.twicePath ?? source.name}`;
+      const field = `${path}.${source.duplicatePath ?? source.name}`;
       errors.forbidden(field, 'may not specify more than 1 volume type');
     } else {
       source.check(value, `${path}.${source.path ?? source.name}`, errors);

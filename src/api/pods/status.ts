@@ -93,12 +93,12 @@ function checkIps(list: unknown, path: string, errors: FieldErrors): void {
   }
   if (ips.length < 2) return;
   if (ips.length > 2 || isIpV4(ips[0]!) === isIpV4(ips[1]!))
-    errors.invalid(path, 'may specify no more than one IP for each IP family', ips.map(shown));
+    errors.invalid(path, 'may specify no more than one IP for each IP family', ips.map(toInternalForm));
   for (const [index, ip] of ips.entries())
-    if (isRepeatedAt(ips, index)) errors.duplicate(`${path}[${index}]`, shown(ip));
+    if (isRepeatedAt(ips, index)) errors.duplicate(`${path}[${index}]`, toInternalForm(ip));
 }
 
 /** Converts an address to the internal form of kube-apiserver, which errors print. */
-function shown(ip: string): JsonMap {
+function toInternalForm(ip: string): JsonMap {
   return { IP: ip };
 }

@@ -14,7 +14,7 @@ interface VolumeSource {
   /** The path segment for its errors, where kube-apiserver uses something other than `name`. */
   readonly path?: string;
   /** The path segment for the error that a volume has more than one source, if it differs from `name`. */
-  readonly twicePath?: string;
+  readonly duplicatePath?: string;
   check(source: JsonMap, path: string, errors: FieldErrors): void;
 }
 
@@ -80,11 +80,11 @@ export const volumeSources: readonly VolumeSource[] = [
       checkSecretRef(source, path, errors);
     },
   },
-  { name: 'cephfs', twicePath: 'cephFS', check: requireFields('monitors') },
+  { name: 'cephfs', duplicatePath: 'cephFS', check: requireFields('monitors') },
   { name: 'quobyte', check: checkQuobyte },
   {
     name: 'downwardAPI',
-    twicePath: 'downwarAPI',
+    duplicatePath: 'downwarAPI',
     check(source, path, errors) {
       checkMode(source['defaultMode'], `${path}.defaultMode`, errors);
       for (const file of listOf(source['items'])) checkDownwardFile(mapOf(file), path, errors);

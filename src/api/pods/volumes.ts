@@ -55,7 +55,7 @@ function checkSource(
     if (!isMap(value)) continue;
     if (found)
       errors.forbidden(
-        `${path}.${source.twicePath ?? source.name}`,
+        `${path}.${source.duplicatePath ?? source.name}`,
         'may not specify more than 1 volume type',
       );
     else source.check(value, `${path}.${source.path ?? source.name}`, errors);

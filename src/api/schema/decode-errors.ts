@@ -29,9 +29,11 @@ export function kindOfType(type: TypeReference): Kind {
  * Reports whether a body in `apiVersion` can be decoded as `wanted`. policy/v1beta1 Evictions are accepted,
  * because they have the same fields and old clients use them to drain nodes.
  */
-export function isReadAs(apiVersion: string, wanted: Kind): boolean {
-  if (apiVersion === wanted.apiVersion) return true;
-  return apiVersion === 'policy/v1beta1' && wanted.apiVersion === 'policy/v1' && wanted.kind === 'Eviction';
+export function isReadAs(apiVersion: string, expected: Kind): boolean {
+  if (apiVersion === expected.apiVersion) return true;
+  return (
+    apiVersion === 'policy/v1beta1' && expected.apiVersion === 'policy/v1' && expected.kind === 'Eviction'
+  );
 }
 
 /** The error for a body that is not an object of any kind. */
@@ -45,32 +47,32 @@ export function unrecognized(why: string, bytes: Uint8Array, type: TypeReference
 }
 
 /** The error for an object that has the right kind but does not match its schema. */
-export function cannotBeHandled(why: string, wanted: Kind): ApiError {
+export function undecodableError(why: string, expected: Kind): ApiError {
   return badRequest(
-    `${wanted.kind} in version "${versionOf(wanted.apiVersion)}" cannot be handled as a ${wanted.kind}: ${why}`,
+    `${expected.kind} in version "${versionOf(expected.apiVersion)}" cannot be handled as a ${expected.kind}: ${why}`,
   );
 }
 
 /** The error for an object of another kind. */
-export function wrongKind(apiVersion: string, kind: string, wanted: Kind): ApiError {
+export function wrongKind(apiVersion: string, kind: string, expected: Kind): ApiError {
   const version = versionOf(apiVersion);
-  const why = kindProblem(apiVersion, kind, wanted) ?? '';
-  return badRequest(`${kind} in version "${version}" cannot be handled as a ${wanted.kind}: ${why}`);
+  const why = kindProblem(apiVersion, kind, expected) ?? '';
+  return badRequest(`${kind} in version "${version}" cannot be handled as a ${expected.kind}: ${why}`);
 }
 
 /** Returns an error message if the apiVersion and kind are not the expected ones. */
-export function kindProblem(apiVersion: string, kind: string, wanted: Kind): string | undefined {
-  if (apiVersion === wanted.apiVersion && kind === wanted.kind) return undefined;
+export function kindProblem(apiVersion: string, kind: string, expected: Kind): string | undefined {
+  if (apiVersion === expected.apiVersion && kind === expected.kind) return undefined;
   const version = versionOf(apiVersion);
   return isKnownType(`${apiVersion}.${kind}`)
-    ? `converting (${version}.${kind}) to (${internalGroupOf(wanted.apiVersion)}.${wanted.kind}): unknown conversion`
+    ? `converting (${version}.${kind}) to (${internalGroupOf(expected.apiVersion)}.${expected.kind}): unknown conversion`
     : `no kind "${kind}" is registered for version "${apiVersion}" in scheme "pkg/api/legacyscheme/scheme.go:30"`;
 }
 
 /** The error for an object whose apiVersion differs from that of the URL. */
-export function wrongVersion(given: string, wanted: string): ApiError {
+export function wrongVersion(given: string, expected: string): ApiError {
   return badRequest(
-    `the API version in the data (${given}) does not match the expected API version (${wanted})`,
+    `the API version in the data (${given}) does not match the expected API version (${expected})`,
   );
 }
 
@@ -80,11 +82,11 @@ export function missingKind(bytes: Uint8Array, type: TypeReference): ApiError {
 }
 
 /** The error for a custom resource of the wrong kind. */
-export function wrongCustomKind(object: JsonMap, wanted: Kind): ApiError {
-  const group = wanted.apiVersion.slice(0, wanted.apiVersion.indexOf('/'));
+export function wrongCustomKind(object: JsonMap, expected: Kind): ApiError {
+  const group = expected.apiVersion.slice(0, expected.apiVersion.indexOf('/'));
   const name = textOf(mapOf(object['metadata'])['name']);
-  const detail = `must be ${wanted.kind}`;
-  return invalid({ group, kind: wanted.kind }, name, [
+  const detail = `must be ${expected.kind}`;
+  return invalid({ group, kind: expected.kind }, name, [
     { type: 'Invalid', field: 'kind', value: object['kind'], detail },
   ]);
 }

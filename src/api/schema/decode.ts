@@ -7,7 +7,7 @@ import type { ApiError } from '../meta/status.ts';
 import { canonicalizeAs } from './custom-object.ts';
 import { readJson } from './json-reader.ts';
 import {
-  cannotBeHandled,
+  undecodableError,
   isReadAs,
   kindOfType,
   missingKind,
@@ -111,11 +111,11 @@ function decodeValue(
     }),
     type,
   );
-  if (!canonical.ok) return err(cannotBeHandled(withNumberAsSent(canonical.error, bytes), expected));
+  if (!canonical.ok) return err(undecodableError(withNumberAsSent(canonical.error, bytes), expected));
   const strictErrors = strictErrorsOf(canonical.value.unknownFields);
   if (mode === 'Strict' && strictErrors.length > 0) {
     const message = `strict decoding error: ${strictErrors.join(', ')}`;
-    return err(cannotBeHandled(message, expected));
+    return err(undecodableError(message, expected));
   }
   return ok({ object: canonical.value.value, warnings: mode === 'Warn' ? strictErrors : [] });
 }
