@@ -26,7 +26,7 @@ export function kindOfType(type: TypeReference): Kind {
 }
 
 /**
- * Reports whether a body in `apiVersion` can be decoded as `wanted`. policy/v1beta1 Evictions are accepted,
+ * Reports whether a body in `apiVersion` can be decoded as `expected`. policy/v1beta1 Evictions are accepted,
  * because they have the same fields and old clients use them to drain nodes.
  */
 export function isReadAs(apiVersion: string, expected: Kind): boolean {
@@ -36,7 +36,7 @@ export function isReadAs(apiVersion: string, expected: Kind): boolean {
   );
 }
 
-/** The error for a body that is not an object of any kind. */
+/** Returns the error for a body that is not an object of any kind. */
 export function unrecognized(why: string, bytes: Uint8Array, type: TypeReference): ApiError {
   // Errors for options types do not have the "object provided is unrecognized" wrapper.
   if (typeNameOf(type).startsWith('meta/')) return badRequest(why);
@@ -46,14 +46,14 @@ export function unrecognized(why: string, bytes: Uint8Array, type: TypeReference
   );
 }
 
-/** The error for an object that has the right kind but does not match its schema. */
+/** Returns the error for an object that has the right kind but does not match its schema. */
 export function undecodableError(why: string, expected: Kind): ApiError {
   return badRequest(
     `${expected.kind} in version "${versionOf(expected.apiVersion)}" cannot be handled as a ${expected.kind}: ${why}`,
   );
 }
 
-/** The error for an object of another kind. */
+/** Returns the error for an object of another kind. */
 export function wrongKind(apiVersion: string, kind: string, expected: Kind): ApiError {
   const version = versionOf(apiVersion);
   const why = kindProblem(apiVersion, kind, expected) ?? '';
@@ -69,19 +69,19 @@ export function kindProblem(apiVersion: string, kind: string, expected: Kind): s
     : `no kind "${kind}" is registered for version "${apiVersion}" in scheme "pkg/api/legacyscheme/scheme.go:30"`;
 }
 
-/** The error for an object whose apiVersion differs from that of the URL. */
+/** Returns the error for an object whose apiVersion differs from that of the URL. */
 export function wrongVersion(given: string, expected: string): ApiError {
   return badRequest(
     `the API version in the data (${given}) does not match the expected API version (${expected})`,
   );
 }
 
-/** The error for a custom resource without a kind. */
+/** Returns the error for a custom resource without a kind. */
 export function missingKind(bytes: Uint8Array, type: TypeReference): ApiError {
   return unrecognized(`Object 'Kind' is missing in '${decodeUtf8(bytes)}'`, bytes, type);
 }
 
-/** The error for a custom resource of the wrong kind. */
+/** Returns the error for a custom resource of the wrong kind. */
 export function wrongCustomKind(object: JsonMap, expected: Kind): ApiError {
   const group = expected.apiVersion.slice(0, expected.apiVersion.indexOf('/'));
   const name = textOf(mapOf(object['metadata'])['name']);
