@@ -73,7 +73,7 @@ export interface ScalingPolicy {
   readonly periodSeconds: number;
 }
 
-/** metrics.k8s.io/v1beta1. */
+/** The PodMetrics kind of metrics.k8s.io/v1beta1. */
 export interface PodMetrics extends ApiObject {
   readonly timestamp: string;
   /** The measurement interval, such as `15s`. */

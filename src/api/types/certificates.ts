@@ -2,7 +2,7 @@ import type { ApiObject, Condition } from './meta.ts';
 
 /** Certificate requests and reviews, limited to the fields that drydock's components use. */
 
-/** certificates.k8s.io/v1. */
+/** The CertificateSigningRequest kind of certificates.k8s.io/v1. */
 export interface CertificateSigningRequest extends ApiObject {
   readonly spec: {
     /** A PEM-encoded PKCS #10 request, in base64. */

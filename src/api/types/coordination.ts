@@ -1,6 +1,6 @@
 import type { ApiObject } from './meta.ts';
 
-/** coordination.k8s.io/v1. */
+/** The Lease kind of coordination.k8s.io/v1. */
 export interface Lease extends ApiObject {
   readonly spec: {
     readonly holderIdentity?: string;

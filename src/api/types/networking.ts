@@ -1,6 +1,6 @@
 import type { ApiObject, Condition, LabelSelector } from './meta.ts';
 
-/** networking.k8s.io/v1. */
+/** The NetworkPolicy kind of networking.k8s.io/v1. */
 export interface NetworkPolicy extends ApiObject {
   readonly spec?: {
     readonly podSelector?: LabelSelector;
