@@ -1,6 +1,6 @@
 import type { ApiObject, Condition, LabelSelector } from './meta.ts';
 
-/** policy/v1. */
+/** The PodDisruptionBudget kind of policy/v1. */
 export interface PodDisruptionBudget extends ApiObject {
   readonly spec: {
     readonly selector?: LabelSelector;

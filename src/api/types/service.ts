@@ -37,7 +37,7 @@ export interface Service extends ApiObject {
   };
 }
 
-/** discovery.k8s.io/v1. */
+/** The EndpointSlice kind of discovery.k8s.io/v1. */
 export interface EndpointSlice extends ApiObject {
   readonly addressType: 'IPv4' | 'IPv6' | 'FQDN';
   /** Go serializes an empty list as null. */
