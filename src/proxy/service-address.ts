@@ -13,7 +13,7 @@ export function mapServiceAddress(clusterIP: string, serviceCidr: string, localC
     parseCidr(serviceCidr),
     () => `invalid serviceCidr "${serviceCidr}": expected an IPv4 CIDR`,
   );
-  const to = must(parseCidr(localCidr), () => `invalid localBlock "${localCidr}": expected an IPv4 CIDR`);
+  const to = must(parseCidr(localCidr), () => `invalid localCidr "${localCidr}": expected an IPv4 CIDR`);
   assert(to.size >= from.size, 'the local CIDR must be at least as large as the Service CIDR');
   const address = parseIpv4(clusterIP);
   // A manually assigned address outside the Service CIDR is not mapped.

@@ -8,8 +8,8 @@ it.each([
   ['10.96.0.10', '10.96.0.0/12', '127.96.0.0/12', '127.96.0.10'],
   ['127.96.0.10', '127.96.0.0/16', '127.96.0.0/16', '127.96.0.10'],
   ['127.98.0.10', '127.96.0.0/16', '127.97.0.0/16', '127.98.0.10'],
-])('%s of %s is in %s: %s', (clusterIP, serviceCidr, localBlock, expected) => {
-  expect(mapServiceAddress(clusterIP, serviceCidr, localBlock)).toBe(expected);
+])('%s of %s is in %s: %s', (clusterIP, serviceCidr, localCidr, expected) => {
+  expect(mapServiceAddress(clusterIP, serviceCidr, localCidr)).toBe(expected);
 });
 
 it('rejects a local CIDR that is too small, and an invalid Service CIDR', () => {
