@@ -201,7 +201,9 @@ describe('a policy file', () => {
       return checkPolicy(plugins.find(({ plugin }) => plugin.name === 'mine')!.plugin);
     };
     expect(await problemsOf('return Math.min(100, node.pods.size);')).toEqual([]);
-    expect((await problemsOf('return 0.5;'))[0]).toContain('mine scores 0.5: not an integer');
+    expect((await problemsOf('return 0.5;'))[0]).toContain(
+      'plugin mine returned invalid score 0.5: expected an integer',
+    );
     expect(
       (await problemsOf('globalThis.n = (globalThis.n ?? 0) + 1; return globalThis.n % 100;'))[0],
     ).toContain('not deterministic');

@@ -19,9 +19,9 @@ export class Lab {
   /** Whether a pod becomes ready in the next `step`. */
   isHealthy: (pod: Pod) => boolean = () => true;
   /** Decides the outcome of a pod that has started. */
-  endOf: (pod: Pod) => 'Running' | 'Succeeded' | 'Failed' = () => 'Running';
+  phaseOf: (pod: Pod) => 'Running' | 'Succeeded' | 'Failed' = () => 'Running';
   /** An invariant that is checked after every step. */
-  always: () => void = () => {};
+  invariant: () => void = () => {};
   readonly #stop = new AbortController();
   readonly #running: Promise<unknown>;
 
@@ -65,9 +65,9 @@ export class Lab {
         this.server.remove(`/api/v1/namespaces/${namespace}/pods/${name}`);
       } else if (
         deletionTimestamp !== undefined ||
-        (pod.status?.phase === 'Running' && this.endOf(pod) !== 'Running')
+        (pod.status?.phase === 'Running' && this.phaseOf(pod) !== 'Running')
       ) {
-        const phase = deletionTimestamp === undefined ? this.endOf(pod) : 'Failed';
+        const phase = deletionTimestamp === undefined ? this.phaseOf(pod) : 'Failed';
         if (pod.status?.phase !== phase) {
           const finishedAt = formatTime(this.platform.clock.wallMillis());
           const containerStatuses = [{ name: 'main', state: { terminated: { exitCode: 1, finishedAt } } }];
@@ -85,14 +85,14 @@ export class Lab {
       }
     }
     await this.platform.clock.advance(1000);
-    this.always();
+    this.invariant();
   }
 
-  async pass(seconds: number): Promise<void> {
+  async advanceSeconds(seconds: number): Promise<void> {
     for (let second = 0; second < seconds; second++) await this.step();
   }
 
-  async end(): Promise<void> {
+  async stop(): Promise<void> {
     this.#stop.abort();
     await this.platform.clock.advance(2000);
     await this.#running;

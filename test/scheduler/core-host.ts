@@ -8,7 +8,7 @@ import { node, pod, type NodeOptions, type PodWords } from './objects.ts';
 export class CoreHost {
   readonly #core: SchedulerCore;
   /** The actions so far, formatted as `p → a`, `p: reason` or `p evicts q`. */
-  readonly did: string[] = [];
+  readonly actions: string[] = [];
   now = 0;
 
   constructor(options: Partial<CoreOptions> = {}, ...plugins: readonly Plugin[]) {
@@ -21,7 +21,7 @@ export class CoreHost {
   }
 
   send(input: UntimedInput): void {
-    for (const action of this.#core.step({ ...input, atMillis: this.now })) this.#note(action);
+    for (const action of this.#core.step({ ...input, atMillis: this.now })) this.#record(action);
   }
 
   node(name: string, words: NodeOptions = {}): void {
@@ -46,8 +46,8 @@ export class CoreHost {
   decide(): readonly string[] {
     for (;;) {
       const actions = this.#core.step({ type: 'decide', atMillis: this.now });
-      if (actions.length === 0) return this.did.splice(0);
-      for (const action of actions) this.#note(action);
+      if (actions.length === 0) return this.actions.splice(0);
+      for (const action of actions) this.#record(action);
     }
   }
 
@@ -55,12 +55,12 @@ export class CoreHost {
     return this.#core.nextWakeMillis();
   }
 
-  #note(action: Action): void {
+  #record(action: Action): void {
     const name = 'pod' in action ? action.pod.name : '';
-    if (action.type === 'bind') this.did.push(`${name} → ${action.node}`);
+    if (action.type === 'bind') this.actions.push(`${name} → ${action.node}`);
     else if (action.type === 'evict')
-      this.did.push(...action.victims.map((victim) => `${action.preemptor.name} evicts ${victim.name}`));
-    else if (action.type === 'reject') this.did.push(`${name}: ${action.message}`);
-    else this.did.push(`${name} ${action.type}s`);
+      this.actions.push(...action.victims.map((victim) => `${action.preemptor.name} evicts ${victim.name}`));
+    else if (action.type === 'reject') this.actions.push(`${name}: ${action.message}`);
+    else this.actions.push(`${name} ${action.type}s`);
   }
 }

@@ -42,7 +42,7 @@ describe('gangs', () => {
   });
 });
 
-describe('permission', () => {
+describe('Permit', () => {
   /** A Permit plugin that admits pods in pairs. */
   const inPairs: Plugin = {
     name: 'InPairs',

@@ -27,7 +27,7 @@ function decide(
   return new SchedulingCycle(profile, randomInteger).decide(pod, snapshot, { explain: true });
 }
 
-describe('schedulePod', () => {
+describe('SchedulingCycle', () => {
   it('reports that an empty cluster has no nodes', () => {
     expect(decide(view('p'), snapshotOf(), defaultPolicy)).toMatchObject({
       type: 'unschedulable',
@@ -122,7 +122,9 @@ describe('schedulePod', () => {
         seed: 0,
         sampling: 'all',
       };
-      expect(() => decide(view('p'), snapshotOf(node('a')), profile)).toThrow(`Broken scores ${score}`);
+      expect(() => decide(view('p'), snapshotOf(node('a')), profile)).toThrow(
+        `plugin Broken returned invalid score ${score}`,
+      );
     }
   });
 

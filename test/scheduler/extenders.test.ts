@@ -7,56 +7,56 @@ import { Extenders, needsExtenders } from '../../src/scheduler/extenders/extende
 import { createFakePlatform } from '../client/fake-platform.ts';
 import { node, nodeInfo, pod, snapshotOf, view } from './objects.ts';
 
-type Answer = Readonly<Record<string, unknown>> | readonly unknown[];
+type Reply = Readonly<Record<string, unknown>> | readonly unknown[];
 
 /** Starts extenders on ports 1, 2 and so on. Each responds by verb, and one without responses is down. */
 function setup(
-  ...extenders: readonly (ExtenderConfiguration & { answers?: Readonly<Record<string, Answer>> })[]
+  ...extenders: readonly (ExtenderConfiguration & { responses?: Readonly<Record<string, Reply>> })[]
 ) {
   const platform = createFakePlatform();
-  const questions: unknown[] = [];
-  for (const [i, { answers }] of extenders.entries()) {
-    if (answers === undefined) continue;
+  const requests: unknown[] = [];
+  for (const [i, { responses }] of extenders.entries()) {
+    if (responses === undefined) continue;
     platform.network.http.handlers.set(i + 1, async ({ path, body }) => {
-      questions.push(JSON.parse(decodeUtf8(body)));
-      const answer = answers[path.slice(1)];
-      const text = answer === undefined ? 'not found' : JSON.stringify(answer);
-      return { status: answer === undefined ? 404 : 200, headers: {}, body: new TextEncoder().encode(text) };
+      requests.push(JSON.parse(decodeUtf8(body)));
+      const reply = responses[path.slice(1)];
+      const text = reply === undefined ? 'not found' : JSON.stringify(reply);
+      return { status: reply === undefined ? 404 : 200, headers: {}, body: new TextEncoder().encode(text) };
     });
   }
   const configurations = extenders.map((each, i) => ({ urlPrefix: `http://extender:${i + 1}/`, ...each }));
-  return { questions, extenders: new Extenders(platform, configurations) };
+  return { requests, extenders: new Extenders(platform, configurations) };
 }
 
 const nodes = ['a', 'b', 'c'].map((name) => node(name));
-const ask = (extenders: Extenders) => extenders.evaluate(pod('p'), view('p').shape, nodes);
+const evaluate = (extenders: Extenders) => extenders.evaluate(pod('p'), view('p').shape, nodes);
 
 describe('extenders', () => {
   it('are called in order with the remaining nodes, and then score those', async () => {
-    const { questions, extenders } = setup(
+    const { requests, extenders } = setup(
       {
         filterVerb: 'filter',
         nodeCacheCapable: true,
-        answers: { filter: { NodeNames: ['b', 'c'], FailedAndUnresolvableNodes: { a: 'no licence' } } },
+        responses: { filter: { NodeNames: ['b', 'c'], FailedAndUnresolvableNodes: { a: 'no licence' } } },
       },
       {
         filterVerb: 'filter',
         prioritizeVerb: 'prioritize',
         nodeCacheCapable: true,
         weight: 3,
-        answers: {
+        responses: {
           filter: { nodenames: ['b'], failedNodes: { c: 'too hot' } },
           prioritize: [{ host: 'b', score: 7 }],
         },
       },
     );
-    const answers = await ask(extenders);
-    expect(questions.map((question) => (question as { NodeNames: unknown }).NodeNames)).toEqual([
+    const responses = await evaluate(extenders);
+    expect(requests.map((args) => (args as { NodeNames: unknown }).NodeNames)).toEqual([
       ['a', 'b', 'c'],
       ['b', 'c'],
       ['b'],
     ]);
-    const plugins = pluginsOf(answers);
+    const plugins = pluginsOf(responses);
     const snapshot = snapshotOf(...nodes);
     const verdicts = plugins.map(({ plugin }) => plugin.preFilter?.(view('p'), snapshot)?.filter);
     expect(verdicts[0]?.(nodeInfo('a'))).toEqual({ reasons: ['no licence'], unresolvable: true });
@@ -69,10 +69,10 @@ describe('extenders', () => {
   it.each([
     [{ ignorable: true }, undefined],
     [{}, 'extender http://extender:1/: nobody listens on 1'],
-    [{ answers: {} }, 'extender http://extender:1/: status 404'],
-    [{ answers: { filter: { Error: 'no disk' } } }, 'extender http://extender:1/: no disk'],
+    [{ responses: {} }, 'extender http://extender:1/: status 404'],
+    [{ responses: { filter: { Error: 'no disk' } } }, 'extender http://extender:1/: no disk'],
   ])('fail the attempt on an error, unless ignorable: %j', async (more, error) => {
-    expect((await ask(setup({ filterVerb: 'filter', ...more }).extenders)).error).toBe(error);
+    expect((await evaluate(setup({ filterVerb: 'filter', ...more }).extenders)).error).toBe(error);
   });
 
   it('are called only for pods that request their managed resources', () => {
@@ -87,7 +87,7 @@ describe('extenders', () => {
 
   it('bind the pod, or fall back to the scheduler if ignorable', async () => {
     const binder = { bindVerb: 'bind' };
-    expect(await setup({ ...binder, answers: { bind: {} } }).extenders.bind(view('p'), 'a')).toBe(true);
+    expect(await setup({ ...binder, responses: { bind: {} } }).extenders.bind(view('p'), 'a')).toBe(true);
     expect(await setup({ ...binder, ignorable: true }).extenders.bind(view('p'), 'a')).toBe(false);
     expect(await setup().extenders.bind(view('p'), 'a')).toBe(false);
     await expect(setup(binder).extenders.bind(view('p'), 'a')).rejects.toThrow('nobody listens');
@@ -95,9 +95,9 @@ describe('extenders', () => {
 
   it('select the preemption victims', async () => {
     const eviction = { node: 'a', victims: [pod('v'), pod('w')] };
-    const agreed = async (answer: Answer | undefined): Promise<readonly string[] | undefined> => {
-      const answers = answer === undefined ? {} : { answers: { preempt: answer } };
-      const { extenders } = setup({ preemptVerb: 'preempt', nodeCacheCapable: true, ...answers });
+    const agreed = async (reply: Reply | undefined): Promise<readonly string[] | undefined> => {
+      const responses = reply === undefined ? {} : { responses: { preempt: reply } };
+      const { extenders } = setup({ preemptVerb: 'preempt', nodeCacheCapable: true, ...responses });
       const uids = await extenders.processPreemption(pod('p'), view('p').shape, eviction);
       return uids && [...uids];
     };

@@ -118,6 +118,8 @@ function withoutOrder(decision: ReturnType<SchedulingCycle['decide']>): unknown 
     reasons: Object.fromEntries(reasons),
     rejectors: Object.fromEntries(rejectors),
     resolvable: resolvable.map(({ name }) => name).toSorted(),
-    rejected: rejected.map(({ node, refusal }) => `${node.name}: ${refusal.plugin}`).toSorted(),
+    rejected: rejected
+      .map(({ node, pluginRejection }) => `${node.name}: ${pluginRejection.plugin}`)
+      .toSorted(),
   };
 }

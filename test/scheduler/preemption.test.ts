@@ -51,32 +51,44 @@ describe('preemption', () => {
   const budget = { selector: { matchLabels: { app: 'db' } }, disruptionsAllowed: 0, disruptedPods: [] };
 
   /** Each case places pods on two nodes with two CPUs each. The victims are always on b. */
-  it.each<{ why: string; a: readonly Victim[]; b: readonly Victim[] }>([
-    { why: 'breaks no budget', a: [{ is: 1, app: 'db' }], b: [{ is: 50 }] },
-    { why: 'has the lowest highest priority', a: [{ is: 1 }, { is: 3 }], b: [{ is: 2 }, { is: 2 }] },
-    { why: 'has the lowest sum', a: [{ is: 3 }, { is: 2 }], b: [{ is: 3 }, { is: 1 }] },
-    { why: 'has the fewest victims', a: [{ is: 3 }, { is: -(2 ** 31) }], b: [{ is: 3, cpu: '2' }] },
+  it.each<{ criterion: string; a: readonly Victim[]; b: readonly Victim[] }>([
+    { criterion: 'violates no disruption budget', a: [{ priority: 1, app: 'db' }], b: [{ priority: 50 }] },
     {
-      why: 'started last',
+      criterion: 'has the lowest top victim priority',
+      a: [{ priority: 1 }, { priority: 3 }],
+      b: [{ priority: 2 }, { priority: 2 }],
+    },
+    {
+      criterion: 'has the lowest sum of victim priorities',
+      a: [{ priority: 3 }, { priority: 2 }],
+      b: [{ priority: 3 }, { priority: 1 }],
+    },
+    {
+      criterion: 'has the fewest victims',
+      a: [{ priority: 3 }, { priority: -(2 ** 31) }],
+      b: [{ priority: 3, cpu: '2' }],
+    },
+    {
+      criterion: 'has the most recently started victims',
       a: [
-        { is: 3, second: 1 },
-        { is: 3, second: 9 },
+        { priority: 3, second: 1 },
+        { priority: 3, second: 9 },
       ],
       b: [
-        { is: 3, second: 2 },
-        { is: 3, second: 3 },
+        { priority: 3, second: 2 },
+        { priority: 3, second: 3 },
       ],
     },
-  ])('selects the node whose loss $why', ({ a, b }) => {
+  ])('selects the node that $criterion', ({ a, b }) => {
     const world = new CoreHost();
     world.send({ type: 'object', kind: 'disruptionBudgets', name: 'default/db', value: budget });
     for (const [name, victims] of Object.entries({ a, b })) {
       world.node(name, { allocatable: { cpu: '2' } });
       for (const [
         i,
-        { is, app = 'web', cpu = victims.length === 1 ? '2' : '1', second = 5 },
+        { priority, app = 'web', cpu = victims.length === 1 ? '2' : '1', second = 5 },
       ] of victims.entries()) {
-        const words = { ...on(name, is), requests: { cpu } };
+        const words = { ...on(name, priority), requests: { cpu } };
         world.pod(`${name}${i}`, words, { labels: { app } }, started(second));
       }
     }
@@ -87,7 +99,7 @@ describe('preemption', () => {
 });
 
 interface Victim {
-  readonly is: number;
+  readonly priority: number;
   readonly app?: string;
   readonly cpu?: string;
   readonly second?: number;

@@ -24,20 +24,20 @@ function setup(options: Partial<SchedulerOptions> = {}) {
   /** `pod → node` of every binding that took effect, in order. */
   const bound: string[] = [];
   /** Number of binding requests that reached the server. */
-  let asked = 0;
+  let bindCount = 0;
   /**
    * Scripted responses for the next bindings, which then have no effect. 'lost' applies the binding but
    * returns an error.
    */
-  const answers: (HttpResponse | 'lost')[] = [];
+  const responses: (HttpResponse | 'lost')[] = [];
   let gate = Promise.resolve();
   /** Latency of binding responses. */
-  let answerMillis = 0;
+  let responseMillis = 0;
 
   const bind = (request: HttpServerRequest): HttpResponse => {
-    asked++;
-    const answer = answers.shift();
-    if (answer !== undefined && answer !== 'lost') return answer;
+    bindCount++;
+    const reply = responses.shift();
+    if (reply !== undefined && reply !== 'lost') return reply;
     const { metadata, target } = JSON.parse(decodeUtf8(request.body)) as Binding;
     const before = server.get<Pod>(path(metadata.name));
     if (before === undefined) return failure(404, 'NotFound', 'no such pod');
@@ -51,7 +51,7 @@ function setup(options: Partial<SchedulerOptions> = {}) {
       spec: { ...before.spec, nodeName: target.name },
     });
     bound.push(`${metadata.name} → ${target.name}`);
-    if (answer === 'lost') return failure(500, 'InternalError', 'the answer was lost');
+    if (reply === 'lost') return failure(500, 'InternalError', 'the response was lost');
     return {
       status: 201,
       headers: {},
@@ -62,7 +62,7 @@ function setup(options: Partial<SchedulerOptions> = {}) {
     if (!request.path.endsWith('/binding')) return server.handle(request);
     await gate;
     const response = bind(request);
-    await platform.clock.sleep(answerMillis);
+    await platform.clock.sleep(responseMillis);
     return response;
   });
 
@@ -80,8 +80,8 @@ function setup(options: Partial<SchedulerOptions> = {}) {
     platform,
     server,
     bound,
-    answers,
-    asked: () => asked,
+    responses,
+    bindCount: () => bindCount,
     putNode: (name: string, words: NodeOptions = {}) => server.put<Node>('/api/v1/nodes', node(name, words)),
     putPod: (name: string, words: PodWords = {}) => server.put<Pod>('/api/v1/pods', pod(name, words)),
     events: () =>
@@ -94,8 +94,8 @@ function setup(options: Partial<SchedulerOptions> = {}) {
       gate = opened.promise;
       return opened.resolve;
     },
-    delayAnswers: (millis: number): void => {
-      answerMillis = millis;
+    delayResponses: (millis: number): void => {
+      responseMillis = millis;
     },
     pass: (millis: number) => platform.clock.advance(millis),
     end: async (): Promise<void> => {
@@ -112,11 +112,11 @@ function expectReplayMatches(
   recording: readonly RecordedLine[],
   { extenders = [] }: Partial<SchedulerOptions>,
 ): void {
-  const rehearing = new RecordingReplayer({
+  const replayer = new RecordingReplayer({
     profiles: new Map([['default-scheduler', defaultPolicy]]),
     needsExtenders: ({ shape }) => needsExtenders(extenders, shape),
   });
-  const choices = recording.map((line) => rehearing.replay(line)).filter((choice) => choice !== undefined);
+  const choices = recording.map((line) => replayer.replay(line)).filter((choice) => choice !== undefined);
   expect(choices.map(({ second }) => second)).toEqual(choices.map(({ first }) => first));
 }
 
@@ -131,7 +131,7 @@ describe('the scheduler', () => {
     for (const name of ['t', 'u']) world.putPod(name, oneCpu);
     await world.pass(10_000);
     expect(world.bound).toEqual(['p → a', 'q → b', 'r → a', 's → b', 't → a', 'u → b']);
-    expect(world.asked()).toBe(6);
+    expect(world.bindCount()).toBe(6);
     expect(world.events()).toContain('1 × Scheduled: Successfully assigned default/p to a');
     await world.end();
   });
@@ -161,7 +161,7 @@ describe('the scheduler', () => {
     });
     world.server.put('/api/v1/pods', { ...pod('ended'), status: { phase: 'Failed' } });
     await world.pass(30_000);
-    expect(world.asked()).toBe(0);
+    expect(world.bindCount()).toBe(0);
     await world.end();
   });
 
@@ -210,11 +210,11 @@ describe('the scheduler', () => {
   it('retries a rejected binding, and releases the resources in the meantime', async () => {
     const world = setup();
     world.putNode('a', { allocatable: { cpu: '1' } });
-    world.answers.push(failure(500, 'InternalError', 'not now'));
+    world.responses.push(failure(500, 'InternalError', 'not now'));
     world.putPod('p', oneCpu);
     // During the backoff, the resources are available to other pods.
     await world.pass(300);
-    expect([world.asked(), world.bound]).toEqual([1, []]);
+    expect([world.bindCount(), world.bound]).toEqual([1, []]);
     world.putPod('q', oneCpu);
     await world.pass(30_000);
     expect(world.bound).toEqual(['q → a']);
@@ -228,13 +228,13 @@ describe('the scheduler', () => {
     const world = setup();
     world.putNode('a', { allocatable: { cpu: '1' } });
     await world.pass(5000);
-    const goOn = world.holdBindings();
+    const release = world.holdBindings();
     world.putPod('p', oneCpu);
     world.putPod('q', oneCpu);
     await world.pass(20_000);
-    world.answers.push(failure(404, 'NotFound', 'the pod is gone'));
+    world.responses.push(failure(404, 'NotFound', 'the pod is gone'));
     world.server.remove(path('p'));
-    goOn();
+    release();
     await world.pass(20_000);
     expect(world.bound).toEqual(['q → a']);
     await world.end();
@@ -242,12 +242,12 @@ describe('the scheduler', () => {
 
   it.each([0, 1000])('does not bind twice when a binding response is lost after %i ms', async (millis) => {
     const world = setup();
-    world.delayAnswers(millis);
+    world.delayResponses(millis);
     for (const name of ['a', 'b']) world.putNode(name);
-    world.answers.push('lost');
+    world.responses.push('lost');
     world.putPod('p', oneCpu);
     await world.pass(60_000);
-    expect([world.asked(), world.bound]).toEqual([1, ['p → a']]);
+    expect([world.bindCount(), world.bound]).toEqual([1, ['p → a']]);
     world.putPod('q', oneCpu);
     await world.pass(10_000);
     expect(world.bound).toEqual(['p → a', 'q → b']);
@@ -258,19 +258,19 @@ describe('the scheduler', () => {
     const world = setup();
     world.putNode('a');
     await world.pass(5000);
-    const goOn = world.holdBindings();
+    const release = world.holdBindings();
     world.putPod('p', oneCpu);
     await world.pass(100);
     world.server.remove(path('p'));
     const again = pod('p', oneCpu);
     world.server.put('/api/v1/pods', { ...again, metadata: { ...again.metadata, uid: 'uid-of-the-next' } });
     await world.pass(100);
-    world.answers.push(failure(500, 'InternalError', 'not now'));
-    goOn();
+    world.responses.push(failure(500, 'InternalError', 'not now'));
+    release();
     await world.pass(60_000);
     expect(world.bound).toEqual(['p → a']);
     // Only the lost request and the next one: the deleted pod is not retried.
-    expect(world.asked()).toBe(2);
+    expect(world.bindCount()).toBe(2);
     await world.end();
   });
 
@@ -278,7 +278,7 @@ describe('the scheduler', () => {
     const world = setup();
     world.putNode('a', { allocatable: { cpu: '1000', memory: '1000Gi', pods: '1000' } });
     await world.pass(5000);
-    const goOn = world.holdBindings();
+    const release = world.holdBindings();
     world.putPod('huge', { requests: { cpu: '2000' } });
     for (let i = 0; i < 100; i++) world.putPod(`p${i}`, oneCpu);
     const bindings = () =>
@@ -288,7 +288,7 @@ describe('the scheduler', () => {
     world.putNode('b', { allocatable: { cpu: '1' } });
     await world.pass(5000);
     expect(bindings()).toBe(64);
-    goOn();
+    release();
     await world.pass(1000);
     expect(world.bound).toHaveLength(100);
     await world.end();
@@ -297,23 +297,23 @@ describe('the scheduler', () => {
   it('sends the feasible nodes to an extender, and lets it bind', async () => {
     const extender = { urlPrefix: 'http://x:2/say', filterVerb: 'filter', bindVerb: 'bind' };
     const world = setup({ extenders: [extender], lease: 'none' });
-    const asked: string[] = [];
+    const calls: string[] = [];
     world.platform.network.http.handlers.set(2, async ({ path: verb, body }) => {
-      const question = JSON.parse(decodeUtf8(body)) as { Nodes?: { items: Node[] }; Node?: string };
-      const items = question.Nodes?.items ?? [];
-      asked.push(`${verb} ${question.Node ?? items.map(({ metadata }) => metadata.name).join()}`);
-      const answer = {
+      const args = JSON.parse(decodeUtf8(body)) as { Nodes?: { items: Node[] }; Node?: string };
+      const items = args.Nodes?.items ?? [];
+      calls.push(`${verb} ${args.Node ?? items.map(({ metadata }) => metadata.name).join()}`);
+      const reply = {
         nodes: { items: items.slice(1) },
         failedNodes: { [items[0]?.metadata.name ?? '']: 'no' },
       };
-      return { status: 200, headers: {}, body: new TextEncoder().encode(JSON.stringify(answer)) };
+      return { status: 200, headers: {}, body: new TextEncoder().encode(JSON.stringify(reply)) };
     });
     world.putNode('small', { allocatable: { cpu: '500m' } });
     for (const name of ['a', 'b']) world.putNode(name);
     await world.pass(1000);
     world.putPod('p', oneCpu);
     await world.pass(1000);
-    expect(asked).toEqual(['/say/filter a,b', '/say/bind b']);
+    expect(calls).toEqual(['/say/filter a,b', '/say/bind b']);
     // With the extender down, the pod stays pending with a reason.
     world.platform.network.http.kill(2);
     world.putPod('q', oneCpu);
@@ -321,7 +321,7 @@ describe('the scheduler', () => {
     expect(world.events()).toContainEqual(
       expect.stringContaining('extender http://x:2/say: nobody listens on 2'),
     );
-    expect([world.asked(), world.bound]).toEqual([0, []]);
+    expect([world.bindCount(), world.bound]).toEqual([0, []]);
     await world.end();
   });
 

@@ -75,10 +75,10 @@ beforeEach(() => {
     },
   });
 });
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 it("scales a Deployment by its pods' CPU utilization and reports it", async () => {
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(replicas()).toBe(2);
   expect(shown()).toMatchObject({
     currentReplicas: 2,
@@ -88,7 +88,7 @@ it("scales a Deployment by its pods' CPU utilization and reports it", async () =
     ],
   });
   usage = 190;
-  await lab.pass(15);
+  await lab.advanceSeconds(15);
   expect(replicas()).toBe(4);
   expect(shown()).toMatchObject({ desiredReplicas: 4, lastScaleTime: expect.any(String) });
   expect(condition('AbleToScale')).toMatchObject({ status: 'True', reason: 'SucceededRescale' });
@@ -96,11 +96,11 @@ it("scales a Deployment by its pods' CPU utilization and reports it", async () =
 
 it('does not scale while metrics are unavailable', async () => {
   usage = undefined;
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(replicas()).toBe(2);
   expect(condition('ScalingActive')).toMatchObject({ status: 'False', reason: 'FailedGetResourceMetric' });
   usage = 190;
-  await lab.pass(15);
+  await lab.advanceSeconds(15);
   expect(condition('ScalingActive')).toMatchObject({ status: 'True', reason: 'ValidMetricFound' });
 });
 
@@ -121,7 +121,7 @@ it.each([
   ['ScalingActive', podsMetric({ name: 'a', selector: { matchLabels: { a: '\ud800' } } })],
 ])('reports that it is not %s for a lone surrogate, which cannot be encoded in a URL', async (type, spec) => {
   change(spec);
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(condition(type)).toMatchObject({ status: 'False' });
 });
 
@@ -133,7 +133,7 @@ it.each([{}, { value: 'NaN' }, { value: '9'.repeat(400) }, { value: 'a', windowS
     lab.server.intercept = (request) =>
       request.path.startsWith('/apis/custom.metrics.k8s.io/') ? json(200, { items }) : intercept?.(request);
     change(podsMetric({ name: 'a' }));
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(condition('ScalingActive')).toMatchObject({ status: 'False', reason: 'FailedGetPodsMetric' });
   },
 );

@@ -14,7 +14,7 @@ const nowMillis = Date.parse('2026-12-01T12:00:00Z');
 const ago = (seconds: number): string => new Date(nowMillis - seconds * 1000).toISOString();
 
 /** A pod's usage, or a keyword for a pod whose sample is missing or must be ignored. */
-type Use = number | 'silent' | 'pending' | 'starting' | 'going' | 'failed';
+type Use = number | 'missing' | 'pending' | 'starting' | 'terminating' | 'failed';
 
 function scenarioOf(uses: readonly Use[], isCpu: boolean) {
   const pods: Pod[] = [];
@@ -26,10 +26,10 @@ function scenarioOf(uses: readonly Use[], isCpu: boolean) {
       phase: use === 'pending' ? 'Pending' : use === 'failed' ? 'Failed' : 'Running',
       ready: !isStarting,
       readySince: ago(isStarting ? 5 : 1800),
-      ...(use === 'going' && { metadata: { deletionTimestamp: ago(1) } }),
+      ...(use === 'terminating' && { metadata: { deletionTimestamp: ago(1) } }),
     });
     pods.push({ ...made, status: { ...made.status, startTime: ago(isStarting ? 10 : 3600) } });
-    if (use === 'silent' || use === 'pending') continue;
+    if (use === 'missing' || use === 'pending') continue;
     const value = typeof use === 'number' ? use : 1000;
     samples.set(name, { value, atMillis: nowMillis - 5000, windowMillis: 30_000 });
   }
@@ -43,17 +43,17 @@ const half: PodsTarget = { averageUtilization: 50, requests };
 describe('replica proposals from pod usage', () => {
   it.each<readonly [string, readonly Use[], number]>([
     ['more, rounded up', [600, 700, 800], 5],
-    ['fewer', [100, 200, 300], 2],
+    ['scale down below the target', [100, 200, 300], 2],
     ['as many, within a tenth of the target', [540, 550, 530], 3],
     ['more, just outside of it', [570, 560, 560], 4],
-    ['more, as if who is silent were idle', [1000, 1000, 'silent'], 4],
-    ['as many, when the silent one could have idled the rest', [600, 600, 'silent'], 3],
-    ['as many, when the silent one could have been busy', [200, 200, 'silent'], 3],
-    ['fewer, even if the silent one is busy', [100, 100, 100, 100, 'silent'], 3],
+    ['more, as if who is silent were idle', [1000, 1000, 'missing'], 4],
+    ['as many, when the silent one could have idled the rest', [600, 600, 'missing'], 3],
+    ['as many, when the silent one could have been busy', [200, 200, 'missing'], 3],
+    ['fewer, even if the silent one is busy', [100, 100, 100, 100, 'missing'], 3],
     ['more, as if who starts were idle', [1000, 1000, 'starting'], 4],
     ['more, as if who is pending were idle', [1000, 1000, 1000, 'pending'], 6],
     ['fewer, ignoring starting pods', [100, 100, 'starting'], 1],
-    ['more, ignoring terminating and failed pods', [1000, 1000, 'going', 'failed'], 4],
+    ['more, ignoring terminating and failed pods', [1000, 1000, 'terminating', 'failed'], 4],
   ])('%s: %j', (_what, uses, replicas) => {
     const { pods, metric } = scenarioOf(uses, true);
     const situation = { currentReplicas: pods.length, pods, tolerances, nowMillis };
@@ -71,7 +71,7 @@ describe('replica proposals from pod usage', () => {
 
   it.each<readonly [readonly Use[], RegExp]>([
     [[], /^no pods/],
-    [['silent', 'pending'], /^did not receive metrics/],
+    [['missing', 'pending'], /^did not receive metrics/],
   ])('return an error for %j', (uses, why) => {
     const { pods, metric } = scenarioOf(uses, true);
     const situation = { currentReplicas: 2, pods, tolerances, nowMillis };

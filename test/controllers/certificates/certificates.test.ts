@@ -88,7 +88,7 @@ describe('signers', () => {
 
 describe('certificate signing requests', () => {
   let lab: Lab;
-  afterEach(() => lab.end());
+  afterEach(() => lab.stop());
 
   const collection = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
   const shown = (): CertificateSigningRequest | undefined => lab.server.get(`${collection}/r`);
@@ -126,10 +126,10 @@ describe('certificate signing requests', () => {
       return json(201, { ...review, status: { allowed } });
     };
     ask({ username, ...more });
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(shown()?.status).toEqual({});
     isAllowed = true;
-    await lab.pass(6);
+    await lab.advanceSeconds(6);
     expect(shown()?.status?.conditions).toMatchObject([{ type: 'Approved', reason: 'AutoApproved' }]);
     expect(shown()?.status?.conditions?.[0]?.message).toMatch(message);
   });
@@ -155,7 +155,7 @@ describe('certificate signing requests', () => {
       ...node,
     });
     ask({ username });
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(shown()?.status?.conditions).toMatchObject([{ type }]);
   });
 
@@ -169,7 +169,7 @@ describe('certificate signing requests', () => {
         ? json(201, { status: { allowed: true } })
         : undefined;
     ask({ username: 'system:node:agent-1', ...more });
-    await lab.pass(6);
+    await lab.advanceSeconds(6);
     expect(shown()?.status).toEqual({});
   });
 
@@ -181,14 +181,14 @@ describe('certificate signing requests', () => {
     };
     lab = new Lab(given(certificateSigning, { signCertificate }));
     ask({});
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(shown()?.status).toEqual({});
     ask({}, approved);
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(shown()?.status).toEqual({ ...approved, certificate: btoa('certificate') });
     expect(signed).toMatchObject([{ usages: clientUsages, signerName: kubeletClient }]);
     ask({ usages: ['server auth'] }, approved);
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(shown()?.status?.conditions).toMatchObject([
       { type: 'Approved' },
       { type: 'Failed', reason: 'SignerValidationFailure', message: expect.stringMatching(/^usages/) },
@@ -209,9 +209,9 @@ describe('certificate signing requests', () => {
     expect(hours({ conditions: [{ ...approved.conditions[0], type: 'Denied' }] })).toBe(1);
     const at = new Date(lab.platform.clock.wallMillis() - 3_595_000).toISOString();
     ask({}, { conditions: [{ type: 'Denied', status: 'True', lastUpdateTime: at }] });
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     expect(shown()).toBeDefined();
-    await lab.pass(5);
+    await lab.advanceSeconds(5);
     expect(shown()).toBeUndefined();
   });
 });

@@ -6,7 +6,7 @@ import { meta } from '../builders.ts';
 import { Lab } from '../lab.ts';
 
 let lab: Lab;
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 function put(apiVersion: string, kind: string, name: string, more: Partial<ObjectMeta> = {}): ApiObject {
   const root = apiVersion.includes('/') ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
@@ -36,10 +36,10 @@ it('deletes the dependents of a deleted owner, of any kind', async () => {
     ownedBy({ ...owner, metadata: { ...owner.metadata, uid: 'other' } }),
   );
   put('v1', 'ConfigMap', 'free');
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   expect(left()).toEqual(['web', 'free', 'settings']);
   lab.server.remove('/apis/apps/v1/namespaces/default/deployments/web');
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   expect(left()).toEqual(['free']);
 });
 
@@ -48,7 +48,7 @@ it('deletes an owner after all its dependents in foreground deletion', async () 
   const deployment = put('apps/v1', 'Deployment', 'web');
   const set = put('apps/v1', 'ReplicaSet', 'web-1', ownedBy(deployment));
   put('v1', 'Pod', 'web-1-a', { ...ownedBy(set), finalizers: ['example.com/slow'] });
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   put('apps/v1', 'Deployment', 'web', {
     uid: deployment.metadata.uid,
     deletionTimestamp: '2026-11-23T00:00:00Z',
@@ -65,13 +65,13 @@ it('orphans the dependents of an owner on request', async () => {
   lab = new Lab(garbageCollector);
   const owner = put('apps/v1', 'ReplicaSet', 'web');
   put('v1', 'Pod', 'a', ownedBy(owner));
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   put('apps/v1', 'ReplicaSet', 'web', {
     uid: owner.metadata.uid,
     deletionTimestamp: '2026-11-23T00:00:00Z',
     finalizers: ['orphan'],
   });
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   expect(left()).toEqual(['a']);
   expect(lab.pods()[0]?.metadata.ownerReferences).toEqual([]);
 });
@@ -80,9 +80,9 @@ it('does not treat an owner as absent because of a reference from another namesp
   lab = new Lab(garbageCollector);
   const owner = put('apps/v1', 'Deployment', 'web');
   put('v1', 'ConfigMap', 'copy', { ...ownedBy(owner), namespace: 'other' });
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   put('v1', 'ConfigMap', 'own', ownedBy(owner));
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   expect(left()).toEqual(['web', 'own']);
 });
 
@@ -92,13 +92,13 @@ it('deletes an owner whose dependent has another owner', async () => {
   put('v1', 'ConfigMap', 'shared', {
     ownerReferences: owners.flatMap((owner) => ownedBy(owner).ownerReferences),
   });
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   const { uid } = owners[0]!.metadata;
   put('apps/v1', 'Deployment', 'a', {
     uid,
     deletionTimestamp: '2026-11-23T00:00:00Z',
     finalizers: ['foregroundDeletion'],
   });
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   expect(left()).toEqual(['b', 'shared']);
 });

@@ -8,7 +8,7 @@ import { ownedByWeb, pod, replicationController } from '../builders.ts';
 const deletionTimestamp = '2026-11-23T00:00:00Z';
 const reference = ownedByWeb.ownerReferences![0]!;
 
-describe('decideDependant', () => {
+describe('decideDependent', () => {
   const owned = (states: readonly OwnerState[], more: Partial<ApiObject['metadata']> = {}): ApiObject =>
     pod('p', {
       metadata: {
@@ -65,26 +65,26 @@ describe('decideOwner', () => {
     const base = replicationController(1);
     return { ...base, metadata: { ...base.metadata, finalizers, ...(going ? { deletionTimestamp } : {}) } };
   };
-  const dependants = [
+  const dependents = [
     pod('a', { metadata: ownedByWeb }),
     pod('b', { metadata: { ...ownedByWeb, deletionTimestamp } }),
     pod('c', { metadata: { ownerReferences: [{ ...reference, blockOwnerDeletion: false }] } }),
   ];
 
   it('does nothing for an owner that is not terminating or has no such finalizer', () => {
-    expect(decideOwner(owner(['orphan'], false), dependants).action).toBe('keep');
-    expect(decideOwner(owner(['example.com/mine']), dependants).action).toBe('keep');
+    expect(decideOwner(owner(['orphan'], false), dependents).action).toBe('keep');
+    expect(decideOwner(owner(['example.com/mine']), dependents).action).toBe('keep');
   });
 
   it('orphans all dependents', () => {
-    expect(decideOwner(owner(['orphan']), dependants)).toEqual({ action: 'orphan', dependants });
+    expect(decideOwner(owner(['orphan']), dependents)).toEqual({ action: 'orphan', dependents });
   });
 
   it('waits only for blocking dependents', () => {
-    expect(decideOwner(owner(['foregroundDeletion']), dependants)).toEqual({
+    expect(decideOwner(owner(['foregroundDeletion']), dependents)).toEqual({
       action: 'wait',
-      dependants: [dependants[0], dependants[1]],
+      dependents: [dependents[0], dependents[1]],
     });
-    expect(decideOwner(owner(['foregroundDeletion']), [dependants[2]!])).toEqual({ action: 'release' });
+    expect(decideOwner(owner(['foregroundDeletion']), [dependents[2]!])).toEqual({ action: 'release' });
   });
 });

@@ -32,7 +32,7 @@ it.each([
       metadata: { name: 'old', deletionTimestamp: '2026-01-01T00:00:00Z' },
       spec: { finalizers: ['kubernetes'] },
     });
-    await lab.pass(10);
+    await lab.advanceSeconds(10);
     expect(server.objects('/api/v1/replicationcontrollers')).toEqual([]);
     const conditions = listOf(mapOf(mapOf(server.get('/api/v1/namespaces/old'))['status'])['conditions']).map(
       mapOf,
@@ -42,8 +42,8 @@ it.each([
       { reason, message: expect.stringContaining(message) },
     ]);
     handlers.set(1, server.handle);
-    await lab.pass(10);
+    await lab.advanceSeconds(10);
     expect(server.get('/api/v1/namespaces/old')).toBeUndefined();
-    await lab.end();
+    await lab.stop();
   },
 );

@@ -6,7 +6,7 @@ import { meta } from '../builders.ts';
 import { Lab } from '../lab.ts';
 
 let lab: Lab;
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 const used = () => lab.server.get<ResourceQuota>('/api/v1/namespaces/default/resourcequotas/q')?.status?.used;
 
@@ -32,11 +32,11 @@ it('calculates usage, and recalculates it when an object is deleted or terminate
   lab.server.put('/api/v1/configmaps', { apiVersion: 'v1', kind: 'ConfigMap', metadata: meta('settings') });
   pod('a', '500m');
   pod('b', '1500m');
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   expect(used()).toEqual({ 'requests.cpu': '2', pods: '2', 'count/configmaps': '1' });
   lab.server.remove('/api/v1/namespaces/default/configmaps/settings');
   const [a] = lab.pods();
   lab.server.put('/api/v1/pods', { ...a!, status: { phase: 'Succeeded' } });
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(used()).toEqual({ 'requests.cpu': '1500m', pods: '1', 'count/configmaps': '0' });
 });

@@ -8,7 +8,7 @@ import { meta } from '../builders.ts';
 import { Lab } from '../lab.ts';
 
 let lab: Lab;
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 const secret = '0123456789abcdef';
 
@@ -38,7 +38,7 @@ it('cluster-info is signed with each signing token, until the token expires and 
   token('silent', { 'usage-bootstrap-signing': 'false' });
   const info = () =>
     lab.server.get<ConfigMap>('/api/v1/namespaces/kube-public/configmaps/cluster-info')?.data ?? {};
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   expect(Object.keys(info()).toSorted()).toEqual([
     'jws-kubeconfig-always',
     'jws-kubeconfig-brief1',
@@ -47,7 +47,7 @@ it('cluster-info is signed with each signing token, until the token expires and 
   const whole = info()['jws-kubeconfig-always']!.replace('..', `.${btoa(kubeconfig).replaceAll('=', '')}.`);
   const { protectedHeader } = await compactVerify(whole, new TextEncoder().encode(secret));
   expect(protectedHeader).toEqual({ alg: 'HS256', kid: 'always' });
-  await lab.pass(10);
+  await lab.advanceSeconds(10);
   expect(lab.server.get('/api/v1/namespaces/kube-system/secrets/bootstrap-token-brief1')).toBeUndefined();
   expect(lab.server.get('/api/v1/namespaces/kube-system/secrets/bootstrap-token-silent')).toBeDefined();
   expect(Object.keys(info())).not.toContain('jws-kubeconfig-brief1');

@@ -17,7 +17,7 @@ async function askForToken(more: Readonly<Record<string, string>> = {}): Promise
     type: 'kubernetes.io/service-account-token',
     metadata,
   });
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
 }
 
 beforeEach(() => {
@@ -29,7 +29,7 @@ beforeEach(() => {
   });
 });
 
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 it("a Secret gets its account's token, and is deleted with the account", async () => {
   await askForToken();
@@ -40,7 +40,7 @@ it("a Secret gets its account's token, and is deleted with the account", async (
     'kubernetes.io/serviceaccount/secret.name': 'key',
   });
   lab.server.remove('/api/v1/namespaces/default/serviceaccounts/robot');
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(stored()).toBeUndefined();
 });
 

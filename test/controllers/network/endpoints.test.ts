@@ -9,7 +9,7 @@ import { Lab } from '../lab.ts';
 
 let lab: Lab | undefined;
 afterEach(async () => {
-  await lab?.end();
+  await lab?.stop();
   lab = undefined;
 });
 
@@ -44,7 +44,7 @@ it('Endpoints list ready and unready addresses in one object, and are deleted wi
   server.put('/api/v1/pods', pod('a', { node: 'n1', ready: true, ip: '10.0.0.1' }));
   server.put('/api/v1/pods', pod('b', { node: 'n1', ip: '10.0.0.2' }));
   const shown = () => server.get<Endpoints>('/api/v1/namespaces/default/endpoints/web');
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(shown()?.subsets).toEqual([
     {
       addresses: [expect.objectContaining({ ip: '10.0.0.1', nodeName: 'n1' })],
@@ -54,15 +54,15 @@ it('Endpoints list ready and unready addresses in one object, and are deleted wi
   ]);
   const writes = server.writes.length;
   server.put('/api/v1/pods', pod('b', { node: 'n1', ip: '10.0.0.2', restarts: 1 }));
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(server.writes.length).toBe(writes);
   server.remove('/api/v1/namespaces/default/endpoints/web');
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(shown()?.subsets).toHaveLength(1);
   // Managed Endpoints are not mirrored, because the pods already have slices.
   expect(server.objects('/apis/discovery.k8s.io/v1/endpointslices')).toEqual([]);
   server.remove('/api/v1/namespaces/default/services/web');
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(shown()).toBeUndefined();
 });
 
@@ -80,15 +80,15 @@ it('user-managed Endpoints of a Service without a selector are mirrored to slice
       .objects<EndpointSlice>('/apis/discovery.k8s.io/v1/endpointslices')
       .map((slice) => [slice.addressType, (slice.endpoints ?? []).flatMap(({ addresses }) => addresses)]);
   write('192.0.2.1', '2001:db8::1');
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(mirrored()).toEqual([
     ['IPv4', ['192.0.2.1']],
     ['IPv6', ['2001:db8::1']],
   ]);
   write('192.0.2.1', '192.0.2.2');
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(mirrored()).toEqual([['IPv4', ['192.0.2.1', '192.0.2.2']]]);
   server.remove('/api/v1/namespaces/default/endpoints/web');
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(mirrored()).toEqual([]);
 });

@@ -5,7 +5,7 @@ import { serviceCidr } from '../../../src/controllers/network/service-cidr.ts';
 import { Lab } from '../lab.ts';
 
 let lab: Lab;
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 const ranges = '/apis/networking.k8s.io/v1/servicecidrs';
 const addresses = '/apis/networking.k8s.io/v1/ipaddresses';
@@ -22,19 +22,19 @@ it('a terminating ServiceCIDR remains until no Service address depends on it', a
   lab = new Lab(serviceCidr);
   lab.server.put(ranges, { metadata: { name: 'old' }, spec: { cidrs: ['10.0.0.0/24', 'fd00::/112'] } });
   for (const name of ['10.0.0.7', 'fd00::7', '10.9.9.9']) lab.server.put(addresses, { metadata: { name } });
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(ready('old')).toBe('True');
   const { metadata } = found('old')!;
   expect(metadata.finalizers).toEqual(['networking.k8s.io/service-cidr-finalizer']);
   const deletionTimestamp = new Date(lab.platform.clock.wallMillis()).toISOString();
   lab.server.put(ranges, { ...found('old')!, metadata: { ...metadata, deletionTimestamp } });
-  await lab.pass(20);
+  await lab.advanceSeconds(20);
   expect(ready('old')).toBe('False');
   lab.server.remove(`${addresses}/10.0.0.7`);
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(found('old')?.metadata.finalizers).toHaveLength(1);
   // The last address is now covered by another range too.
   lab.server.put(ranges, { metadata: { name: 'new' }, spec: { cidrs: ['fd00::/108'] } });
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(found('old')?.metadata.finalizers ?? []).toEqual([]);
 });

@@ -44,7 +44,7 @@ describe('observeHeartbeat', () => {
   });
 });
 
-describe('isSilent', () => {
+describe('isUnresponsive', () => {
   it.each([
     ['not within the grace period', node('n1'), 50_000, false],
     ['after it', node('n1'), 50_001, true],
@@ -56,7 +56,7 @@ describe('isSilent', () => {
   });
 });
 
-describe('silentConditions', () => {
+describe('unknownConditions', () => {
   it("sets the kubelet's conditions to Unknown, once", () => {
     const conditions = unknownConditions(node('n1'), now)!;
     expect(conditions.map(({ type, status, reason }) => [type, status, reason])).toEqual([

@@ -40,7 +40,7 @@ describe('a pod CIDR pool', () => {
 
 describe('nodes', () => {
   let lab: Lab;
-  afterEach(() => lab.end());
+  afterEach(() => lab.stop());
   const cidrs = () => lab.server.objects<Node>('/api/v1/nodes').map(({ spec }) => spec.podCIDRs);
 
   it('get a block of each family, even if the first response is lost', async () => {
@@ -54,7 +54,7 @@ describe('nodes', () => {
     lab.server.put('/api/v1/nodes', node('n1'));
     lab.server.put('/api/v1/nodes', node('n2', 'True', { spec: { podCIDR: '10.244.1.0/24' } }));
     lab.server.put('/api/v1/nodes', node('n3'));
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     const [first, , third] = cidrs();
     expect([first, third].toSorted()).toEqual([
       ['10.244.0.0/24', 'fd00::/64'],

@@ -27,7 +27,7 @@ describe('tolerates', () => {
   });
 });
 
-describe('stayMillis', () => {
+describe('minTolerationMillis', () => {
   it.each<[string, Toleration[], Taint[], number | undefined]>([
     ['indefinitely without taints', [], [], undefined],
     ['indefinitely with a NoSchedule taint', [], [{ ...dedicated, effect: 'NoSchedule' }], undefined],

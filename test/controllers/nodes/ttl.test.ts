@@ -14,10 +14,10 @@ it('nodes are annotated with the cache TTL', async () => {
   const lab = new Lab(ttl);
   lab.server.put('/api/v1/nodes', node('n0'));
   const annotations = () => lab.server.get('/api/v1/nodes/n0')?.metadata.annotations;
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(annotations()).toEqual({ 'node.alpha.kubernetes.io/ttl': '0' });
   for (let i = 1; i <= 100; i++) lab.server.put('/api/v1/nodes', node(`n${i}`));
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(annotations()).toEqual({ 'node.alpha.kubernetes.io/ttl': '15' });
-  await lab.end();
+  await lab.stop();
 });

@@ -7,7 +7,7 @@ import { meta, pod } from '../builders.ts';
 import { Lab } from '../lab.ts';
 
 let lab: Lab;
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 const attachments = '/apis/storage.k8s.io/v1/volumeattachments';
 const volumeName = 'kubernetes.io/csi/disks.example.com^disk-7';
@@ -33,21 +33,21 @@ it('a CSI volume is attached for its pod, and detached when its kubelet has unmo
   server.put('/apis/storage.k8s.io/v1/csidrivers', { metadata, spec: { attachRequired: false } });
   const volumes = ['data', 'shared'].map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
   server.put('/api/v1/pods', pod('db', { node: 'n1', spec: { volumes } }));
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(found().map(({ spec }) => spec)).toEqual([
     { attacher: 'disks.example.com', nodeName: 'n1', source: { persistentVolumeName: 'pv-data' } },
   ]);
   expect(node().status?.volumesAttached ?? []).toEqual([]);
   server.put(attachments, { ...found()[0]!, status: { attached: true } });
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(node().status?.volumesAttached).toEqual([{ name: volumeName, devicePath: '' }]);
 
   server.put('/api/v1/nodes', { ...node(), status: { ...node().status, volumesInUse: [volumeName] } });
   server.remove('/api/v1/namespaces/default/pods/db');
-  await lab.pass(5);
+  await lab.advanceSeconds(5);
   expect(found()).toHaveLength(1);
   server.put('/api/v1/nodes', { ...node(), status: { ...node().status, volumesInUse: [] } });
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(found()).toEqual([]);
   expect(node().status?.volumesAttached).toEqual([]);
 });
@@ -66,7 +66,7 @@ it('leaves the attachments of other clients, and detaches its own after the volu
   ]) {
     server.put(attachments, { metadata: { name }, spec: { attacher: csi.driver, nodeName: 'n1', source } });
   }
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   expect(server.objects(attachments).map(({ metadata }) => metadata.name)).toEqual([
     'existing-volume',
     'inline',

@@ -8,7 +8,7 @@ import { meta, node } from '../builders.ts';
 import { Lab } from '../lab.ts';
 
 let lab: Lab;
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 const selected = 'volume.kubernetes.io/selected-node';
 const claimPath = '/api/v1/namespaces/default/persistentvolumeclaims/data';
@@ -45,10 +45,10 @@ beforeEach(() => {
 
 it("provisions a directory on the first pod's node, and removes it when the claim is deleted", async () => {
   ask(undefined);
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(volumes()).toEqual([]);
   ask('n1');
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   const path = `/srv/volumes/pvc-${claim()!.metadata.uid}`;
   expect(claim()).toMatchObject({ status: { phase: 'Bound' } });
   expect(volumes()).toMatchObject([
@@ -60,27 +60,27 @@ it("provisions a directory on the first pod's node, and removes it when the clai
   expect(cleaners()).toEqual([]);
   lab.isHealthy = () => false;
   lab.server.remove(claimPath);
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(cleaners()).toMatchObject([
     { spec: { nodeName: 'n1', containers: [{ command: ['rm', '-rf', '--', path] }] } },
   ]);
   expect(volumes()).toMatchObject([{ status: { phase: 'Released' } }]);
   const [cleaner] = cleaners() as [Pod];
   lab.server.put('/api/v1/pods', { ...cleaner, status: { phase: 'Succeeded' } });
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(volumes()).toEqual([]);
 });
 
 it('lets the pod be rescheduled when its node is deleted', async () => {
   ask('n0');
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(claim()?.metadata.annotations?.[selected]).toBeUndefined();
   expect(volumes()).toEqual([]);
 });
 
 it('rejects claims that a local directory cannot satisfy', async () => {
   ask('n1', 'ReadWriteMany');
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   expect(volumes()).toEqual([]);
   const events = lab.server.objects('/api/v1/events') as unknown as { reason: string; message: string }[];
   expect(events.find(({ reason }) => reason === 'ProvisioningFailed')?.message).toMatch(

@@ -9,7 +9,7 @@ import { meta, pod } from '../builders.ts';
 import { Lab } from '../lab.ts';
 
 let lab: Lab;
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 function claim(
   name: string,
@@ -51,16 +51,16 @@ describe('the volume binder', () => {
     volume('large', '100Gi');
     volume('small', '1Gi');
     volume('medium', '10Gi');
-    await lab.pass(1);
+    await lab.advanceSeconds(1);
     for (const name of ['a', 'b', 'c']) claim(name);
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     expect(shown('a', 'b', 'c')).toEqual(['a: Bound → medium', 'b: Bound → large', 'c: Pending → ']);
     expect(['small', 'medium'].map((name) => volumeNamed(name)?.status?.phase)).toEqual([
       'Available',
       'Bound',
     ]);
     volume('late', '5Gi');
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     expect(shown('c')).toEqual(['c: Bound → late']);
   });
 
@@ -72,7 +72,7 @@ describe('the volume binder', () => {
     claim('a', { volumeName: 'asked' });
     claim('b');
     claim('c', { volumeName: 'kept' });
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     expect(shown('a', 'b', 'c')).toEqual(['a: Bound → asked', 'b: Bound → kept', 'c: Pending → kept']);
   });
 
@@ -90,7 +90,7 @@ describe('the volume binder', () => {
       volumeBindingMode: 'WaitForFirstConsumer',
     });
     volume('v', '10Gi', { storageClassName: 'local' });
-    await lab.pass(1);
+    await lab.advanceSeconds(1);
     claim('a', { storageClassName: 'local' });
     claim(
       'b',
@@ -102,7 +102,7 @@ describe('the volume binder', () => {
       { storageClassName: 'local' },
       { annotations: { 'volume.kubernetes.io/selected-node': 'n1' } },
     );
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     expect(shown('a', 'b', 'c')).toEqual(['a: Pending → ', 'b: Bound → v', 'c: Pending → ']);
     expect(claimNamed('c')?.metadata.annotations).toMatchObject({
       'volume.kubernetes.io/storage-provisioner': 'x.io/disk',
@@ -115,10 +115,10 @@ describe('the volume binder', () => {
     volume('w', '20Gi');
     claim('a');
     claim('b');
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     lab.server.remove('/api/v1/persistentvolumes/v');
     lab.server.remove('/api/v1/namespaces/default/persistentvolumeclaims/b');
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     expect(shown('a')).toEqual(['a: Lost → v']);
     expect(volumeNamed('w')?.status?.phase).toBe('Released');
   });
@@ -133,10 +133,10 @@ describe('deleted claims and volumes', () => {
     });
     lab.server.put('/api/v1/pods', using);
     claim('a', {}, { deletionTimestamp: '2026-11-23T00:00:00Z' });
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(claimNamed('a')?.metadata.finalizers).toHaveLength(1);
     lab.server.remove('/api/v1/namespaces/default/pods/p');
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(claimNamed('a')?.metadata.finalizers ?? []).toHaveLength(0);
   });
 });
@@ -152,7 +152,7 @@ describe('an ephemeral volume', () => {
       '/api/v1/pods',
       pod('p', { spec: { volumes: [{ name: 'scratch', ephemeral: { volumeClaimTemplate } }] } }),
     );
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(claimNamed('p-scratch')?.metadata).toMatchObject({
       labels: { app: 'web' },
       ownerReferences: [{ uid: 'uid-of-p' }],

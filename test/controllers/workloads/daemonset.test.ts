@@ -9,7 +9,7 @@ import { meta } from '../builders.ts';
 import { Lab } from '../lab.ts';
 
 let lab: Lab;
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 const shown = () => lab.server.get<DaemonSet>('/apis/apps/v1/namespaces/default/daemonsets/agent');
 
@@ -51,16 +51,16 @@ describe('a daemon set', () => {
     node('b', {}, [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }]);
     node('c', {}, [{ key: 'mine', effect: 'NoSchedule' }]);
     apply('1');
-    await lab.pass(4);
+    await lab.advanceSeconds(4);
     expect(places()).toEqual(['a 1', 'b 1']);
     expect(shown()?.status).toMatchObject({ desiredNumberScheduled: 2, numberReady: 2, numberAvailable: 2 });
     node('d');
     lab.server.remove('/api/v1/nodes/a');
-    await lab.pass(4);
+    await lab.advanceSeconds(4);
     expect(places()).toEqual(['b 1', 'd 1']);
     apply('1', {}, { nodeSelector: { disk: 'ssd' } });
     node('d', { disk: 'ssd' });
-    await lab.pass(6);
+    await lab.advanceSeconds(6);
     expect(places()).toEqual(['d 1']);
   });
 
@@ -68,12 +68,12 @@ describe('a daemon set', () => {
     lab = new Lab(daemonSet);
     node('a');
     apply('1', { minReadySeconds: 5 });
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     const ready = { type: 'Ready', status: 'True', lastTransitionTime: now() };
     lab.server.put('/api/v1/pods', { ...lab.pods()[0]!, status: { phase: 'Running', conditions: [ready] } });
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(shown()?.status?.numberAvailable).toBe(0);
-    await lab.pass(5);
+    await lab.advanceSeconds(5);
     expect(shown()?.status?.numberAvailable).toBe(1);
   });
 
@@ -81,16 +81,16 @@ describe('a daemon set', () => {
     lab = new Lab(daemonSet);
     node('a');
     apply('1');
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     const pod = lab.pods()[0]!;
     lab.server.put('/api/v1/pods', {
       ...pod,
       metadata: { ...pod.metadata, creationTimestamp: now() },
       status: { phase: 'Failed' },
     });
-    await lab.pass(5);
+    await lab.advanceSeconds(5);
     expect(places()).toEqual([]);
-    await lab.pass(10);
+    await lab.advanceSeconds(10);
     expect(places()).toEqual(['a 1']);
   });
 
@@ -98,7 +98,7 @@ describe('a daemon set', () => {
     lab = new Lab(daemonSet);
     node('a');
     apply('1');
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     const pod = lab.pods()[0]!;
     lab.server.put('/api/v1/pods', {
       ...pod,
@@ -110,9 +110,9 @@ describe('a daemon set', () => {
         creationTimestamp: '2000-01-01T00:00:00Z',
       },
     });
-    await lab.pass(1);
+    await lab.advanceSeconds(1);
     apply('1');
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     expect(lab.server.writes.filter((write) => write.startsWith('DELETE'))).toEqual([]);
   });
 
@@ -120,26 +120,26 @@ describe('a daemon set', () => {
     lab = new Lab(daemonSet);
     for (const name of ['a', 'b', 'c', 'd']) node(name);
     apply('1');
-    await lab.pass(4);
+    await lab.advanceSeconds(4);
     const ready = (): number =>
       lab.pods().filter((pod) => isPodActive(pod) && pod.status?.phase === 'Running').length;
-    lab.always = () => expect(ready()).toBeGreaterThanOrEqual(2);
+    lab.invariant = () => expect(ready()).toBeGreaterThanOrEqual(2);
     apply('2');
-    await lab.pass(16);
+    await lab.advanceSeconds(16);
     expect(places()).toEqual(['a 2', 'b 2', 'c 2', 'd 2']);
-    lab.always = () => expect(ready()).toBeGreaterThanOrEqual(4);
+    lab.invariant = () => expect(ready()).toBeGreaterThanOrEqual(4);
     apply('3', { updateStrategy: { rollingUpdate: { maxSurge: 2, maxUnavailable: 0 } } });
-    await lab.pass(16);
+    await lab.advanceSeconds(16);
     expect(places()).toEqual(['a 3', 'b 3', 'c 3', 'd 3']);
     apply('4', { updateStrategy: { type: 'OnDelete' } });
-    await lab.pass(4);
+    await lab.advanceSeconds(4);
     expect(places()).toEqual(['a 3', 'b 3', 'c 3', 'd 3']);
   });
 
   it('records its template with sorted keys, as Go clients encode it', async () => {
     lab = new Lab(daemonSet);
     apply('a');
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(
       lab.server.objects('/apis/apps/v1/controllerrevisions').map(({ data }) => JSON.stringify(data)),
     ).toEqual([

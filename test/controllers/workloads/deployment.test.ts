@@ -12,7 +12,7 @@ import { Lab } from '../lab.ts';
 
 let lab: Lab;
 
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 /** Creates or updates the Deployment `web`, like `kubectl apply`. */
 function apply(image: string, more: Partial<Deployment['spec']> = {}): void {
@@ -47,7 +47,7 @@ describe('a deployment', () => {
   it('creates a ReplicaSet for its template and reports progress', async () => {
     lab = new Lab(deployment, replicaSet);
     apply('a');
-    await lab.pass(4);
+    await lab.advanceSeconds(4);
     expect(images()).toEqual(['a', 'a', 'a']);
     const [set] = sets();
     expect(set?.metadata).toMatchObject({
@@ -84,9 +84,9 @@ describe('a deployment', () => {
   it('writes nothing in a steady state', async () => {
     lab = new Lab(deployment, replicaSet);
     apply('a');
-    await lab.pass(5);
+    await lab.advanceSeconds(5);
     lab.server.writes.length = 0;
-    await lab.pass(700);
+    await lab.advanceSeconds(700);
     expect(lab.server.writes).toEqual([]);
   });
 
@@ -101,7 +101,7 @@ describe('a deployment', () => {
           lab = new Lab(deployment, replicaSet);
           const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge, maxUnavailable } } as const;
           apply('a', { replicas, strategy });
-          await lab.pass(6);
+          await lab.advanceSeconds(6);
           const amount = (value: number | string, round: (x: number) => number): number =>
             typeof value === 'number' ? value : round((Number.parseInt(value, 10) * replicas) / 100);
           const surge = amount(maxSurge, Math.ceil);
@@ -109,16 +109,16 @@ describe('a deployment', () => {
             surge === 0
               ? Math.max(1, amount(maxUnavailable, Math.floor))
               : amount(maxUnavailable, Math.floor);
-          lab.always = () => {
+          lab.invariant = () => {
             const active = lab.pods().filter(isPodActive);
             expect(active.length).toBeLessThanOrEqual(replicas + surge);
             expect(active.filter(isPodReady).length).toBeGreaterThanOrEqual(replicas - unavailable);
           };
           apply('b', { replicas, strategy });
-          await lab.pass(45);
+          await lab.advanceSeconds(45);
           expect(new Set(images())).toEqual(new Set(['b']));
           expect(images()).toHaveLength(replicas);
-          await lab.end();
+          await lab.stop();
         },
       ),
       { numRuns: 6, examples: [[7, 3, '0%']] },
@@ -128,17 +128,17 @@ describe('a deployment', () => {
   it('stalls a rollout whose pods never become ready, and reports it after the deadline', async () => {
     lab = new Lab(deployment, replicaSet);
     apply('good', { replicas: 4, progressDeadlineSeconds: 10 });
-    await lab.pass(4);
+    await lab.advanceSeconds(4);
     lab.isHealthy = (pod) => imageOf(pod) !== 'bad';
     apply('bad', { replicas: 4, progressDeadlineSeconds: 10 });
-    await lab.pass(5);
+    await lab.advanceSeconds(5);
     expect(bySize()).toEqual({ good: 3, bad: 2 });
     expect(progress()).toMatchObject({ status: 'True', reason: 'ReplicaSetUpdated' });
-    await lab.pass(12);
+    await lab.advanceSeconds(12);
     expect(progress()).toMatchObject({ status: 'False', reason: 'ProgressDeadlineExceeded' });
     // Restore the old template, as kubectl rollout undo does.
     apply('good', { replicas: 4, progressDeadlineSeconds: 10 });
-    await lab.pass(6);
+    await lab.advanceSeconds(6);
     expect(bySize()).toEqual({ good: 4, bad: 0 });
     expect(shown()?.metadata.annotations?.['deployment.kubernetes.io/revision']).toBe('3');
     expect(progress()).toMatchObject({ status: 'True', reason: 'NewReplicaSetAvailable' });
@@ -147,13 +147,13 @@ describe('a deployment', () => {
   it('scales a partial rollout proportionally', async () => {
     lab = new Lab(deployment, replicaSet);
     apply('good', { replicas: 10 });
-    await lab.pass(4);
+    await lab.advanceSeconds(4);
     lab.isHealthy = () => false;
     apply('bad', { replicas: 10 });
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     expect(bySize()).toEqual({ good: 8, bad: 5 });
     apply('bad', { replicas: 20 });
-    await lab.pass(1);
+    await lab.advanceSeconds(1);
     const { good, bad } = bySize();
     expect([good! + bad!, good! > bad!]).toEqual([25, true]);
   });
@@ -162,23 +162,23 @@ describe('a deployment', () => {
     lab = new Lab(deployment, replicaSet);
     const strategy = { type: 'Recreate' } as const;
     apply('a', { strategy });
-    await lab.pass(4);
-    lab.always = () => expect(new Set(lab.pods().map(imageOf)).size).toBeLessThanOrEqual(1);
+    await lab.advanceSeconds(4);
+    lab.invariant = () => expect(new Set(lab.pods().map(imageOf)).size).toBeLessThanOrEqual(1);
     apply('b', { strategy });
-    await lab.pass(8);
+    await lab.advanceSeconds(8);
     expect(images()).toEqual(['b', 'b', 'b']);
   });
 
   it('does not roll while it is paused', async () => {
     lab = new Lab(deployment, replicaSet);
     apply('a');
-    await lab.pass(4);
+    await lab.advanceSeconds(4);
     apply('b', { paused: true, replicas: 2 });
-    await lab.pass(4);
+    await lab.advanceSeconds(4);
     expect(images()).toEqual(['a', 'a']);
     expect(progress()).toMatchObject({ status: 'Unknown', reason: 'DeploymentPaused' });
     apply('b');
-    await lab.pass(8);
+    await lab.advanceSeconds(8);
     expect(images()).toEqual(['b', 'b', 'b']);
   });
 
@@ -186,7 +186,7 @@ describe('a deployment', () => {
     lab = new Lab(deployment, replicaSet);
     for (const image of ['a', 'b', 'c', 'd']) {
       apply(image, { revisionHistoryLimit: 1 });
-      await lab.pass(8);
+      await lab.advanceSeconds(8);
     }
     expect(bySize()).toEqual({ c: 0, d: 3 });
   });
@@ -199,13 +199,13 @@ describe('a deployment', () => {
     const key = 'deployment.kubernetes.io/revision';
     lab = new Lab(deployment, replicaSet);
     apply('a');
-    await lab.pass(4);
+    await lab.advanceSeconds(4);
     const [set] = sets();
     const annotations = { ...set.metadata.annotations, [key]: before };
     lab.server.put('/apis/apps/v1/replicasets', { ...set, metadata: { ...set.metadata, annotations } });
-    await lab.pass(1);
+    await lab.advanceSeconds(1);
     apply('b');
-    await lab.pass(8);
+    await lab.advanceSeconds(8);
     expect(shown().metadata.annotations[key]).toBe(after);
     expect(images()).toEqual(['b', 'b', 'b']);
   });

@@ -8,7 +8,7 @@ import { meta, replicationController } from '../builders.ts';
 import { Lab } from '../lab.ts';
 
 let lab: Lab;
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 const path = '/apis/policy/v1/namespaces/default/poddisruptionbudgets/web';
 const shown = () => lab.server.get<PodDisruptionBudget>(path)!;
@@ -26,7 +26,7 @@ function budget(spec: PodDisruptionBudget['spec'], status?: PodDisruptionBudget[
 async function withWeb(replicas: number): Promise<readonly Pod[]> {
   lab = new Lab(controller, disruption);
   lab.server.put('/api/v1/replicationcontrollers', replicationController(replicas));
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   return lab.pods();
 }
 
@@ -43,7 +43,7 @@ describe('a disruption budget', () => {
     async (spec, desiredHealthy, disruptionsAllowed) => {
       await withWeb(4);
       budget(spec);
-      await lab.pass(2);
+      await lab.advanceSeconds(2);
       expect(shown().status).toMatchObject({
         currentHealthy: 4,
         expectedPods: 4,
@@ -63,9 +63,9 @@ describe('a disruption budget', () => {
       { minAvailable: 2 },
       { disruptionsAllowed: 1, observedGeneration: 1, disruptedPods: { [first!.metadata.name]: evictedAt } },
     );
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(shown().status).toMatchObject({ currentHealthy: 3, disruptionsAllowed: 1 });
-    await lab.pass(120);
+    await lab.advanceSeconds(120);
     expect(shown().status).toMatchObject({ currentHealthy: 4, disruptionsAllowed: 2 });
     expect(shown().status).not.toHaveProperty('disruptedPods');
   });
@@ -76,7 +76,7 @@ describe('a disruption budget', () => {
     const metadata = { ...first!.metadata, name: 'odd', uid: 'odd', ownerReferences: [owner] };
     lab.server.put('/api/v1/pods', { ...first!, metadata });
     budget({ maxUnavailable: 1 });
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(shown().status).toMatchObject({
       disruptionsAllowed: 0,
       conditions: [{ reason: 'SyncFailed', message: 'found no controllers for pod "odd"' }],

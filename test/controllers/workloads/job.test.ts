@@ -29,16 +29,16 @@ function apply(spec: Partial<Job['spec']>): void {
 }
 
 describe('a job', () => {
-  afterEach(() => lab.end());
+  afterEach(() => lab.stop());
 
   it('runs pods until enough have succeeded, and counts each once', async () => {
     lab = new Lab(job);
-    lab.endOf = () => 'Succeeded';
+    lab.phaseOf = () => 'Succeeded';
     const active: number[] = [];
-    lab.always = () =>
+    lab.invariant = () =>
       void active.push(lab.pods().filter(({ status }) => status?.phase !== 'Succeeded').length);
     apply({ completions: 5, parallelism: 2 });
-    await lab.pass(20);
+    await lab.advanceSeconds(20);
     expect(Math.max(...active)).toBe(2);
     expect(shown().status).toMatchObject({ succeeded: 5, failed: 0, active: 0, uncountedTerminatedPods: {} });
     expect(conditions()).toEqual(['SuccessCriteriaMet', 'Complete']);
@@ -49,23 +49,23 @@ describe('a job', () => {
   it('completes each index once', async () => {
     lab = new Lab(job);
     const failedOnce = new Set<number>();
-    lab.endOf = (pod) => {
+    lab.phaseOf = (pod) => {
       if (indexOf(pod) !== 1 || failedOnce.has(1)) return 'Succeeded';
       queueMicrotask(() => failedOnce.add(1));
       return 'Failed';
     };
     apply({ completions: 4, parallelism: 4, completionMode: 'Indexed' });
-    await lab.pass(40);
+    await lab.advanceSeconds(40);
     expect(shown().status).toMatchObject({ succeeded: 4, failed: 1, completedIndexes: '0-3' });
   });
 
   it('backs off exponentially and fails after too many failures', async () => {
     lab = new Lab(job);
-    lab.endOf = () => 'Failed';
+    lab.phaseOf = () => 'Failed';
     apply({ completions: 1, backoffLimit: 2 });
-    await lab.pass(8);
+    await lab.advanceSeconds(8);
     expect(lab.pods()).toHaveLength(1);
-    await lab.pass(80);
+    await lab.advanceSeconds(80);
     expect(lab.pods()).toHaveLength(3);
     expect(conditions()).toEqual(['FailureTarget', 'Failed']);
     expect(shown().status?.conditions?.[1]?.reason).toBe('BackoffLimitExceeded');
@@ -73,11 +73,11 @@ describe('a job', () => {
 
   it('applies the backoff limit per index', async () => {
     lab = new Lab(job);
-    lab.endOf = (pod) => (indexOf(pod) === 1 ? 'Failed' : 'Succeeded');
+    lab.phaseOf = (pod) => (indexOf(pod) === 1 ? 'Failed' : 'Succeeded');
     apply({ completions: 3, parallelism: 3, completionMode: 'Indexed', backoffLimitPerIndex: 2 });
-    await lab.pass(8);
+    await lab.advanceSeconds(8);
     expect(lab.pods()).toHaveLength(3);
-    await lab.pass(60);
+    await lab.advanceSeconds(60);
     expect(shown().status).toMatchObject({ failed: 3, completedIndexes: '0,2', failedIndexes: '1' });
     expect(shown().status?.conditions?.[1]).toMatchObject({ type: 'Failed', reason: 'FailedIndexes' });
   });
@@ -87,12 +87,12 @@ describe('a job', () => {
     ['FailJob', 1, ['FailureTarget', 'Failed']],
   ] as const)('applies the failure policy for an exit code: %s', async (action, failed, expected) => {
     lab = new Lab(job);
-    lab.endOf = () => 'Failed';
+    lab.phaseOf = () => 'Failed';
     apply({
       backoffLimit: 1,
       podFailurePolicy: { rules: [{ action, onExitCodes: { operator: 'In', values: [1] } }] },
     });
-    await lab.pass(60);
+    await lab.advanceSeconds(60);
     expect([shown().status?.failed, conditions()]).toEqual([failed, expected]);
   });
 
@@ -102,26 +102,26 @@ describe('a job', () => {
       backoffLimit: 2,
       template: { ...template, spec: { ...template.spec, restartPolicy: 'OnFailure' } },
     });
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     const status = { phase: 'Running', containerStatuses: [{ name: 'main', restartCount: 2 }] };
     lab.server.put('/api/v1/pods', { ...lab.pods()[0]!, status });
-    await lab.pass(5);
+    await lab.advanceSeconds(5);
     expect(conditions()).toEqual(['FailureTarget', 'Failed']);
   });
 
   it('removes the finalizer from its running pods when it is deleted', async () => {
     lab = new Lab(job);
     apply({ parallelism: 2 });
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     lab.server.remove('/apis/batch/v1/namespaces/default/jobs/work');
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     expect(lab.pods().map(({ metadata }) => metadata.finalizers ?? [])).toEqual([[], []]);
   });
 
   it('pauses while suspended, fails at its deadline, and is deleted after its TTL', async () => {
     lab = new Lab(job, ttlAfterFinished);
     apply({ completions: 1, parallelism: 1, suspend: true });
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     expect(lab.pods()).toEqual([]);
     expect(conditions()).toEqual(['Suspended']);
     const { metadata, spec, status } = shown();
@@ -132,17 +132,17 @@ describe('a job', () => {
       spec: { ...spec, suspend: false, activeDeadlineSeconds: 10, ttlSecondsAfterFinished: 20 },
       status,
     });
-    await lab.pass(5);
+    await lab.advanceSeconds(5);
     expect(lab.pods()).toHaveLength(1);
-    await lab.pass(12);
+    await lab.advanceSeconds(12);
     expect(conditions()).toContain('Failed');
-    await lab.pass(25);
+    await lab.advanceSeconds(25);
     expect(jobs().filter((each) => each.metadata.deletionTimestamp === undefined)).toEqual([]);
   });
 });
 
 describe('a cron job', () => {
-  afterEach(() => lab.end());
+  afterEach(() => lab.stop());
 
   it('does not replace a run with itself after losing its status', async () => {
     lab = new Lab(cronJob);
@@ -153,16 +153,16 @@ describe('a cron job', () => {
       spec: { schedule: '* * * * *', concurrencyPolicy: 'Replace', jobTemplate: { spec: { template } } },
     };
     lab.server.put('/apis/batch/v1/cronjobs', cron);
-    await lab.pass(65);
+    await lab.advanceSeconds(65);
     const before = jobs();
     lab.server.put('/apis/batch/v1/cronjobs', cron);
-    await lab.pass(2);
+    await lab.advanceSeconds(2);
     expect(jobs()).toEqual(before);
   });
 
   it('creates a Job on schedule, and retains the latest ones', async () => {
     lab = new Lab(cronJob, job);
-    lab.endOf = () => 'Succeeded';
+    lab.phaseOf = () => 'Succeeded';
     const cron: CronJob = {
       apiVersion: 'batch/v1',
       kind: 'CronJob',
@@ -174,9 +174,9 @@ describe('a cron job', () => {
       },
     };
     lab.server.put('/apis/batch/v1/cronjobs', cron as never);
-    await lab.pass(65);
+    await lab.advanceSeconds(65);
     expect(jobs()).toHaveLength(1);
-    await lab.pass(240);
+    await lab.advanceSeconds(240);
     expect(jobs()).toHaveLength(2);
     expect(
       lab.server.get<CronJob>('/apis/batch/v1/namespaces/default/cronjobs/tick')?.status?.lastScheduleTime,

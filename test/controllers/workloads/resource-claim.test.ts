@@ -7,7 +7,7 @@ import { meta, pod } from '../builders.ts';
 import { Lab } from '../lab.ts';
 
 let lab: Lab;
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 const claims = '/apis/resource.k8s.io/v1/resourceclaims';
 const found = (): ResourceClaim[] => lab.server.objects<ResourceClaim>(claims);
@@ -18,14 +18,14 @@ it('a pod gets one claim from its template, which is deallocated when the pod fi
   const resources = [{ name: 'gpu', resourceClaimTemplateName: 'one-gpu' }];
   const user = pod('train', { node: 'n1', spec: { resourceClaims: resources } });
   const { uid } = server.put<Pod>('/api/v1/pods', user).metadata;
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(found()).toEqual([]);
   const devices = { requests: [{ name: 'gpu', exactly: { deviceClassName: 'gpu.example.com' } }] };
   server.put('/apis/resource.k8s.io/v1/resourceclaimtemplates', {
     metadata: meta('one-gpu'),
     spec: { metadata: { labels: { team: 'a' } }, spec: { devices } },
   });
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   expect(found()).toHaveLength(1);
   const [claim] = found();
   expect(claim).toMatchObject({ spec: { devices }, metadata: { labels: { team: 'a' } } });
@@ -40,11 +40,11 @@ it('a pod gets one claim from its template, which is deallocated when the pod fi
     metadata: { ...claim!.metadata, finalizers: ['resource.kubernetes.io/delete-protection'] },
     status: { allocation: { devices: {} }, reservedFor: [{ resource: 'pods', name: 'train', uid }] },
   });
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(found()[0]?.status?.reservedFor).toHaveLength(1);
   const writes = server.writes.length;
   server.put('/api/v1/pods', { ...running, status: { ...running.status, phase: 'Succeeded' } });
-  await lab.pass(3);
+  await lab.advanceSeconds(3);
   expect(found()).toEqual([]);
   const did = server.writes.slice(writes).map((write) => write.replace(/ .*resourceclaims/, ' '));
   expect(did).toEqual([`PUT /${name}/status`, `PUT /${name}`, `DELETE /${name}`]);
@@ -59,6 +59,6 @@ it('a shared claim drops only the reservations of deleted pods', async () => {
   ];
   const status = { allocation: { devices: {} }, reservedFor };
   lab.server.put(claims, { metadata: meta('shared'), spec: {}, status });
-  await lab.pass(2);
+  await lab.advanceSeconds(2);
   expect(found()[0]?.status).toEqual({ ...status, reservedFor: reservedFor.slice(0, 1) });
 });

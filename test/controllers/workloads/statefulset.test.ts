@@ -7,7 +7,7 @@ import { meta } from '../builders.ts';
 import { Lab } from '../lab.ts';
 
 let lab: Lab;
-afterEach(() => lab.end());
+afterEach(() => lab.stop());
 
 const shown = () => lab.server.get<StatefulSet>('/apis/apps/v1/namespaces/default/statefulsets/db');
 
@@ -42,8 +42,8 @@ describe('a stateful set', () => {
     lab = new Lab(statefulSet);
     apply('a');
     const counts: number[] = [];
-    lab.always = () => void counts.push(lab.pods().length);
-    await lab.pass(8);
+    lab.invariant = () => void counts.push(lab.pods().length);
+    await lab.advanceSeconds(8);
     expect(
       counts.every((count, i) => count - (counts[i - 1] ?? 0) <= 1),
       `${counts}`,
@@ -68,12 +68,12 @@ describe('a stateful set', () => {
   it('recreates a pod when the quota allows no more claims', async () => {
     lab = new Lab(statefulSet);
     apply('a');
-    await lab.pass(8);
+    await lab.advanceSeconds(8);
     const refusal = { status: 403, headers: {}, body: new Uint8Array(0) };
     lab.server.intercept = ({ method, path }) =>
       method === 'POST' && path.includes('persistentvolumeclaims') ? refusal : undefined;
     lab.server.remove('/api/v1/namespaces/default/pods/db-1');
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     expect(names()).toEqual(['db-0', 'db-1', 'db-2']);
   });
 
@@ -81,28 +81,28 @@ describe('a stateful set', () => {
     lab = new Lab(statefulSet);
     lab.isHealthy = ({ metadata }) => metadata.name !== 'db-1';
     apply('a');
-    await lab.pass(8);
+    await lab.advanceSeconds(8);
     expect(names()).toEqual(['db-0', 'db-1']);
     apply('a', { podManagementPolicy: 'Parallel' });
-    await lab.pass(4);
+    await lab.advanceSeconds(4);
     expect(names()).toEqual(['db-0', 'db-1', 'db-2']);
   });
 
   it('is updated from the highest ordinal down to its partition', async () => {
     lab = new Lab(statefulSet);
     apply('a');
-    await lab.pass(8);
-    lab.always = () => expect(lab.pods().length).toBeGreaterThanOrEqual(2);
+    await lab.advanceSeconds(8);
+    lab.invariant = () => expect(lab.pods().length).toBeGreaterThanOrEqual(2);
     apply('b', { updateStrategy: { rollingUpdate: { partition: 1 } } });
-    await lab.pass(12);
+    await lab.advanceSeconds(12);
     expect(images()).toEqual(['a', 'b', 'b']);
     // A recreated pod below the partition keeps the old template.
-    lab.always = () => {};
+    lab.invariant = () => {};
     lab.server.remove('/api/v1/namespaces/default/pods/db-0');
-    await lab.pass(3);
+    await lab.advanceSeconds(3);
     expect(images()).toEqual(['a', 'b', 'b']);
     apply('b');
-    await lab.pass(8);
+    await lab.advanceSeconds(8);
     expect(images()).toEqual(['b', 'b', 'b']);
     const { currentRevision, updateRevision } = shown()!.status!;
     expect(currentRevision).toBe(updateRevision);
@@ -111,9 +111,9 @@ describe('a stateful set', () => {
   it('scales down from the highest ordinal, and retains the claims', async () => {
     lab = new Lab(statefulSet);
     apply('a');
-    await lab.pass(8);
+    await lab.advanceSeconds(8);
     apply('a', { replicas: 1 });
-    await lab.pass(6);
+    await lab.advanceSeconds(6);
     expect(names()).toEqual(['db-0']);
     expect(lab.server.objects('/api/v1/persistentvolumeclaims')).toHaveLength(3);
   });
@@ -127,14 +127,14 @@ describe('a stateful set', () => {
   ])('scaled to 0 with $unready unready under $policy leaves $left', async ({ unready, policy, left }) => {
     lab = new Lab(statefulSet);
     apply('a');
-    await lab.pass(8);
+    await lab.advanceSeconds(8);
     for (const ordinal of unready) {
       const status = { phase: 'Running', conditions: [{ type: 'Ready', status: 'False' }] };
       lab.server.put('/api/v1/pods', { ...lab.pods()[ordinal], status });
     }
-    await lab.pass(1);
+    await lab.advanceSeconds(1);
     apply('a', { replicas: 0, podManagementPolicy: policy });
-    await lab.pass(8);
+    await lab.advanceSeconds(8);
     expect(names()).toEqual(left);
   });
 });
