@@ -68,7 +68,7 @@ describe('extenders', () => {
 
   it.each([
     [{ ignorable: true }, undefined],
-    [{}, 'extender http://extender:1/: nobody listens on 1'],
+    [{}, 'extender http://extender:1/: connection refused on port 1'],
     [{ responses: {} }, 'extender http://extender:1/: status 404'],
     [{ responses: { filter: { Error: 'no disk' } } }, 'extender http://extender:1/: no disk'],
   ])('fail the attempt on an error, unless ignorable: %j', async (more, error) => {
@@ -90,7 +90,7 @@ describe('extenders', () => {
     expect(await setup({ ...binder, responses: { bind: {} } }).extenders.bind(view('p'), 'a')).toBe(true);
     expect(await setup({ ...binder, ignorable: true }).extenders.bind(view('p'), 'a')).toBe(false);
     expect(await setup().extenders.bind(view('p'), 'a')).toBe(false);
-    await expect(setup(binder).extenders.bind(view('p'), 'a')).rejects.toThrow('nobody listens');
+    await expect(setup(binder).extenders.bind(view('p'), 'a')).rejects.toThrow('connection refused');
   });
 
   it('select the preemption victims', async () => {

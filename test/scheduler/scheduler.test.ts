@@ -319,7 +319,7 @@ describe('the scheduler', () => {
     world.putPod('q', oneCpu);
     await world.pass(1000);
     expect(world.events()).toContainEqual(
-      expect.stringContaining('extender http://x:2/say: nobody listens on 2'),
+      expect.stringContaining('extender http://x:2/say: connection refused on port 2'),
     );
     expect([world.bindCount(), world.bound]).toEqual([0, []]);
     await world.end();
