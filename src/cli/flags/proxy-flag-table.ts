@@ -3,7 +3,7 @@ import { count, duration, list, text, toggle } from './flag.ts';
 
 const nftablesOnly = 'Services are implemented with nftables';
 const conntrackUnchanged = "the kernel's conntrack limits are left unchanged";
-const noRateLimit = 'the client limits concurrent requests to 64 instead of limiting the request rate';
+const noRateLimit = 'the client does not limit the request rate';
 
 const configuration = [
   text('config', undefined, 'KubeProxyConfiguration file; flags override its values'),
