@@ -5,7 +5,7 @@ import type { ProbeOutcome } from '../../../src/kubelet/container/probe.ts';
 
 const outcomes: Readonly<Record<string, ProbeOutcome>> = { s: 'success', f: 'failure', u: 'unknown' };
 
-describe('probe verdict', () => {
+describe('ProbeResult', () => {
   it.each([
     [{}, false, 's', 'T'],
     [{}, false, 'f', 'F'],
