@@ -7,7 +7,7 @@ import { addCompletionCommand } from '../../src/cli/commands/completion.ts';
 import { addUpCommand } from '../../src/cli/commands/up.ts';
 import { requires } from '../requirements.ts';
 
-/** The script, as the command prints it. */
+/** Returns the script that the command prints. */
 function scriptFor(shell: string): string {
   const program = new Command('drydock');
   addUpCommand(program);
@@ -22,7 +22,7 @@ function scriptFor(shell: string): string {
   }
 }
 
-/** What a bash that has read the script offers after these words. */
+/** Returns the completions that bash offers after these words, once it has loaded the script. */
 function complete(...words: readonly string[]): readonly string[] {
   const quoted = words.map((word) => `'${word}'`).join(' ');
   const ask = `COMP_WORDS=(drydock ${quoted}); COMP_CWORD=${words.length}; _drydock; echo "\${COMPREPLY[*]}"`;

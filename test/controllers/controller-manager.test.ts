@@ -14,7 +14,7 @@ import { node, ownedByWeb, pod, replicationController, service } from './builder
 
 const leaseTiming = { leaseDurationMillis: 4_000, renewDeadlineMillis: 3_000, retryPeriodMillis: 500 };
 
-/** A cluster without kubelets or a scheduler. The test simulates them. */
+/** Starts controller managers in a cluster without kubelets or a scheduler. The test simulates those. */
 function setup(managers = 1, timing: ControllerTiming = fastControllerTiming) {
   const clock = new FakeClock();
   const http = new FakeHttp();
