@@ -30,7 +30,7 @@ function complete(...words: readonly string[]): readonly string[] {
   return answer.trim().split(' ');
 }
 
-describe('completion in bash', requires('bash'), () => {
+describe('bash completion', requires('bash'), () => {
   it('offers commands, flags, subcommands and the choices of arguments', () => {
     expect(complete('')).toEqual(['up', 'bench', 'completion', 'help']);
     expect(complete('u')).toEqual(['up']);
@@ -42,7 +42,7 @@ describe('completion in bash', requires('bash'), () => {
   });
 });
 
-it('names every command in the script for fish', () => {
+it('lists every command in the fish script', () => {
   for (const name of ['up', 'bench', 'completion']) {
     expect(scriptFor('fish')).toContain(`__fish_use_subcommand -a ${name} `);
   }

@@ -69,7 +69,7 @@ it('restarts a periodic controller that throws, and no other', async () => {
   expect(starts).toEqual({ failing: 3, healthy: 1 });
 });
 
-it('keeps all built-in controllers working beside malformed objects', async () => {
+it('keeps all built-in controllers working when some objects are malformed', async () => {
   const { server, contained } = await run(controllers, (stored) => {
     const metadata = { namespace: 'default', name: 'bad' };
     for (const resource of ['deployments', 'replicasets', 'statefulsets', 'daemonsets'])

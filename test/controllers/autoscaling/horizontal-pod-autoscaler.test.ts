@@ -119,7 +119,7 @@ const podsMetric = (metric: object) => ({
 it.each([
   ['AbleToScale', { scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: '\ud800' } }],
   ['ScalingActive', podsMetric({ name: 'a', selector: { matchLabels: { a: '\ud800' } } })],
-])('reports that it is not %s for a lone surrogate, which cannot be encoded in a URL', async (type, spec) => {
+])('sets %s to False for a lone surrogate, which cannot be encoded in a URL', async (type, spec) => {
   change(spec);
   await lab.advanceSeconds(2);
   expect(condition(type)).toMatchObject({ status: 'False' });

@@ -42,18 +42,18 @@ const half: PodsTarget = { averageUtilization: 50, requests };
 
 describe('replica proposals from pod usage', () => {
   it.each<readonly [string, readonly Use[], number]>([
-    ['more, rounded up', [600, 700, 800], 5],
+    ['scale up, rounding up', [600, 700, 800], 5],
     ['scale down below the target', [100, 200, 300], 2],
-    ['as many, within a tenth of the target', [540, 550, 530], 3],
-    ['more, just outside of it', [570, 560, 560], 4],
-    ['more, as if who is silent were idle', [1000, 1000, 'missing'], 4],
-    ['as many, when the silent one could have idled the rest', [600, 600, 'missing'], 3],
-    ['as many, when the silent one could have been busy', [200, 200, 'missing'], 3],
-    ['fewer, even if the silent one is busy', [100, 100, 100, 100, 'missing'], 3],
-    ['more, as if who starts were idle', [1000, 1000, 'starting'], 4],
-    ['more, as if who is pending were idle', [1000, 1000, 1000, 'pending'], 6],
-    ['fewer, ignoring starting pods', [100, 100, 'starting'], 1],
-    ['more, ignoring terminating and failed pods', [1000, 1000, 'terminating', 'failed'], 4],
+    ['keep the count within 10% of the target', [540, 550, 530], 3],
+    ['scale up just outside the tolerance', [570, 560, 560], 4],
+    ['scale up, counting a pod without metrics as idle', [1000, 1000, 'missing'], 4],
+    ['keep the count if an idle pod without metrics would reverse a scale-up', [600, 600, 'missing'], 3],
+    ['keep the count if a busy pod without metrics would reverse a scale-down', [200, 200, 'missing'], 3],
+    ['scale down, counting a pod without metrics as fully used', [100, 100, 100, 100, 'missing'], 3],
+    ['scale up, counting a starting pod as idle', [1000, 1000, 'starting'], 4],
+    ['scale up, counting a pending pod as idle', [1000, 1000, 1000, 'pending'], 6],
+    ['scale down, ignoring starting pods', [100, 100, 'starting'], 1],
+    ['scale up, ignoring terminating and failed pods', [1000, 1000, 'terminating', 'failed'], 4],
   ])('%s: %j', (_what, uses, replicas) => {
     const { pods, metric } = scenarioOf(uses, true);
     const situation = { currentReplicas: pods.length, pods, tolerances, nowMillis };
