@@ -5,7 +5,7 @@ import type { HorizontalPodAutoscaler } from '../../../src/api/types/autoscaling
 import { horizontalPodAutoscaler } from '../../../src/controllers/autoscaling/horizontal-pod-autoscaler.ts';
 import { failure, json } from '../../client/fake-api-server.ts';
 import { meta, pod } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 /** CPU usage of each pod in millicores. Undefined means that the metrics API is not served. */

@@ -9,7 +9,7 @@ import { certificateSigning, validityOf } from '../../../src/controllers/certifi
 import type { SigningOptions } from '../../../src/platform/credentials.ts';
 import { json } from '../../client/fake-api-server.ts';
 import { meta } from '../builders.ts';
-import { given, Lab } from '../lab.ts';
+import { given, Lab } from '../controller-harness.ts';
 import { certificateRequest } from './requests.ts';
 
 const nodeRequest = await certificateRequest('CN=system:node:agent-1, O=system:nodes');

@@ -3,7 +3,7 @@ import { afterEach, expect, it } from 'vitest';
 import type { ApiObject, ObjectMeta, OwnerReference } from '../../../src/api/types/meta.ts';
 import { garbageCollector } from '../../../src/controllers/housekeeping/garbage-collector.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 afterEach(() => lab.stop());

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { listOf, mapOf } from '../../../src/api/formats/json.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { namespace } from '../../../src/controllers/housekeeping/namespace.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 const silent = { items: [{ metadata: { name: 'a.io' }, versions: [{ version: 'v1', freshness: 'Stale' }] }] };
 const refusal = { kind: 'Status', status: 'Failure', code: 403, reason: 'Forbidden', message: 'not now' };

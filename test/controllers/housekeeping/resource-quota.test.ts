@@ -3,7 +3,7 @@ import { afterEach, expect, it } from 'vitest';
 import type { ResourceQuota } from '../../../src/api/types/core.ts';
 import { resourceQuota } from '../../../src/controllers/housekeeping/resource-quota.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 afterEach(() => lab.stop());

@@ -5,7 +5,7 @@ import type { ConfigMap } from '../../../src/api/types/core.ts';
 import { bootstrapSigner } from '../../../src/controllers/identity/bootstrap-signer.ts';
 import { tokenCleaner } from '../../../src/controllers/identity/token-cleaner.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 afterEach(() => lab.stop());

@@ -4,7 +4,7 @@ import { simulatedKeyRing } from '../../../sim/core/simulated-key-ring.ts';
 import type { Secret } from '../../../src/api/types/core.ts';
 import { serviceAccountToken } from '../../../src/controllers/identity/service-account-token.ts';
 import { meta } from '../builders.ts';
-import { given, Lab } from '../lab.ts';
+import { given, Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 const stored = (): Secret | undefined => lab.server.get<Secret>('/api/v1/namespaces/default/secrets/key');

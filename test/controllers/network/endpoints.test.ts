@@ -5,7 +5,7 @@ import { endpoints } from '../../../src/controllers/network/endpoints.ts';
 import { reconcileSlices } from '../../../src/controllers/network/endpointslice-decision.ts';
 import { endpointSliceMirroring } from '../../../src/controllers/network/endpointslice-mirroring.ts';
 import { meta, node, pod, service } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab | undefined;
 afterEach(async () => {

@@ -2,7 +2,7 @@ import { afterEach, expect, it } from 'vitest';
 
 import type { ServiceCidr } from '../../../src/api/types/networking.ts';
 import { serviceCidr } from '../../../src/controllers/network/service-cidr.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 afterEach(() => lab.stop());

@@ -5,7 +5,7 @@ import { CidrPool } from '../../../src/controllers/nodes/cidr-pool.ts';
 import { nodeIpam } from '../../../src/controllers/nodes/node-ipam.ts';
 import { failure } from '../../client/fake-api-server.ts';
 import { node } from '../builders.ts';
-import { given, Lab } from '../lab.ts';
+import { given, Lab } from '../controller-harness.ts';
 
 describe('a pod CIDR pool', () => {
   it('allocates one block per node until it is exhausted', () => {

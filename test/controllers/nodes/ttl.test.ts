@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import { nextSize, ttl } from '../../../src/controllers/nodes/ttl.ts';
 import { node } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 it('the cluster size class has hysteresis', () => {
   let size = 0;

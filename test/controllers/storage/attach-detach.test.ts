@@ -4,7 +4,7 @@ import type { Node } from '../../../src/api/types/node.ts';
 import type { VolumeAttachment } from '../../../src/api/types/storage.ts';
 import { attachDetach } from '../../../src/controllers/storage/attach-detach.ts';
 import { meta, pod } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 afterEach(() => lab.stop());

@@ -5,7 +5,7 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../../../src/api/t
 import { localPath } from '../../../src/controllers/storage/local-path.ts';
 import { volumeBinder } from '../../../src/controllers/storage/volume-binder.ts';
 import { meta, node } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 afterEach(() => lab.stop());

@@ -6,7 +6,7 @@ import { ephemeralVolume } from '../../../src/controllers/storage/ephemeral-volu
 import { claimProtection, volumeProtection } from '../../../src/controllers/storage/protection.ts';
 import { volumeBinder } from '../../../src/controllers/storage/volume-binder.ts';
 import { meta, pod } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 afterEach(() => lab.stop());

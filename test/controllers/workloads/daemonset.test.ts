@@ -6,7 +6,7 @@ import type { DaemonSet } from '../../../src/api/types/apps.ts';
 import { daemonSet } from '../../../src/controllers/workloads/daemonset.ts';
 import { isPodActive } from '../../../src/api/pods/state.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 afterEach(() => lab.stop());

@@ -8,7 +8,7 @@ import { isPodActive, isPodReady } from '../../../src/api/pods/state.ts';
 import { deployment } from '../../../src/controllers/workloads/deployment.ts';
 import { replicaSet } from '../../../src/controllers/workloads/replicaset.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 

@@ -5,7 +5,7 @@ import type { PodDisruptionBudget } from '../../../src/api/types/policy.ts';
 import { disruption } from '../../../src/controllers/workloads/disruption.ts';
 import { replicationController as controller } from '../../../src/controllers/workloads/replicaset.ts';
 import { meta, replicationController } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 afterEach(() => lab.stop());

@@ -7,7 +7,7 @@ import { cronJob } from '../../../src/controllers/workloads/cronjob.ts';
 import { job } from '../../../src/controllers/workloads/job.ts';
 import { indexOf } from '../../../src/controllers/workloads/job-indexes.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 

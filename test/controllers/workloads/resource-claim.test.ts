@@ -4,7 +4,7 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import type { ResourceClaim } from '../../../src/api/types/devices.ts';
 import { resourceClaim } from '../../../src/controllers/workloads/resource-claim.ts';
 import { meta, pod } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 afterEach(() => lab.stop());

@@ -4,7 +4,7 @@ import type { PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
 import type { StatefulSet } from '../../../src/api/types/apps.ts';
 import { statefulSet } from '../../../src/controllers/workloads/statefulset.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../lab.ts';
+import { Lab } from '../controller-harness.ts';
 
 let lab: Lab;
 afterEach(() => lab.stop());
