@@ -38,7 +38,7 @@ function volume(name: string, storage: string, spec: PersistentVolume['spec'] = 
 const claimNamed = (name: string) =>
   lab.server.get<PersistentVolumeClaim>(`/api/v1/namespaces/default/persistentvolumeclaims/${name}`);
 const volumeNamed = (name: string) => lab.server.get<PersistentVolume>(`/api/v1/persistentvolumes/${name}`);
-/** `claim: phase → volume`. */
+/** Formats each claim as `claim: phase → volume`. */
 const shown = (...names: string[]): string[] =>
   names.map(
     (name) =>
