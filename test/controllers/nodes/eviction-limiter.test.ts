@@ -26,11 +26,16 @@ function evicted(nodes: readonly Node[], seconds: number): number {
 }
 
 it.each<readonly [string, readonly Node[], seconds: number, evicted: number]>([
-  ['one every ten seconds', zone('a', 10, 4), 25, 3],
-  ['of each zone', [...zone('a', 10, 2), ...zone('b', 10, 2)], 5, 2],
-  ['two of three: too few to blame the network', zone('a', 3, 2), 10, 2],
-  ['none where more than half of a small zone is down', zone('a', 10, 6), 600, 0],
-  ['one every hundred seconds where it is a large one', zone('a', 60, 40), 210, 3],
+  ['one node every ten seconds', zone('a', 10, 4), 25, 3],
+  ['independently in each zone', [...zone('a', 10, 2), ...zone('b', 10, 2)], 5, 2],
+  [
+    'at the normal rate for two of three nodes, which is too few for a partial disruption',
+    zone('a', 3, 2),
+    10,
+    2,
+  ],
+  ['none if more than half of a small zone is down', zone('a', 10, 6), 600, 0],
+  ['one node every hundred seconds if more than half of a large zone is down', zone('a', 60, 40), 210, 3],
   ['at the normal rate when one of several zones is down', [...zone('a', 5, 5), ...zone('b', 5, 0)], 25, 3],
   [
     'none when all are down, because the controller is probably partitioned',

@@ -46,10 +46,15 @@ describe('observeHeartbeat', () => {
 
 describe('isUnresponsive', () => {
   it.each([
-    ['not within the grace period', node('n1'), 50_000, false],
-    ['after it', node('n1'), 50_001, true],
-    ['later for a node that never reported', { ...node('n1'), status: {} }, 60_000, false],
-    ['after the startup grace period', { ...node('n1'), status: {} }, 60_001, true],
+    ['is false within the grace period', node('n1'), 50_000, false],
+    ['is true after the grace period', node('n1'), 50_001, true],
+    [
+      'is false within the startup grace period for a node that never reported',
+      { ...node('n1'), status: {} },
+      60_000,
+      false,
+    ],
+    ['is true after the startup grace period', { ...node('n1'), status: {} }, 60_001, true],
   ])('%s', (_name, each, silenceMillis, expected) => {
     const heartbeat = observeHeartbeat(undefined, each, undefined, 0);
     expect(isUnresponsive(each, heartbeat, silenceMillis, limits)).toBe(expected);

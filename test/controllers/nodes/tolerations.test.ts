@@ -29,21 +29,36 @@ describe('tolerates', () => {
 
 describe('minTolerationMillis', () => {
   it.each<[string, Toleration[], Taint[], number | undefined]>([
-    ['indefinitely without taints', [], [], undefined],
-    ['indefinitely with a NoSchedule taint', [], [{ ...dedicated, effect: 'NoSchedule' }], undefined],
-    ['not at all with an untolerated taint', [given], [dedicated], 0],
-    ['one of two taints is not tolerated: not at all', [given], [unreachable, dedicated], 0],
-    ['indefinitely without tolerationSeconds', [{ operator: 'Exists' }], [unreachable, dedicated], undefined],
-    ['for the profile time with the default toleration', [given], [unreachable], 2_000],
-    ['for the profile time without a toleration of an unreachable node', [], [unreachable], 2_000],
+    ['allows a pod to stay indefinitely without taints', [], [], undefined],
     [
-      'for any other tolerationSeconds as written',
+      'allows a pod to stay indefinitely with a NoSchedule taint',
+      [],
+      [{ ...dedicated, effect: 'NoSchedule' }],
+      undefined,
+    ],
+    ['evicts immediately for an untolerated taint', [given], [dedicated], 0],
+    ['evicts immediately if one of two taints is not tolerated', [given], [unreachable, dedicated], 0],
+    [
+      'allows a pod to stay indefinitely without tolerationSeconds',
+      [{ operator: 'Exists' }],
+      [unreachable, dedicated],
+      undefined,
+    ],
+    ["uses the profile's time for the default toleration", [given], [unreachable], 2_000],
+    ["uses the profile's time for an unreachable node that is not tolerated", [], [unreachable], 2_000],
+    [
+      'uses any other tolerationSeconds as written',
       [{ ...given, tolerationSeconds: 30 }],
       [unreachable],
       30_000,
     ],
-    ['not at all with negative tolerationSeconds', [{ ...given, tolerationSeconds: -1 }], [unreachable], 0],
-    ['for the shortest toleration', [given, { ...given, tolerationSeconds: 1 }], [unreachable], 1_000],
+    [
+      'evicts immediately with negative tolerationSeconds',
+      [{ ...given, tolerationSeconds: -1 }],
+      [unreachable],
+      0,
+    ],
+    ['uses the shortest toleration', [given, { ...given, tolerationSeconds: 1 }], [unreachable], 1_000],
   ])('%s', (_name, tolerations, taints, expected) => {
     expect(minTolerationMillis(tolerations, taints, 2_000)).toBe(expected);
   });

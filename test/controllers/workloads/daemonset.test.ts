@@ -44,7 +44,7 @@ const places = (): string[] =>
     .map(({ spec }) => `${spec.nodeName ?? '?'} ${spec.containers[0]!.image}`)
     .toSorted();
 
-describe('a daemon set', () => {
+describe('a DaemonSet', () => {
   it('runs a pod on each eligible node, and follows node changes', async () => {
     lab = new Lab(daemonSet);
     node('a');

@@ -43,7 +43,7 @@ const progress = () => shown()?.status?.conditions?.find(({ type }) => type === 
 const bySize = (): Record<string, number> =>
   Object.fromEntries(sets().map(({ spec }) => [spec.template!.spec.containers[0]!.image, spec.replicas!]));
 
-describe('a deployment', () => {
+describe('a Deployment', () => {
   it('creates a ReplicaSet for its template and reports progress', async () => {
     lab = new Lab(deployment, replicaSet);
     apply('a');

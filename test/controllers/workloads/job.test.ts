@@ -28,7 +28,7 @@ function apply(spec: Partial<Job['spec']>): void {
   });
 }
 
-describe('a job', () => {
+describe('a Job', () => {
   afterEach(() => lab.stop());
 
   it('runs pods until enough have succeeded, and counts each once', async () => {
@@ -141,7 +141,7 @@ describe('a job', () => {
   });
 });
 
-describe('a cron job', () => {
+describe('a CronJob', () => {
   afterEach(() => lab.stop());
 
   it('does not replace a run with itself after losing its status', async () => {
@@ -193,7 +193,7 @@ it.each([
   ['TZ=Asia/Tokyo 0 9 * * *', 'UTC', '2026-07-01T12:00:00Z', '2026-07-02T00:00:00Z'],
   ['@every 90m', 'UTC', '2026-07-01T12:00:00Z', '2026-07-01T13:30:00Z'],
   ['0 0 30 2 *', 'UTC', '2026-07-01T12:00:00Z', undefined],
-])('%s in %s comes after %s at %s', (schedule, zone, after, expected) => {
+])('schedule %s in %s: the next run after %s is %s', (schedule, zone, after, expected) => {
   const next = nextRun(schedule, zone, Date.parse(after));
   expect(next === undefined ? undefined : new Date(next).toISOString().replace('.000', '')).toBe(expected);
 });

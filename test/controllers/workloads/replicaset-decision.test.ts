@@ -60,8 +60,8 @@ describe('scale', () => {
     ['does nothing when the number is right', 3, 3, 0, 0],
     ['deletes excess pods', 1, 3, 0, 2],
     ['deletes all at zero replicas', 0, 2, 0, 2],
-    ['creates a burst at most', 2000, 0, burstReplicas, 0],
-    ['deletes a burst at most', 0, 700, 0, burstReplicas],
+    ['creates at most burstReplicas pods', 2000, 0, burstReplicas, 0],
+    ['deletes at most burstReplicas pods', 0, 700, 0, burstReplicas],
   ])('%s', (_name, replicas, count, creations, deletions) => {
     const scaling = scale(replicationController(replicas), many(count), nowMillis);
     expect([scaling.createCount, scaling.deletions.length]).toEqual([creations, deletions]);
@@ -101,7 +101,7 @@ describe('scale', () => {
       { ...ready, metadata: { creationTimestamp: '2026-11-22T00:00:00Z' } },
     ],
     [
-      'ages of the same magnitude are alike: the uid decides',
+      'by uid if the ages have the same magnitude',
       { ...ready, metadata: { uid: 'a', creationTimestamp: '2026-11-23T00:00:00Z' } },
       { ...ready, metadata: { uid: 'b', creationTimestamp: '2026-11-23T00:05:00Z' } },
     ],

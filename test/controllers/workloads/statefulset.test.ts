@@ -37,7 +37,7 @@ function apply(image: string, more: Partial<StatefulSet['spec']> = {}): void {
 const names = (): string[] => lab.pods().map(({ metadata }) => metadata.name);
 const images = (): string[] => lab.pods().map(({ spec }) => spec.containers[0]!.image);
 
-describe('a stateful set', () => {
+describe('a StatefulSet', () => {
   it('creates pods in order, with stable names and their own claims', async () => {
     lab = new Lab(statefulSet);
     apply('a');
