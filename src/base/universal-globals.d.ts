@@ -3,7 +3,7 @@
  * browsers) but not in the ECMAScript library types. Only `tsconfig.deterministic.json` reads this file; the
  * other configuration takes the same names from `@types/node`.
  *
- * Nothing may be added here that tells the time, draws randomness, schedules, or does I/O.
+ * Do not add anything that reads a clock, generates randomness, schedules work or performs I/O.
  */
 
 declare class TextEncoder {
