@@ -24,7 +24,7 @@ function app(name: string, value: string, words: PodWords = {}): Pod {
 
 const views = new PodViews();
 
-/** `placed` assigns pods to nodes. */
+/** Returns a cache with the nodes, and with each pod of `placed` assumed on its node. */
 function cluster(nodes: readonly Node[], placed: readonly (readonly [Pod, string])[]): SchedulerCache {
   const cache = new SchedulerCache();
   for (const each of nodes) cache.setNode(each);
@@ -155,7 +155,7 @@ describe('InterPodAffinity', () => {
           [kind]: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight, podAffinityTerm: web }] },
         },
       });
-    // 2 · 10, 10 and 0.
+    // The raw scores are 2 · 10, 10 and 0.
     expect(scores(plugin, preferring('podAffinity', 10, 'db'), twoAndOne)).toEqual([100, 50, 0]);
     expect(scores(plugin, preferring('podAntiAffinity', 10, 'db'), twoAndOne)).toEqual([0, 50, 100]);
     const snapshot = cluster(zones, [
@@ -163,7 +163,7 @@ describe('InterPodAffinity', () => {
       [required('podAffinity', 'db'), 'b'],
       [preferring('podAntiAffinity', 1, 'db'), 'c'],
     ]).snapshot();
-    // 3, 1 and -1.
+    // The raw scores are 3, 1 and -1.
     expect(scores(plugin, app('p', 'web'), snapshot)).toEqual([100, 50, 0]);
     const ignoring = plugins.InterPodAffinity.make({ ignorePreferredTermsOfExistingPods: true });
     expect(scores(ignoring, app('p', 'web'), snapshot)).toEqual([0, 0, 0]);

@@ -56,7 +56,7 @@ it.each(['filter', 'score', 'reserve', 'permit', 'preBind'])(
     start();
     await platform.clock.advance(10_000);
     expect(bound).toEqual(['good']);
-    // At 0, 1, 3 and 7 s.
+    // The attempts are at 0, 1, 3 and 7 s.
     expect(contained).toEqual(
       Array(4).fill(expect.objectContaining({ site: 'scheduling-cycle', pod: 'default/bad' })),
     );
