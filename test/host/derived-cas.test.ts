@@ -87,7 +87,7 @@ describe('derived CAs', () => {
     }
   });
 
-  it('are stored once, and replaced when damaged or of another cluster', async () => {
+  it('are stored once, and replaced when corrupt or from another cluster', async () => {
     const pki = join(root, 'stored');
     const ensure = (ca = cluster) => ensureCaCertificate(pki, ca, derivedCas.kubeletServing);
     const first = await ensure();
@@ -117,7 +117,7 @@ describe('a kubelet serving certificate', () => {
     );
   });
 
-  it('comes from the cluster CA for one hour while a server of an earlier release is left', async () => {
+  it('is signed by the cluster CA for one hour while a server of an earlier release remains', async () => {
     const serving = await signServing(false);
     const { validFrom, validTo } = new X509Certificate(serving.cert);
     expect(Date.parse(validTo) - Date.parse(validFrom)).toBe(hourMillis);
@@ -129,7 +129,7 @@ describe('a kubelet serving certificate', () => {
     ['mutual', true],
     ['unnamed', false],
     ['unnamed', true],
-  ])("of the cluster CA is rejected by drydock's clients (%s, shared: %s)", async (tls, isShared) => {
+  ])("signed by the cluster CA is rejected by drydock's clients (%s, shared: %s)", async (tls, isShared) => {
     const options = { policy: rejectNodeServers, tls, isShared };
     const server = { ...node, commonName: 'system:server:s1', organizations: ['system:masters'] };
     const serverAt = (host: string) => issueCertificate(authority, { ...server, hosts: [host] });
@@ -138,7 +138,7 @@ describe('a kubelet serving certificate', () => {
     expect(await connect(await signServing(false), cluster.cert, options)).toMatch(/^EUNTRUSTED/);
   });
 
-  it('of the cluster CA is rejected by store members', async () => {
+  it('signed by the cluster CA is rejected by store members', async () => {
     const tls = { ...(await issueCertificate(authority, node)) };
     const events = { message: () => {}, closed: () => {} };
     const { links } = createOsPlatform({ hostname: 'n1', tls }).network;
@@ -150,7 +150,7 @@ describe('a kubelet serving certificate', () => {
 });
 
 describe('the agents of drydock up', () => {
-  it("hold no certificate that passes for a server's, and recognize one that does", async () => {
+  it("hold no certificate that is accepted as a server's, and detect a legacy one that is", async () => {
     const directory = join(root, 'up');
     const plan = loadOrPlan(directory, { servers: '1', agents: '1', basePort: '6443', loopbackBlock: '96' });
     const { ca } = await prepareCertificates(directory, plan);

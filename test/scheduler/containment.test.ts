@@ -101,7 +101,7 @@ it('wakes waiting pods although a queueing hint throws', async () => {
   expect(contained).toContainEqual(expect.objectContaining({ site: 'scheduling-cycle' }));
 });
 
-it('schedules pods beside one that it cannot read, and without a decision log', async () => {
+it('keeps scheduling when a pod is malformed or the decision log cannot be written', async () => {
   const onDecision = () => {
     throw new Error('no space left on device');
   };

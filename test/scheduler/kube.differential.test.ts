@@ -45,9 +45,9 @@ function withOthers(...others: readonly Plugin[]): Profile['plugins'] {
 }
 
 const settings: [string, Profile['plugins'], Readonly<Record<string, Oracle>>][] = [
-  ['by default', defaults, oracles()],
+  ['with the defaults', defaults, oracles()],
   [
-    'packing, with weights',
+    'with MostAllocated and resource weights',
     withOthers(
       plugins.NodeResourcesFit.make({ scoringStrategy: { type: 'MostAllocated', resources } }),
       plugins.NodeResourcesBalancedAllocation.make({ resources }),
@@ -56,7 +56,7 @@ const settings: [string, Profile['plugins'], Readonly<Record<string, Oracle>>][]
     oracles({ strategy: 'MostAllocated', resources: exact, hardPodAffinityWeight: 7 }),
   ],
   [
-    'by a shape, with other defaults for spreading',
+    'with RequestedToCapacityRatio and custom default constraints',
     withOthers(
       plugins.NodeResourcesFit.make({
         scoringStrategy: {
@@ -79,7 +79,7 @@ const settings: [string, Profile['plugins'], Readonly<Record<string, Oracle>>][]
   ],
 ];
 
-describe.each(settings)('kube-scheduler, computed a second time, %s', (_, chosen, expected) => {
+describe.each(settings)('compared with the reference implementation %s', (_, chosen, expected) => {
   it('gives the same reasons, scores and best nodes', { timeout: 120_000 }, () => {
     const rounds = Math.ceil(cases / settings.length / podsMean);
     fc.assert(
