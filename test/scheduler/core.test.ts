@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import type { Plugin } from '../../src/scheduler/framework.ts';
-import { CoreHost } from './core-host.ts';
+import { CoreHost } from './core-driver.ts';
 import type { NodeOptions, PodWords } from './objects.ts';
 
 const oneCpu: PodWords = { requests: { cpu: '1', memory: '1Gi' } };

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../src/api/types/storage.ts';
 import type { ObjectInput } from '../../src/scheduler/core.ts';
-import { CoreHost } from './core-host.ts';
+import { CoreHost } from './core-driver.ts';
 
 /** Tests the placement of pods with volumes, on three nodes in separate zones. */
 
