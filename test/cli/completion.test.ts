@@ -25,9 +25,9 @@ function scriptFor(shell: string): string {
 /** Returns the completions that bash offers after these words, once it has loaded the script. */
 function complete(...words: readonly string[]): readonly string[] {
   const quoted = words.map((word) => `'${word}'`).join(' ');
-  const ask = `COMP_WORDS=(drydock ${quoted}); COMP_CWORD=${words.length}; _drydock; echo "\${COMPREPLY[*]}"`;
-  const answer = execFileSync('bash', ['-c', `${scriptFor('bash')}\n${ask}`], { encoding: 'utf8' });
-  return answer.trim().split(' ');
+  const script = `COMP_WORDS=(drydock ${quoted}); COMP_CWORD=${words.length}; _drydock; echo "\${COMPREPLY[*]}"`;
+  const output = execFileSync('bash', ['-c', `${scriptFor('bash')}\n${script}`], { encoding: 'utf8' });
+  return output.trim().split(' ');
 }
 
 describe('bash completion', requires('bash'), () => {

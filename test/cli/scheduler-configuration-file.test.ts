@@ -14,10 +14,10 @@ afterAll(() => rmSync(directory, { recursive: true }));
 function read(yaml: string, flags: Partial<Record<FlagName, string>> = {}): SchedulerConfiguration {
   const config = join(directory, 'config.yaml');
   writeFileSync(config, yaml);
-  const given = new Map(Object.entries({ config, ...flags })) as ExplicitFlags<FlagName>;
+  const explicit = new Map(Object.entries({ config, ...flags })) as ExplicitFlags<FlagName>;
   return readSchedulerConfiguration(
-    new FlagSet<FlagName>(flagGroups).values(given, () => {}),
-    given,
+    new FlagSet<FlagName>(flagGroups).values(explicit, () => {}),
+    explicit,
   );
 }
 

@@ -6,18 +6,18 @@ import type { Service } from '../../src/api/types/service.ts';
 
 /** Builders for stored objects. A test specifies only the fields that it cares about. */
 
-export function meta(name: string, more: Partial<ObjectMeta> = {}): ObjectMeta {
+export function meta(name: string, overrides: Partial<ObjectMeta> = {}): ObjectMeta {
   return {
     name,
     namespace: 'default',
     uid: `uid-of-${name}`,
     resourceVersion: '1',
     creationTimestamp: '2026-11-23T00:00:00Z',
-    ...more,
+    ...overrides,
   };
 }
 
-export interface PodWords {
+export interface PodOptions {
   readonly node?: string;
   readonly phase?: NonNullable<PodStatus['phase']>;
   readonly ready?: boolean;
@@ -28,16 +28,16 @@ export interface PodWords {
   readonly spec?: Partial<Pod['spec']>;
 }
 
-export function pod(name: string, words: PodWords = {}): Pod {
-  const { node, phase = 'Running', ready = false, restarts = 0, ip } = words;
+export function pod(name: string, options: PodOptions = {}): Pod {
+  const { node, phase = 'Running', ready = false, restarts = 0, ip } = options;
   return {
     apiVersion: 'v1',
     kind: 'Pod',
-    metadata: meta(name, { labels: { app: 'web' }, ...words.metadata }),
+    metadata: meta(name, { labels: { app: 'web' }, ...options.metadata }),
     spec: {
       containers: [{ name: 'main', image: 'web', ports: [{ name: 'http', containerPort: 8080 }] }],
       ...(node === undefined ? {} : { nodeName: node }),
-      ...words.spec,
+      ...options.spec,
     },
     status: {
       phase,
@@ -45,7 +45,7 @@ export function pod(name: string, words: PodWords = {}): Pod {
         {
           type: 'Ready',
           status: ready ? 'True' : 'False',
-          lastTransitionTime: words.readySince ?? '2026-11-23T00:00:00Z',
+          lastTransitionTime: options.readySince ?? '2026-11-23T00:00:00Z',
         },
       ],
       containerStatuses: [{ name: 'main', ready, restartCount: restarts, image: 'web', imageID: '' }],
@@ -56,7 +56,7 @@ export function pod(name: string, words: PodWords = {}): Pod {
 
 export function replicationController(
   replicas: number,
-  more: Partial<ReplicationController> = {},
+  overrides: Partial<ReplicationController> = {},
 ): ReplicationController {
   return {
     apiVersion: 'v1',
@@ -72,7 +72,7 @@ export function replicationController(
         },
       },
     },
-    ...more,
+    ...overrides,
   };
 }
 
@@ -92,7 +92,7 @@ export const ownedByWeb: Partial<ObjectMeta> = {
 export function node(
   name: string,
   ready: 'True' | 'False' | 'Unknown' = 'True',
-  more: Partial<Node> = {},
+  overrides: Partial<Node> = {},
 ): Node {
   const { namespace: _, ...metadata } = meta(name);
   return {
@@ -101,11 +101,11 @@ export function node(
     metadata,
     spec: {},
     status: { conditions: [{ type: 'Ready', status: ready, lastHeartbeatTime: '2026-11-23T00:00:00Z' }] },
-    ...more,
+    ...overrides,
   };
 }
 
-export function service(more: Partial<Service['spec']> = {}): Service {
+export function service(overrides: Partial<Service['spec']> = {}): Service {
   return {
     apiVersion: 'v1',
     kind: 'Service',
@@ -114,7 +114,7 @@ export function service(more: Partial<Service['spec']> = {}): Service {
       clusterIP: '10.96.0.10',
       selector: { app: 'web' },
       ports: [{ port: 80, targetPort: 'http' }],
-      ...more,
+      ...overrides,
     },
   };
 }

@@ -10,7 +10,7 @@ import { createFakePlatform } from '../client/fake-platform.ts';
 import { recordingContainment } from '../recording-containment.ts';
 import { node, replicationController } from './builders.ts';
 
-async function run(chosen, prepare = (_server) => {}) {
+async function run(enabled, prepare = (_server) => {}) {
   const platform = createFakePlatform();
   platform.containment = recordingContainment();
   const server = new FakeApiServer();
@@ -25,7 +25,7 @@ async function run(chosen, prepare = (_server) => {}) {
     client,
     identity: 'a',
     timing: fastControllerTiming,
-    controllers: chosen,
+    controllers: enabled,
   });
   const stop = new AbortController();
   const running = manager.run(stop.signal);

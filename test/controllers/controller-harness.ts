@@ -13,7 +13,7 @@ import { createFakePlatform } from '../client/fake-platform.ts';
 /**
  * Runs controllers against a fake API server with a manual clock, and simulates the scheduler and kubelets.
  */
-export class Lab {
+export class ControllerHarness {
   readonly platform = createFakePlatform();
   readonly server = new FakeApiServer();
   /** Whether a pod becomes ready in the next `step`. */
@@ -100,6 +100,6 @@ export class Lab {
 }
 
 /** Wraps a controller so that it receives additional context. */
-export function given(controller: Controller, more: Partial<ControllerContext>): Controller {
+export function withContext(controller: Controller, more: Partial<ControllerContext>): Controller {
   return { ...controller, start: (context) => controller.start({ ...context, ...more }) };
 }

@@ -34,14 +34,14 @@ function setup(managers = 1, timing: ControllerTiming = fastControllerTiming) {
     return { stop, running };
   });
   const alive = new Set<string>();
-  let beat = 0;
+  let heartbeatCount = 0;
   const heartbeats = (): void => {
-    beat++;
+    heartbeatCount++;
     for (const name of alive) {
       server.put('/apis/coordination.k8s.io/v1/leases', {
         kind: 'Lease',
         metadata: { namespace: 'kube-node-lease', name },
-        spec: { holderIdentity: name, renewTime: `${beat}` },
+        spec: { holderIdentity: name, renewTime: `${heartbeatCount}` },
       });
     }
   };
@@ -102,8 +102,8 @@ describe('the controllers together', () => {
     ]);
     expect(pods().every(({ status }) => status?.conditions?.[0]?.status === 'False')).toBe(true);
     await pass(4);
-    const living = pods().filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-    expect(living.map(({ spec }) => spec.nodeName)).toEqual(['n2', 'n2']);
+    const active = pods().filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+    expect(active.map(({ spec }) => spec.nodeName)).toEqual(['n2', 'n2']);
     // By default, pods behind a partition are not force-deleted.
     expect(pods()).toHaveLength(4);
     alive.add('n1');
@@ -221,12 +221,12 @@ describe('the controllers together', () => {
 
   it('empty a terminating namespace and then finalize it', async () => {
     const { server, pass, end } = setup();
-    const going = { name: 'default', deletionTimestamp: '2026-11-23T00:00:00Z' };
+    const terminating = { name: 'default', deletionTimestamp: '2026-11-23T00:00:00Z' };
     server.put('/api/v1/configmaps', { kind: 'ConfigMap', metadata: { namespace: 'default', name: 'a' } });
     server.put('/api/v1/pods', pod('p', { node: 'n1' }));
     server.put('/api/v1/namespaces', {
       kind: 'Namespace',
-      metadata: going,
+      metadata: terminating,
       spec: { finalizers: ['kubernetes'] },
     });
     await pass(3);

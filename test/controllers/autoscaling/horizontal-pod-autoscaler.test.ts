@@ -5,26 +5,26 @@ import type { HorizontalPodAutoscaler } from '../../../src/api/types/autoscaling
 import { horizontalPodAutoscaler } from '../../../src/controllers/autoscaling/horizontal-pod-autoscaler.ts';
 import { failure, json } from '../../client/fake-api-server.ts';
 import { meta, pod } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 /** CPU usage of each pod in millicores. Undefined means that the metrics API is not served. */
 let usage: number | undefined;
 
 const path = '/apis/apps/v1/namespaces/default/deployments/web';
 const replicas = () => lab.server.get<Deployment>(path)!.spec.replicas;
-const shown = () =>
+const storedStatus = () =>
   lab.server.get<HorizontalPodAutoscaler>(
     '/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers/web',
   )!.status!;
-const condition = (type: string) => shown().conditions?.find((each) => each.type === type);
+const condition = (type: string) => storedStatus().conditions?.find((each) => each.type === type);
 
 beforeEach(() => {
   usage = 100;
-  lab = new Lab(horizontalPodAutoscaler);
+  lab = new ControllerHarness(horizontalPodAutoscaler);
   const { server } = lab;
-  server.intercept = ({ method, path: asked, body }) => {
-    if (asked.startsWith('/apis/metrics.k8s.io/')) {
+  server.intercept = ({ method, path: requestPath, body }) => {
+    if (requestPath.startsWith('/apis/metrics.k8s.io/')) {
       if (usage === undefined)
         return failure(404, 'NotFound', 'the server could not find the requested resource');
       const timestamp = new Date(lab.platform.clock.wallMillis()).toISOString();
@@ -36,7 +36,7 @@ beforeEach(() => {
       }));
       return json(200, { items });
     }
-    if (asked !== `${path}/scale`) return undefined;
+    if (requestPath !== `${path}/scale`) return undefined;
     const deployment = server.get<Deployment>(path)!;
     if (method === 'PUT') {
       const { spec } = JSON.parse(new TextDecoder().decode(body)) as Pick<Deployment, 'spec'>;
@@ -57,10 +57,10 @@ beforeEach(() => {
   });
   const startTime = '2026-01-01T00:00:00Z';
   for (const name of ['a', 'b']) {
-    const made = pod(name, { ready: true, readySince: startTime });
+    const base = pod(name, { ready: true, readySince: startTime });
     const resources = { requests: { cpu: '200m' } };
     const containers = [{ name: 'main', image: 'i', resources }];
-    server.put('/api/v1/pods', { ...made, spec: { containers }, status: { ...made.status, startTime } });
+    server.put('/api/v1/pods', { ...base, spec: { containers }, status: { ...base.status, startTime } });
   }
   const target = { type: 'Utilization', averageUtilization: 50 };
   server.put('/apis/autoscaling/v2/horizontalpodautoscalers', {
@@ -80,7 +80,7 @@ afterEach(() => lab.stop());
 it("scales a Deployment by its pods' CPU utilization and reports it", async () => {
   await lab.advanceSeconds(2);
   expect(replicas()).toBe(2);
-  expect(shown()).toMatchObject({
+  expect(storedStatus()).toMatchObject({
     currentReplicas: 2,
     desiredReplicas: 2,
     currentMetrics: [
@@ -90,7 +90,7 @@ it("scales a Deployment by its pods' CPU utilization and reports it", async () =
   usage = 190;
   await lab.advanceSeconds(15);
   expect(replicas()).toBe(4);
-  expect(shown()).toMatchObject({ desiredReplicas: 4, lastScaleTime: expect.any(String) });
+  expect(storedStatus()).toMatchObject({ desiredReplicas: 4, lastScaleTime: expect.any(String) });
   expect(condition('AbleToScale')).toMatchObject({ status: 'True', reason: 'SucceededRescale' });
 });
 
@@ -104,7 +104,7 @@ it('does not scale while metrics are unavailable', async () => {
   expect(condition('ScalingActive')).toMatchObject({ status: 'True', reason: 'ValidMetricFound' });
 });
 
-function change(spec: object): void {
+function updateSpec(spec: object): void {
   const autoscalers = '/apis/autoscaling/v2/horizontalpodautoscalers';
   const old = lab.server.get<HorizontalPodAutoscaler>(
     '/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers/web',
@@ -120,7 +120,7 @@ it.each([
   ['AbleToScale', { scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: '\ud800' } }],
   ['ScalingActive', podsMetric({ name: 'a', selector: { matchLabels: { a: '\ud800' } } })],
 ])('sets %s to False for a lone surrogate, which cannot be encoded in a URL', async (type, spec) => {
-  change(spec);
+  updateSpec(spec);
   await lab.advanceSeconds(2);
   expect(condition(type)).toMatchObject({ status: 'False' });
 });
@@ -132,7 +132,7 @@ it.each([{}, { value: 'NaN' }, { value: '9'.repeat(400) }, { value: 'a', windowS
     const items = [{ describedObject: { name: 'a' }, ...item }];
     lab.server.intercept = (request) =>
       request.path.startsWith('/apis/custom.metrics.k8s.io/') ? json(200, { items }) : intercept?.(request);
-    change(podsMetric({ name: 'a' }));
+    updateSpec(podsMetric({ name: 'a' }));
     await lab.advanceSeconds(2);
     expect(condition('ScalingActive')).toMatchObject({ status: 'False', reason: 'FailedGetPodsMetric' });
   },

@@ -14,21 +14,21 @@ const nowMillis = Date.parse('2026-12-01T12:00:00Z');
 const ago = (seconds: number): string => new Date(nowMillis - seconds * 1000).toISOString();
 
 /** A pod's usage, or a keyword for a pod whose sample is missing or must be ignored. */
-type Use = number | 'missing' | 'pending' | 'starting' | 'terminating' | 'failed';
+type PodUsage = number | 'missing' | 'pending' | 'starting' | 'terminating' | 'failed';
 
-function scenarioOf(uses: readonly Use[], isCpu: boolean) {
+function scenarioOf(uses: readonly PodUsage[], isCpu: boolean) {
   const pods: Pod[] = [];
   const samples = new Map<string, Sample>();
   for (const [index, use] of uses.entries()) {
     const name = `p${index}`;
     const isStarting = use === 'starting';
-    const made = pod(name, {
+    const base = pod(name, {
       phase: use === 'pending' ? 'Pending' : use === 'failed' ? 'Failed' : 'Running',
       ready: !isStarting,
       readySince: ago(isStarting ? 5 : 1800),
       ...(use === 'terminating' && { metadata: { deletionTimestamp: ago(1) } }),
     });
-    pods.push({ ...made, status: { ...made.status, startTime: ago(isStarting ? 10 : 3600) } });
+    pods.push({ ...base, status: { ...base.status, startTime: ago(isStarting ? 10 : 3600) } });
     if (use === 'missing' || use === 'pending') continue;
     const value = typeof use === 'number' ? use : 1000;
     samples.set(name, { value, atMillis: nowMillis - 5000, windowMillis: 30_000 });
@@ -41,7 +41,7 @@ const requests = new Map(Array.from({ length: 10 }, (_, index) => [`p${index}`, 
 const half: PodsTarget = { averageUtilization: 50, requests };
 
 describe('replica proposals from pod usage', () => {
-  it.each<readonly [string, readonly Use[], number]>([
+  it.each<readonly [string, readonly PodUsage[], number]>([
     ['scale up, rounding up', [600, 700, 800], 5],
     ['scale down below the target', [100, 200, 300], 2],
     ['keep the count within 10% of the target', [540, 550, 530], 3],
@@ -56,35 +56,35 @@ describe('replica proposals from pod usage', () => {
     ['scale up, ignoring terminating and failed pods', [1000, 1000, 'terminating', 'failed'], 4],
   ])('%s: %j', (_what, uses, replicas) => {
     const { pods, metric } = scenarioOf(uses, true);
-    const situation = { currentReplicas: pods.length, pods, tolerances, nowMillis };
-    expect(replicasForPods({ ...metric, target: half }, situation)).toMatchObject({ replicas });
+    const state = { currentReplicas: pods.length, pods, tolerances, nowMillis };
+    expect(replicasForPods({ ...metric, target: half }, state)).toMatchObject({ replicas });
   });
 
   it('use the samples of starting pods for metrics other than CPU', () => {
     const { pods, metric } = scenarioOf([1000, 'starting'], false);
-    const situation = { currentReplicas: 2, pods, tolerances, nowMillis };
-    expect(replicasForPods({ ...metric, target: { averageValue: 500 } }, situation)).toEqual({
+    const state = { currentReplicas: 2, pods, tolerances, nowMillis };
+    expect(replicasForPods({ ...metric, target: { averageValue: 500 } }, state)).toEqual({
       replicas: 4,
       averageValue: 1000,
     });
   });
 
-  it.each<readonly [readonly Use[], RegExp]>([
+  it.each<readonly [readonly PodUsage[], RegExp]>([
     [[], /^no pods/],
     [['missing', 'pending'], /^did not receive metrics/],
-  ])('return an error for %j', (uses, why) => {
+  ])('return an error for %j', (uses, message) => {
     const { pods, metric } = scenarioOf(uses, true);
-    const situation = { currentReplicas: 2, pods, tolerances, nowMillis };
-    expect(replicasForPods({ ...metric, target: half }, situation)).toMatch(why);
+    const state = { currentReplicas: 2, pods, tolerances, nowMillis };
+    expect(replicasForPods({ ...metric, target: half }, state)).toMatch(message);
   });
 });
 
 it('a total value scales by ready pods, and an average value by the per-pod target', () => {
   const { pods } = scenarioOf([0, 0, 'starting'], false);
-  const situation = { currentReplicas: 3, pods, tolerances, nowMillis };
-  expect(replicasForValue(30_000, 10_000, situation)).toBe(6);
-  expect(replicasForValue(10_500, 10_000, situation)).toBe(3);
-  expect(replicasForValue(30_000, 10_000, { ...situation, currentReplicas: 0 })).toBe(3);
-  expect(replicasForAverageValue(70_000, 10_000, situation)).toBe(7);
-  expect(replicasForAverageValue(31_000, 10_000, situation)).toBe(3);
+  const state = { currentReplicas: 3, pods, tolerances, nowMillis };
+  expect(replicasForValue(30_000, 10_000, state)).toBe(6);
+  expect(replicasForValue(10_500, 10_000, state)).toBe(3);
+  expect(replicasForValue(30_000, 10_000, { ...state, currentReplicas: 0 })).toBe(3);
+  expect(replicasForAverageValue(70_000, 10_000, state)).toBe(7);
+  expect(replicasForAverageValue(31_000, 10_000, state)).toBe(3);
 });

@@ -25,15 +25,15 @@ function autoscaler(behavior?: Behavior): HorizontalPodAutoscaler {
 }
 
 /** Returns the replica counts that follow from the given recommendations, evaluated every 15 seconds. */
-function follow(
+function replicasOver(
   current: number,
-  wanted: readonly number[],
+  recommendations: readonly number[],
   behavior?: Behavior,
   max = 100,
 ): readonly number[] {
   const limits = limitsOf(autoscaler(behavior));
   let history: ScalingHistory = { recommendations: [{ replicas: current, atMillis: 0 }], changes: [] };
-  return wanted.map((desired, index) => {
+  return recommendations.map((desired, index) => {
     const nowMillis = index * 15_000;
     const { replicas } = limitReplicas(limits, history, { current, desired, min: 1, max, nowMillis });
     history = updateHistory(limits, history, { current, desired, replicas, nowMillis });
@@ -44,13 +44,13 @@ function follow(
 
 describe('an autoscaler', () => {
   it('at most doubles or adds four pods every 15 seconds, up to its maximum', () => {
-    expect(follow(1, [50, 50, 50, 50, 50])).toEqual([5, 10, 20, 40, 50]);
-    expect(follow(10, [50, 50], undefined, 15)).toEqual([15, 15]);
+    expect(replicasOver(1, [50, 50, 50, 50, 50])).toEqual([5, 10, 20, 40, 50]);
+    expect(replicasOver(10, [50, 50], undefined, 15)).toEqual([15, 15]);
   });
 
   it('scales down only after five minutes without a higher recommendation', () => {
-    const wanted = [2, 2, 8, ...Array.from({ length: 20 }, () => 2)];
-    const replicas = follow(10, wanted);
+    const recommendations = [2, 2, 8, ...Array.from({ length: 20 }, () => 2)];
+    const replicas = replicasOver(10, recommendations);
     expect(replicas.slice(0, 20)).toEqual(Array.from({ length: 20 }, () => 10));
     // It first drops to the highest recommendation in the window, and then further.
     expect(replicas.slice(20)).toEqual([8, 8, 2]);
@@ -61,19 +61,21 @@ describe('an autoscaler', () => {
     const slow = { type: 'Pods', value: 2, periodSeconds: 60 } as const;
     const tenth = { type: 'Percent', value: 10, periodSeconds: 60 } as const;
     const low = Array.from({ length: 9 }, () => 1);
-    expect(follow(20, low, { scaleDown: { ...window, policies: [slow] } })).toEqual([
+    expect(replicasOver(20, low, { scaleDown: { ...window, policies: [slow] } })).toEqual([
       18, 18, 18, 18, 16, 16, 16, 16, 14,
     ]);
-    const careful = { ...window, policies: [slow, tenth], selectPolicy: 'Min' } as const;
-    expect(follow(10, [1], { scaleDown: careful })).toEqual([9]);
-    expect(follow(10, [1], { scaleDown: { ...careful, selectPolicy: 'Max' } })).toEqual([8]);
-    expect(follow(10, [1, 1], { scaleDown: { ...careful, selectPolicy: 'Disabled' } })).toEqual([10, 10]);
-    expect(follow(10, [30], { scaleUp: { selectPolicy: 'Disabled' } })).toEqual([10]);
+    const conservative = { ...window, policies: [slow, tenth], selectPolicy: 'Min' } as const;
+    expect(replicasOver(10, [1], { scaleDown: conservative })).toEqual([9]);
+    expect(replicasOver(10, [1], { scaleDown: { ...conservative, selectPolicy: 'Max' } })).toEqual([8]);
+    expect(replicasOver(10, [1, 1], { scaleDown: { ...conservative, selectPolicy: 'Disabled' } })).toEqual([
+      10, 10,
+    ]);
+    expect(replicasOver(10, [30], { scaleUp: { selectPolicy: 'Disabled' } })).toEqual([10]);
   });
 
   it('scales up to the lowest recommendation in the stabilization window', () => {
     const scaleUp = { stabilizationWindowSeconds: 30 };
-    expect(follow(4, [8, 6, 8, 8], { scaleUp })).toEqual([4, 4, 6, 8]);
+    expect(replicasOver(4, [8, 6, 8, 8], { scaleUp })).toEqual([4, 4, 6, 8]);
   });
 
   it('reports which limit applied', () => {

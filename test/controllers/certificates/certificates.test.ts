@@ -9,7 +9,7 @@ import { certificateSigning, validityOf } from '../../../src/controllers/certifi
 import type { SigningOptions } from '../../../src/platform/credentials.ts';
 import { json } from '../../client/fake-api-server.ts';
 import { meta } from '../builders.ts';
-import { given, Lab } from '../controller-harness.ts';
+import { withContext, ControllerHarness } from '../controller-harness.ts';
 import { certificateRequest } from './requests.ts';
 
 const nodeRequest = await certificateRequest('CN=system:node:agent-1, O=system:nodes');
@@ -20,7 +20,7 @@ const client = 'kubernetes.io/kube-apiserver-client';
 const kubeletClient = 'kubernetes.io/kube-apiserver-client-kubelet';
 const kubeletServing = 'kubernetes.io/kubelet-serving';
 
-const ofNode: RequestedCertificate = {
+const nodeCertificate: RequestedCertificate = {
   commonName: 'system:node:n1',
   organizations: ['system:nodes'],
   dnsNames: [],
@@ -28,16 +28,16 @@ const ofNode: RequestedCertificate = {
   uris: [],
   ipAddresses: [],
 };
-const serving = { ...ofNode, dnsNames: ['n1'] };
+const serving = { ...nodeCertificate, dnsNames: ['n1'] };
 const clientUsages = ['digital signature', 'client auth'];
 const servingUsages = ['digital signature', 'key encipherment', 'server auth'];
 
 describe('signers', () => {
   it.each([
-    [kubeletClient, ofNode, clientUsages],
-    [kubeletClient, ofNode, [...clientUsages, 'key encipherment']],
+    [kubeletClient, nodeCertificate, clientUsages],
+    [kubeletClient, nodeCertificate, [...clientUsages, 'key encipherment']],
     [kubeletServing, serving, servingUsages],
-    [client, { ...ofNode, commonName: 'kim' }, ['client auth']],
+    [client, { ...nodeCertificate, commonName: 'kim' }, ['client auth']],
   ])('%s signs %j', (signer, requested, usages) => {
     expect(signerRules.get(signer)!(requested, new Set(usages))).toBeUndefined();
   });
@@ -45,26 +45,26 @@ describe('signers', () => {
   it.each([
     [
       kubeletClient,
-      { ...ofNode, organizations: ['system:nodes', 'system:masters'] },
+      { ...nodeCertificate, organizations: ['system:nodes', 'system:masters'] },
       clientUsages,
       /^subject organization/,
     ],
-    [kubeletClient, { ...ofNode, commonName: 'admin' }, clientUsages, /^subject common name/],
+    [kubeletClient, { ...nodeCertificate, commonName: 'admin' }, clientUsages, /^subject common name/],
     [kubeletClient, serving, clientUsages, /^DNS subjectAltNames/],
-    [kubeletClient, { ...ofNode, ipAddresses: ['10.0.0.1'] }, clientUsages, /^IP subjectAltNames/],
-    [kubeletClient, ofNode, [...clientUsages, 'server auth'], /^usages did not match/],
-    [kubeletClient, ofNode, ['client auth'], /^usages did not match/],
-    [kubeletServing, ofNode, servingUsages, /^DNS or IP subjectAltName is required/],
+    [kubeletClient, { ...nodeCertificate, ipAddresses: ['10.0.0.1'] }, clientUsages, /^IP subjectAltNames/],
+    [kubeletClient, nodeCertificate, [...clientUsages, 'server auth'], /^usages did not match/],
+    [kubeletClient, nodeCertificate, ['client auth'], /^usages did not match/],
+    [kubeletServing, nodeCertificate, servingUsages, /^DNS or IP subjectAltName is required/],
     [kubeletServing, { ...serving, uris: ['x:y'] }, servingUsages, /^URI subjectAltNames/],
     [kubeletServing, serving, clientUsages, /^usages did not match/],
-    [client, ofNode, ['client auth', 'server auth'], /^invalid usage .* server auth$/],
-    [client, ofNode, ['digital signature'], /^missing required usage/],
-  ])('%s rejects %j with %j', (signer, requested, usages, why) => {
-    expect(signerRules.get(signer)!(requested, new Set(usages))).toMatch(why);
+    [client, nodeCertificate, ['client auth', 'server auth'], /^invalid usage .* server auth$/],
+    [client, nodeCertificate, ['digital signature'], /^missing required usage/],
+  ])('%s rejects %j with %j', (signer, requested, usages, message) => {
+    expect(signerRules.get(signer)!(requested, new Set(usages))).toMatch(message);
   });
 
   it('accept a kube-proxy certificate with only its fixed name', () => {
-    const ofProxy = { ...ofNode, commonName: 'system:kube-proxy', organizations: [] };
+    const ofProxy = { ...nodeCertificate, commonName: 'system:kube-proxy', organizations: [] };
     const problem = (more: object, usages = clientUsages): string | undefined =>
       proxyClientRule({ ...ofProxy, ...more }, new Set(usages));
     expect(problem({})).toBeUndefined();
@@ -87,12 +87,12 @@ describe('signers', () => {
 });
 
 describe('certificate signing requests', () => {
-  let lab: Lab;
+  let lab: ControllerHarness;
   afterEach(() => lab.stop());
 
   const collection = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
-  const shown = (): CertificateSigningRequest | undefined => lab.server.get(`${collection}/r`);
-  const ask = (more: object, status: object = {}): void => {
+  const storedRequest = (): CertificateSigningRequest | undefined => lab.server.get(`${collection}/r`);
+  const submit = (more: object, status: object = {}): void => {
     const { namespace: _, ...metadata } = meta('r');
     const spec = { request: nodeRequest, signerName: kubeletClient, usages: clientUsages, ...more };
     lab.server.put(collection, {
@@ -113,26 +113,31 @@ describe('certificate signing requests', () => {
     ['system:node:agent-1', 'selfnodeclient', /self kubelet/, {}],
     ['system:bootstrap:abcdef', 'nodeclient', /approving kubelet/, {}],
     ['system:node:agent-1', 'nodeproxyclient', /approving kube-proxy/, ofProxy],
-  ])('from %s are approved once the requester may create %s', async (username, right, message, more) => {
-    lab = new Lab(certificateApproving);
-    let isAllowed = false;
-    lab.server.intercept = ({ method, path, body }) => {
-      if (method !== 'POST' || !path.includes('subjectaccessreviews')) return undefined;
-      const review = JSON.parse(new TextDecoder().decode(body)) as {
-        spec: { user: string; resourceAttributes: { subresource: string } };
+  ])(
+    'from %s are approved once the requester may create %s',
+    async (username, subresource, message, more) => {
+      lab = new ControllerHarness(certificateApproving);
+      let isAllowed = false;
+      lab.server.intercept = ({ method, path, body }) => {
+        if (method !== 'POST' || !path.includes('subjectaccessreviews')) return undefined;
+        const review = JSON.parse(new TextDecoder().decode(body)) as {
+          spec: { user: string; resourceAttributes: { subresource: string } };
+        };
+        const { user, resourceAttributes } = review.spec;
+        const allowed = isAllowed && user === username && resourceAttributes.subresource === subresource;
+        return json(201, { ...review, status: { allowed } });
       };
-      const { user, resourceAttributes } = review.spec;
-      const allowed = isAllowed && user === username && resourceAttributes.subresource === right;
-      return json(201, { ...review, status: { allowed } });
-    };
-    ask({ username, ...more });
-    await lab.advanceSeconds(2);
-    expect(shown()?.status).toEqual({});
-    isAllowed = true;
-    await lab.advanceSeconds(6);
-    expect(shown()?.status?.conditions).toMatchObject([{ type: 'Approved', reason: 'AutoApproved' }]);
-    expect(shown()?.status?.conditions?.[0]?.message).toMatch(message);
-  });
+      submit({ username, ...more });
+      await lab.advanceSeconds(2);
+      expect(storedRequest()?.status).toEqual({});
+      isAllowed = true;
+      await lab.advanceSeconds(6);
+      expect(storedRequest()?.status?.conditions).toMatchObject([
+        { type: 'Approved', reason: 'AutoApproved' },
+      ]);
+      expect(storedRequest()?.status?.conditions?.[0]?.message).toMatch(message);
+    },
+  );
 
   const registered = { status: { nodeInfo: { kubeletVersion: 'v1.36.0' } } };
   const claimed = { metadata: { name: 'agent-1', annotations: { 'drydock.dev/agent-id': 'a' } } };
@@ -145,7 +150,7 @@ describe('certificate signing requests', () => {
     ['Approved', 'the node itself', 'system:node:agent-1', registered, true],
     ['Approved', 'a registered node, by default', joiner, registered, undefined],
   ])('are %s for the name of %s', async (type, _what, username, node, protectsNodeNames) => {
-    lab = new Lab(given(certificateApproving, { protectsNodeNames }));
+    lab = new ControllerHarness(withContext(certificateApproving, { protectsNodeNames }));
     lab.server.intercept = ({ path }) =>
       path.includes('subjectaccessreviews') ? json(201, { status: { allowed: true } }) : undefined;
     lab.server.put('/api/v1/nodes', {
@@ -154,42 +159,42 @@ describe('certificate signing requests', () => {
       metadata: { name: 'agent-1' },
       ...node,
     });
-    ask({ username });
+    submit({ username });
     await lab.advanceSeconds(2);
-    expect(shown()?.status?.conditions).toMatchObject([{ type }]);
+    expect(storedRequest()?.status?.conditions).toMatchObject([{ type }]);
   });
 
   it.each([
     ['for kube-proxy, from a user that is not a node', { ...ofProxy, groups: ['system:authenticated'] }],
     ['for another identity, from a node', { ...ofProxy, request: nodeRequest }],
   ])('%s, wait for manual approval', async (_what, more) => {
-    lab = new Lab(certificateApproving);
+    lab = new ControllerHarness(certificateApproving);
     lab.server.intercept = ({ method, path }) =>
       method === 'POST' && path.includes('subjectaccessreviews')
         ? json(201, { status: { allowed: true } })
         : undefined;
-    ask({ username: 'system:node:agent-1', ...more });
+    submit({ username: 'system:node:agent-1', ...more });
     await lab.advanceSeconds(6);
-    expect(shown()?.status).toEqual({});
+    expect(storedRequest()?.status).toEqual({});
   });
 
   it('are signed once after approval, or permanently failed if they violate a rule', async () => {
     const signed: SigningOptions[] = [];
-    const signCertificate = async (_request: Uint8Array, terms: SigningOptions): Promise<string> => {
-      signed.push(terms);
+    const signCertificate = async (_request: Uint8Array, options: SigningOptions): Promise<string> => {
+      signed.push(options);
       return 'certificate';
     };
-    lab = new Lab(given(certificateSigning, { signCertificate }));
-    ask({});
+    lab = new ControllerHarness(withContext(certificateSigning, { signCertificate }));
+    submit({});
     await lab.advanceSeconds(2);
-    expect(shown()?.status).toEqual({});
-    ask({}, approved);
+    expect(storedRequest()?.status).toEqual({});
+    submit({}, approved);
     await lab.advanceSeconds(2);
-    expect(shown()?.status).toEqual({ ...approved, certificate: btoa('certificate') });
+    expect(storedRequest()?.status).toEqual({ ...approved, certificate: btoa('certificate') });
     expect(signed).toMatchObject([{ usages: clientUsages, signerName: kubeletClient }]);
-    ask({ usages: ['server auth'] }, approved);
+    submit({ usages: ['server auth'] }, approved);
     await lab.advanceSeconds(2);
-    expect(shown()?.status?.conditions).toMatchObject([
+    expect(storedRequest()?.status?.conditions).toMatchObject([
       { type: 'Approved' },
       { type: 'Failed', reason: 'SignerValidationFailure', message: expect.stringMatching(/^usages/) },
     ]);
@@ -197,21 +202,21 @@ describe('certificate signing requests', () => {
   });
 
   it('are deleted an hour after completion, or after a day if still pending', async () => {
-    lab = new Lab(certificateCleaner);
+    lab = new ControllerHarness(certificateCleaner);
     const createdMillis = Date.parse('2026-11-23T00:00:00Z');
     const hours = (status: object): number => {
-      ask({}, status);
-      return (deletionTimeOf(shown()!) - createdMillis) / 3_600_000;
+      submit({}, status);
+      return (deletionTimeOf(storedRequest()!) - createdMillis) / 3_600_000;
     };
     expect(hours({})).toBe(24);
     expect(hours(approved)).toBe(Infinity);
     expect(hours({ ...approved, certificate: btoa('x') })).toBe(1);
     expect(hours({ conditions: [{ ...approved.conditions[0], type: 'Denied' }] })).toBe(1);
     const at = new Date(lab.platform.clock.wallMillis() - 3_595_000).toISOString();
-    ask({}, { conditions: [{ type: 'Denied', status: 'True', lastUpdateTime: at }] });
+    submit({}, { conditions: [{ type: 'Denied', status: 'True', lastUpdateTime: at }] });
     await lab.advanceSeconds(3);
-    expect(shown()).toBeDefined();
+    expect(storedRequest()).toBeDefined();
     await lab.advanceSeconds(5);
-    expect(shown()).toBeUndefined();
+    expect(storedRequest()).toBeUndefined();
   });
 });

@@ -3,9 +3,9 @@ import { afterEach, expect, it } from 'vitest';
 import type { ApiObject, ObjectMeta, OwnerReference } from '../../../src/api/types/meta.ts';
 import { garbageCollector } from '../../../src/controllers/housekeeping/garbage-collector.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
 function put(apiVersion: string, kind: string, name: string, more: Partial<ObjectMeta> = {}): ApiObject {
@@ -20,13 +20,13 @@ const ownedBy = ({ apiVersion, kind, metadata }: ApiObject): { ownerReferences: 
   ],
 });
 
-const left = (): string[] =>
+const remainingNames = (): string[] =>
   ['/apis/apps/v1/deployments', '/apis/apps/v1/replicasets', '/api/v1/pods', '/api/v1/configmaps']
     .flatMap((collection) => lab.server.objects(collection))
     .map(({ metadata }) => metadata.name);
 
 it('deletes the dependents of a deleted owner, of any kind', async () => {
-  lab = new Lab(garbageCollector);
+  lab = new ControllerHarness(garbageCollector);
   const owner = put('apps/v1', 'Deployment', 'web');
   put('v1', 'ConfigMap', 'settings', ownedBy(owner));
   put(
@@ -37,14 +37,14 @@ it('deletes the dependents of a deleted owner, of any kind', async () => {
   );
   put('v1', 'ConfigMap', 'free');
   await lab.advanceSeconds(3);
-  expect(left()).toEqual(['web', 'free', 'settings']);
+  expect(remainingNames()).toEqual(['web', 'free', 'settings']);
   lab.server.remove('/apis/apps/v1/namespaces/default/deployments/web');
   await lab.advanceSeconds(3);
-  expect(left()).toEqual(['free']);
+  expect(remainingNames()).toEqual(['free']);
 });
 
 it('deletes an owner after all its dependents in foreground deletion', async () => {
-  lab = new Lab(garbageCollector);
+  lab = new ControllerHarness(garbageCollector);
   const deployment = put('apps/v1', 'Deployment', 'web');
   const set = put('apps/v1', 'ReplicaSet', 'web-1', ownedBy(deployment));
   put('v1', 'Pod', 'web-1-a', { ...ownedBy(set), finalizers: ['example.com/slow'] });
@@ -55,14 +55,14 @@ it('deletes an owner after all its dependents in foreground deletion', async () 
     finalizers: ['foregroundDeletion'],
   });
   await lab.platform.clock.advance(3000);
-  expect(left()).toEqual(['web', 'web-1', 'web-1-a']);
+  expect(remainingNames()).toEqual(['web', 'web-1', 'web-1-a']);
   lab.server.remove('/api/v1/namespaces/default/pods/web-1-a');
   await lab.platform.clock.advance(3000);
-  expect(left()).toEqual([]);
+  expect(remainingNames()).toEqual([]);
 });
 
 it('orphans the dependents of an owner on request', async () => {
-  lab = new Lab(garbageCollector);
+  lab = new ControllerHarness(garbageCollector);
   const owner = put('apps/v1', 'ReplicaSet', 'web');
   put('v1', 'Pod', 'a', ownedBy(owner));
   await lab.advanceSeconds(2);
@@ -72,22 +72,22 @@ it('orphans the dependents of an owner on request', async () => {
     finalizers: ['orphan'],
   });
   await lab.advanceSeconds(3);
-  expect(left()).toEqual(['a']);
+  expect(remainingNames()).toEqual(['a']);
   expect(lab.pods()[0]?.metadata.ownerReferences).toEqual([]);
 });
 
 it('does not treat an owner as absent because of a reference from another namespace', async () => {
-  lab = new Lab(garbageCollector);
+  lab = new ControllerHarness(garbageCollector);
   const owner = put('apps/v1', 'Deployment', 'web');
   put('v1', 'ConfigMap', 'copy', { ...ownedBy(owner), namespace: 'other' });
   await lab.advanceSeconds(3);
   put('v1', 'ConfigMap', 'own', ownedBy(owner));
   await lab.advanceSeconds(3);
-  expect(left()).toEqual(['web', 'own']);
+  expect(remainingNames()).toEqual(['web', 'own']);
 });
 
 it('deletes an owner whose dependent has another owner', async () => {
-  lab = new Lab(garbageCollector);
+  lab = new ControllerHarness(garbageCollector);
   const owners = ['a', 'b'].map((name) => put('apps/v1', 'Deployment', name));
   put('v1', 'ConfigMap', 'shared', {
     ownerReferences: owners.flatMap((owner) => ownedBy(owner).ownerReferences),
@@ -100,5 +100,5 @@ it('deletes an owner whose dependent has another owner', async () => {
     finalizers: ['foregroundDeletion'],
   });
   await lab.advanceSeconds(3);
-  expect(left()).toEqual(['b', 'shared']);
+  expect(remainingNames()).toEqual(['b', 'shared']);
 });

@@ -61,9 +61,12 @@ describe('decideDependent', () => {
 });
 
 describe('decideOwner', () => {
-  const owner = (finalizers: readonly string[], going = true) => {
+  const owner = (finalizers: readonly string[], isTerminating = true) => {
     const base = replicationController(1);
-    return { ...base, metadata: { ...base.metadata, finalizers, ...(going ? { deletionTimestamp } : {}) } };
+    return {
+      ...base,
+      metadata: { ...base.metadata, finalizers, ...(isTerminating ? { deletionTimestamp } : {}) },
+    };
   };
   const dependents = [
     pod('a', { metadata: ownedByWeb }),

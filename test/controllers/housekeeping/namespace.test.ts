@@ -3,21 +3,29 @@ import { expect, it } from 'vitest';
 import { listOf, mapOf } from '../../../src/api/formats/json.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { namespace } from '../../../src/controllers/housekeeping/namespace.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-const silent = { items: [{ metadata: { name: 'a.io' }, versions: [{ version: 'v1', freshness: 'Stale' }] }] };
-const refusal = { kind: 'Status', status: 'Failure', code: 403, reason: 'Forbidden', message: 'not now' };
+const staleDiscovery = {
+  items: [{ metadata: { name: 'a.io' }, versions: [{ version: 'v1', freshness: 'Stale' }] }],
+};
+const forbidden = { kind: 'Status', status: 'Failure', code: 403, reason: 'Forbidden', message: 'not now' };
 
 it.each([
-  ['DiscoveryFailed', '/apis', 200, silent, 'a.io/v1: stale GroupVersion discovery'],
-  ['ContentDeletionFailed', '/apis/apps/v1/namespaces/old/replicasets', 403, refusal, '1 remaining: not now'],
+  ['DiscoveryFailed', '/apis', 200, staleDiscovery, 'a.io/v1: stale GroupVersion discovery'],
+  [
+    'ContentDeletionFailed',
+    '/apis/apps/v1/namespaces/old/replicasets',
+    403,
+    forbidden,
+    '1 remaining: not now',
+  ],
 ])(
   'a namespace is emptied as far as possible, and remains while %s',
-  async (reason, path, status, answer, message) => {
-    const lab = new Lab(namespace);
+  async (reason, path, status, responseBody, message) => {
+    const lab = new ControllerHarness(namespace);
     const { server, platform } = lab;
     const { handlers } = platform.network.http;
-    const body = encodeUtf8(JSON.stringify(answer));
+    const body = encodeUtf8(JSON.stringify(responseBody));
     handlers.set(1, async (request) =>
       request.path === path ? { status, headers: {}, body } : server.handle(request),
     );

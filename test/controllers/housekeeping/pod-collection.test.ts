@@ -8,10 +8,10 @@ import {
 import { node, pod } from '../builders.ts';
 
 const terminating = { deletionTimestamp: '2026-11-23T00:00:00Z' };
-const silent = node('n1', 'Unknown', {
+const unreachable = node('n1', 'Unknown', {
   spec: { taints: [{ key: 'node.kubernetes.io/unreachable', effect: 'NoExecute' }] },
 });
-const nothing = {
+const baseState = {
   nodes: new Map([['n1', node('n1')]]),
   missingNodes: new Set<string>(),
   forceDeletable: new Set<string>(),
@@ -20,24 +20,24 @@ const nothing = {
 describe('podsToCollect', () => {
   it('collects the pods of a deleted node', () => {
     const pods = [pod('a', { node: 'n1' }), pod('b', { node: 'n2' }), pod('c')];
-    const collected = podsToCollect({ ...nothing, pods, missingNodes: new Set(['n2']) });
+    const collected = podsToCollect({ ...baseState, pods, missingNodes: new Set(['n2']) });
     expect(collected).toEqual([{ pod: pods[1], reason: 'NodeGone' }]);
   });
 
   it('collects a terminating pod that was never scheduled', () => {
     const pods = [pod('a', { metadata: terminating }), pod('b', { node: 'n1', metadata: terminating })];
-    expect(podsToCollect({ ...nothing, pods })).toEqual([{ pod: pods[0], reason: 'NeverScheduled' }]);
+    expect(podsToCollect({ ...baseState, pods })).toEqual([{ pod: pods[0], reason: 'NeverScheduled' }]);
   });
 
   it('collects stranded pods only after the force-delete timeout', () => {
     const pods = [pod('a', { node: 'n1', metadata: terminating })];
-    const nodes = new Map([['n1', silent]]);
+    const nodes = new Map([['n1', unreachable]]);
     expect(isTerminatingOnUnreachableNode(pods[0]!, nodes)).toBe(true);
     expect(isTerminatingOnUnreachableNode(pod('a', { node: 'n1' }), nodes)).toBe(false);
-    expect(isTerminatingOnUnreachableNode(pods[0]!, nothing.nodes)).toBe(false);
-    expect(podsToCollect({ ...nothing, nodes, pods })).toEqual([]);
+    expect(isTerminatingOnUnreachableNode(pods[0]!, baseState.nodes)).toBe(false);
+    expect(podsToCollect({ ...baseState, nodes, pods })).toEqual([]);
     const forceDeletable = new Set([pods[0]!.metadata.uid]);
-    expect(podsToCollect({ ...nothing, nodes, pods, forceDeletable })).toEqual([
+    expect(podsToCollect({ ...baseState, nodes, pods, forceDeletable })).toEqual([
       { pod: pods[0], reason: 'NodeUnreachable' },
     ]);
   });
@@ -50,7 +50,7 @@ describe('podsToCollect', () => {
         metadata: { creationTimestamp: i === 7 || i === 9 ? '2020-01-01T00:00:00Z' : '2026-01-01T00:00:00Z' },
       }),
     );
-    expect(podsToCollect({ ...nothing, pods }).map(({ pod: each }) => each.metadata.name)).toEqual([
+    expect(podsToCollect({ ...baseState, pods }).map(({ pod: each }) => each.metadata.name)).toEqual([
       'p7',
       'p9',
     ]);

@@ -3,9 +3,9 @@ import { afterEach, expect, it } from 'vitest';
 import type { ResourceQuota } from '../../../src/api/types/core.ts';
 import { resourceQuota } from '../../../src/controllers/housekeeping/resource-quota.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
 const used = () => lab.server.get<ResourceQuota>('/api/v1/namespaces/default/resourcequotas/q')?.status?.used;
@@ -16,7 +16,7 @@ function pod(name: string, cpu: string): void {
 }
 
 it('calculates usage, and recalculates it when an object is deleted or terminates', async () => {
-  lab = new Lab(resourceQuota);
+  lab = new ControllerHarness(resourceQuota);
   const hard = {
     'requests.cpu': '4',
     pods: '10',

@@ -5,9 +5,9 @@ import type { ConfigMap } from '../../../src/api/types/core.ts';
 import { bootstrapSigner } from '../../../src/controllers/identity/bootstrap-signer.ts';
 import { tokenCleaner } from '../../../src/controllers/identity/token-cleaner.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
 const secret = '0123456789abcdef';
@@ -24,7 +24,7 @@ function token(id: string, more: Readonly<Record<string, string>>): void {
 }
 
 it('cluster-info is signed with each signing token, until the token expires and is deleted', async () => {
-  lab = new Lab(bootstrapSigner, tokenCleaner);
+  lab = new ControllerHarness(bootstrapSigner, tokenCleaner);
   const kubeconfig = 'clusters: []';
   lab.server.put('/api/v1/configmaps', {
     apiVersion: 'v1',

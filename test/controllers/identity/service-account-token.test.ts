@@ -4,12 +4,12 @@ import { simulatedKeyRing } from '../../../sim/core/simulated-key-ring.ts';
 import type { Secret } from '../../../src/api/types/core.ts';
 import { serviceAccountToken } from '../../../src/controllers/identity/service-account-token.ts';
 import { meta } from '../builders.ts';
-import { given, Lab } from '../controller-harness.ts';
+import { withContext, ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 const stored = (): Secret | undefined => lab.server.get<Secret>('/api/v1/namespaces/default/secrets/key');
 
-async function askForToken(more: Readonly<Record<string, string>> = {}): Promise<void> {
+async function createTokenSecret(more: Readonly<Record<string, string>> = {}): Promise<void> {
   const metadata = meta('key', { annotations: { 'kubernetes.io/service-account.name': 'robot', ...more } });
   lab.server.put('/api/v1/secrets', {
     apiVersion: 'v1',
@@ -21,7 +21,9 @@ async function askForToken(more: Readonly<Record<string, string>> = {}): Promise
 }
 
 beforeEach(() => {
-  lab = new Lab(given(serviceAccountToken, { tokenKeys: simulatedKeyRing, rootCa: 'authority' }));
+  lab = new ControllerHarness(
+    withContext(serviceAccountToken, { tokenKeys: simulatedKeyRing, rootCa: 'authority' }),
+  );
   lab.server.put('/api/v1/serviceaccounts', {
     apiVersion: 'v1',
     kind: 'ServiceAccount',
@@ -32,7 +34,7 @@ beforeEach(() => {
 afterEach(() => lab.stop());
 
 it("a Secret gets its account's token, and is deleted with the account", async () => {
-  await askForToken();
+  await createTokenSecret();
   const { token = '', ...others } = stored()?.data ?? {};
   expect(others).toEqual({ 'ca.crt': btoa('authority'), namespace: btoa('default') });
   expect(await simulatedKeyRing.verify(atob(token))).toMatchObject({
@@ -45,6 +47,6 @@ it("a Secret gets its account's token, and is deleted with the account", async (
 });
 
 it('a Secret of a previous account with the same name is deleted', async () => {
-  await askForToken({ 'kubernetes.io/service-account.uid': 'earlier' });
+  await createTokenSecret({ 'kubernetes.io/service-account.uid': 'earlier' });
   expect(stored()).toBeUndefined();
 });

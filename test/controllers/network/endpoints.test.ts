@@ -5,9 +5,9 @@ import { endpoints } from '../../../src/controllers/network/endpoints.ts';
 import { reconcileSlices } from '../../../src/controllers/network/endpointslice-decision.ts';
 import { endpointSliceMirroring } from '../../../src/controllers/network/endpointslice-mirroring.ts';
 import { meta, node, pod, service } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab | undefined;
+let lab: ControllerHarness | undefined;
 afterEach(async () => {
   await lab?.stop();
   lab = undefined;
@@ -36,7 +36,7 @@ it('a dual-stack Service gets slices of both families, with host names, zones an
 });
 
 it('Endpoints list ready and unready addresses in one object, and are deleted with their Service', async () => {
-  lab = new Lab(endpoints, endpointSliceMirroring);
+  lab = new ControllerHarness(endpoints, endpointSliceMirroring);
   lab.isHealthy = () => false;
   const { server } = lab;
   server.put('/api/v1/nodes', node('n1'));
@@ -67,7 +67,7 @@ it('Endpoints list ready and unready addresses in one object, and are deleted wi
 });
 
 it('user-managed Endpoints of a Service without a selector are mirrored to slices', async () => {
-  lab = new Lab(endpoints, endpointSliceMirroring);
+  lab = new ControllerHarness(endpoints, endpointSliceMirroring);
   const { server } = lab;
   const { selector: _, ...spec } = service().spec;
   server.put('/api/v1/services', { ...service(), spec });

@@ -2,9 +2,9 @@ import { afterEach, expect, it } from 'vitest';
 
 import type { ServiceCidr } from '../../../src/api/types/networking.ts';
 import { serviceCidr } from '../../../src/controllers/network/service-cidr.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
 const ranges = '/apis/networking.k8s.io/v1/servicecidrs';
@@ -19,7 +19,7 @@ function ready(name: string): string | undefined {
 }
 
 it('a terminating ServiceCIDR remains until no Service address depends on it', async () => {
-  lab = new Lab(serviceCidr);
+  lab = new ControllerHarness(serviceCidr);
   lab.server.put(ranges, { metadata: { name: 'old' }, spec: { cidrs: ['10.0.0.0/24', 'fd00::/112'] } });
   for (const name of ['10.0.0.7', 'fd00::7', '10.9.9.9']) lab.server.put(addresses, { metadata: { name } });
   await lab.advanceSeconds(2);

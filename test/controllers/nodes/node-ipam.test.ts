@@ -5,7 +5,7 @@ import { CidrPool } from '../../../src/controllers/nodes/cidr-pool.ts';
 import { nodeIpam } from '../../../src/controllers/nodes/node-ipam.ts';
 import { failure } from '../../client/fake-api-server.ts';
 import { node } from '../builders.ts';
-import { given, Lab } from '../controller-harness.ts';
+import { withContext, ControllerHarness } from '../controller-harness.ts';
 
 describe('a pod CIDR pool', () => {
   it('allocates one block per node until it is exhausted', () => {
@@ -39,12 +39,12 @@ describe('a pod CIDR pool', () => {
 });
 
 describe('nodes', () => {
-  let lab: Lab;
+  let lab: ControllerHarness;
   afterEach(() => lab.stop());
   const cidrs = () => lab.server.objects<Node>('/api/v1/nodes').map(({ spec }) => spec.podCIDRs);
 
   it('get a block of each family, even if the first response is lost', async () => {
-    lab = new Lab(given(nodeIpam, { clusterCidrs: ['10.244.0.0/16', 'fd00::/56'] }));
+    lab = new ControllerHarness(withContext(nodeIpam, { clusterCidrs: ['10.244.0.0/16', 'fd00::/56'] }));
     let lost = 0;
     lab.server.intercept = ({ method }) => {
       if (method !== 'PATCH' || lost > 2) return undefined;

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import { nextSize, ttl } from '../../../src/controllers/nodes/ttl.ts';
 import { node } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
 it('the cluster size class has hysteresis', () => {
   let size = 0;
@@ -11,7 +11,7 @@ it('the cluster size class has hysteresis', () => {
 });
 
 it('nodes are annotated with the cache TTL', async () => {
-  const lab = new Lab(ttl);
+  const lab = new ControllerHarness(ttl);
   lab.server.put('/api/v1/nodes', node('n0'));
   const annotations = () => lab.server.get('/api/v1/nodes/n0')?.metadata.annotations;
   await lab.advanceSeconds(2);

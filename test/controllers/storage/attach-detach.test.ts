@@ -4,16 +4,16 @@ import type { Node } from '../../../src/api/types/node.ts';
 import type { VolumeAttachment } from '../../../src/api/types/storage.ts';
 import { attachDetach } from '../../../src/controllers/storage/attach-detach.ts';
 import { meta, pod } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
 const attachments = '/apis/storage.k8s.io/v1/volumeattachments';
 const volumeName = 'kubernetes.io/csi/disks.example.com^disk-7';
 
 it('a CSI volume is attached for its pod, and detached when its kubelet has unmounted it', async () => {
-  lab = new Lab(attachDetach);
+  lab = new ControllerHarness(attachDetach);
   const { server } = lab;
   const found = () => server.objects<VolumeAttachment>(attachments);
   const node = () => server.get<Node>('/api/v1/nodes/n1')!;
@@ -53,7 +53,7 @@ it('a CSI volume is attached for its pod, and detached when its kubelet has unmo
 });
 
 it('leaves the attachments of other clients, and detaches its own after the volume is deleted', async () => {
-  lab = new Lab(attachDetach);
+  lab = new ControllerHarness(attachDetach);
   const { server } = lab;
   server.put('/api/v1/nodes', { metadata: { name: 'n1' }, spec: {} });
   const csi = { driver: 'disks.example.com', volumeHandle: 'disk-7' };

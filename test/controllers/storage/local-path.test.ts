@@ -5,9 +5,9 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../../../src/api/t
 import { localPath } from '../../../src/controllers/storage/local-path.ts';
 import { volumeBinder } from '../../../src/controllers/storage/volume-binder.ts';
 import { meta, node } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
 const selected = 'volume.kubernetes.io/selected-node';
@@ -30,7 +30,7 @@ function ask(nodeName: string | undefined, accessMode = 'ReadWriteOnce'): void {
 }
 
 beforeEach(() => {
-  lab = new Lab(localPath, volumeBinder);
+  lab = new ControllerHarness(localPath, volumeBinder);
   const { name } = meta('local-path');
   lab.server.put('/apis/storage.k8s.io/v1/storageclasses', {
     apiVersion: 'storage.k8s.io/v1',

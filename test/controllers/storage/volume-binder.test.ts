@@ -6,9 +6,9 @@ import { ephemeralVolume } from '../../../src/controllers/storage/ephemeral-volu
 import { claimProtection, volumeProtection } from '../../../src/controllers/storage/protection.ts';
 import { volumeBinder } from '../../../src/controllers/storage/volume-binder.ts';
 import { meta, pod } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
 function claim(
@@ -47,7 +47,7 @@ const shown = (...names: string[]): string[] =>
 
 describe('the volume binder', () => {
   it('binds each claim to the smallest matching volume, and no volume twice', async () => {
-    lab = new Lab(volumeBinder);
+    lab = new ControllerHarness(volumeBinder);
     volume('large', '100Gi');
     volume('small', '1Gi');
     volume('medium', '10Gi');
@@ -65,7 +65,7 @@ describe('the volume binder', () => {
   });
 
   it('respects pre-bound volumes and claims', async () => {
-    lab = new Lab(volumeBinder);
+    lab = new ControllerHarness(volumeBinder);
     volume('kept', '10Gi', { claimRef: { namespace: 'default', name: 'b' } });
     volume('free', '10Gi');
     volume('asked', '10Gi');
@@ -77,7 +77,7 @@ describe('the volume binder', () => {
   });
 
   it('defers to the scheduler for WaitForFirstConsumer classes', async () => {
-    lab = new Lab(volumeBinder);
+    lab = new ControllerHarness(volumeBinder);
     const { namespace: _, ...metadata } = meta('local');
     const storageClass = {
       apiVersion: 'storage.k8s.io/v1',
@@ -110,7 +110,7 @@ describe('the volume binder', () => {
   });
 
   it('reports a claim that lost its volume, and a volume that lost its claim', async () => {
-    lab = new Lab(volumeBinder);
+    lab = new ControllerHarness(volumeBinder);
     volume('v', '10Gi');
     volume('w', '20Gi');
     claim('a');
@@ -126,7 +126,7 @@ describe('the volume binder', () => {
 
 describe('deleted claims and volumes', () => {
   it('remain while a pod or a claim uses them', async () => {
-    lab = new Lab(claimProtection, volumeProtection);
+    lab = new ControllerHarness(claimProtection, volumeProtection);
     const using: Pod = pod('p', {
       node: 'n1',
       spec: { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'a' } }] },
@@ -143,7 +143,7 @@ describe('deleted claims and volumes', () => {
 
 describe('an ephemeral volume', () => {
   it('has a claim, which the pod owns', async () => {
-    lab = new Lab(ephemeralVolume);
+    lab = new ControllerHarness(ephemeralVolume);
     const volumeClaimTemplate = {
       metadata: { labels: { app: 'web' } },
       spec: { accessModes: ['ReadWriteOnce'] },

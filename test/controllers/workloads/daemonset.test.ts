@@ -6,9 +6,9 @@ import type { DaemonSet } from '../../../src/api/types/apps.ts';
 import { daemonSet } from '../../../src/controllers/workloads/daemonset.ts';
 import { isPodActive } from '../../../src/api/pods/state.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
 const shown = () => lab.server.get<DaemonSet>('/apis/apps/v1/namespaces/default/daemonsets/agent');
@@ -46,7 +46,7 @@ const places = (): string[] =>
 
 describe('a DaemonSet', () => {
   it('runs a pod on each eligible node, and follows node changes', async () => {
-    lab = new Lab(daemonSet);
+    lab = new ControllerHarness(daemonSet);
     node('a');
     node('b', {}, [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }]);
     node('c', {}, [{ key: 'mine', effect: 'NoSchedule' }]);
@@ -65,7 +65,7 @@ describe('a DaemonSet', () => {
   });
 
   it('detects without an event that a pod has become available', async () => {
-    lab = new Lab(daemonSet);
+    lab = new ControllerHarness(daemonSet);
     node('a');
     apply('1', { minReadySeconds: 5 });
     await lab.advanceSeconds(2);
@@ -78,7 +78,7 @@ describe('a DaemonSet', () => {
   });
 
   it('waits before it replaces a pod that its kubelet has rejected', async () => {
-    lab = new Lab(daemonSet);
+    lab = new ControllerHarness(daemonSet);
     node('a');
     apply('1');
     await lab.advanceSeconds(2);
@@ -95,7 +95,7 @@ describe('a DaemonSet', () => {
   });
 
   it('ignores a pod in another namespace that names it as its owner', async () => {
-    lab = new Lab(daemonSet);
+    lab = new ControllerHarness(daemonSet);
     node('a');
     apply('1');
     await lab.advanceSeconds(2);
@@ -117,7 +117,7 @@ describe('a DaemonSet', () => {
   });
 
   it('is updated node by node, with or without surge', async () => {
-    lab = new Lab(daemonSet);
+    lab = new ControllerHarness(daemonSet);
     for (const name of ['a', 'b', 'c', 'd']) node(name);
     apply('1');
     await lab.advanceSeconds(4);
@@ -137,7 +137,7 @@ describe('a DaemonSet', () => {
   });
 
   it('records its template with sorted keys, as Go clients encode it', async () => {
-    lab = new Lab(daemonSet);
+    lab = new ControllerHarness(daemonSet);
     apply('a');
     await lab.advanceSeconds(2);
     expect(

@@ -8,9 +8,9 @@ import { isPodActive, isPodReady } from '../../../src/api/pods/state.ts';
 import { deployment } from '../../../src/controllers/workloads/deployment.ts';
 import { replicaSet } from '../../../src/controllers/workloads/replicaset.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 
 afterEach(() => lab.stop());
 
@@ -45,7 +45,7 @@ const bySize = (): Record<string, number> =>
 
 describe('a Deployment', () => {
   it('creates a ReplicaSet for its template and reports progress', async () => {
-    lab = new Lab(deployment, replicaSet);
+    lab = new ControllerHarness(deployment, replicaSet);
     apply('a');
     await lab.advanceSeconds(4);
     expect(images()).toEqual(['a', 'a', 'a']);
@@ -82,7 +82,7 @@ describe('a Deployment', () => {
   });
 
   it('writes nothing in a steady state', async () => {
-    lab = new Lab(deployment, replicaSet);
+    lab = new ControllerHarness(deployment, replicaSet);
     apply('a');
     await lab.advanceSeconds(5);
     lab.server.writes.length = 0;
@@ -98,7 +98,7 @@ describe('a Deployment', () => {
         share,
         share,
         async (replicas, maxSurge, maxUnavailable) => {
-          lab = new Lab(deployment, replicaSet);
+          lab = new ControllerHarness(deployment, replicaSet);
           const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge, maxUnavailable } } as const;
           apply('a', { replicas, strategy });
           await lab.advanceSeconds(6);
@@ -126,7 +126,7 @@ describe('a Deployment', () => {
   });
 
   it('stalls a rollout whose pods never become ready, and reports it after the deadline', async () => {
-    lab = new Lab(deployment, replicaSet);
+    lab = new ControllerHarness(deployment, replicaSet);
     apply('good', { replicas: 4, progressDeadlineSeconds: 10 });
     await lab.advanceSeconds(4);
     lab.isHealthy = (pod) => imageOf(pod) !== 'bad';
@@ -145,7 +145,7 @@ describe('a Deployment', () => {
   });
 
   it('scales a partial rollout proportionally', async () => {
-    lab = new Lab(deployment, replicaSet);
+    lab = new ControllerHarness(deployment, replicaSet);
     apply('good', { replicas: 10 });
     await lab.advanceSeconds(4);
     lab.isHealthy = () => false;
@@ -159,7 +159,7 @@ describe('a Deployment', () => {
   });
 
   it('never runs two templates at once with the Recreate strategy', async () => {
-    lab = new Lab(deployment, replicaSet);
+    lab = new ControllerHarness(deployment, replicaSet);
     const strategy = { type: 'Recreate' } as const;
     apply('a', { strategy });
     await lab.advanceSeconds(4);
@@ -170,7 +170,7 @@ describe('a Deployment', () => {
   });
 
   it('does not roll while it is paused', async () => {
-    lab = new Lab(deployment, replicaSet);
+    lab = new ControllerHarness(deployment, replicaSet);
     apply('a');
     await lab.advanceSeconds(4);
     apply('b', { paused: true, replicas: 2 });
@@ -183,7 +183,7 @@ describe('a Deployment', () => {
   });
 
   it('retains old ReplicaSets up to revisionHistoryLimit', async () => {
-    lab = new Lab(deployment, replicaSet);
+    lab = new ControllerHarness(deployment, replicaSet);
     for (const image of ['a', 'b', 'c', 'd']) {
       apply(image, { revisionHistoryLimit: 1 });
       await lab.advanceSeconds(8);
@@ -197,7 +197,7 @@ describe('a Deployment', () => {
     ['1e3', '2'],
   ])('follows revision %s with %s', async (before, after) => {
     const key = 'deployment.kubernetes.io/revision';
-    lab = new Lab(deployment, replicaSet);
+    lab = new ControllerHarness(deployment, replicaSet);
     apply('a');
     await lab.advanceSeconds(4);
     const [set] = sets();

@@ -5,9 +5,9 @@ import type { PodDisruptionBudget } from '../../../src/api/types/policy.ts';
 import { disruption } from '../../../src/controllers/workloads/disruption.ts';
 import { replicationController as controller } from '../../../src/controllers/workloads/replicaset.ts';
 import { meta, replicationController } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
 const path = '/apis/policy/v1/namespaces/default/poddisruptionbudgets/web';
@@ -24,7 +24,7 @@ function budget(spec: PodDisruptionBudget['spec'], status?: PodDisruptionBudget[
 }
 
 async function withWeb(replicas: number): Promise<readonly Pod[]> {
-  lab = new Lab(controller, disruption);
+  lab = new ControllerHarness(controller, disruption);
   lab.server.put('/api/v1/replicationcontrollers', replicationController(replicas));
   await lab.advanceSeconds(3);
   return lab.pods();

@@ -7,9 +7,9 @@ import { cronJob } from '../../../src/controllers/workloads/cronjob.ts';
 import { job } from '../../../src/controllers/workloads/job.ts';
 import { indexOf } from '../../../src/controllers/workloads/job-indexes.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 
 const template = {
   metadata: { labels: { job: 'work' } },
@@ -32,7 +32,7 @@ describe('a Job', () => {
   afterEach(() => lab.stop());
 
   it('runs pods until enough have succeeded, and counts each once', async () => {
-    lab = new Lab(job);
+    lab = new ControllerHarness(job);
     lab.phaseOf = () => 'Succeeded';
     const active: number[] = [];
     lab.invariant = () =>
@@ -47,7 +47,7 @@ describe('a Job', () => {
   });
 
   it('completes each index once', async () => {
-    lab = new Lab(job);
+    lab = new ControllerHarness(job);
     const failedOnce = new Set<number>();
     lab.phaseOf = (pod) => {
       if (indexOf(pod) !== 1 || failedOnce.has(1)) return 'Succeeded';
@@ -60,7 +60,7 @@ describe('a Job', () => {
   });
 
   it('backs off exponentially and fails after too many failures', async () => {
-    lab = new Lab(job);
+    lab = new ControllerHarness(job);
     lab.phaseOf = () => 'Failed';
     apply({ completions: 1, backoffLimit: 2 });
     await lab.advanceSeconds(8);
@@ -72,7 +72,7 @@ describe('a Job', () => {
   });
 
   it('applies the backoff limit per index', async () => {
-    lab = new Lab(job);
+    lab = new ControllerHarness(job);
     lab.phaseOf = (pod) => (indexOf(pod) === 1 ? 'Failed' : 'Succeeded');
     apply({ completions: 3, parallelism: 3, completionMode: 'Indexed', backoffLimitPerIndex: 2 });
     await lab.advanceSeconds(8);
@@ -86,7 +86,7 @@ describe('a Job', () => {
     ['Ignore', 0, []],
     ['FailJob', 1, ['FailureTarget', 'Failed']],
   ] as const)('applies the failure policy for an exit code: %s', async (action, failed, expected) => {
-    lab = new Lab(job);
+    lab = new ControllerHarness(job);
     lab.phaseOf = () => 'Failed';
     apply({
       backoffLimit: 1,
@@ -97,7 +97,7 @@ describe('a Job', () => {
   });
 
   it('counts container restarts with restartPolicy OnFailure', async () => {
-    lab = new Lab(job);
+    lab = new ControllerHarness(job);
     apply({
       backoffLimit: 2,
       template: { ...template, spec: { ...template.spec, restartPolicy: 'OnFailure' } },
@@ -110,7 +110,7 @@ describe('a Job', () => {
   });
 
   it('removes the finalizer from its running pods when it is deleted', async () => {
-    lab = new Lab(job);
+    lab = new ControllerHarness(job);
     apply({ parallelism: 2 });
     await lab.advanceSeconds(3);
     lab.server.remove('/apis/batch/v1/namespaces/default/jobs/work');
@@ -119,7 +119,7 @@ describe('a Job', () => {
   });
 
   it('pauses while suspended, fails at its deadline, and is deleted after its TTL', async () => {
-    lab = new Lab(job, ttlAfterFinished);
+    lab = new ControllerHarness(job, ttlAfterFinished);
     apply({ completions: 1, parallelism: 1, suspend: true });
     await lab.advanceSeconds(3);
     expect(lab.pods()).toEqual([]);
@@ -145,7 +145,7 @@ describe('a CronJob', () => {
   afterEach(() => lab.stop());
 
   it('does not replace a run with itself after losing its status', async () => {
-    lab = new Lab(cronJob);
+    lab = new ControllerHarness(cronJob);
     const cron = {
       apiVersion: 'batch/v1',
       kind: 'CronJob',
@@ -161,7 +161,7 @@ describe('a CronJob', () => {
   });
 
   it('creates a Job on schedule, and retains the latest ones', async () => {
-    lab = new Lab(cronJob, job);
+    lab = new ControllerHarness(cronJob, job);
     lab.phaseOf = () => 'Succeeded';
     const cron: CronJob = {
       apiVersion: 'batch/v1',

@@ -11,7 +11,7 @@ import { claimsOf } from '../../../src/controllers/ownership.ts';
 import { podFromTemplate } from '../../../src/controllers/pod-control.ts';
 import { isPodActive } from '../../../src/api/pods/state.ts';
 import { ownedByWeb, pod, replicationController } from '../builders.ts';
-import type { PodWords } from '../builders.ts';
+import type { PodOptions } from '../builders.ts';
 
 const nowMillis = Date.parse('2026-11-23T01:00:00Z');
 const now = '2026-11-23T01:00:00Z';
@@ -28,7 +28,7 @@ describe('claims of active pods', () => {
   };
   const namesake = { ownerReferences: [{ ...ownedByWeb.ownerReferences![0]!, uid: 'an-older-web' }] };
   const unlabelled = { labels: { app: 'else' } };
-  const cases: [string, PodWords, string, boolean?][] = [
+  const cases: [string, PodOptions, string, boolean?][] = [
     ['keeps a pod it owns', { metadata: ownedByWeb }, 'owned'],
     ['adopts a matching orphan', {}, 'adopt'],
     ['leaves an orphan that does not match', { metadata: unlabelled }, 'none'],
@@ -81,12 +81,12 @@ describe('scale', () => {
   });
 
   const ready = { node: 'n1', ready: true } as const;
-  const cost = (value: string): PodWords => ({
+  const cost = (value: string): PodOptions => ({
     ...ready,
     metadata: { annotations: { 'controller.kubernetes.io/pod-deletion-cost': value } },
   });
   /** The first pod of each pair is deleted first. */
-  const ranks: [string, PodWords, PodWords][] = [
+  const ranks: [string, PodOptions, PodOptions][] = [
     ['unassigned before assigned', { ready: true }, { node: 'n1', phase: 'Pending' }],
     ['pending before unknown', { node: 'n1', phase: 'Pending' }, { node: 'n1', phase: 'Unknown' }],
     ['unknown before running', { node: 'n1', phase: 'Unknown' }, { node: 'n1' }],

@@ -4,16 +4,16 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import type { ResourceClaim } from '../../../src/api/types/devices.ts';
 import { resourceClaim } from '../../../src/controllers/workloads/resource-claim.ts';
 import { meta, pod } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
 const claims = '/apis/resource.k8s.io/v1/resourceclaims';
 const found = (): ResourceClaim[] => lab.server.objects<ResourceClaim>(claims);
 
 it('a pod gets one claim from its template, which is deallocated when the pod finishes', async () => {
-  lab = new Lab(resourceClaim);
+  lab = new ControllerHarness(resourceClaim);
   const { server } = lab;
   const resources = [{ name: 'gpu', resourceClaimTemplateName: 'one-gpu' }];
   const user = pod('train', { node: 'n1', spec: { resourceClaims: resources } });
@@ -51,7 +51,7 @@ it('a pod gets one claim from its template, which is deallocated when the pod fi
 });
 
 it('a shared claim drops only the reservations of deleted pods', async () => {
-  lab = new Lab(resourceClaim);
+  lab = new ControllerHarness(resourceClaim);
   const { uid } = lab.server.put<Pod>('/api/v1/pods', pod('stays', { node: 'n1' })).metadata;
   const reservedFor = [
     { resource: 'pods', name: 'stays', uid },

@@ -4,9 +4,9 @@ import type { PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
 import type { StatefulSet } from '../../../src/api/types/apps.ts';
 import { statefulSet } from '../../../src/controllers/workloads/statefulset.ts';
 import { meta } from '../builders.ts';
-import { Lab } from '../controller-harness.ts';
+import { ControllerHarness } from '../controller-harness.ts';
 
-let lab: Lab;
+let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
 const shown = () => lab.server.get<StatefulSet>('/apis/apps/v1/namespaces/default/statefulsets/db');
@@ -39,7 +39,7 @@ const images = (): string[] => lab.pods().map(({ spec }) => spec.containers[0]!.
 
 describe('a StatefulSet', () => {
   it('creates pods in order, with stable names and their own claims', async () => {
-    lab = new Lab(statefulSet);
+    lab = new ControllerHarness(statefulSet);
     apply('a');
     const counts: number[] = [];
     lab.invariant = () => void counts.push(lab.pods().length);
@@ -66,7 +66,7 @@ describe('a StatefulSet', () => {
   });
 
   it('recreates a pod when the quota allows no more claims', async () => {
-    lab = new Lab(statefulSet);
+    lab = new ControllerHarness(statefulSet);
     apply('a');
     await lab.advanceSeconds(8);
     const refusal = { status: 403, headers: {}, body: new Uint8Array(0) };
@@ -78,7 +78,7 @@ describe('a StatefulSet', () => {
   });
 
   it('waits for each pod before creating the next', async () => {
-    lab = new Lab(statefulSet);
+    lab = new ControllerHarness(statefulSet);
     lab.isHealthy = ({ metadata }) => metadata.name !== 'db-1';
     apply('a');
     await lab.advanceSeconds(8);
@@ -89,7 +89,7 @@ describe('a StatefulSet', () => {
   });
 
   it('is updated from the highest ordinal down to its partition', async () => {
-    lab = new Lab(statefulSet);
+    lab = new ControllerHarness(statefulSet);
     apply('a');
     await lab.advanceSeconds(8);
     lab.invariant = () => expect(lab.pods().length).toBeGreaterThanOrEqual(2);
@@ -109,7 +109,7 @@ describe('a StatefulSet', () => {
   });
 
   it('scales down from the highest ordinal, and retains the claims', async () => {
-    lab = new Lab(statefulSet);
+    lab = new ControllerHarness(statefulSet);
     apply('a');
     await lab.advanceSeconds(8);
     apply('a', { replicas: 1 });
@@ -125,7 +125,7 @@ describe('a StatefulSet', () => {
     { unready: [2], policy: 'OrderedReady', left: [] },
     { unready: [0, 1, 2], policy: 'Parallel', left: [] },
   ])('scaled to 0 with $unready unready under $policy leaves $left', async ({ unready, policy, left }) => {
-    lab = new Lab(statefulSet);
+    lab = new ControllerHarness(statefulSet);
     apply('a');
     await lab.advanceSeconds(8);
     for (const ordinal of unready) {
