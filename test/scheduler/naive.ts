@@ -33,7 +33,7 @@ export interface NaiveDecision {
   readonly ties: readonly string[];
 }
 
-/** Returns undefined if no node is feasible. */
+/** Returns the scores and the best nodes, or undefined if no node is feasible. */
 export function decideNaively(
   pod: PodView,
   snapshot: NodeSnapshot,
