@@ -10,7 +10,7 @@ import { PodViews } from '../../src/scheduler/state/pod-view.ts';
 import { ApiServerProcess } from '../e2e/apiserver-process.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
-import { unnamedNode, unnamedPod } from '../scheduler/worlds.ts';
+import { unnamedNode, unnamedPod } from '../scheduler/cluster-arbitraries.ts';
 import { isThorough } from '../thorough.ts';
 import { startComponent } from './programs.ts';
 

@@ -4,7 +4,7 @@ import type { Node, Taint } from '../../src/api/types/node.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import type { GpuRequest } from '../../src/scheduler/state/gpus.ts';
 import { node, pod } from './objects.ts';
-import { unnamedNode, unnamedPod } from './worlds.ts';
+import { unnamedNode, unnamedPod } from './cluster-arbitraries.ts';
 
 /** Generators for small clusters that cover full nodes, taints, cordons, selectors and preferences. */
 

@@ -8,9 +8,9 @@ import { SchedulingCycle } from '../../src/scheduler/cycle/cycle.ts';
 import type { Plugin, Profile } from '../../src/scheduler/framework.ts';
 import { plugins } from '../../src/scheduler/plugins/registry.ts';
 import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
-import { oracles, ratioShape, type Oracle, type World } from './kube.ts';
+import { oracles, ratioShape, type Oracle, type World } from './kube-reference.ts';
 import { normalizedScores } from './naive.ts';
-import { anyHistory, type History } from './worlds.ts';
+import { anyHistory, type History } from './cluster-arbitraries.ts';
 import type { NodeSnapshot } from '../../src/scheduler/state/node-snapshot.ts';
 
 /**

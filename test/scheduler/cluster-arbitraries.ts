@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import type { LabelSelector } from '../../src/api/types/meta.ts';
 import type { Node, Taint } from '../../src/api/types/node.ts';
 import type { Affinity, Pod, PodAffinityTerm, TopologySpreadConstraint } from '../../src/api/types/pod.ts';
-import type { World } from './kube.ts';
+import type { World } from './kube-reference.ts';
 
 /**
  * Generators for small clusters and pods that exercise every input of the default plugins, often together.
