@@ -24,14 +24,14 @@ it('a dual-stack Service gets slices of both families, with host names, zones an
     [],
     () => 'z1',
   );
-  const near = { forZones: [{ name: 'z1' }], forNodes: [{ name: 'n1' }] };
-  const named = { hostname: 'web-0', zone: 'z1', hints: near };
+  const hints = { forZones: [{ name: 'z1' }], forNodes: [{ name: 'n1' }] };
+  const named = { hostname: 'web-0', zone: 'z1', hints };
   expect(create).toMatchObject([
     { addressType: 'IPv6', endpoints: [{ addresses: ['fd00::1'], ...named }] },
     { addressType: 'IPv4', endpoints: [{ addresses: ['10.0.0.1'], ...named }] },
   ]);
   const zoneless = reconcileSlices(both, [{ ...plain, status: { ...plain.status, ...ips } }], []).create;
-  expect(zoneless[0]?.endpoints?.[0]?.hints).toEqual({ forNodes: near.forNodes });
+  expect(zoneless[0]?.endpoints?.[0]?.hints).toEqual({ forNodes: hints.forNodes });
   expect(reconcileSlices(both, [], []).create.map((slice) => slice.addressType)).toEqual(['IPv6', 'IPv4']);
 });
 
@@ -43,9 +43,9 @@ it('Endpoints list ready and unready addresses in one object, and are deleted wi
   server.put('/api/v1/services', service());
   server.put('/api/v1/pods', pod('a', { node: 'n1', ready: true, ip: '10.0.0.1' }));
   server.put('/api/v1/pods', pod('b', { node: 'n1', ip: '10.0.0.2' }));
-  const shown = () => server.get<Endpoints>('/api/v1/namespaces/default/endpoints/web');
+  const stored = () => server.get<Endpoints>('/api/v1/namespaces/default/endpoints/web');
   await lab.advanceSeconds(2);
-  expect(shown()?.subsets).toEqual([
+  expect(stored()?.subsets).toEqual([
     {
       addresses: [expect.objectContaining({ ip: '10.0.0.1', nodeName: 'n1' })],
       notReadyAddresses: [expect.objectContaining({ ip: '10.0.0.2' })],
@@ -58,12 +58,12 @@ it('Endpoints list ready and unready addresses in one object, and are deleted wi
   expect(server.writes.length).toBe(writes);
   server.remove('/api/v1/namespaces/default/endpoints/web');
   await lab.advanceSeconds(2);
-  expect(shown()?.subsets).toHaveLength(1);
+  expect(stored()?.subsets).toHaveLength(1);
   // Managed Endpoints are not mirrored, because the pods already have slices.
   expect(server.objects('/apis/discovery.k8s.io/v1/endpointslices')).toEqual([]);
   server.remove('/api/v1/namespaces/default/services/web');
   await lab.advanceSeconds(2);
-  expect(shown()).toBeUndefined();
+  expect(stored()).toBeUndefined();
 });
 
 it('user-managed Endpoints of a Service without a selector are mirrored to slices', async () => {

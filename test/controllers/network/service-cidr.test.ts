@@ -10,12 +10,12 @@ afterEach(() => lab.stop());
 const ranges = '/apis/networking.k8s.io/v1/servicecidrs';
 const addresses = '/apis/networking.k8s.io/v1/ipaddresses';
 
-function found(name: string): ServiceCidr | undefined {
+function storedRange(name: string): ServiceCidr | undefined {
   return lab.server.get<ServiceCidr>(`${ranges}/${name}`);
 }
 
 function ready(name: string): string | undefined {
-  return found(name)?.status?.conditions?.find(({ type }) => type === 'Ready')?.status;
+  return storedRange(name)?.status?.conditions?.find(({ type }) => type === 'Ready')?.status;
 }
 
 it('a terminating ServiceCIDR remains until no Service address depends on it', async () => {
@@ -24,17 +24,17 @@ it('a terminating ServiceCIDR remains until no Service address depends on it', a
   for (const name of ['10.0.0.7', 'fd00::7', '10.9.9.9']) lab.server.put(addresses, { metadata: { name } });
   await lab.advanceSeconds(2);
   expect(ready('old')).toBe('True');
-  const { metadata } = found('old')!;
+  const { metadata } = storedRange('old')!;
   expect(metadata.finalizers).toEqual(['networking.k8s.io/service-cidr-finalizer']);
   const deletionTimestamp = new Date(lab.platform.clock.wallMillis()).toISOString();
-  lab.server.put(ranges, { ...found('old')!, metadata: { ...metadata, deletionTimestamp } });
+  lab.server.put(ranges, { ...storedRange('old')!, metadata: { ...metadata, deletionTimestamp } });
   await lab.advanceSeconds(20);
   expect(ready('old')).toBe('False');
   lab.server.remove(`${addresses}/10.0.0.7`);
   await lab.advanceSeconds(2);
-  expect(found('old')?.metadata.finalizers).toHaveLength(1);
+  expect(storedRange('old')?.metadata.finalizers).toHaveLength(1);
   // The last address is now covered by another range too.
   lab.server.put(ranges, { metadata: { name: 'new' }, spec: { cidrs: ['fd00::/108'] } });
   await lab.advanceSeconds(2);
-  expect(found('old')?.metadata.finalizers ?? []).toEqual([]);
+  expect(storedRange('old')?.metadata.finalizers ?? []).toEqual([]);
 });

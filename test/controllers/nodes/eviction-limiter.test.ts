@@ -7,18 +7,18 @@ import { node } from '../builders.ts';
 /** Returns the nodes of a zone. The first `down` of them are not ready. */
 function zone(name: string, count: number, down: number): readonly Node[] {
   return Array.from({ length: count }, (_, index) => {
-    const made = node(`${name}${index}`, index < down ? 'Unknown' : 'True');
+    const base = node(`${name}${index}`, index < down ? 'Unknown' : 'True');
     const labels = { 'topology.kubernetes.io/zone': name };
-    return { ...made, metadata: { ...made.metadata, labels } };
+    return { ...base, metadata: { ...base.metadata, labels } };
   });
 }
 
 /** Returns how many nodes are evicted within the given time, checking every five seconds. */
 function evicted(nodes: readonly Node[], seconds: number): number {
-  const pace = new EvictionLimiter({ usual: 0.1, secondary: 0.01 });
+  const limiter = new EvictionLimiter({ usual: 0.1, secondary: 0.01 });
   let current = nodes;
   for (let second = 0; second <= seconds; second += 5) {
-    const chosen = pace.selectNodesToEvict(current, new Set(), second * 1000);
+    const chosen = limiter.selectNodesToEvict(current, new Set(), second * 1000);
     const taints = [{ key: 'node.kubernetes.io/unreachable', effect: 'NoExecute' as const }];
     current = current.map((each) => ({ ...each, spec: chosen.has(each.metadata.name) ? { taints } : {} }));
   }
@@ -48,8 +48,8 @@ it.each<readonly [string, readonly Node[], seconds: number, evicted: number]>([
 });
 
 it('cancels evictions when all nodes are down', () => {
-  const pace = new EvictionLimiter({ usual: 1, secondary: 1 });
+  const limiter = new EvictionLimiter({ usual: 1, secondary: 1 });
   const [first, second] = zone('a', 2, 1) as [Node, Node];
-  expect(pace.selectNodesToEvict([first, second], new Set(), 0)).toEqual(new Set(['a0']));
-  expect(pace.selectNodesToEvict([first, second], new Set(['a1']), 1)).toEqual(new Set());
+  expect(limiter.selectNodesToEvict([first, second], new Set(), 0)).toEqual(new Set(['a0']));
+  expect(limiter.selectNodesToEvict([first, second], new Set(['a1']), 1)).toEqual(new Set());
 });

@@ -6,7 +6,7 @@ import { minTolerationMillis } from '../../../src/controllers/nodes/tolerations.
 
 const unreachable: Taint = { key: 'node.kubernetes.io/unreachable', effect: 'NoExecute' };
 const dedicated: Taint = { key: 'dedicated', value: 'db', effect: 'NoExecute' };
-const given: Toleration = {
+const defaultToleration: Toleration = {
   key: unreachable.key,
   operator: 'Exists',
   effect: 'NoExecute',
@@ -36,29 +36,39 @@ describe('minTolerationMillis', () => {
       [{ ...dedicated, effect: 'NoSchedule' }],
       undefined,
     ],
-    ['evicts immediately for an untolerated taint', [given], [dedicated], 0],
-    ['evicts immediately if one of two taints is not tolerated', [given], [unreachable, dedicated], 0],
+    ['evicts immediately for an untolerated taint', [defaultToleration], [dedicated], 0],
+    [
+      'evicts immediately if one of two taints is not tolerated',
+      [defaultToleration],
+      [unreachable, dedicated],
+      0,
+    ],
     [
       'allows a pod to stay indefinitely without tolerationSeconds',
       [{ operator: 'Exists' }],
       [unreachable, dedicated],
       undefined,
     ],
-    ["uses the profile's time for the default toleration", [given], [unreachable], 2_000],
+    ["uses the profile's time for the default toleration", [defaultToleration], [unreachable], 2_000],
     ["uses the profile's time for an unreachable node that is not tolerated", [], [unreachable], 2_000],
     [
       'uses any other tolerationSeconds as written',
-      [{ ...given, tolerationSeconds: 30 }],
+      [{ ...defaultToleration, tolerationSeconds: 30 }],
       [unreachable],
       30_000,
     ],
     [
       'evicts immediately with negative tolerationSeconds',
-      [{ ...given, tolerationSeconds: -1 }],
+      [{ ...defaultToleration, tolerationSeconds: -1 }],
       [unreachable],
       0,
     ],
-    ['uses the shortest toleration', [given, { ...given, tolerationSeconds: 1 }], [unreachable], 1_000],
+    [
+      'uses the shortest toleration',
+      [defaultToleration, { ...defaultToleration, tolerationSeconds: 1 }],
+      [unreachable],
+      1_000,
+    ],
   ])('%s', (_name, tolerations, taints, expected) => {
     expect(minTolerationMillis(tolerations, taints, 2_000)).toBe(expected);
   });

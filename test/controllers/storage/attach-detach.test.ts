@@ -15,7 +15,7 @@ const volumeName = 'kubernetes.io/csi/disks.example.com^disk-7';
 it('a CSI volume is attached for its pod, and detached when its kubelet has unmounted it', async () => {
   lab = new ControllerHarness(attachDetach);
   const { server } = lab;
-  const found = () => server.objects<VolumeAttachment>(attachments);
+  const storedAttachments = () => server.objects<VolumeAttachment>(attachments);
   const node = () => server.get<Node>('/api/v1/nodes/n1')!;
   server.put('/api/v1/nodes', { metadata: { name: 'n1' }, spec: {} });
   for (const [name, driver] of [
@@ -34,21 +34,21 @@ it('a CSI volume is attached for its pod, and detached when its kubelet has unmo
   const volumes = ['data', 'shared'].map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
   server.put('/api/v1/pods', pod('db', { node: 'n1', spec: { volumes } }));
   await lab.advanceSeconds(2);
-  expect(found().map(({ spec }) => spec)).toEqual([
+  expect(storedAttachments().map(({ spec }) => spec)).toEqual([
     { attacher: 'disks.example.com', nodeName: 'n1', source: { persistentVolumeName: 'pv-data' } },
   ]);
   expect(node().status?.volumesAttached ?? []).toEqual([]);
-  server.put(attachments, { ...found()[0]!, status: { attached: true } });
+  server.put(attachments, { ...storedAttachments()[0]!, status: { attached: true } });
   await lab.advanceSeconds(2);
   expect(node().status?.volumesAttached).toEqual([{ name: volumeName, devicePath: '' }]);
 
   server.put('/api/v1/nodes', { ...node(), status: { ...node().status, volumesInUse: [volumeName] } });
   server.remove('/api/v1/namespaces/default/pods/db');
   await lab.advanceSeconds(5);
-  expect(found()).toHaveLength(1);
+  expect(storedAttachments()).toHaveLength(1);
   server.put('/api/v1/nodes', { ...node(), status: { ...node().status, volumesInUse: [] } });
   await lab.advanceSeconds(2);
-  expect(found()).toEqual([]);
+  expect(storedAttachments()).toEqual([]);
   expect(node().status?.volumesAttached).toEqual([]);
 });
 

@@ -16,7 +16,7 @@ const claim = () => lab.server.get<PersistentVolumeClaim>(claimPath);
 const volumes = () => lab.server.objects<PersistentVolume>('/api/v1/persistentvolumes');
 const cleaners = () => lab.pods().filter(({ metadata }) => metadata.namespace === 'kube-system');
 
-function ask(nodeName: string | undefined, accessMode = 'ReadWriteOnce'): void {
+function createClaim(nodeName: string | undefined, accessMode = 'ReadWriteOnce'): void {
   lab.server.put('/api/v1/persistentvolumeclaims', {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
@@ -44,10 +44,10 @@ beforeEach(() => {
 });
 
 it("provisions a directory on the first pod's node, and removes it when the claim is deleted", async () => {
-  ask(undefined);
+  createClaim(undefined);
   await lab.advanceSeconds(2);
   expect(volumes()).toEqual([]);
-  ask('n1');
+  createClaim('n1');
   await lab.advanceSeconds(3);
   const path = `/srv/volumes/pvc-${claim()!.metadata.uid}`;
   expect(claim()).toMatchObject({ status: { phase: 'Bound' } });
@@ -72,14 +72,14 @@ it("provisions a directory on the first pod's node, and removes it when the clai
 });
 
 it('lets the pod be rescheduled when its node is deleted', async () => {
-  ask('n0');
+  createClaim('n0');
   await lab.advanceSeconds(2);
   expect(claim()?.metadata.annotations?.[selected]).toBeUndefined();
   expect(volumes()).toEqual([]);
 });
 
 it('rejects claims that a local directory cannot satisfy', async () => {
-  ask('n1', 'ReadWriteMany');
+  createClaim('n1', 'ReadWriteMany');
   await lab.advanceSeconds(3);
   expect(volumes()).toEqual([]);
   const events = lab.server.objects('/api/v1/events') as unknown as { reason: string; message: string }[];

@@ -39,7 +39,7 @@ const claimNamed = (name: string) =>
   lab.server.get<PersistentVolumeClaim>(`/api/v1/namespaces/default/persistentvolumeclaims/${name}`);
 const volumeNamed = (name: string) => lab.server.get<PersistentVolume>(`/api/v1/persistentvolumes/${name}`);
 /** Formats each claim as `claim: phase → volume`. */
-const shown = (...names: string[]): string[] =>
+const claimStates = (...names: string[]): string[] =>
   names.map(
     (name) =>
       `${name}: ${claimNamed(name)?.status?.phase ?? '?'} → ${claimNamed(name)?.spec.volumeName ?? ''}`,
@@ -54,14 +54,14 @@ describe('the volume binder', () => {
     await lab.advanceSeconds(1);
     for (const name of ['a', 'b', 'c']) claim(name);
     await lab.advanceSeconds(3);
-    expect(shown('a', 'b', 'c')).toEqual(['a: Bound → medium', 'b: Bound → large', 'c: Pending → ']);
+    expect(claimStates('a', 'b', 'c')).toEqual(['a: Bound → medium', 'b: Bound → large', 'c: Pending → ']);
     expect(['small', 'medium'].map((name) => volumeNamed(name)?.status?.phase)).toEqual([
       'Available',
       'Bound',
     ]);
     volume('late', '5Gi');
     await lab.advanceSeconds(3);
-    expect(shown('c')).toEqual(['c: Bound → late']);
+    expect(claimStates('c')).toEqual(['c: Bound → late']);
   });
 
   it('respects pre-bound volumes and claims', async () => {
@@ -73,7 +73,7 @@ describe('the volume binder', () => {
     claim('b');
     claim('c', { volumeName: 'kept' });
     await lab.advanceSeconds(3);
-    expect(shown('a', 'b', 'c')).toEqual(['a: Bound → asked', 'b: Bound → kept', 'c: Pending → kept']);
+    expect(claimStates('a', 'b', 'c')).toEqual(['a: Bound → asked', 'b: Bound → kept', 'c: Pending → kept']);
   });
 
   it('defers to the scheduler for WaitForFirstConsumer classes', async () => {
@@ -103,7 +103,7 @@ describe('the volume binder', () => {
       { annotations: { 'volume.kubernetes.io/selected-node': 'n1' } },
     );
     await lab.advanceSeconds(3);
-    expect(shown('a', 'b', 'c')).toEqual(['a: Pending → ', 'b: Bound → v', 'c: Pending → ']);
+    expect(claimStates('a', 'b', 'c')).toEqual(['a: Pending → ', 'b: Bound → v', 'c: Pending → ']);
     expect(claimNamed('c')?.metadata.annotations).toMatchObject({
       'volume.kubernetes.io/storage-provisioner': 'x.io/disk',
     });
@@ -119,7 +119,7 @@ describe('the volume binder', () => {
     lab.server.remove('/api/v1/persistentvolumes/v');
     lab.server.remove('/api/v1/namespaces/default/persistentvolumeclaims/b');
     await lab.advanceSeconds(3);
-    expect(shown('a')).toEqual(['a: Lost → v']);
+    expect(claimStates('a')).toEqual(['a: Lost → v']);
     expect(volumeNamed('w')?.status?.phase).toBe('Released');
   });
 });

@@ -11,10 +11,10 @@ import { ControllerHarness } from '../controller-harness.ts';
 let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
-const shown = () => lab.server.get<DaemonSet>('/apis/apps/v1/namespaces/default/daemonsets/agent');
+const stored = () => lab.server.get<DaemonSet>('/apis/apps/v1/namespaces/default/daemonsets/agent');
 
 function apply(image: string, more: Partial<DaemonSet['spec']> = {}, spec: Partial<Pod['spec']> = {}): void {
-  const { metadata = meta('agent', { generation: 0 }), status } = shown() ?? {};
+  const { metadata = meta('agent', { generation: 0 }), status } = stored() ?? {};
   lab.server.put('/apis/apps/v1/daemonsets', {
     apiVersion: 'apps/v1',
     kind: 'DaemonSet',
@@ -37,7 +37,7 @@ function node(name: string, labels: Record<string, string> = {}, taints: Node['s
 }
 
 const now = (): string => new Date(lab.platform.clock.wallMillis()).toISOString();
-const places = (): string[] =>
+const placements = (): string[] =>
   lab
     .pods()
     .filter(isPodActive)
@@ -52,16 +52,16 @@ describe('a DaemonSet', () => {
     node('c', {}, [{ key: 'mine', effect: 'NoSchedule' }]);
     apply('1');
     await lab.advanceSeconds(4);
-    expect(places()).toEqual(['a 1', 'b 1']);
-    expect(shown()?.status).toMatchObject({ desiredNumberScheduled: 2, numberReady: 2, numberAvailable: 2 });
+    expect(placements()).toEqual(['a 1', 'b 1']);
+    expect(stored()?.status).toMatchObject({ desiredNumberScheduled: 2, numberReady: 2, numberAvailable: 2 });
     node('d');
     lab.server.remove('/api/v1/nodes/a');
     await lab.advanceSeconds(4);
-    expect(places()).toEqual(['b 1', 'd 1']);
+    expect(placements()).toEqual(['b 1', 'd 1']);
     apply('1', {}, { nodeSelector: { disk: 'ssd' } });
     node('d', { disk: 'ssd' });
     await lab.advanceSeconds(6);
-    expect(places()).toEqual(['d 1']);
+    expect(placements()).toEqual(['d 1']);
   });
 
   it('detects without an event that a pod has become available', async () => {
@@ -72,9 +72,9 @@ describe('a DaemonSet', () => {
     const ready = { type: 'Ready', status: 'True', lastTransitionTime: now() };
     lab.server.put('/api/v1/pods', { ...lab.pods()[0]!, status: { phase: 'Running', conditions: [ready] } });
     await lab.advanceSeconds(2);
-    expect(shown()?.status?.numberAvailable).toBe(0);
+    expect(stored()?.status?.numberAvailable).toBe(0);
     await lab.advanceSeconds(5);
-    expect(shown()?.status?.numberAvailable).toBe(1);
+    expect(stored()?.status?.numberAvailable).toBe(1);
   });
 
   it('waits before it replaces a pod that its kubelet has rejected', async () => {
@@ -89,9 +89,9 @@ describe('a DaemonSet', () => {
       status: { phase: 'Failed' },
     });
     await lab.advanceSeconds(5);
-    expect(places()).toEqual([]);
+    expect(placements()).toEqual([]);
     await lab.advanceSeconds(10);
-    expect(places()).toEqual(['a 1']);
+    expect(placements()).toEqual(['a 1']);
   });
 
   it('ignores a pod in another namespace that names it as its owner', async () => {
@@ -126,14 +126,14 @@ describe('a DaemonSet', () => {
     lab.invariant = () => expect(ready()).toBeGreaterThanOrEqual(2);
     apply('2');
     await lab.advanceSeconds(16);
-    expect(places()).toEqual(['a 2', 'b 2', 'c 2', 'd 2']);
+    expect(placements()).toEqual(['a 2', 'b 2', 'c 2', 'd 2']);
     lab.invariant = () => expect(ready()).toBeGreaterThanOrEqual(4);
     apply('3', { updateStrategy: { rollingUpdate: { maxSurge: 2, maxUnavailable: 0 } } });
     await lab.advanceSeconds(16);
-    expect(places()).toEqual(['a 3', 'b 3', 'c 3', 'd 3']);
+    expect(placements()).toEqual(['a 3', 'b 3', 'c 3', 'd 3']);
     apply('4', { updateStrategy: { type: 'OnDelete' } });
     await lab.advanceSeconds(4);
-    expect(places()).toEqual(['a 3', 'b 3', 'c 3', 'd 3']);
+    expect(placements()).toEqual(['a 3', 'b 3', 'c 3', 'd 3']);
   });
 
   it('records its template with sorted keys, as Go clients encode it', async () => {

@@ -16,7 +16,7 @@ afterEach(() => lab.stop());
 
 /** Creates or updates the Deployment `web`, like `kubectl apply`. */
 function apply(image: string, more: Partial<Deployment['spec']> = {}): void {
-  const before = shown();
+  const before = stored();
   const { metadata = meta('web', { generation: 0 }), status } = before ?? {};
   lab.server.put('/apis/apps/v1/deployments', {
     apiVersion: 'apps/v1',
@@ -32,14 +32,14 @@ function apply(image: string, more: Partial<Deployment['spec']> = {}): void {
   });
 }
 
-function shown(): Deployment | undefined {
+function stored(): Deployment | undefined {
   return lab.server.get<Deployment>('/apis/apps/v1/namespaces/default/deployments/web');
 }
 
 const sets = (): ReplicaSet[] => lab.server.objects<ReplicaSet>('/apis/apps/v1/replicasets');
 const imageOf = ({ spec }: Pod): string => spec.containers[0]!.image;
 const images = (): string[] => lab.pods().filter(isPodActive).map(imageOf);
-const progress = () => shown()?.status?.conditions?.find(({ type }) => type === 'Progressing');
+const progress = () => stored()?.status?.conditions?.find(({ type }) => type === 'Progressing');
 const bySize = (): Record<string, number> =>
   Object.fromEntries(sets().map(({ spec }) => [spec.template!.spec.containers[0]!.image, spec.replicas!]));
 
@@ -58,7 +58,7 @@ describe('a Deployment', () => {
       },
       name: `web-${set?.metadata.labels?.['pod-template-hash']}`,
     });
-    expect(shown()).toMatchObject({
+    expect(stored()).toMatchObject({
       metadata: { annotations: { 'deployment.kubernetes.io/revision': '1' } },
       status: {
         replicas: 3,
@@ -68,7 +68,7 @@ describe('a Deployment', () => {
         unavailableReplicas: 0,
       },
     });
-    expect(shown()?.status?.conditions).toMatchObject([
+    expect(stored()?.status?.conditions).toMatchObject([
       { type: 'Available', status: 'True', reason: 'MinimumReplicasAvailable' },
       {
         type: 'Progressing',
@@ -140,7 +140,7 @@ describe('a Deployment', () => {
     apply('good', { replicas: 4, progressDeadlineSeconds: 10 });
     await lab.advanceSeconds(6);
     expect(bySize()).toEqual({ good: 4, bad: 0 });
-    expect(shown()?.metadata.annotations?.['deployment.kubernetes.io/revision']).toBe('3');
+    expect(stored()?.metadata.annotations?.['deployment.kubernetes.io/revision']).toBe('3');
     expect(progress()).toMatchObject({ status: 'True', reason: 'NewReplicaSetAvailable' });
   });
 
@@ -206,7 +206,7 @@ describe('a Deployment', () => {
     await lab.advanceSeconds(1);
     apply('b');
     await lab.advanceSeconds(8);
-    expect(shown().metadata.annotations[key]).toBe(after);
+    expect(stored().metadata.annotations[key]).toBe(after);
     expect(images()).toEqual(['b', 'b', 'b']);
   });
 });

@@ -11,7 +11,7 @@ let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
 const path = '/apis/policy/v1/namespaces/default/poddisruptionbudgets/web';
-const shown = () => lab.server.get<PodDisruptionBudget>(path)!;
+const stored = () => lab.server.get<PodDisruptionBudget>(path)!;
 
 function budget(spec: PodDisruptionBudget['spec'], status?: PodDisruptionBudget['status']): void {
   lab.server.put('/apis/policy/v1/poddisruptionbudgets', {
@@ -44,7 +44,7 @@ describe('a disruption budget', () => {
       await withWeb(4);
       budget(spec);
       await lab.advanceSeconds(2);
-      expect(shown().status).toMatchObject({
+      expect(stored().status).toMatchObject({
         currentHealthy: 4,
         expectedPods: 4,
         observedGeneration: 1,
@@ -64,10 +64,10 @@ describe('a disruption budget', () => {
       { disruptionsAllowed: 1, observedGeneration: 1, disruptedPods: { [first!.metadata.name]: evictedAt } },
     );
     await lab.advanceSeconds(2);
-    expect(shown().status).toMatchObject({ currentHealthy: 3, disruptionsAllowed: 1 });
+    expect(stored().status).toMatchObject({ currentHealthy: 3, disruptionsAllowed: 1 });
     await lab.advanceSeconds(120);
-    expect(shown().status).toMatchObject({ currentHealthy: 4, disruptionsAllowed: 2 });
-    expect(shown().status).not.toHaveProperty('disruptedPods');
+    expect(stored().status).toMatchObject({ currentHealthy: 4, disruptionsAllowed: 2 });
+    expect(stored().status).not.toHaveProperty('disruptedPods');
   });
 
   it('allows no disruptions while the expected pod count is unknown', async () => {
@@ -77,7 +77,7 @@ describe('a disruption budget', () => {
     lab.server.put('/api/v1/pods', { ...first!, metadata });
     budget({ maxUnavailable: 1 });
     await lab.advanceSeconds(2);
-    expect(shown().status).toMatchObject({
+    expect(stored().status).toMatchObject({
       disruptionsAllowed: 0,
       conditions: [{ reason: 'SyncFailed', message: 'found no controllers for pod "odd"' }],
     });

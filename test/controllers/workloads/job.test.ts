@@ -16,8 +16,8 @@ const template = {
   spec: { containers: [{ name: 'main', image: 'i' }] },
 };
 const jobs = (): Job[] => lab.server.objects<Job>('/apis/batch/v1/jobs');
-const shown = (): Job => jobs()[0]!;
-const conditions = (): string[] => (shown().status?.conditions ?? []).map(({ type }) => type);
+const stored = (): Job => jobs()[0]!;
+const conditions = (): string[] => (stored().status?.conditions ?? []).map(({ type }) => type);
 
 function apply(spec: Partial<Job['spec']>): void {
   lab.server.put('/apis/batch/v1/jobs', {
@@ -40,7 +40,12 @@ describe('a Job', () => {
     apply({ completions: 5, parallelism: 2 });
     await lab.advanceSeconds(20);
     expect(Math.max(...active)).toBe(2);
-    expect(shown().status).toMatchObject({ succeeded: 5, failed: 0, active: 0, uncountedTerminatedPods: {} });
+    expect(stored().status).toMatchObject({
+      succeeded: 5,
+      failed: 0,
+      active: 0,
+      uncountedTerminatedPods: {},
+    });
     expect(conditions()).toEqual(['SuccessCriteriaMet', 'Complete']);
     expect(lab.pods().flatMap(({ metadata }) => metadata.finalizers ?? [])).toEqual([]);
     expect(lab.pods()).toHaveLength(5);
@@ -56,7 +61,7 @@ describe('a Job', () => {
     };
     apply({ completions: 4, parallelism: 4, completionMode: 'Indexed' });
     await lab.advanceSeconds(40);
-    expect(shown().status).toMatchObject({ succeeded: 4, failed: 1, completedIndexes: '0-3' });
+    expect(stored().status).toMatchObject({ succeeded: 4, failed: 1, completedIndexes: '0-3' });
   });
 
   it('backs off exponentially and fails after too many failures', async () => {
@@ -68,7 +73,7 @@ describe('a Job', () => {
     await lab.advanceSeconds(80);
     expect(lab.pods()).toHaveLength(3);
     expect(conditions()).toEqual(['FailureTarget', 'Failed']);
-    expect(shown().status?.conditions?.[1]?.reason).toBe('BackoffLimitExceeded');
+    expect(stored().status?.conditions?.[1]?.reason).toBe('BackoffLimitExceeded');
   });
 
   it('applies the backoff limit per index', async () => {
@@ -78,8 +83,8 @@ describe('a Job', () => {
     await lab.advanceSeconds(8);
     expect(lab.pods()).toHaveLength(3);
     await lab.advanceSeconds(60);
-    expect(shown().status).toMatchObject({ failed: 3, completedIndexes: '0,2', failedIndexes: '1' });
-    expect(shown().status?.conditions?.[1]).toMatchObject({ type: 'Failed', reason: 'FailedIndexes' });
+    expect(stored().status).toMatchObject({ failed: 3, completedIndexes: '0,2', failedIndexes: '1' });
+    expect(stored().status?.conditions?.[1]).toMatchObject({ type: 'Failed', reason: 'FailedIndexes' });
   });
 
   it.each([
@@ -93,7 +98,7 @@ describe('a Job', () => {
       podFailurePolicy: { rules: [{ action, onExitCodes: { operator: 'In', values: [1] } }] },
     });
     await lab.advanceSeconds(60);
-    expect([shown().status?.failed, conditions()]).toEqual([failed, expected]);
+    expect([stored().status?.failed, conditions()]).toEqual([failed, expected]);
   });
 
   it('counts container restarts with restartPolicy OnFailure', async () => {
@@ -124,7 +129,7 @@ describe('a Job', () => {
     await lab.advanceSeconds(3);
     expect(lab.pods()).toEqual([]);
     expect(conditions()).toEqual(['Suspended']);
-    const { metadata, spec, status } = shown();
+    const { metadata, spec, status } = stored();
     lab.server.put('/apis/batch/v1/jobs', {
       apiVersion: 'batch/v1',
       kind: 'Job',

@@ -20,7 +20,7 @@ const many = (count: number): Pod[] =>
   Array.from({ length: count }, (_, i) => pod(`p${String(i).padStart(4, '0')}`));
 
 describe('claims of active pods', () => {
-  const dying = replicationController(1, {
+  const terminatingOwner = replicationController(1, {
     metadata: { ...replicationController(1).metadata, deletionTimestamp: now },
   });
   const other = {
@@ -45,9 +45,9 @@ describe('claims of active pods', () => {
     ['does not adopt while it is deleted', {}, 'none', true],
     ['does not release while it is deleted', { metadata: { ...ownedByWeb, ...unlabelled } }, 'none', true],
   ];
-  it.each(cases)('%s', (_name, words, expected, isDying = false) => {
-    const owner = isDying ? dying : replicationController(1);
-    const pods = [pod('p', words)].filter(isPodActive);
+  it.each(cases)('%s', (_name, options, expected, isTerminating = false) => {
+    const owner = isTerminating ? terminatingOwner : replicationController(1);
+    const pods = [pod('p', options)].filter(isPodActive);
     const claims = claimsOf(owner, { matchLabels: owner.spec.selector! }, pods);
     const found = Object.entries(claims).flatMap(([group, pods]) => (pods.length > 0 ? [group] : []));
     expect(found).toEqual(expected === 'none' ? [] : [expected]);
@@ -143,15 +143,15 @@ describe('nextStatus', () => {
 
   it('counts replicas, labelled, ready and available', () => {
     const controller = replicationController(3);
-    const patient = { ...controller, spec: { ...controller.spec, minReadySeconds: 10 } };
-    expect(nextStatus(patient, { pods }, nowMillis)).toEqual({
+    const withMinReady = { ...controller, spec: { ...controller.spec, minReadySeconds: 10 } };
+    expect(nextStatus(withMinReady, { pods }, nowMillis)).toEqual({
       replicas: 3,
       fullyLabeledReplicas: 3,
       readyReplicas: 2,
       availableReplicas: 1,
       observedGeneration: 1,
     });
-    expect(nextAvailabilityMillis(patient, pods, nowMillis)).toBe(5_000);
+    expect(nextAvailabilityMillis(withMinReady, pods, nowMillis)).toBe(5_000);
     expect(nextAvailabilityMillis(controller, pods, nowMillis)).toBeUndefined();
   });
 

@@ -177,17 +177,17 @@ describe('the replication controller', () => {
 
   it('sends one request for a template that the server rejects, and reports the failure', async () => {
     const { platform, server, pods, scaleTo, end } = await setup();
-    let refused = 0;
-    const refusedAtStatus: number[] = [];
+    let rejected = 0;
+    const rejectedAtStatus: number[] = [];
     server.intercept = ({ method, path }) => {
-      if (path.endsWith('/status')) refusedAtStatus.push(refused);
+      if (path.endsWith('/status')) rejectedAtStatus.push(rejected);
       if (method !== 'POST' || !path.endsWith('/pods')) return undefined;
-      refused++;
+      rejected++;
       return failure(403, 'Forbidden', 'exceeded quota');
     };
     scaleTo(100);
     await platform.clock.advance(1);
-    expect(refusedAtStatus[0]).toBe(1);
+    expect(rejectedAtStatus[0]).toBe(1);
     await platform.clock.advance(2_000);
     expect(server.get<ReplicationController>(webPath)?.status?.conditions).toMatchObject([
       { type: 'ReplicaFailure', status: 'True', reason: 'FailedCreate', message: 'exceeded quota' },
@@ -229,15 +229,15 @@ describe('the replication controller', () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 25 }), async (steps) => {
         const { platform, server, pods, scaleTo, close, open, end } = await setup();
-        let mostWanted = 3;
-        let wanted = 3;
+        let maxDesired = 3;
+        let desired = 3;
         scaleTo(3);
         for (const each of steps) {
           const victim = pods()[each.value % Math.max(1, pods().length)];
           if (each.do === 'scale') {
-            wanted = each.value;
-            mostWanted = Math.max(mostWanted, wanted);
-            scaleTo(wanted);
+            desired = each.value;
+            maxDesired = Math.max(maxDesired, desired);
+            scaleTo(desired);
           }
           if (each.do === 'kill' && victim !== undefined) server.remove(podPath(victim.metadata.name));
           if (each.do === 'close') close('pods');
@@ -245,12 +245,12 @@ describe('the replication controller', () => {
           if (each.do === 'break') platform.network.http.breakConnections(1);
           if (each.do === 'compact') server.compact();
           await platform.clock.advance(each.do === 'advance' ? each.value : 1);
-          expect(pods().length).toBeLessThanOrEqual(mostWanted);
+          expect(pods().length).toBeLessThanOrEqual(maxDesired);
         }
         open();
         // A creation that is never observed blocks until its expectation expires.
         await platform.clock.advance(11 * 60_000);
-        expect(pods()).toHaveLength(wanted);
+        expect(pods()).toHaveLength(desired);
         await end();
       }),
       { numRuns: 40 },

@@ -10,7 +10,7 @@ let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
 const claims = '/apis/resource.k8s.io/v1/resourceclaims';
-const found = (): ResourceClaim[] => lab.server.objects<ResourceClaim>(claims);
+const storedClaims = (): ResourceClaim[] => lab.server.objects<ResourceClaim>(claims);
 
 it('a pod gets one claim from its template, which is deallocated when the pod finishes', async () => {
   lab = new ControllerHarness(resourceClaim);
@@ -19,15 +19,15 @@ it('a pod gets one claim from its template, which is deallocated when the pod fi
   const user = pod('train', { node: 'n1', spec: { resourceClaims: resources } });
   const { uid } = server.put<Pod>('/api/v1/pods', user).metadata;
   await lab.advanceSeconds(2);
-  expect(found()).toEqual([]);
+  expect(storedClaims()).toEqual([]);
   const devices = { requests: [{ name: 'gpu', exactly: { deviceClassName: 'gpu.example.com' } }] };
   server.put('/apis/resource.k8s.io/v1/resourceclaimtemplates', {
     metadata: meta('one-gpu'),
     spec: { metadata: { labels: { team: 'a' } }, spec: { devices } },
   });
   await lab.advanceSeconds(3);
-  expect(found()).toHaveLength(1);
-  const [claim] = found();
+  expect(storedClaims()).toHaveLength(1);
+  const [claim] = storedClaims();
   expect(claim).toMatchObject({ spec: { devices }, metadata: { labels: { team: 'a' } } });
   expect(claim!.metadata.ownerReferences).toMatchObject([{ kind: 'Pod', uid, controller: true }]);
   const running = server.get<Pod>('/api/v1/namespaces/default/pods/train')!;
@@ -41,13 +41,13 @@ it('a pod gets one claim from its template, which is deallocated when the pod fi
     status: { allocation: { devices: {} }, reservedFor: [{ resource: 'pods', name: 'train', uid }] },
   });
   await lab.advanceSeconds(2);
-  expect(found()[0]?.status?.reservedFor).toHaveLength(1);
+  expect(storedClaims()[0]?.status?.reservedFor).toHaveLength(1);
   const writes = server.writes.length;
   server.put('/api/v1/pods', { ...running, status: { ...running.status, phase: 'Succeeded' } });
   await lab.advanceSeconds(3);
-  expect(found()).toEqual([]);
-  const did = server.writes.slice(writes).map((write) => write.replace(/ .*resourceclaims/, ' '));
-  expect(did).toEqual([`PUT /${name}/status`, `PUT /${name}`, `DELETE /${name}`]);
+  expect(storedClaims()).toEqual([]);
+  const requests = server.writes.slice(writes).map((write) => write.replace(/ .*resourceclaims/, ' '));
+  expect(requests).toEqual([`PUT /${name}/status`, `PUT /${name}`, `DELETE /${name}`]);
 });
 
 it('a shared claim drops only the reservations of deleted pods', async () => {
@@ -60,5 +60,5 @@ it('a shared claim drops only the reservations of deleted pods', async () => {
   const status = { allocation: { devices: {} }, reservedFor };
   lab.server.put(claims, { metadata: meta('shared'), spec: {}, status });
   await lab.advanceSeconds(2);
-  expect(found()[0]?.status).toEqual({ ...status, reservedFor: reservedFor.slice(0, 1) });
+  expect(storedClaims()[0]?.status).toEqual({ ...status, reservedFor: reservedFor.slice(0, 1) });
 });

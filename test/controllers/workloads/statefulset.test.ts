@@ -9,10 +9,10 @@ import { ControllerHarness } from '../controller-harness.ts';
 let lab: ControllerHarness;
 afterEach(() => lab.stop());
 
-const shown = () => lab.server.get<StatefulSet>('/apis/apps/v1/namespaces/default/statefulsets/db');
+const stored = () => lab.server.get<StatefulSet>('/apis/apps/v1/namespaces/default/statefulsets/db');
 
 function apply(image: string, more: Partial<StatefulSet['spec']> = {}): void {
-  const before = shown();
+  const before = stored();
   const { metadata = meta('db', { generation: 0 }), status } = before ?? {};
   const claim = {
     metadata: { name: 'data' },
@@ -62,16 +62,16 @@ describe('a StatefulSet', () => {
     expect(lab.server.objects('/api/v1/persistentvolumeclaims').map(({ metadata }) => metadata.name)).toEqual(
       ['data-db-0', 'data-db-1', 'data-db-2'],
     );
-    expect(shown()?.status).toMatchObject({ replicas: 3, readyReplicas: 3, updatedReplicas: 3 });
+    expect(stored()?.status).toMatchObject({ replicas: 3, readyReplicas: 3, updatedReplicas: 3 });
   });
 
   it('recreates a pod when the quota allows no more claims', async () => {
     lab = new ControllerHarness(statefulSet);
     apply('a');
     await lab.advanceSeconds(8);
-    const refusal = { status: 403, headers: {}, body: new Uint8Array(0) };
+    const forbidden = { status: 403, headers: {}, body: new Uint8Array(0) };
     lab.server.intercept = ({ method, path }) =>
-      method === 'POST' && path.includes('persistentvolumeclaims') ? refusal : undefined;
+      method === 'POST' && path.includes('persistentvolumeclaims') ? forbidden : undefined;
     lab.server.remove('/api/v1/namespaces/default/pods/db-1');
     await lab.advanceSeconds(3);
     expect(names()).toEqual(['db-0', 'db-1', 'db-2']);
@@ -104,7 +104,7 @@ describe('a StatefulSet', () => {
     apply('b');
     await lab.advanceSeconds(8);
     expect(images()).toEqual(['b', 'b', 'b']);
-    const { currentRevision, updateRevision } = shown()!.status!;
+    const { currentRevision, updateRevision } = stored()!.status!;
     expect(currentRevision).toBe(updateRevision);
   });
 
