@@ -28,6 +28,7 @@ export class SkipReporter implements Reporter {
     // `vitest -t` skips every test that does not match, which is not worth listing.
     const isFiltered = !isStrict && this.#vitest.config.testNamePattern !== undefined;
     const skipped = modules.flatMap(findSkipped).filter(({ unmet }) => !isFiltered || unmet.length > 0);
+    if (isFiltered && skipped.length === 0) return;
     const exemptions = isStrict ? strictModeExemptions(isRoot) : {};
     const lines = skipped.length === 0 ? ['No tests were skipped.'] : summarize(skipped, exemptions);
     const rejected = skipped.filter(
