@@ -23,19 +23,19 @@ const anyNode: fc.Arbitrary<Node> = fc
     name: fc.integer({ min: 0, max: 999 }),
     zone: fc.option(zone, { nil: undefined }),
     taints: fc.oneof({ weight: 3, arbitrary: fc.constant([]) }, fc.array(taint, { maxLength: 2 })),
-    unschedulable: fc.integer({ min: 0, max: 9 }).map((drawn) => drawn === 0),
+    unschedulable: fc.integer({ min: 0, max: 9 }).map((value) => value === 0),
     cpu: fc.integer({ min: 0, max: 8 }),
     memory: fc.integer({ min: 0, max: 16 }),
     pods: fc.integer({ min: 0, max: 4 }),
     gpus: fc.record({ count: fc.integer({ min: 0, max: 4 }), model: fc.constantFrom('', 'T4', 'V100') }),
   })
-  .map((words) =>
-    node(`node-${words.name}`, {
-      labels: words.zone === undefined ? {} : { zone: words.zone },
-      taints: words.taints,
-      unschedulable: words.unschedulable,
-      allocatable: { cpu: `${words.cpu}`, memory: `${words.memory}Gi`, pods: `${words.pods}` },
-      gpus: words.gpus,
+  .map((sample) =>
+    node(`node-${sample.name}`, {
+      labels: sample.zone === undefined ? {} : { zone: sample.zone },
+      taints: sample.taints,
+      unschedulable: sample.unschedulable,
+      allocatable: { cpu: `${sample.cpu}`, memory: `${sample.memory}Gi`, pods: `${sample.pods}` },
+      gpus: sample.gpus,
     }),
   );
 
@@ -72,25 +72,25 @@ const anyPod: fc.Arbitrary<Pod> = fc
     gpu: fc.option(gpuRequest, { nil: undefined }),
     tolerated: fc.option(fc.constantFrom('x', 'y', ''), { nil: undefined }),
   })
-  .map((words) =>
+  .map((sample) =>
     pod('p', {
-      ...(words.gpu === undefined ? {} : { gpu: words.gpu }),
+      ...(sample.gpu === undefined ? {} : { gpu: sample.gpu }),
       requests: {
-        ...(words.cpu === undefined ? {} : { cpu: `${words.cpu}m` }),
-        ...(words.memory === undefined ? {} : { memory: `${words.memory}Mi` }),
+        ...(sample.cpu === undefined ? {} : { cpu: `${sample.cpu}m` }),
+        ...(sample.memory === undefined ? {} : { memory: `${sample.memory}Mi` }),
       },
-      nodeSelector: words.zone === undefined ? {} : { zone: words.zone },
-      tolerations: words.tolerated === undefined ? [] : [{ key: words.tolerated, operator: 'Exists' }],
+      nodeSelector: sample.zone === undefined ? {} : { zone: sample.zone },
+      tolerations: sample.tolerated === undefined ? [] : [{ key: sample.tolerated, operator: 'Exists' }],
       affinity: {
         nodeAffinity: {
-          ...(words.required === undefined
+          ...(sample.required === undefined
             ? {}
             : {
                 requiredDuringSchedulingIgnoredDuringExecution: {
-                  nodeSelectorTerms: [selector(words.required)],
+                  nodeSelectorTerms: [selector(sample.required)],
                 },
               }),
-          preferredDuringSchedulingIgnoredDuringExecution: words.preferred.map(([weight, values]) => ({
+          preferredDuringSchedulingIgnoredDuringExecution: sample.preferred.map(([weight, values]) => ({
             weight,
             preference: selector(values),
           })),

@@ -8,8 +8,8 @@ import { node, view, type PodWords } from './objects.ts';
 import type { PodIndex } from '../../src/scheduler/state/node-snapshot.ts';
 
 const requests = { cpu: '1', memory: '1Gi' };
-const bound = (name: string, nodeName: string, words: PodWords = {}) =>
-  view(name, { requests, nodeName, ...words });
+const bound = (name: string, nodeName: string, options: PodWords = {}) =>
+  view(name, { requests, nodeName, ...options });
 
 function cpuOf(cache: SchedulerCache, nodeName: string): number | undefined {
   return cache.snapshot().nodes.find(({ name }) => name === nodeName)?.requested.milliCpu;
@@ -134,24 +134,24 @@ describe('the scheduler cache', () => {
         const cache = new SchedulerCache();
         const nodes = new Set<string>();
         const pods = new Map<string, { on: string; assumed: boolean }>();
-        for (const [what, on, pod] of steps) {
+        for (const [operation, on, pod] of steps) {
           const id = `uid-of-${pod}`;
-          if (what === 'setNode') {
+          if (operation === 'setNode') {
             cache.setNode(node(on));
             nodes.add(on);
-          } else if (what === 'removeNode') {
+          } else if (operation === 'removeNode') {
             cache.removeNode(on);
             nodes.delete(on);
-          } else if (what === 'assume' && !pods.has(pod)) {
+          } else if (operation === 'assume' && !pods.has(pod)) {
             cache.assume(view(pod, { requests }), on);
             pods.set(pod, { on, assumed: true });
-          } else if (what === 'confirm') {
+          } else if (operation === 'confirm') {
             cache.confirm(bound(pod, on));
             pods.set(pod, { on, assumed: false });
-          } else if (what === 'forget') {
+          } else if (operation === 'forget') {
             cache.forget(id);
             if (pods.get(pod)?.assumed === true) pods.delete(pod);
-          } else if (what === 'remove') {
+          } else if (operation === 'remove') {
             cache.remove(id);
             pods.delete(pod);
           }

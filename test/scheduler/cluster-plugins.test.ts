@@ -17,9 +17,9 @@ const zones = ['a', 'b', 'c'].map((name) =>
   node(name, { labels: { [zone]: name, 'kubernetes.io/hostname': name } }),
 );
 
-function app(name: string, value: string, words: PodWords = {}): Pod {
-  const made = pod(name, words);
-  return { ...made, metadata: { ...made.metadata, labels: { app: value } } };
+function app(name: string, value: string, options: PodWords = {}): Pod {
+  const base = pod(name, options);
+  return { ...base, metadata: { ...base.metadata, labels: { app: value } } };
 }
 
 const views = new PodViews();
@@ -32,12 +32,12 @@ function cluster(nodes: readonly Node[], placed: readonly (readonly [Pod, string
   return cache;
 }
 
-function scores(plugin: Plugin, asking: Pod, snapshot: NodeSnapshot): number[] {
-  return normalizedScores(plugin, views.of(asking), snapshot.nodes, snapshot);
+function scores(plugin: Plugin, incoming: Pod, snapshot: NodeSnapshot): number[] {
+  return normalizedScores(plugin, views.of(incoming), snapshot.nodes, snapshot);
 }
 
-function reasons(plugin: Plugin, asking: Pod, snapshot: NodeSnapshot): (string | undefined)[] {
-  const filter = plugin.preFilter?.(views.of(asking), snapshot);
+function reasons(plugin: Plugin, incoming: Pod, snapshot: NodeSnapshot): (string | undefined)[] {
+  const filter = plugin.preFilter?.(views.of(incoming), snapshot);
   return snapshot.nodes.map((each) => filter?.filter?.(each)?.reasons[0]);
 }
 
@@ -50,7 +50,7 @@ const twoAndOne = cluster(zones, [
 describe('PodTopologySpread', () => {
   const plugin = plugins.PodTopologySpread.make();
   const uneven = "node(s) didn't match pod topology spread constraints";
-  const asking = (constraint: Partial<TopologySpreadConstraint>, value = 'web'): Pod =>
+  const incoming = (constraint: Partial<TopologySpreadConstraint>, value = 'web'): Pod =>
     app('asking', value, {
       topologySpreadConstraints: [
         {
@@ -64,13 +64,13 @@ describe('PodTopologySpread', () => {
     });
 
   it('rejects domains that would exceed the least populated one by more than maxSkew', () => {
-    expect(reasons(plugin, asking({}), twoAndOne)).toEqual([uneven, uneven, undefined]);
-    expect(reasons(plugin, asking({ maxSkew: 2 }), twoAndOne)).toEqual([uneven, undefined, undefined]);
-    expect(reasons(plugin, asking({ maxSkew: 3 }), twoAndOne)).toEqual([undefined, undefined, undefined]);
+    expect(reasons(plugin, incoming({}), twoAndOne)).toEqual([uneven, uneven, undefined]);
+    expect(reasons(plugin, incoming({ maxSkew: 2 }), twoAndOne)).toEqual([uneven, undefined, undefined]);
+    expect(reasons(plugin, incoming({ maxSkew: 3 }), twoAndOne)).toEqual([undefined, undefined, undefined]);
     // A pod that does not match the selector adds nothing to the count.
-    expect(reasons(plugin, asking({}, 'db'), twoAndOne)).toEqual([uneven, undefined, undefined]);
+    expect(reasons(plugin, incoming({}, 'db'), twoAndOne)).toEqual([uneven, undefined, undefined]);
     const unlabelled = `${uneven} (missing required label)`;
-    expect(reasons(plugin, asking({ topologyKey: 'rack' }), twoAndOne)).toEqual([
+    expect(reasons(plugin, incoming({ topologyKey: 'rack' }), twoAndOne)).toEqual([
       unlabelled,
       unlabelled,
       unlabelled,
@@ -82,14 +82,14 @@ describe('PodTopologySpread', () => {
       zones,
       zones.map(({ metadata: { name } }) => [app(name, 'web'), name]),
     ).snapshot();
-    expect(reasons(plugin, asking({}), even)).toEqual([undefined, undefined, undefined]);
-    expect(reasons(plugin, asking({ minDomains: 4 }), even)).toEqual([uneven, uneven, uneven]);
+    expect(reasons(plugin, incoming({}), even)).toEqual([undefined, undefined, undefined]);
+    expect(reasons(plugin, incoming({ minDomains: 4 }), even)).toEqual([uneven, uneven, uneven]);
   });
 
   it('prefers domains with fewer pods', () => {
     // Three domains weigh ln 5 = 1.61, so 2, 1 and 0 pods score 3, 2 and 0, normalized as 100 · (3 - score) /
     // 3.
-    const soft = asking({ whenUnsatisfiable: 'ScheduleAnyway' });
+    const soft = incoming({ whenUnsatisfiable: 'ScheduleAnyway' });
     expect(scores(plugin, soft, twoAndOne)).toEqual([0, 33, 100]);
   });
 
@@ -116,36 +116,48 @@ describe('InterPodAffinity', () => {
     app('asking', value, {
       affinity: { [kind]: { requiredDuringSchedulingIgnoredDuringExecution: [web] } },
     });
-  const far = "node(s) didn't match pod affinity rules";
-  const near = "node(s) didn't match pod anti-affinity rules";
+  const affinityMismatch = "node(s) didn't match pod affinity rules";
+  const antiAffinityMismatch = "node(s) didn't match pod anti-affinity rules";
 
   it('enforces required affinity and anti-affinity', () => {
-    expect(reasons(plugin, required('podAffinity', 'db'), twoAndOne)).toEqual([undefined, undefined, far]);
-    expect(reasons(plugin, required('podAntiAffinity', 'db'), twoAndOne)).toEqual([near, near, undefined]);
+    expect(reasons(plugin, required('podAffinity', 'db'), twoAndOne)).toEqual([
+      undefined,
+      undefined,
+      affinityMismatch,
+    ]);
+    expect(reasons(plugin, required('podAntiAffinity', 'db'), twoAndOne)).toEqual([
+      antiAffinityMismatch,
+      antiAffinityMismatch,
+      undefined,
+    ]);
   });
 
   it('lets only the first pod of a self-affine group start anywhere', () => {
     const empty = cluster(zones, []).snapshot();
     expect(reasons(plugin, required('podAffinity', 'web'), empty)).toEqual([undefined, undefined, undefined]);
-    expect(reasons(plugin, required('podAffinity', 'db'), empty)).toEqual([far, far, far]);
+    expect(reasons(plugin, required('podAffinity', 'db'), empty)).toEqual([
+      affinityMismatch,
+      affinityMismatch,
+      affinityMismatch,
+    ]);
   });
 
   it('respects the anti-affinity of existing pods', () => {
     const snapshot = cluster(zones, [[required('podAntiAffinity', 'db'), 'b']]).snapshot();
-    const unwanted = "node(s) didn't satisfy existing pods anti-affinity rules";
-    expect(reasons(plugin, app('p', 'web'), snapshot)).toEqual([undefined, unwanted, undefined]);
+    const existingMismatch = "node(s) didn't satisfy existing pods anti-affinity rules";
+    expect(reasons(plugin, app('p', 'web'), snapshot)).toEqual([undefined, existingMismatch, undefined]);
     expect(reasons(plugin, app('p', 'db'), snapshot)).toEqual([undefined, undefined, undefined]);
   });
 
   it('simulates pod moves without changing the snapshot', () => {
     const cache = cluster(zones, [[app('p', 'web'), 'a']]);
     const snapshot = cache.snapshot();
-    const asking = views.of(required('podAntiAffinity', 'db'));
-    const filter = plugin.preFilter!(asking, snapshot)!;
+    const incoming = views.of(required('podAntiAffinity', 'db'));
+    const filter = plugin.preFilter!(incoming, snapshot)!;
     const [a] = snapshot.nodes;
     filter.podMoved!(views.of(app('p', 'web')), a!, -1);
     expect(filter.filter!(a!)).toBeUndefined();
-    expect(plugin.preFilter!(asking, snapshot)!.filter!(a!)?.reasons).toEqual([near]);
+    expect(plugin.preFilter!(incoming, snapshot)!.filter!(a!)?.reasons).toEqual([antiAffinityMismatch]);
   });
 
   it('sums the preferences of the pod and of existing pods', () => {
@@ -174,9 +186,9 @@ describe('ImageLocality', () => {
   it('prefers nodes with the images, weighted by how widely they are spread', () => {
     const mib = 1024 * 1024;
     const withImages = (name: string, ...images: [string, number][]): Node => {
-      const made = node(name);
+      const base = node(name);
       const listed = images.map(([image, size]) => ({ names: [image], sizeBytes: size * mib }));
-      return { ...made, status: { ...made.status, images: listed } };
+      return { ...base, status: { ...base.status, images: listed } };
     };
     const nodes = [
       withImages('a', ['web:latest', 1000]),

@@ -5,7 +5,7 @@ import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';
 import { node, pod, type NodeOptions, type PodWords } from './objects.ts';
 
 /** A test driver for the core, which records its actions and confirms bindings. */
-export class CoreHost {
+export class CoreDriver {
   readonly #core: SchedulerCore;
   /** The actions so far, formatted as `p → a`, `p: reason` or `p evicts q`. */
   readonly actions: string[] = [];
@@ -24,22 +24,22 @@ export class CoreHost {
     for (const action of this.#core.step({ ...input, atMillis: this.now })) this.#record(action);
   }
 
-  node(name: string, words: NodeOptions = {}): void {
-    this.send({ type: 'node', node: node(name, words) });
+  node(name: string, options: NodeOptions = {}): void {
+    this.send({ type: 'node', node: node(name, options) });
   }
 
   pod(
     name: string,
-    words: PodWords = {},
+    options: PodWords = {},
     more: Partial<Pod['metadata']> = {},
     status: Pod['status'] = {},
   ): void {
-    const made = pod(name, words);
-    this.send({ type: 'pod', pod: { ...made, metadata: { ...made.metadata, ...more }, status } });
+    const base = pod(name, options);
+    this.send({ type: 'pod', pod: { ...base, metadata: { ...base.metadata, ...more }, status } });
   }
 
-  gone(name: string, words: PodWords = {}): void {
-    this.send({ type: 'pod-gone', pod: pod(name, words) });
+  gone(name: string, options: PodWords = {}): void {
+    this.send({ type: 'pod-gone', pod: pod(name, options) });
   }
 
   /** Runs cycles until the core is idle, and returns the new actions. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import type { Plugin } from '../../src/scheduler/framework.ts';
-import { CoreHost } from './core-driver.ts';
+import { CoreDriver } from './core-driver.ts';
 import type { NodeOptions, PodWords } from './objects.ts';
 
 const oneCpu: PodWords = { requests: { cpu: '1', memory: '1Gi' } };
@@ -17,7 +17,7 @@ describe('gangs', () => {
   });
 
   it('wait until they are complete, and are then placed together', () => {
-    const world = new CoreHost();
+    const world = new CoreDriver();
     for (const name of ['a', 'b', 'c']) world.node(name, small);
     world.pod('p', oneCpu, member(2));
     expect(world.decide()).toEqual(['p: group default/ring waits for 1 more of at least 2 pods']);
@@ -29,11 +29,11 @@ describe('gangs', () => {
   });
 
   it('reserve nothing unless all pods fit, and are placed once they do', () => {
-    const world = new CoreHost();
+    const world = new CoreDriver();
     world.node('a', small);
     for (const name of ['p', 'q']) world.pod(name, oneCpu, member(2));
-    const why = `only 1 of 2 pods of the group fit: ${noCpu(1)}`;
-    expect(world.decide()).toEqual([`p: ${why}`, `q: ${why}`]);
+    const reason = `only 1 of 2 pods of the group fit: ${noCpu(1)}`;
+    expect(world.decide()).toEqual([`p: ${reason}`, `q: ${reason}`]);
     world.pod('alone', oneCpu);
     expect(world.decide()).toEqual(['alone → a']);
     for (const name of ['b', 'c']) world.node(name, small);
@@ -50,7 +50,7 @@ describe('Permit', () => {
   };
 
   it('holds the reservation while waiting, and is called again when other pods arrive', () => {
-    const world = new CoreHost({}, inPairs);
+    const world = new CoreDriver({}, inPairs);
     world.node('a', small);
     world.node('b', small);
     world.pod('p', oneCpu);
@@ -60,7 +60,7 @@ describe('Permit', () => {
   });
 
   it('times out and releases the reservation', () => {
-    const world = new CoreHost({}, inPairs);
+    const world = new CoreDriver({}, inPairs);
     world.node('a', small);
     world.pod('p', oneCpu);
     expect([world.decide(), world.nextWakeMillis]).toEqual([['p holds'], 5000]);
@@ -72,7 +72,7 @@ describe('Permit', () => {
 
   it('unreserves in reverse order on a rejection', () => {
     const calls: string[] = [];
-    const books = (name: string, isFull: boolean): Plugin => ({
+    const reserver = (name: string, isFull: boolean): Plugin => ({
       name,
       reserve: () => {
         calls.push(`+${name}`);
@@ -80,7 +80,7 @@ describe('Permit', () => {
       },
       unreserve: () => void calls.push(`-${name}`),
     });
-    const world = new CoreHost({}, books('one', false), books('two', true), books('three', false));
+    const world = new CoreDriver({}, reserver('one', false), reserver('two', true), reserver('three', false));
     world.node('a');
     world.pod('p', oneCpu);
     expect(world.decide()).toEqual(['p: two is full']);

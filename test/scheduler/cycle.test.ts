@@ -132,7 +132,7 @@ describe('SchedulingCycle', () => {
     '$name decides like the reference model for every pod, and never overcommits',
     (profile) => {
       fc.assert(
-        fc.property(anyNodes, anyPods, fc.infiniteStream(fc.nat(9)), (nodes, pods, dice) => {
+        fc.property(anyNodes, anyPods, fc.infiniteStream(fc.nat(9)), (nodes, pods, randomInts) => {
           const cache = new SchedulerCache();
           for (const each of nodes) cache.setNode(each);
           const placed: PodView[] = [];
@@ -145,13 +145,14 @@ describe('SchedulingCycle', () => {
             const explained = explaining.decide(pod, cache.snapshot(), { explain: true });
             if (expected === undefined) expect(decision.type).toBe('unschedulable');
             else expect(explained).toMatchObject({ node: expected.ties[0], explanation: expected });
-            const { type, node: taken } = { node: undefined, ...explained };
-            expect(decision).toMatchObject(type === 'scheduled' ? { type, node: taken } : { type });
+            const { type, node: selected } = { node: undefined, ...explained };
+            expect(decision).toMatchObject(type === 'scheduled' ? { type, node: selected } : { type });
             if (decision.type === 'scheduled') {
               cache.assume(pod, decision.node, decision.devices);
               placed.push(pod);
             }
-            if (placed.length > 0 && must(dice.next().value) < 3) cache.forget(must(placed.shift()).uid);
+            if (placed.length > 0 && must(randomInts.next().value) < 3)
+              cache.forget(must(placed.shift()).uid);
             for (const each of cache.snapshot().nodes) expect(isOverCommitted(each)).toBe(false);
           }
         }),

@@ -7,7 +7,11 @@ import { gpuShare } from '../../src/scheduler/plugins/gpu-share.ts';
 import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
 import { node, nodeInfo, pod, view } from './objects.ts';
 
-const asks = (count: number, milli: number, ...models: string[]): GpuRequest => ({ count, milli, models });
+const gpuRequest = (count: number, milli: number, ...models: string[]): GpuRequest => ({
+  count,
+  milli,
+  models,
+});
 
 function annotated(annotations: Readonly<Record<string, string>>): PodView {
   const plain = pod('p');
@@ -17,11 +21,11 @@ function annotated(annotations: Readonly<Record<string, string>>): PodView {
 describe('a GPU request', () => {
   it.each([
     [{}, undefined],
-    [{ 'alibabacloud.com/gpu-milli': '300' }, asks(1, 300)],
-    [{ 'alibabacloud.com/gpu-count': '2' }, asks(2, 1000)],
+    [{ 'alibabacloud.com/gpu-milli': '300' }, gpuRequest(1, 300)],
+    [{ 'alibabacloud.com/gpu-count': '2' }, gpuRequest(2, 1000)],
     [
       { 'alibabacloud.com/gpu-count': '1', 'alibabacloud.com/gpu-card-model': 'T4|V100M16' },
-      asks(1, 1000, 'T4', 'V100M16'),
+      gpuRequest(1, 1000, 'T4', 'V100M16'),
     ],
     [{ 'alibabacloud.com/gpu-count': '0', 'alibabacloud.com/gpu-milli': '0' }, undefined],
     [{ 'alibabacloud.com/gpu-milli': '1001' }, undefined],
@@ -38,8 +42,8 @@ describe('the GPUs of a node', () => {
   it('are reduced by pods, and restored when the pods leave', () => {
     const cache = new SchedulerCache();
     cache.setNode(node('a', { gpus }));
-    cache.assume(view('p', { gpu: asks(1, 300) }), 'a', [1]);
-    cache.assume(view('q', { gpu: asks(2, 1000) }), 'a', [0, 2]);
+    cache.assume(view('p', { gpu: gpuRequest(1, 300) }), 'a', [1]);
+    cache.assume(view('q', { gpu: gpuRequest(2, 1000) }), 'a', [0, 2]);
     expect(left(cache)).toEqual([0, 700, 0]);
     cache.remove('uid-of-q');
     expect(left(cache)).toEqual([1000, 700, 1000]);
@@ -56,19 +60,19 @@ describe('the GPUs of a node', () => {
   });
 
   it('are filtered with a reason', () => {
-    const half = view('half', { gpu: asks(1, 500) });
+    const half = view('half', { gpu: gpuRequest(1, 500) });
     const info = nodeInfo('a', { gpus: { count: 2, model: 'T4' } });
     info.addPod(half, [0]);
     const verdict = (gpu: GpuRequest) => gpuShare.filter!(view('p', { gpu }).shape, info);
-    expect(verdict(asks(2, 500, 'V100', 'T4'))).toBeUndefined();
-    expect(verdict(asks(2, 501))).toEqual({ reasons: ['Insufficient GPUs'], unresolvable: false });
-    expect(verdict(asks(3, 100))).toEqual({ reasons: ['Insufficient GPUs'], unresolvable: true });
-    expect(verdict(asks(1, 100, 'V100'))).toMatchObject({ unresolvable: true });
+    expect(verdict(gpuRequest(2, 500, 'V100', 'T4'))).toBeUndefined();
+    expect(verdict(gpuRequest(2, 501))).toEqual({ reasons: ['Insufficient GPUs'], unresolvable: false });
+    expect(verdict(gpuRequest(3, 100))).toEqual({ reasons: ['Insufficient GPUs'], unresolvable: true });
+    expect(verdict(gpuRequest(1, 100, 'V100'))).toMatchObject({ unresolvable: true });
   });
 
   it('are assigned by tightest fit', () => {
     const milliLeft = [1000, 400, 300, 400];
-    expect(tightestDevices(asks(1, 350), { model: '', milliLeft })).toEqual([1]);
-    expect(tightestDevices(asks(3, 400), { model: '', milliLeft })).toEqual([1, 3, 0]);
+    expect(tightestDevices(gpuRequest(1, 350), { model: '', milliLeft })).toEqual([1]);
+    expect(tightestDevices(gpuRequest(3, 400), { model: '', milliLeft })).toEqual([1, 3, 0]);
   });
 });

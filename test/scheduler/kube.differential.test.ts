@@ -79,19 +79,19 @@ const settings: [string, Profile['plugins'], Readonly<Record<string, Oracle>>][]
   ],
 ];
 
-describe.each(settings)('compared with the reference implementation %s', (_, chosen, expected) => {
+describe.each(settings)('compared with the reference implementation %s', (_, enabledPlugins, expected) => {
   it('gives the same reasons, scores and best nodes', { timeout: 120_000 }, () => {
     const rounds = Math.ceil(cases / settings.length / podsMean);
     fc.assert(
       fc.property(anyHistory, (history) => {
-        runHistory(history, chosen, (asked) => compare(asked, chosen, expected));
+        runHistory(history, enabledPlugins, (evaluation) => compare(evaluation, enabledPlugins, expected));
       }),
       { numRuns: rounds },
     );
   });
 });
 
-interface Asked {
+interface Evaluation {
   readonly pod: Pod;
   readonly view: PodView;
   readonly world: World;
@@ -100,10 +100,20 @@ interface Asked {
 }
 
 /** Evaluates each pod, and then moves pods as the generated history specifies. */
-function runHistory({ world, pods }: History, chosen: Profile['plugins'], ask: (asked: Asked) => void): void {
+function runHistory(
+  { world, pods }: History,
+  enabledPlugins: Profile['plugins'],
+  evaluate: (evaluation: Evaluation) => void,
+): void {
   const cache = new SchedulerCache();
   const views = new PodViews();
-  const profile: Profile = { name: 'p', plugins: chosen, tieBreak: 'first', seed: 0, sampling: 'all' };
+  const profile: Profile = {
+    name: 'p',
+    plugins: enabledPlugins,
+    tieBreak: 'first',
+    seed: 0,
+    sampling: 'all',
+  };
   const cycle = new SchedulingCycle(profile, () => 0);
   for (const node of world.nodes) cache.setNode(node);
   for (const [name, labels] of Object.entries(world.namespaces)) cache.setObject('namespaces', name, labels);
@@ -115,7 +125,7 @@ function runHistory({ world, pods }: History, chosen: Profile['plugins'], ask: (
   }
   let placed: Pod[] = [];
   for (const { pod, fate } of pods) {
-    ask({ pod, view: views.of(pod), world: { ...world, placed }, snapshot: cache.snapshot(), cycle });
+    evaluate({ pod, view: views.of(pod), world: { ...world, placed }, snapshot: cache.snapshot(), cycle });
     const { name } = world.nodes[fate.node % world.nodes.length]!.metadata;
     const bound: Pod = { ...pod, spec: { ...pod.spec, nodeName: name } };
     cache.confirm(views.of(bound));
@@ -135,8 +145,8 @@ function runHistory({ world, pods }: History, chosen: Profile['plugins'], ask: (
 }
 
 function compare(
-  { pod, view, world, snapshot, cycle }: Asked,
-  chosen: Profile['plugins'],
+  { pod, view, world, snapshot, cycle }: Evaluation,
+  enabledPlugins: Profile['plugins'],
   expected: Readonly<Record<string, Oracle>>,
 ): void {
   const { nodes } = world;
@@ -144,16 +154,16 @@ function compare(
   const feasible = nodes.filter((node) =>
     Object.values(expected).every(({ reasons }) => (reasons?.(pod, node, world) ?? []).length === 0),
   );
-  for (const { plugin, weight } of chosen) {
+  for (const { plugin, weight } of enabledPlugins) {
     const oracle = expected[plugin.name] ?? {};
     if (oracle.reasons !== undefined) {
-      const wanted = nodes.map((node) => oracle.reasons!(pod, node, world).toSorted());
-      expect([plugin.name, reasonsOf(plugin, view, snapshot)]).toEqual([plugin.name, wanted]);
+      const expectedValues = nodes.map((node) => oracle.reasons!(pod, node, world).toSorted());
+      expect([plugin.name, reasonsOf(plugin, view, snapshot)]).toEqual([plugin.name, expectedValues]);
     }
     if (oracle.scores !== undefined) {
-      const wanted = oracle.scores(pod, nodes, world);
+      const expectedValues = oracle.scores(pod, nodes, world);
       const scores = normalizedScores(plugin, view, snapshot.nodes, snapshot);
-      expect([plugin.name, scores]).toEqual([plugin.name, wanted]);
+      expect([plugin.name, scores]).toEqual([plugin.name, expectedValues]);
       for (const [i, score] of oracle.scores(pod, feasible, world).entries()) {
         totals.set(feasible[i]!, (totals.get(feasible[i]!) ?? 0) + weight * score);
       }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { CoreHost } from './core-driver.ts';
+import { CoreDriver } from './core-driver.ts';
 import type { NodeOptions, PodWords } from './objects.ts';
 
 const oneCpu: PodWords = { requests: { cpu: '1', memory: '1Gi' } };
@@ -12,7 +12,7 @@ describe('preemption', () => {
   const important: PodWords = { ...oneCpu, priority: 100 };
 
   it('evicts the necessary victims, waits for them, and reserves the freed resources', () => {
-    const world = new CoreHost();
+    const world = new CoreDriver();
     world.node('a', small);
     world.pod('victim', on('a', 1));
     world.pod('p', important);
@@ -26,7 +26,7 @@ describe('preemption', () => {
   });
 
   it('does not apply to pods with preemptionPolicy Never, or to victims of equal priority', () => {
-    const world = new CoreHost();
+    const world = new CoreDriver();
     world.node('a', small);
     world.pod('there', on('a', 100));
     world.pod('p', important);
@@ -35,7 +35,7 @@ describe('preemption', () => {
   });
 
   it('spares victims that still fit, most important first', () => {
-    const world = new CoreHost();
+    const world = new CoreDriver();
     world.node('a', { allocatable: { cpu: '3' } });
     for (const [name, priority] of [
       ['low', 1],
@@ -80,7 +80,7 @@ describe('preemption', () => {
       ],
     },
   ])('selects the node that $criterion', ({ a, b }) => {
-    const world = new CoreHost();
+    const world = new CoreDriver();
     world.send({ type: 'object', kind: 'disruptionBudgets', name: 'default/db', value: budget });
     for (const [name, victims] of Object.entries({ a, b })) {
       world.node(name, { allocatable: { cpu: '2' } });

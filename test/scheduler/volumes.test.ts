@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../src/api/types/storage.ts';
 import type { ObjectInput } from '../../src/scheduler/core.ts';
-import { CoreHost } from './core-driver.ts';
+import { CoreDriver } from './core-driver.ts';
 
 /** Tests the placement of pods with volumes, on three nodes in separate zones. */
 
@@ -14,17 +14,17 @@ const metadata = (name: string) => ({
 });
 const zone = 'topology.kubernetes.io/zone';
 
-function world(): CoreHost {
-  const host = new CoreHost();
+function world(): CoreDriver {
+  const host = new CoreDriver();
   for (const name of ['a', 'b', 'c']) host.node(name, { labels: { [zone]: `zone-${name}` } });
   return host;
 }
 
-function know(host: CoreHost, input: Omit<ObjectInput, 'type'>): void {
+function know(host: CoreDriver, input: Omit<ObjectInput, 'type'>): void {
   host.send({ type: 'object', ...input } as ObjectInput);
 }
 
-function storageClass(host: CoreHost, name: string, more: Partial<StorageClass> = {}): void {
+function storageClass(host: CoreDriver, name: string, more: Partial<StorageClass> = {}): void {
   const value = {
     apiVersion: 'storage.k8s.io/v1',
     kind: 'StorageClass',
@@ -39,7 +39,7 @@ function storageClass(host: CoreHost, name: string, more: Partial<StorageClass> 
 }
 
 function claim(
-  host: CoreHost,
+  host: CoreDriver,
   name: string,
   volumeName = '',
   more: Partial<PersistentVolumeClaim['spec']> = {},
@@ -62,7 +62,7 @@ function claim(
 
 /** Adds a volume that is accessible only from `node`. */
 function volume(
-  host: CoreHost,
+  host: CoreDriver,
   name: string,
   node: string,
   more: Partial<PersistentVolume['spec']> = {},
@@ -106,12 +106,12 @@ describe('a pod with volumes', () => {
     ['with a missing claim', () => {}, 'persistentvolumeclaim "data" not found'],
     [
       'with an unbound immediate claim',
-      (host: CoreHost) => claim(host, 'data'),
+      (host: CoreDriver) => claim(host, 'data'),
       'pod has unbound immediate PersistentVolumeClaims',
     ],
     [
       'that are gone',
-      (host: CoreHost) => claim(host, 'data', 'v'),
+      (host: CoreDriver) => claim(host, 'data', 'v'),
       '3 node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)',
     ],
   ])('%s waits', (_, make, why) => {
@@ -185,7 +185,7 @@ describe('a pod with volumes', () => {
     ['rbd', { monitors: ['m'], image: 'd' }, { monitors: ['o'], image: 'd' }, true],
     ['rbd', { monitors: ['m'], image: 'd', pool: 'p' }, { monitors: ['m'], image: 'd', pool: 'q' }, true],
   ])('shares a node with another one that has a disk: %s %j and %j', (kind, has, wants, isFine) => {
-    const host = new CoreHost();
+    const host = new CoreDriver();
     host.node('a');
     host.pod('q', { ...holding(kind, has), nodeName: 'a' });
     host.pod('p', holding(kind, wants));
@@ -195,7 +195,7 @@ describe('a pod with volumes', () => {
   });
 
   it('is scheduled when the disk is freed, or on a node without it', () => {
-    const host = new CoreHost();
+    const host = new CoreDriver();
     host.node('a');
     const disk = holding('gcePersistentDisk', { pdName: 'd' });
     host.pod('first', { ...disk, nodeName: 'a' });
