@@ -4,11 +4,11 @@ import { describe, expect, it } from 'vitest';
 import { SchedulerCache } from '../../src/scheduler/state/cache.ts';
 import type { NodeView } from '../../src/scheduler/state/node-view.ts';
 import type { PodView } from '../../src/scheduler/state/pod-view.ts';
-import { node, view, type PodWords } from './objects.ts';
+import { node, view, type PodOptions } from './objects.ts';
 import type { PodIndex } from '../../src/scheduler/state/node-snapshot.ts';
 
 const requests = { cpu: '1', memory: '1Gi' };
-const bound = (name: string, nodeName: string, options: PodWords = {}) =>
+const bound = (name: string, nodeName: string, options: PodOptions = {}) =>
   view(name, { requests, nodeName, ...options });
 
 function cpuOf(cache: SchedulerCache, nodeName: string): number | undefined {

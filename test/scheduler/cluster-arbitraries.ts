@@ -48,7 +48,7 @@ export const unnamedNode = fc
     images: fc.subarray(images),
     bytes: fc.integer({ min: 1, max: 2_000_000_000 }),
   })
-  .map((words) => (name: string): Node => ({
+  .map((sample) => (name: string): Node => ({
     apiVersion: 'v1',
     kind: 'Node',
     metadata: {
@@ -57,23 +57,23 @@ export const unnamedNode = fc
       resourceVersion: '1',
       creationTimestamp: '2026-11-23T00:00:00Z',
       labels: defined({
-        [zoneKey]: words.zone,
-        rack: words.rack,
-        [hostnameKey]: words.named === 0 ? undefined : name,
+        [zoneKey]: sample.zone,
+        rack: sample.rack,
+        [hostnameKey]: sample.named === 0 ? undefined : name,
       }),
     },
-    spec: { taints: words.taints, ...(words.unschedulable === 0 ? { unschedulable: true } : {}) },
+    spec: { taints: sample.taints, ...(sample.unschedulable === 0 ? { unschedulable: true } : {}) },
     status: {
       allocatable: {
-        cpu: `${words.cpu}m`,
-        memory: `${words.memory}Mi`,
-        'ephemeral-storage': `${words.storage}Mi`,
-        'example.com/gpu': `${words.gpus}`,
-        pods: `${words.pods}`,
+        cpu: `${sample.cpu}m`,
+        memory: `${sample.memory}Mi`,
+        'ephemeral-storage': `${sample.storage}Mi`,
+        'example.com/gpu': `${sample.gpus}`,
+        pods: `${sample.pods}`,
       },
-      images: words.images.map((name, i) => ({
+      images: sample.images.map((name, i) => ({
         names: [name],
-        sizeBytes: Math.trunc(words.bytes / (i + 1)),
+        sizeBytes: Math.trunc(sample.bytes / (i + 1)),
       })),
     },
   }));
@@ -174,16 +174,16 @@ const container = fc
     hostPort: some(fc.constantFrom(80, 81), 1),
     hostIP: some(fc.constantFrom('10.0.0.1', '0.0.0.0'), 1),
   })
-  .map(({ image, requests: asked, hostPort, hostIP }) => ({
+  .map(({ image, requests: containerRequests, hostPort, hostIP }) => ({
     name: 'c',
     image,
-    resources: { requests: asked },
+    resources: { requests: containerRequests },
     ...(hostPort === undefined ? {} : { ports: [defined({ containerPort: 80, hostPort, hostIP })] }),
   }));
 
 const initContainer = fc
   .tuple(container, fc.boolean())
-  .map(([words, isSidecar]) => (isSidecar ? { ...words, restartPolicy: 'Always' } : words));
+  .map(([sample, isSidecar]) => (isSidecar ? { ...sample, restartPolicy: 'Always' } : sample));
 
 /** Generates a function from a name to a pod. */
 export const unnamedPod = fc
@@ -201,17 +201,17 @@ export const unnamedPod = fc
     affinity: some(affinity, 3),
     topologySpreadConstraints: some(fc.array(constraint, { maxLength: 2 }), 1),
   })
-  .map((words) => (name: string): Pod => ({
+  .map((sample) => (name: string): Pod => ({
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: {
       name,
-      namespace: words.namespace,
+      namespace: sample.namespace,
       uid: `uid-of-${name}`,
       resourceVersion: '1',
       creationTimestamp: '2026-11-23T00:00:00Z',
-      labels: defined({ app: words.app, tier: words.tier }),
-      ...(words.ofReplicaSet
+      labels: defined({ app: sample.app, tier: sample.tier }),
+      ...(sample.ofReplicaSet
         ? {
             ownerReferences: [
               { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'set', uid: 's', controller: true },
@@ -220,15 +220,15 @@ export const unnamedPod = fc
         : {}),
     },
     spec: defined({
-      containers: words.containers,
-      initContainers: words.initContainers,
-      resources: words.whole && { requests: words.whole },
-      overhead: words.overhead,
-      nodeSelector: words.nodeSelector,
+      containers: sample.containers,
+      initContainers: sample.initContainers,
+      resources: sample.whole && { requests: sample.whole },
+      overhead: sample.overhead,
+      nodeSelector: sample.nodeSelector,
       tolerations:
-        words.tolerated === undefined ? [] : [{ key: words.tolerated, operator: 'Exists' as const }],
-      affinity: words.affinity,
-      topologySpreadConstraints: words.topologySpreadConstraints,
+        sample.tolerated === undefined ? [] : [{ key: sample.tolerated, operator: 'Exists' as const }],
+      affinity: sample.affinity,
+      topologySpreadConstraints: sample.topologySpreadConstraints,
     }),
   }));
 

@@ -7,7 +7,7 @@ import type { Plugin } from '../../src/scheduler/framework.ts';
 import { plugins } from '../../src/scheduler/plugins/registry.ts';
 import { PodViews } from '../../src/scheduler/state/pod-view.ts';
 import { normalizedScores } from './naive.ts';
-import { node, pod, type PodWords } from './objects.ts';
+import { node, pod, type PodOptions } from './objects.ts';
 import type { NodeSnapshot } from '../../src/scheduler/state/node-snapshot.ts';
 
 /** Tests the cluster-wide plugins on cases that can be computed by hand: three zones with one node each. */
@@ -17,7 +17,7 @@ const zones = ['a', 'b', 'c'].map((name) =>
   node(name, { labels: { [zone]: name, 'kubernetes.io/hostname': name } }),
 );
 
-function app(name: string, value: string, options: PodWords = {}): Pod {
+function app(name: string, value: string, options: PodOptions = {}): Pod {
   const base = pod(name, options);
   return { ...base, metadata: { ...base.metadata, labels: { app: value } } };
 }

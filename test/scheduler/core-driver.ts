@@ -2,7 +2,7 @@ import type { Pod } from '../../src/api/types/pod.ts';
 import { SchedulerCore, type Action, type CoreOptions, type UntimedInput } from '../../src/scheduler/core.ts';
 import type { Plugin } from '../../src/scheduler/framework.ts';
 import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';
-import { node, pod, type NodeOptions, type PodWords } from './objects.ts';
+import { node, pod, type NodeOptions, type PodOptions } from './objects.ts';
 
 /** A test driver for the core, which records its actions and confirms bindings. */
 export class CoreDriver {
@@ -30,7 +30,7 @@ export class CoreDriver {
 
   pod(
     name: string,
-    options: PodWords = {},
+    options: PodOptions = {},
     more: Partial<Pod['metadata']> = {},
     status: Pod['status'] = {},
   ): void {
@@ -38,7 +38,7 @@ export class CoreDriver {
     this.send({ type: 'pod', pod: { ...base, metadata: { ...base.metadata, ...more }, status } });
   }
 
-  gone(name: string, options: PodWords = {}): void {
+  gone(name: string, options: PodOptions = {}): void {
     this.send({ type: 'pod-gone', pod: pod(name, options) });
   }
 

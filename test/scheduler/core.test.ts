@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 
 import type { Plugin } from '../../src/scheduler/framework.ts';
 import { CoreDriver } from './core-driver.ts';
-import type { NodeOptions, PodWords } from './objects.ts';
+import type { NodeOptions, PodOptions } from './objects.ts';
 
-const oneCpu: PodWords = { requests: { cpu: '1', memory: '1Gi' } };
+const oneCpu: PodOptions = { requests: { cpu: '1', memory: '1Gi' } };
 const small: NodeOptions = { allocatable: { cpu: '1' } };
 const noCpu = (of: number): string => `0/${of} nodes are available: ${of} Insufficient cpu.`;
 

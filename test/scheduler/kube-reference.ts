@@ -56,16 +56,16 @@ function amount(list: ResourceList | undefined, name: string): bigint | undefine
 }
 
 /** Returns the pod's peak request, during each init container and afterwards. */
-function request(pod: Pod, name: string, unsaid = 0n): bigint {
+function request(pod: Pod, name: string, defaultRequest = 0n): bigint {
   const of = (container: { resources?: { requests?: ResourceList } }): bigint =>
-    amount(container.resources?.requests, name) ?? unsaid;
+    amount(container.resources?.requests, name) ?? defaultRequest;
   const { containers, initContainers = [] } = pod.spec;
   const sidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always');
-  const moments = initContainers.map((running, i) =>
+  const phases = initContainers.map((running, i) =>
     [...initContainers.slice(0, i).filter((each) => sidecars.includes(each)), running].map(of),
   );
-  moments.push([...containers, ...sidecars].map(of));
-  const sums = moments.map((all) => all.reduce((sum, each) => sum + each, 0n));
+  phases.push([...containers, ...sidecars].map(of));
+  const sums = phases.map((all) => all.reduce((sum, each) => sum + each, 0n));
   const most = sums.reduce((a, b) => (a > b ? a : b));
   const { resources, overhead } = pod.spec;
   return (amount(resources?.requests, name) ?? most) + (amount(overhead, name) ?? 0n);
@@ -77,7 +77,7 @@ function podsOn(node: Node, { placed }: World): Pod[] {
   return placed.filter(({ spec }) => spec.nodeName === node.metadata.name);
 }
 
-function requestedOn(node: Node, name: string, world: World, unsaid = 0n): bigint {
+function requestedOn(node: Node, name: string, world: World, defaultRequest = 0n): bigint {
   // On a node, a pod with pod-level requests gets no defaults for a resource that it names anywhere.
   const usesPodLevelRequests = ({ spec }: Pod): boolean => {
     const lists = [spec, ...spec.containers, ...(spec.initContainers ?? [])].map(
@@ -88,7 +88,7 @@ function requestedOn(node: Node, name: string, world: World, unsaid = 0n): bigin
     );
   };
   return podsOn(node, world).reduce(
-    (sum, pod) => sum + request(pod, name, usesPodLevelRequests(pod) ? 0n : unsaid),
+    (sum, pod) => sum + request(pod, name, usesPodLevelRequests(pod) ? 0n : defaultRequest),
     0n,
   );
 }
@@ -101,8 +101,8 @@ const resourceNames = ['cpu', 'memory', 'ephemeral-storage', 'example.com/gpu'];
 
 function fitReasons(pod: Pod, node: Node, world: World): string[] {
   const missing = resourceNames.filter((name) => {
-    const asked = request(pod, name);
-    return asked > 0n && asked + requestedOn(node, name, world) > capacity(node, name);
+    const podRequest = request(pod, name);
+    return podRequest > 0n && podRequest + requestedOn(node, name, world) > capacity(node, name);
   });
   const full = BigInt(podsOn(node, world).length) >= capacity(node, 'pods');
   return [...(full ? ['Too many pods'] : []), ...missing.map((name) => `Insufficient ${name}`)];
@@ -128,11 +128,11 @@ function usage(
   return resources
     .filter(({ name }) => !name.includes('/') || request(pod, name) > 0n)
     .map(({ name, weight }): [bigint, bigint, bigint] => {
-      const unsaid = defaults[name] ?? 0n;
+      const defaultRequest = defaults[name] ?? 0n;
       return [
         weight,
-        request({ ...pod, spec: { ...pod.spec, resources: {} } }, name, unsaid) +
-          requestedOn(node, name, world, unsaid),
+        request({ ...pod, spec: { ...pod.spec, resources: {} } }, name, defaultRequest) +
+          requestedOn(node, name, world, defaultRequest),
         capacity(node, name),
       ];
     })
@@ -190,7 +190,7 @@ function balancedScore(pod: Pod, node: Node, world: World, resources: readonly W
 
 // Labels, selectors, taints.
 
-function holds({ key, operator, values = [] }: SelectorRequirement, labels: Labels): boolean {
+function matchesRequirement({ key, operator, values = [] }: SelectorRequirement, labels: Labels): boolean {
   const value = Object.entries(labels).find(([name]) => name === key)?.[1];
   if (operator === 'Exists') return value !== undefined;
   if (operator === 'DoesNotExist') return value === undefined;
@@ -204,8 +204,8 @@ function selects(selector: LabelSelector | undefined, labels: Labels = {}): bool
   if (selector === undefined) return false;
   const pairs = Object.entries(selector.matchLabels ?? {});
   return (
-    pairs.every(([key, value]) => holds({ key, operator: 'In', values: [value] }, labels)) &&
-    (selector.matchExpressions ?? []).every((each) => holds(each, labels))
+    pairs.every(([key, value]) => matchesRequirement({ key, operator: 'In', values: [value] }, labels)) &&
+    (selector.matchExpressions ?? []).every((each) => matchesRequirement(each, labels))
   );
 }
 
@@ -213,12 +213,12 @@ function isMatched(term: NodeSelectorTerm, { metadata }: Node): boolean {
   const { matchExpressions = [], matchFields = [] } = term;
   return (
     matchExpressions.length + matchFields.length > 0 &&
-    matchExpressions.every((each) => holds(each, metadata.labels ?? {})) &&
-    matchFields.every((each) => holds(each, { 'metadata.name': metadata.name }))
+    matchExpressions.every((each) => matchesRequirement(each, metadata.labels ?? {})) &&
+    matchFields.every((each) => matchesRequirement(each, { 'metadata.name': metadata.name }))
   );
 }
 
-function suitsAffinity({ spec }: Pod, node: Node): boolean {
+function matchesNodeAffinity({ spec }: Pod, node: Node): boolean {
   const terms =
     spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
   return (
@@ -282,22 +282,27 @@ function podsNear(node: Node, key: string, { nodes, placed }: World): Pod[] {
 }
 
 function affinityReasons(pod: Pod, node: Node, world: World): string[] {
-  const wanted = required(pod.spec.affinity?.podAffinity);
-  const suits = (other: Pod): boolean => wanted.every((term) => matchesTerm(term, pod, other, world));
-  const hasLabels = wanted.every(({ topologyKey }) => node.metadata.labels?.[topologyKey] !== undefined);
-  const isNear = wanted.every(({ topologyKey }) => podsNear(node, topologyKey, world).some(suits));
+  const affinityTerms = required(pod.spec.affinity?.podAffinity);
+  const matchesAll = (other: Pod): boolean =>
+    affinityTerms.every((term) => matchesTerm(term, pod, other, world));
+  const hasLabels = affinityTerms.every(
+    ({ topologyKey }) => node.metadata.labels?.[topologyKey] !== undefined,
+  );
+  const isNear = affinityTerms.every(({ topologyKey }) =>
+    podsNear(node, topologyKey, world).some(matchesAll),
+  );
   const isFirst =
-    suits(pod) &&
+    matchesAll(pod) &&
     !world.nodes.some((each) =>
-      wanted.some(({ topologyKey }) => podsNear(each, topologyKey, world).some(suits)),
+      affinityTerms.some(({ topologyKey }) => podsNear(each, topologyKey, world).some(matchesAll)),
     );
-  if (wanted.length > 0 && !(hasLabels && (isNear || isFirst))) {
+  if (affinityTerms.length > 0 && !(hasLabels && (isNear || isFirst))) {
     return ["node(s) didn't match pod affinity rules"];
   }
-  const isUnwanted = required(pod.spec.affinity?.podAntiAffinity).some((term) =>
+  const violatesAntiAffinity = required(pod.spec.affinity?.podAntiAffinity).some((term) =>
     podsNear(node, term.topologyKey, world).some((other) => matchesTerm(term, pod, other, world)),
   );
-  if (isUnwanted) return ["node(s) didn't match pod anti-affinity rules"];
+  if (violatesAntiAffinity) return ["node(s) didn't match pod anti-affinity rules"];
   const isRejected = world.placed.some((other) =>
     required(other.spec.affinity?.podAntiAffinity).some(
       (term) =>
@@ -360,7 +365,7 @@ function matchingPods(pod: Pod, constraint: TopologySpreadConstraint, pods: read
 
 function isIncluded(pod: Pod, node: Node, constraint: TopologySpreadConstraint): boolean {
   return (
-    (constraint.nodeAffinityPolicy === 'Ignore' || suitsAffinity(pod, node)) &&
+    (constraint.nodeAffinityPolicy === 'Ignore' || matchesNodeAffinity(pod, node)) &&
     (constraint.nodeTaintsPolicy !== 'Honor' ||
       !untolerated(pod, node.spec.taints ?? []).some((taint) => isHard(taint)))
   );
@@ -409,7 +414,7 @@ function defaultSelector({ metadata }: Pod, world: World): LabelSelector | undef
 function constraintsOf(
   pod: Pod,
   world: World,
-  defaultsThen: readonly TopologySpreadConstraint[],
+  defaultConstraints: readonly TopologySpreadConstraint[],
   action: TopologySpreadConstraint['whenUnsatisfiable'],
 ): TopologySpreadConstraint[] {
   const own = pod.spec.topologySpreadConstraints ?? [];
@@ -419,7 +424,7 @@ function constraintsOf(
       ? own
       : labelSelector === undefined
         ? []
-        : defaultsThen.map((each) => ({ ...each, labelSelector }));
+        : defaultConstraints.map((each) => ({ ...each, labelSelector }));
   return all.filter(({ whenUnsatisfiable }) => whenUnsatisfiable === action);
 }
 
@@ -432,9 +437,9 @@ function spreadReasons(
   pod: Pod,
   node: Node,
   world: World,
-  defaultsThen: readonly TopologySpreadConstraint[],
+  defaultConstraints: readonly TopologySpreadConstraint[],
 ): string[] {
-  const constraints = constraintsOf(pod, world, defaultsThen, 'DoNotSchedule');
+  const constraints = constraintsOf(pod, world, defaultConstraints, 'DoNotSchedule');
   for (const constraint of constraints) {
     const value = node.metadata.labels?.[constraint.topologyKey];
     if (value === undefined) {
@@ -454,12 +459,12 @@ function spreadScores(
   pod: Pod,
   nodes: readonly Node[],
   world: World,
-  defaultsThen: readonly TopologySpreadConstraint[],
+  defaultConstraints: readonly TopologySpreadConstraint[],
 ): number[] {
-  const constraints = constraintsOf(pod, world, defaultsThen, 'ScheduleAnyway');
+  const constraints = constraintsOf(pod, world, defaultConstraints, 'ScheduleAnyway');
   if (constraints.length === 0) return nodes.map(() => 0);
   const isOwn = (pod.spec.topologySpreadConstraints ?? []).length > 0;
-  const needed = isOwn || defaultsThen !== systemDefaults ? constraints : [];
+  const needed = isOwn || defaultConstraints !== systemDefaults ? constraints : [];
   const scored = nodes.filter((node) => hasAll(node, needed));
   const raw = new Map<Node, number>();
   for (const node of scored) {
@@ -548,7 +553,7 @@ export function oracles({
     },
     NodeAffinity: {
       reasons: (pod, node) =>
-        suitsAffinity(pod, node) ? [] : ["node(s) didn't match Pod's node affinity/selector"],
+        matchesNodeAffinity(pod, node) ? [] : ["node(s) didn't match Pod's node affinity/selector"],
       scores: ({ spec }, nodes) =>
         scaled(
           nodes.map((node) =>

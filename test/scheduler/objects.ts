@@ -16,11 +16,11 @@ export interface NodeOptions {
   readonly gpus?: { readonly count: number; readonly model: string };
 }
 
-export function node(name: string, words: NodeOptions = {}): Node {
-  const { taints = [], unschedulable = false, gpus = { count: 0, model: '' } } = words;
+export function node(name: string, options: NodeOptions = {}): Node {
+  const { taints = [], unschedulable = false, gpus = { count: 0, model: '' } } = options;
   const withGpus = nodeWithGpus(gpus.count, gpus.model);
-  const labels = { ...words.labels, ...withGpus.labels };
-  const allocatable = { ...words.allocatable, ...withGpus.allocatable };
+  const labels = { ...options.labels, ...withGpus.labels };
+  const allocatable = { ...options.allocatable, ...withGpus.allocatable };
   return {
     apiVersion: 'v1',
     kind: 'Node',
@@ -30,12 +30,12 @@ export function node(name: string, words: NodeOptions = {}): Node {
   };
 }
 
-export interface PodWords extends Partial<Omit<PodSpec, 'containers'>> {
+export interface PodOptions extends Partial<Omit<PodSpec, 'containers'>> {
   readonly requests?: ResourceList;
   readonly gpu?: GpuRequest;
 }
 
-export function pod(name: string, { requests = {}, gpu, ...spec }: PodWords = {}): Pod {
+export function pod(name: string, { requests = {}, gpu, ...spec }: PodOptions = {}): Pod {
   return {
     apiVersion: 'v1',
     kind: 'Pod',
@@ -53,14 +53,14 @@ export function pod(name: string, { requests = {}, gpu, ...spec }: PodWords = {}
 
 const views = new PodViews();
 
-export function view(name: string, words: PodWords = {}): PodView {
-  return views.of(pod(name, words));
+export function view(name: string, options: PodOptions = {}): PodView {
+  return views.of(pod(name, options));
 }
 
 /** Returns a NodeInfo with the given pods on it. */
-export function nodeInfo(name: string, words: NodeOptions = {}, pods: readonly PodView[] = []): NodeInfo {
+export function nodeInfo(name: string, options: NodeOptions = {}, pods: readonly PodView[] = []): NodeInfo {
   const info = new NodeInfo(name, 0);
-  info.setNode(node(name, words));
+  info.setNode(node(name, options));
   for (const each of pods) info.addPod(each, []);
   return info;
 }

@@ -29,7 +29,7 @@ function reasons(plugin: Plugin, pod: PodView, node: NodeView): readonly string[
 }
 
 describe('NodeResourcesFit', () => {
-  const asks = (cpu: string, memory: string): PodView => view('asking', { requests: { cpu, memory } });
+  const requesting = (cpu: string, memory: string): PodView => view('asking', { requests: { cpu, memory } });
 
   it.each([
     // (4000 - 3000) · 100 / 4000 = 25 and (10000 - 5000) · 100 / 10000 = 50: the mean is 37.5, rounded down.
@@ -45,26 +45,28 @@ describe('NodeResourcesFit', () => {
     { cpu: '1', memory: '5000', capacity: { cpu: '0', memory: '0' }, least: 0, most: 0 },
   ])('scores $cpu and $memory of $capacity', ({ cpu, memory, capacity, least, most }) => {
     const info = nodeInfo('n', { allocatable: capacity });
-    expect(scores(leastAllocated, asks(cpu, memory), info)).toEqual([least]);
-    expect(scores(mostAllocated, asks(cpu, memory), info)).toEqual([most]);
+    expect(scores(leastAllocated, requesting(cpu, memory), info)).toEqual([least]);
+    expect(scores(mostAllocated, requesting(cpu, memory), info)).toEqual([most]);
   });
 
   it('counts existing pods, with 100m and 200 MiB for omitted requests', () => {
     const info = nodeInfo('n', { allocatable: { cpu: '1', memory: `${1000 * mib}` } }, [view('a')]);
     expect(scores(leastAllocated, view('b'), info)).toEqual([(80 + 60) / 2]);
-    expect(scores(leastAllocated, asks('0', '0'), info)).toEqual([(90 + 80) / 2]);
+    expect(scores(leastAllocated, requesting('0', '0'), info)).toEqual([(90 + 80) / 2]);
   });
 
   it('accepts a pod that fits exactly', () => {
     const info = nodeInfo('n', { allocatable: { cpu: '2', memory: '2Gi', 'example.com/gpu': '1' } }, [
-      asks('1', '1Gi'),
+      requesting('1', '1Gi'),
     ]);
     const all = { cpu: '1', memory: '1Gi', 'example.com/gpu': '1' };
     expect(leastAllocated.filter!(view('p', { requests: all }).shape, info)).toBeUndefined();
   });
 
   it('names every insufficient resource', () => {
-    const info = nodeInfo('n', { allocatable: { cpu: '2', memory: '2Gi', pods: '1' } }, [asks('2', '2Gi')]);
+    const info = nodeInfo('n', { allocatable: { cpu: '2', memory: '2Gi', pods: '1' } }, [
+      requesting('2', '2Gi'),
+    ]);
     const rejection = leastAllocated.filter!(
       view('p', { requests: { cpu: '1m', memory: '1', 'example.com/gpu': '0' } }).shape,
       info,
@@ -82,12 +84,12 @@ describe('NodeResourcesFit', () => {
       reasons: ['Insufficient example.com/gpu'],
       unresolvable: true,
     });
-    expect(leastAllocated.filter!(asks('5', '0').shape, info)?.unresolvable).toBe(true);
+    expect(leastAllocated.filter!(requesting('5', '0').shape, info)?.unresolvable).toBe(true);
   });
 
   it('accepts a pod without requests on an overcommitted node', () => {
-    const info = nodeInfo('n', { allocatable: { cpu: '1' } }, [asks('2', '0')]);
-    expect(leastAllocated.filter!(asks('0', '0').shape, info)).toBeUndefined();
+    const info = nodeInfo('n', { allocatable: { cpu: '1' } }, [requesting('2', '0')]);
+    expect(leastAllocated.filter!(requesting('0', '0').shape, info)).toBeUndefined();
   });
 });
 

@@ -53,17 +53,17 @@ describe.each([...plugins])('%s', (_, plugin) => {
 
   it('gives the same verdict and score for the same input, and changes nothing', () => {
     fc.assert(
-      fc.property(situation, (given) => {
-        expect(verdicts(given)).toEqual(verdicts(given));
-        expect(scores(given)).toEqual(scores(given));
+      fc.property(situation, (input) => {
+        expect(verdicts(input)).toEqual(verdicts(input));
+        expect(scores(input)).toEqual(scores(input));
       }),
     );
   });
 
   it(`scores integers from 0 to ${nodeScoreMax}`, () => {
     fc.assert(
-      fc.property(situation, (given) => {
-        for (const score of scores(given)) {
+      fc.property(situation, (input) => {
+        for (const score of scores(input)) {
           expect(Number.isInteger(score) && score >= 0 && score <= nodeScoreMax).toBe(true);
         }
       }),
@@ -89,8 +89,8 @@ describe.each(policies)('$name', (policy) => {
 
   it('decides the same for the same input', () => {
     fc.assert(
-      fc.property(situation, (given) => {
-        expect(withoutOrder(decide(given))).toEqual(withoutOrder(decide(given)));
+      fc.property(situation, (input) => {
+        expect(withoutOrder(decide(input))).toEqual(withoutOrder(decide(input)));
       }),
     );
   });
@@ -98,12 +98,12 @@ describe.each(policies)('$name', (policy) => {
   it('finds the same nodes feasible, with the same scores, in whatever order nodes come', () => {
     fc.assert(
       fc.property(situation, ({ pod, snapshot }) => {
-        const forth = decide({ pod, snapshot });
-        const back = decide({ pod, snapshot: { ...snapshot, nodes: snapshot.nodes.toReversed() } });
-        if (forth.type === 'scheduled' && back.type === 'scheduled') {
-          expect(back.explanation?.scores.toReversed()).toEqual(forth.explanation?.scores);
+        const forward = decide({ pod, snapshot });
+        const reversed = decide({ pod, snapshot: { ...snapshot, nodes: snapshot.nodes.toReversed() } });
+        if (forward.type === 'scheduled' && reversed.type === 'scheduled') {
+          expect(reversed.explanation?.scores.toReversed()).toEqual(forward.explanation?.scores);
         } else {
-          expect(withoutOrder(back)).toEqual(withoutOrder(forth));
+          expect(withoutOrder(reversed)).toEqual(withoutOrder(forward));
         }
       }),
     );

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 
 import { CoreDriver } from './core-driver.ts';
-import type { NodeOptions, PodWords } from './objects.ts';
+import type { NodeOptions, PodOptions } from './objects.ts';
 
-const oneCpu: PodWords = { requests: { cpu: '1', memory: '1Gi' } };
+const oneCpu: PodOptions = { requests: { cpu: '1', memory: '1Gi' } };
 const small: NodeOptions = { allocatable: { cpu: '1' } };
 const noCpu = (of: number): string => `0/${of} nodes are available: ${of} Insufficient cpu.`;
 
 describe('preemption', () => {
-  const on = (nodeName: string, priority: number): PodWords => ({ ...oneCpu, nodeName, priority });
-  const important: PodWords = { ...oneCpu, priority: 100 };
+  const on = (nodeName: string, priority: number): PodOptions => ({ ...oneCpu, nodeName, priority });
+  const important: PodOptions = { ...oneCpu, priority: 100 };
 
   it('evicts the necessary victims, waits for them, and reserves the freed resources', () => {
     const world = new CoreDriver();
@@ -88,8 +88,8 @@ describe('preemption', () => {
         i,
         { priority, app = 'web', cpu = victims.length === 1 ? '2' : '1', second = 5 },
       ] of victims.entries()) {
-        const words = { ...on(name, priority), requests: { cpu } };
-        world.pod(`${name}${i}`, words, { labels: { app } }, started(second));
+        const options = { ...on(name, priority), requests: { cpu } };
+        world.pod(`${name}${i}`, options, { labels: { app } }, started(second));
       }
     }
     world.pod('p', { requests: { cpu: '2' }, priority: 100 });

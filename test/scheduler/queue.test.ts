@@ -153,26 +153,26 @@ describe('the scheduling queue', () => {
         const waiting = new Set<string>();
         const taken = new Map<string, QueuedPod>();
         let now = start;
-        for (const [what, name, elapsed] of steps) {
+        for (const [operation, name, elapsed] of steps) {
           now += elapsed;
           const held = taken.get(name);
-          if (what === 'add' && held === undefined) {
+          if (operation === 'add' && held === undefined) {
             queue.add(view(name), now);
             waiting.add(name);
-          } else if (what === 'remove') {
+          } else if (operation === 'remove') {
             queue.remove(`uid-of-${name}`);
             waiting.delete(name);
-          } else if (what === 'pop') {
+          } else if (operation === 'pop') {
             const entry = queue.pop(now);
             if (entry === undefined) continue;
             expect(waiting.delete(entry.pod.name)).toBe(true);
             taken.set(entry.pod.name, entry);
-          } else if ((what === 'fail' || what === 'reject') && held !== undefined) {
-            if (what === 'fail') queue.returnFailed(held, now);
+          } else if ((operation === 'fail' || operation === 'reject') && held !== undefined) {
+            if (operation === 'fail') queue.returnFailed(held, now);
             else queue.returnUnschedulable(held, now, elapsed % 2 === 0 ? taints : undefined);
             taken.delete(name);
             waiting.add(name);
-          } else if (what === 'move') {
+          } else if (operation === 'move') {
             queue.onEvent(gone('Taints'), now);
           }
           expect(queue.size).toBe(waiting.size);

@@ -13,7 +13,7 @@ import { RecordingReplayer, type RecordedLine } from '../../src/scheduler/driver
 import { Scheduler, type SchedulerOptions } from '../../src/scheduler/scheduler.ts';
 import { FakeApiServer, failure } from '../client/fake-api-server.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
-import { node, pod, type NodeOptions, type PodWords } from './objects.ts';
+import { node, pod, type NodeOptions, type PodOptions } from './objects.ts';
 
 const path = (name: string): string => `/api/v1/namespaces/default/pods/${name}`;
 
@@ -82,8 +82,9 @@ function setup(options: Partial<SchedulerOptions> = {}) {
     bound,
     responses,
     bindCount: () => bindCount,
-    putNode: (name: string, words: NodeOptions = {}) => server.put<Node>('/api/v1/nodes', node(name, words)),
-    putPod: (name: string, words: PodWords = {}) => server.put<Pod>('/api/v1/pods', pod(name, words)),
+    putNode: (name: string, options: NodeOptions = {}) =>
+      server.put<Node>('/api/v1/nodes', node(name, options)),
+    putPod: (name: string, options: PodOptions = {}) => server.put<Pod>('/api/v1/pods', pod(name, options)),
     events: () =>
       server
         .objects<CoreEvent>('/api/v1/events')
@@ -120,7 +121,7 @@ function expectReplayMatches(
   expect(choices.map(({ second }) => second)).toEqual(choices.map(({ first }) => first));
 }
 
-const oneCpu: PodWords = { requests: { cpu: '1', memory: '1Gi' } };
+const oneCpu: PodOptions = { requests: { cpu: '1', memory: '1Gi' } };
 
 describe('the scheduler', () => {
   it('binds every pod exactly once, spreads them and records events', async () => {
@@ -154,10 +155,10 @@ describe('the scheduler', () => {
     world.putNode('a');
     world.putPod('bound', { ...oneCpu, nodeName: 'a' });
     world.putPod('foreign', { ...oneCpu, schedulerName: 'mine' });
-    const going = pod('going');
+    const terminating = pod('going');
     world.server.put('/api/v1/pods', {
-      ...going,
-      metadata: { ...going.metadata, deletionTimestamp: '2026-11-23T00:00:00Z' },
+      ...terminating,
+      metadata: { ...terminating.metadata, deletionTimestamp: '2026-11-23T00:00:00Z' },
     });
     world.server.put('/api/v1/pods', { ...pod('ended'), status: { phase: 'Failed' } });
     await world.pass(30_000);

@@ -20,7 +20,7 @@ function world(): CoreDriver {
   return host;
 }
 
-function know(host: CoreDriver, input: Omit<ObjectInput, 'type'>): void {
+function setObject(host: CoreDriver, input: Omit<ObjectInput, 'type'>): void {
   host.send({ type: 'object', ...input } as ObjectInput);
 }
 
@@ -31,7 +31,7 @@ function storageClass(host: CoreDriver, name: string, more: Partial<StorageClass
     metadata: metadata(name),
     provisioner: 'x.io/disk',
   };
-  know(host, {
+  setObject(host, {
     kind: 'storageClasses',
     name,
     value: { ...value, volumeBindingMode: 'WaitForFirstConsumer', ...more },
@@ -57,7 +57,7 @@ function claim(
     metadata: { ...metadata(name), namespace: 'default', annotations },
     spec,
   };
-  know(host, { kind: 'claims', name: `default/${name}`, value });
+  setObject(host, { kind: 'claims', name: `default/${name}`, value });
 }
 
 /** Adds a volume that is accessible only from `node`. */
@@ -84,14 +84,14 @@ function volume(
     spec,
     status: { phase: 'Available' as const },
   };
-  know(host, { kind: 'volumes', name, value });
+  setObject(host, { kind: 'volumes', name, value });
 }
 
 const using = (...names: string[]) => ({
   volumes: names.map((claimName) => ({ name: claimName, persistentVolumeClaim: { claimName } })),
 });
 const holding = (kind: string, disk: object) => ({ volumes: [{ name: 'disk', [kind]: disk }] });
-const nowhere = (why: string): string => `p: 0/3 nodes are available: ${why}.`;
+const unschedulableMessage = (reason: string): string => `p: 0/3 nodes are available: ${reason}.`;
 
 describe('a pod with volumes', () => {
   it('is placed where they are', () => {
@@ -114,11 +114,11 @@ describe('a pod with volumes', () => {
       (host: CoreDriver) => claim(host, 'data', 'v'),
       '3 node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)',
     ],
-  ])('%s waits', (_, make, why) => {
+  ])('%s waits', (_, make, reason) => {
     const host = world();
     make(host);
     host.pod('p', using('data'));
-    expect(host.decide()).toEqual([nowhere(why)]);
+    expect(host.decide()).toEqual([unschedulableMessage(reason)]);
   });
 
   it('is bound to an available volume, and no volume is bound twice', () => {
@@ -130,16 +130,16 @@ describe('a pod with volumes', () => {
       claim(host, name, '', { storageClassName: 'local' });
       host.pod(name, using(name));
     }
-    const did = host.decide().toSorted();
+    const actions = host.decide().toSorted();
     expect(
-      did
+      actions
         .slice(0, 2)
         .map((line) => line.slice(-1))
         .toSorted()
         .join(),
     ).toMatch(/b|c/);
-    expect(did.filter((line) => line.includes('→'))).toHaveLength(2);
-    expect(did.find((line) => line.includes(':'))).toContain(
+    expect(actions.filter((line) => line.includes('→'))).toHaveLength(2);
+    expect(actions.find((line) => line.includes(':'))).toContain(
       "node(s) didn't find available persistent volumes to bind",
     );
   });
@@ -184,13 +184,13 @@ describe('a pod with volumes', () => {
     ['rbd', { monitors: ['m', 'n'], image: 'd' }, { monitors: ['n', 'o'], image: 'd', pool: 'rbd' }, false],
     ['rbd', { monitors: ['m'], image: 'd' }, { monitors: ['o'], image: 'd' }, true],
     ['rbd', { monitors: ['m'], image: 'd', pool: 'p' }, { monitors: ['m'], image: 'd', pool: 'q' }, true],
-  ])('shares a node with another one that has a disk: %s %j and %j', (kind, has, wants, isFine) => {
+  ])('shares a node with another one that has a disk: %s %j and %j', (kind, has, wants, isSchedulable) => {
     const host = new CoreDriver();
     host.node('a');
     host.pod('q', { ...holding(kind, has), nodeName: 'a' });
     host.pod('p', holding(kind, wants));
     expect(host.decide()).toEqual([
-      isFine ? 'p → a' : 'p: 0/1 nodes are available: 1 node(s) had no available disk.',
+      isSchedulable ? 'p → a' : 'p: 0/1 nodes are available: 1 node(s) had no available disk.',
     ]);
   });
 
@@ -216,7 +216,7 @@ describe('a pod with volumes', () => {
   it("is rejected by nodes that have reached their driver's volume limit", () => {
     const host = world();
     for (const name of ['a', 'b', 'c'])
-      know(host, { kind: 'volumeLimits', name, value: { 'x.io/disk': name === 'b' ? 1 : 0 } });
+      setObject(host, { kind: 'volumeLimits', name, value: { 'x.io/disk': name === 'b' ? 1 : 0 } });
     for (const name of ['v', 'w']) {
       volume(host, name, 'a', { nodeAffinity: {}, csi: { driver: 'x.io/disk', volumeHandle: name } });
       claim(host, `of-${name}`, name);
@@ -224,6 +224,6 @@ describe('a pod with volumes', () => {
     host.pod('first', using('of-v'));
     expect(host.decide()).toEqual(['first → b']);
     host.pod('p', using('of-w'));
-    expect(host.decide()).toEqual([nowhere('3 node(s) exceed max volume count')]);
+    expect(host.decide()).toEqual([unschedulableMessage('3 node(s) exceed max volume count')]);
   });
 });
