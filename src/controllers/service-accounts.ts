@@ -50,7 +50,7 @@ export class ControllerAccounts {
     return pending;
   }
 
-  /** Returns a client that authenticates as the account. `open` must complete before its first request. */
+  /** Returns a client that authenticates as the account. Await `ensureToken` before its first request. */
   clientOf(name: string): ApiClient {
     const tokenOf = (): string => must(this.#tokens.get(name), 'the account must be opened before use').token;
     return this.#client.withToken?.(tokenOf) ?? this.#client;

@@ -14,7 +14,7 @@ import { anyHistory, type History } from './cluster-arbitraries.ts';
 import type { NodeSnapshot } from '../../src/scheduler/state/node-snapshot.ts';
 
 /**
- * Compares the plugins with kube.ts, an independent implementation of the documented formulas. It checks each
+ * Compares the plugins with kube-reference.ts, which implements the documented formulas. It checks each
  * node's reasons, each plugin's scores and the set of best nodes. A case is one pod in one cluster, and more
  * than ten thousand run by default.
  */

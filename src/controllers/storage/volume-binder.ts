@@ -27,7 +27,7 @@ import { writeStatus } from '../status.ts';
 
 /** One worker, so that two claims cannot be bound to the same volume. */
 const workers = 1;
-/** Annotations that tell an external provisioner which claims wait for it. Both names are in use. */
+/** Annotations that mark a claim as waiting for an external provisioner. Both names are in use. */
 const provisionerAnnotations = [
   'volume.beta.kubernetes.io/storage-provisioner',
   'volume.kubernetes.io/storage-provisioner',

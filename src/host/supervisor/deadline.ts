@@ -20,7 +20,7 @@ export class Deadline {
   }
 
   /**
-   * Polls `reached` until it returns true. API and network errors are reported through `detail` and retried.
+   * Polls `condition` until it returns true. API and network errors are reported through `detail` and retried.
    */
   async until(
     description: string,
