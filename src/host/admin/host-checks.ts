@@ -132,7 +132,7 @@ async function checkIsolation(): Promise<readonly Finding[]> {
     const toolPath = process.env['PATH'] ?? '';
     const {
       isolation: found,
-      rejections: refusals,
+      rejections,
       problems,
     } = await chooseIsolation(platform, { directory, toolPath });
     return [
@@ -140,7 +140,7 @@ async function checkIsolation(): Promise<readonly Finding[]> {
         'isolation',
         found.level === 'namespaces' ? 'good' : 'lacking',
         `${found.level}: ${found.description}`,
-        refusals.join('; '),
+        rejections.join('; '),
       ),
       finding(
         'seccomp',

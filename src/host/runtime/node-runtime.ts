@@ -51,18 +51,14 @@ export async function openNodeRuntime(
   const network =
     options.network ?? (await LoopbackNetwork.open(platform.disk, join(directory, 'addresses'), podCidr));
   try {
-    const {
-      isolation,
-      rejections: refusals,
-      problems,
-    } = await chooseIsolation(platform, {
+    const { isolation, rejections, problems } = await chooseIsolation(platform, {
       directory: join(directory, 'isolation'),
       toolPath: programPath,
       ...(level !== undefined && { level }),
     });
-    if (refusals.length > 0)
+    if (rejections.length > 0)
       platform.logger.info('stronger isolation is unavailable on this host', {
-        refusals: refusals.join('; '),
+        reasons: rejections.join('; '),
       });
     for (const [feature, problem] of Object.entries(problems)) {
       // An agent without root is expected to have no limits, and its node reports that.
