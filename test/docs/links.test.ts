@@ -48,6 +48,6 @@ describe.each(pages)('%s', (page) => {
 });
 
 it('lists every page of the manual in the README', () => {
-  const listed = linksOf('README.md').map(({ target }) => target);
-  expect(manual.filter((page) => !listed.includes(page))).toEqual([]);
+  const listed = new Set(linksOf('README.md').map(({ target }) => target));
+  expect(manual.filter((page) => !listed.has(page))).toEqual([]);
 });
