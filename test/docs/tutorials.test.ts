@@ -86,7 +86,9 @@ describe('the manual', { timeout }, () => {
 
     async function startOn(host, script) {
       const started = host.start('bash', shellArguments(script));
-      const readyLine = script.includes('drydock agent') ? /kubelet started/ : /ready to serve client requests/;
+      const readyLine = script.includes('drydock agent')
+        ? /kubelet started/
+        : /ready to serve client requests/;
       await vi.waitFor(() => expect(started.output).toMatch(readyLine), 60_000);
       for (const role of ['server', 'agent']) {
         const path = first.pathOf(`${serverDirectory}/${role}-token`);
