@@ -21,7 +21,7 @@ export default defineConfig({
     server: { deps: { external: [new RegExp(`^${root}/(src|sim|bench)/`)] } },
     execArgv: ['--import', './test/strip-types.js'],
     env: {
-      // On Debian a non-root user's PATH lacks these directories, and user namespaces need pivot_root from them.
+      // Tests that open the runtime directly need pivot_root, which is not on a non-root user's PATH on Debian.
       PATH: `${process.env['PATH']}:/usr/sbin:/sbin`,
       // Loading extra CAs adds 0.1 s to each of about a thousand processes, and no test needs them.
       NODE_EXTRA_CA_CERTS: '',

@@ -22,6 +22,7 @@ import { probeLayerCount } from '../../kubelet/runtime/isolation/isolation-probe
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { tryBind } from '../ports.ts';
+import { hostToolPath } from '../runtime/node-runtime.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { machineName } from '../machine-address.ts';
 
@@ -129,7 +130,7 @@ async function checkIsolation(): Promise<readonly Finding[]> {
   const directory = mkdtempSync(temporaryPrefix());
   const platform = createOsPlatform({ hostname: machineName() });
   try {
-    const toolPath = process.env['PATH'] ?? '';
+    const toolPath = hostToolPath();
     const {
       isolation: found,
       rejections,

@@ -33,6 +33,14 @@ export function containerdNode(runtime: Runtime): NodeRuntime {
   };
 }
 
+/**
+ * Returns the PATH on which the runtime finds the host's programs. It adds the directories of `pivot_root`, which
+ * Debian leaves out of a non-root user's PATH.
+ */
+export function hostToolPath(): string {
+  return [process.env['PATH'] ?? '', '/usr/sbin', '/sbin'].join(delimiter);
+}
+
 /** Opens the embedded runtime in an agent's data directory. */
 export async function openNodeRuntime(
   platform: Platform,
@@ -47,7 +55,7 @@ export async function openNodeRuntime(
   const { directory, podCidr, choice } = options;
   const level = isolationLevels.find((each) => each === choice);
   // Make the Node.js binary that runs drydock available to pods, wherever it is installed.
-  const programPath = [dirname(process.execPath), process.env['PATH'] ?? ''].join(delimiter);
+  const programPath = [dirname(process.execPath), hostToolPath()].join(delimiter);
   const network =
     options.network ?? (await LoopbackNetwork.open(platform.disk, join(directory, 'addresses'), podCidr));
   try {
