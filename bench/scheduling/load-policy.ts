@@ -9,8 +9,9 @@ import type { PolicyExample } from './policy-check.ts';
 export const policyNames = policies.map(({ name }) => name).join(', ');
 
 /**
- * Returns the built-in policies in a comma-separated list. @throws UserError (exit code 2) for an unknown
- * name
+ * Returns the built-in policies in a comma-separated list.
+ *
+ * @throws UserError (exit code 2) for an unknown name
  */
 export function policiesNamed(names: string): readonly Profile[] {
   return names.split(',').map((each) => policyNamed(each.trim()));
@@ -26,8 +27,9 @@ function policyNamed(name: string): Profile {
 }
 
 /**
- * Returns a built-in policy by name, or loads a policy file such as `./mine.ts`. @throws UserError (exit code
- * 2)
+ * Returns a built-in policy by name, or loads a policy file such as `./mine.ts`.
+ *
+ * @throws UserError (exit code 2)
  */
 export async function loadPolicy(name: string): Promise<Profile> {
   return isPath(name) ? scoredBy(nameOf(name), (await readPolicy(name)).policy) : policyNamed(name);

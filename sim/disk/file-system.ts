@@ -267,8 +267,9 @@ export class FileSystem {
   }
 
   /**
-   * Returns the inode at `path`, if any. A final symbolic link is followed unless `links` is `shown`. @throws
-   * DiskError ENOTDIR
+   * Returns the inode at `path`, if any. A final symbolic link is followed unless `links` is `shown`.
+   *
+   * @throws DiskError ENOTDIR
    */
   lookUp(path: string, links: 'followed' | 'shown' = 'followed'): Inode | undefined {
     return this.#walk(path, links).inode;

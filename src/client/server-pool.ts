@@ -91,7 +91,9 @@ export class ServerPool {
   }
 
   /**
-   * Opens a stream on the current server. `timeoutMillis` limits the wait for its head. @throws NetworkError
+   * Opens a stream on the current server. `timeoutMillis` limits the wait for its head.
+   *
+   * @throws NetworkError
    */
   async open(
     request: HttpRequest,

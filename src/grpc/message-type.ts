@@ -59,7 +59,9 @@ export type Sparse<T> = T extends Uint8Array
 export interface MessageType<T extends object> extends MessageNames {
   readonly fields: readonly (Field & { readonly protoName: string; readonly property: string })[];
   /**
-   * Decodes a message. Absent fields get their zero value, and unknown fields are skipped. @throws ProtoError
+   * Decodes a message. Absent fields get their zero value, and unknown fields are skipped.
+   *
+   * @throws ProtoError
    */
   decode(bytes: Uint8Array): T;
   encode(value: Partial<T> | Sparse<T>): Uint8Array;

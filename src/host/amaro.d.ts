@@ -4,8 +4,9 @@
  */
 declare module 'amaro' {
   /**
-   * Strips types from `code`. @throws Error for syntax that emits code, such as enums and parameter
-   * properties
+   * Strips types from `code`.
+   *
+   * @throws Error for syntax that emits code, such as enums and parameter properties
    */
   export function transformSync(code: string, options: { mode: 'strip-only' }): { readonly code: string };
 }

@@ -21,7 +21,9 @@ export async function createComponentPlatform(hostname: string, pkiDirectory: st
 export class DirectoryInUseError extends UserError {}
 
 /**
- * Locks a data directory while `run` uses it. @throws DirectoryInUseError if another process holds the lock
+ * Locks a data directory while `run` uses it.
+ *
+ * @throws DirectoryInUseError if another process holds the lock
  */
 export async function withDirectoryLocked<T>(
   platform: Platform,

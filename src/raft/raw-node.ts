@@ -237,8 +237,9 @@ export class RawNode {
   }
 
   /**
-   * Reports that the last Ready is durable, visible in Storage and applied. @throws AssertionError if no
-   * Ready is outstanding
+   * Reports that the last Ready is durable, visible in Storage and applied.
+   *
+   * @throws AssertionError if no Ready is outstanding
    */
   advance(): void {
     const ready = this.#outstanding;

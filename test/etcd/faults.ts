@@ -95,8 +95,9 @@ export class FaultRun {
   }
 
   /**
-   * Injects faults for `forMillis`, clears them, and runs the final checks. @throws if a guarantee was
-   * violated
+   * Injects faults for `forMillis`, clears them, and runs the final checks.
+   *
+   * @throws if a guarantee was violated
    */
   async run(forMillis: number): Promise<void> {
     const { cluster } = this;

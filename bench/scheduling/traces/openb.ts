@@ -17,8 +17,9 @@ import { readCsv, RowError, type CsvRow, type Rows } from './rows.ts';
 const podListName = /^openb_pod_list_(.+)\.csv$/;
 
 /**
- * Returns the names of the pod lists in a directory, such as `default` and `cpu050`. @throws UserError if
- * there are none
+ * Returns the names of the pod lists in a directory, such as `default` and `cpu050`.
+ *
+ * @throws UserError if there are none
  */
 export function openbPodLists(directory: string): readonly string[] {
   const names = existsSync(directory) ? readdirSync(directory) : [];

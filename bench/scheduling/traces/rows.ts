@@ -66,8 +66,9 @@ export function readCsv<T>(
 }
 
 /**
- * Parses rows and skips those whose `read` throws a RowError. @throws UserError if too many are invalid or
- * none is valid
+ * Parses rows and skips those whose `read` throws a RowError.
+ *
+ * @throws UserError if too many are invalid or none is valid
  */
 export function parseRows<T>(path: string, lines: readonly { line: number; read: () => T }[]): Rows<T> {
   const rows: T[] = [];

@@ -3,8 +3,9 @@ import { readKubeconfig } from '../../host/files/kubeconfig-file.ts';
 import { usageError } from '../../host/options.ts';
 
 /**
- * Reads a webhook kubeconfig: the cluster entry is the webhook, and the user entry is this server. @throws
- * UserError
+ * Reads a webhook kubeconfig: the cluster entry is the webhook, and the user entry is this server.
+ *
+ * @throws UserError
  */
 export function readWebhook(flag: string, path: string): Webhook {
   const { server: url, ca, token, client } = readKubeconfig(flag, path);

@@ -13,8 +13,9 @@ const joinTimeoutMillis = 60_000;
 const retryMillis = 100;
 
 /**
- * Asks the cluster to add this host as a server, and returns the cluster's settings and keys. @throws
- * UserError
+ * Asks the cluster to add this host as a server, and returns the cluster's settings and keys.
+ *
+ * @throws UserError
  */
 export async function requestJoin(
   { platform, server }: DiscoveredCluster,

@@ -110,8 +110,9 @@ export class NoMetricsError extends Error {
 }
 
 /**
- * Parses a quantity to thousandths. This is the only validation of an adapter's values. @throws
- * NoMetricsError if it is invalid
+ * Parses a quantity to thousandths. This is the only validation of an adapter's values.
+ *
+ * @throws NoMetricsError if it is invalid
  */
 function milli(text: string): number {
   const quantity = parseQuantity(text);

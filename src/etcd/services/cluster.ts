@@ -109,8 +109,9 @@ export function clusterService(context: ServiceContext): GrpcMethods {
 }
 
 /**
- * Returns the URLs sorted. @throws EtcdError unless there is at least one, each has a host and port, and all
- * differ
+ * Returns the URLs sorted.
+ *
+ * @throws EtcdError unless there is at least one, each has a host and port, and all differ
  */
 function validateUrls(urls: readonly string[]): readonly string[] {
   const sorted = urls.toSorted(compareStrings);

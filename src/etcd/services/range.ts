@@ -13,7 +13,9 @@ import { requireLeader } from './leader.ts';
 import type { ServiceContext } from './service.ts';
 
 /**
- * Decodes a RangeRequest and makes the checks that do not depend on the store. @throws EtcdError, ProtoError
+ * Decodes a RangeRequest and makes the checks that do not depend on the store.
+ *
+ * @throws EtcdError, ProtoError
  */
 export function decodeCheckedRange(member: EtcdServer, bytes: Uint8Array, call: ServerCall): RangeCall {
   const request = decodeRangeRequest(bytes);

@@ -224,8 +224,9 @@ export class DurableLog {
   }
 
   /**
-   * Restarts the log at a leader's snapshot, whose backend must already be durable. @throws WalError,
-   * DiskError
+   * Restarts the log at a leader's snapshot, whose backend must already be durable.
+   *
+   * @throws WalError, DiskError
    */
   async install(metadata: SnapshotMetadata, hardState: HardState | undefined): Promise<void> {
     const records = [markRecord(recordTypes.installedSnapshot, metadata, metadata.index)];

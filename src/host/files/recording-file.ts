@@ -38,8 +38,9 @@ export function openRecording(
 }
 
 /**
- * Yields the lines of a recording, ignoring a truncated last line. @throws UserError if the file is not a
- * recording
+ * Yields the lines of a recording, ignoring a truncated last line.
+ *
+ * @throws UserError if the file is not a recording
  */
 export async function* readRecording(path: string): AsyncGenerator<RecordedLine> {
   const lines = createInterface({ input: createReadStream(path), crlfDelay: Infinity });

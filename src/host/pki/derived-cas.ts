@@ -43,8 +43,9 @@ const seedBytes = 48;
 const coordinateBytes = 32;
 
 /**
- * Reads the cluster CA of a server. Returns undefined if it has no key. @throws UserError if the key is
- * corrupt
+ * Reads the cluster CA of a server. Returns undefined if it has no key.
+ *
+ * @throws UserError if the key is corrupt
  */
 export function readClusterCa(pkiDirectory: string): ClusterCa | undefined {
   const path = join(pkiDirectory, authorityKeyFile);

@@ -51,7 +51,9 @@ export interface StoreWorker extends ServerStore {
 }
 
 /**
- * Starts the store member on its own thread. @throws UserError with the member's message if it fails to start
+ * Starts the store member on its own thread.
+ *
+ * @throws UserError with the member's message if it fails to start
  */
 export async function startStoreWorker(data: Omit<StoreThreadData, 'port'>): Promise<StoreWorker> {
   const { port1, port2 } = new MessageChannel();

@@ -81,7 +81,9 @@ export function connectError(error: unknown, address: Address): NetworkError {
 
 /**
  * Calls `dial` and converts synchronous errors. Node throws them for an invalid port, name or header, which
- * often come from untrusted input. @throws NetworkError
+ * often come from untrusted input.
+ *
+ * @throws NetworkError
  */
 export function tryDial<T>(address: Address, dial: () => T): T {
   try {
@@ -93,7 +95,9 @@ export function tryDial<T>(address: Address, dial: () => T): T {
 
 /**
  * Calls `spawn` and converts synchronous errors. Node throws them for a NUL in an argument, or for arguments
- * that exceed the kernel's limit (E2BIG). @throws ProcessError
+ * that exceed the kernel's limit (E2BIG).
+ *
+ * @throws ProcessError
  */
 export function trySpawn<T>(program: string, spawn: () => T): T {
   try {

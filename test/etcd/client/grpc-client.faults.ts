@@ -100,8 +100,9 @@ export class ClientFaultRun {
   }
 
   /**
-   * Injects faults for `forMillis`, clears them, and runs the final checks. @throws if a guarantee was
-   * violated
+   * Injects faults for `forMillis`, clears them, and runs the final checks.
+   *
+   * @throws if a guarantee was violated
    */
   async run(forMillis: number): Promise<void> {
     const world = this.#world;

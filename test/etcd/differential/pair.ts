@@ -93,7 +93,9 @@ export class Pair {
   }
 
   /**
-   * Runs one step on both servers. Resolves with their normalized common response. @throws DifferenceError
+   * Runs one step on both servers. Resolves with their normalized common response.
+   *
+   * @throws DifferenceError
    */
   async step(step: Step, index = this.comparisons): Promise<Agreed> {
     if ('settle' in step) return this.#settle(step, index);

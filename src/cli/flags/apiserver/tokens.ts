@@ -12,8 +12,9 @@ import { readTextFile } from '../../../host/files/input-file.ts';
 const defaultIssuer = 'https://kubernetes.default.svc.cluster.local';
 
 /**
- * Reads the service account token settings from `--service-account-*` and `--api-audiences`. @throws
- * UserError
+ * Reads the service account token settings from `--service-account-*` and `--api-audiences`.
+ *
+ * @throws UserError
  */
 export async function readServiceAccounts(flags: ApiServerFlags): Promise<ServiceAccountOptions> {
   const signingFile = flags['service-account-signing-key-file'];

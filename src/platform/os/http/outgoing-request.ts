@@ -40,7 +40,9 @@ export function abortedError(address: Address): NetworkError {
 }
 
 /**
- * Yields a response body as plain Uint8Arrays, because Buffer's `slice` does not copy. @throws NetworkError
+ * Yields a response body as plain Uint8Arrays, because Buffer's `slice` does not copy.
+ *
+ * @throws NetworkError
  */
 export async function* bodyOf(
   incoming: AsyncIterable<Buffer>,
