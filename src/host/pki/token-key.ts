@@ -1,5 +1,6 @@
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPair } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
+import { promisify } from 'node:util';
 
 import type { KeyRing } from '../../platform/credentials.ts';
 import { openKeyRing } from '../../platform/os/crypto/key-ring.ts';
@@ -12,9 +13,9 @@ import { UserError } from '../../base/user-error.ts';
  *
  * @throws UserError, DiskError
  */
-export function ensureTokenKey(path: string): string {
+export async function ensureTokenKey(path: string): Promise<string> {
   if (!existsSync(path)) {
-    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+    const { privateKey } = await promisify(generateKeyPair)('rsa', { modulusLength: 2048 });
     writeFileAtomically(path, privateKey.export({ type: 'pkcs8', format: 'pem' }) as string);
   }
   try {

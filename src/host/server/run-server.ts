@@ -83,7 +83,7 @@ async function prepareServer(
   const tokenKeyPath = join(pkiDirectory, tokenKeyFile);
   const credentials = {
     identities: { 'kube-scheduler': scheduler, 'kube-controller-manager': controllerManager },
-    tokenKeys: await openTokenKeyRing(tokenKeyPath, ensureTokenKey(tokenKeyPath)),
+    tokenKeys: await openTokenKeyRing(tokenKeyPath, await ensureTokenKey(tokenKeyPath)),
     clusterCa: readClusterCa(pkiDirectory),
   };
   await checkPortsFree([api, peer], 'change it in server.json');

@@ -36,7 +36,7 @@ export async function bootstrapCluster(directory: string, config: ServerConfig):
   const { createAuthority, loadAuthority } = await loadPki();
   // Reuse the CA of an interrupted attempt. Nothing depends on it yet, so it is as good as a new one.
   const ca = existsSync(join(pki, authorityKeyFile)) ? await loadAuthority(pki) : await createAuthority(pki);
-  ensureTokenKey(join(pki, tokenKeyFile));
+  await ensureTokenKey(join(pki, tokenKeyFile));
   await issueServerCertificates(ca, directory, config);
   writeConfig(join(directory, serverConfigFile), config);
 }

@@ -140,9 +140,8 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
     cert: ca.certificatePem,
     key: readFileSync(join(dataDirectory, 'pki', authorityKeyFile), 'utf8'),
   };
-  const tokenKey = ensureTokenKey(join(dataDirectory, 'pki', tokenKeyFile));
-  for (const { name, pkiDirectory } of plan.servers) {
-    writeFileAtomically(join(pkiDirectory, tokenKeyFile), tokenKey);
+  const kubeletCa = await deriveCa(clusterCa, derivedCas.kubeletServing);
+  const prepareServer = async ({ name, pkiDirectory }: ClusterPlan['servers'][number]): Promise<void> => {
     // Every server needs the CA key, because whichever one leads the controllers signs certificate requests.
     writeFileAtomically(join(pkiDirectory, authorityKeyFile), clusterCa.key);
     await ensure(pkiDirectory, serverUser(name), 'system:masters', localHostsOf(name));
@@ -150,9 +149,8 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
     await ensureFrontProxyCertificate(pkiDirectory, clusterCa);
     for (const component of serverComponents)
       await ensure(join(pkiDirectory, component), `system:${component}`);
-  }
-  const kubeletCa = await deriveCa(clusterCa, derivedCas.kubeletServing);
-  for (const { nodeName, pkiDirectory } of plan.agents) {
+  };
+  const prepareAgent = async ({ nodeName, pkiDirectory }: ClusterPlan['agents'][number]): Promise<void> => {
     const commonName = `system:node:${nodeName}`;
     // The agent replaces the certificates of an earlier release itself, once all servers trust the new CA.
     if (!existsSync(join(pkiDirectory, tlsFiles.cert))) {
@@ -166,8 +164,20 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
     }
     await ensure(pkiDirectory, commonName, 'system:nodes');
     await ensure(join(pkiDirectory, proxyComponent), `system:${proxyComponent}`);
-  }
-  return ensure(join(dataDirectory, 'pki/admin'), 'kubernetes-admin', 'system:masters');
+  };
+  const prepareHosts = async (): Promise<TlsMaterial> => {
+    for (const server of plan.servers) await prepareServer(server);
+    for (const agent of plan.agents) await prepareAgent(agent);
+    return ensure(join(dataDirectory, 'pki/admin'), 'kubernetes-admin', 'system:masters');
+  };
+  // Generating the RSA key takes about as long as all certificates, and runs on another thread.
+  const [tokenKey, admin] = await Promise.all([
+    ensureTokenKey(join(dataDirectory, 'pki', tokenKeyFile)),
+    prepareHosts(),
+  ]);
+  for (const { pkiDirectory } of plan.servers)
+    writeFileAtomically(join(pkiDirectory, tokenKeyFile), tokenKey);
+  return admin;
 }
 
 function localHostsOf(name: string): readonly string[] {

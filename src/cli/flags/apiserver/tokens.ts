@@ -20,7 +20,9 @@ export async function readServiceAccounts(flags: ApiServerFlags): Promise<Servic
   const signingFile = flags['service-account-signing-key-file'];
   const path = signingFile === undefined ? join(String(flags['cert-dir']), 'sa.key') : String(signingFile);
   const privatePem =
-    signingFile === undefined ? ensureTokenKey(path) : readTextFile('service-account-signing-key-file', path);
+    signingFile === undefined
+      ? await ensureTokenKey(path)
+      : readTextFile('service-account-signing-key-file', path);
   const publicPems = listValue(flags['service-account-key-file']).map((file) =>
     readTextFile('service-account-key-file', file),
   );
