@@ -121,7 +121,7 @@ class LiveRun {
     // Make sure that child processes do not outlive this one, however it exits.
     const killAll = (): void => void cluster.close();
     process.once('exit', killAll);
-    const { checkers: judges, notJudged } = checkersForRealRun(expect.always);
+    const { checkers, notJudged } = checkersForRealRun(expect.always);
     let playedMillis = 0;
     try {
       await Promise.race([this.#run(cluster), this.#ended]);
@@ -137,7 +137,7 @@ class LiveRun {
       process.off('exit', killAll);
     }
     this.#progress('checking');
-    this.#check([...judges, ...boundCheckers(expect.bounds)]);
+    this.#check([...checkers, ...boundCheckers(expect.bounds)]);
     const violations = this.#violations
       .map((violation) => ({ ...violation, message: cluster.view.withNames(violation.message) }))
       .toSorted((a, b) => a.atMillis - b.atMillis);
@@ -192,13 +192,13 @@ class LiveRun {
         this.#progress([action, ...hosts.map(({ name }) => name)].join(' '));
       },
     });
-    const played = async (): Promise<void> => {
+    const runToEnd = async (): Promise<void> => {
       const { objects } = scenario;
       if (api !== undefined) await createObjects(objects, { api, sleep: (millis) => clock.sleep(millis) });
       await timeline.run();
     };
     try {
-      await Promise.race([played(), failed, watching]);
+      await Promise.race([runToEnd(), failed, watching]);
       await this.#settle(cluster);
     } finally {
       // Do this even after a failed step, or a revision that was not read yet would look lost.
@@ -304,11 +304,11 @@ class LiveRun {
   /**
    * Runs the checkers. They are skipped if revisions are missing, which is expected if the run was cut short.
    */
-  #check(judges: readonly Checker[]): void {
+  #check(checkers: readonly Checker[]): void {
     const { revisions } = this.#truth;
     const cutShort = this.#violations.some(({ checker }) => checker === 'crash' || checker === 'assertion');
     const missing = this.#offlineChecker.missing(revisions);
-    if (missing === undefined) this.#violations.push(...this.#offlineChecker.check(judges, revisions));
+    if (missing === undefined) this.#violations.push(...this.#offlineChecker.check(checkers, revisions));
     else if (!cutShort) {
       this.#addViolation(
         'no-lost-ack',

@@ -56,7 +56,7 @@ class ServerHost extends ClusterHost implements RealMember {
 
 /**
  * Runs `drydock server` and `drydock agent` on test hosts named `server-1`, `agent-1` and so on. API clients
- * connect from an extra host, `people`, so network faults affect them. Store clients connect locally to their
+ * connect from an extra host, `clients`, so network faults affect them. Store clients connect locally to their
  * member.
  */
 export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveCluster {
@@ -66,7 +66,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   readonly store: LiveCluster['store'];
   readonly #machines: TestHosts;
   readonly #cluster: HostedCluster;
-  readonly #clientHost = new ClientHost('people');
+  readonly #clientHost = new ClientHost('clients');
   readonly #apiAddresses: Address[] = [];
   readonly #fail: LiveClusterOptions['onEnded'];
   #isClosed = false;
@@ -130,7 +130,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
     const names = [
       ...Array.from({ length: cluster.servers }, (_, i) => `server-${i + 1}`),
       ...Array.from({ length: cluster.agents ?? 0 }, (_, i) => `agent-${i + 1}`),
-      'people',
+      'clients',
     ];
     const machines = await TestHosts.create(names, { diskMegabytes });
     const settings = Object.keys(cluster.settings);

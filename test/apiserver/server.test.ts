@@ -106,7 +106,7 @@ describe('the server', () => {
   it('lists exactly what it serves', async () => {
     // No other components run, so the probes for componentstatuses fail.
     const platform = testPlatform(1, async () => {
-      throw new NetworkError('ECONNREFUSED', 'nobody listens');
+      throw new NetworkError('ECONNREFUSED', 'connection refused');
     });
     const h = await Harness.start({ platform });
     const core = await h.must('GET', '/api/v1');

@@ -90,7 +90,7 @@ export class HostedCluster {
     const file = this.#options.first.pathOf(`${serverData}/kubeconfig`);
     const { ca, client } = readKubeconfig('kubeconfig', file);
     const logger = new ConsoleLogger({ level: 'warn' });
-    return createApiClient(createOsPlatform({ hostname: 'people', tls: { ca, ...client }, logger }), {
+    return createApiClient(createOsPlatform({ hostname: 'clients', tls: { ca, ...client }, logger }), {
       servers,
       tls: 'mutual',
       userAgent: 'test-hosts',

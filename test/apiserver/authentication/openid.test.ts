@@ -20,7 +20,7 @@ class Issuer {
   #pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 
   readonly platform = testPlatform(1, async (_address, { path }: HttpRequest) => {
-    if (!this.isUp) throw new NetworkError('ECONNREFUSED', 'nobody listens');
+    if (!this.isUp) throw new NetworkError('ECONNREFUSED', 'connection refused');
     this.requestedPaths.push(path);
     const key = { ...this.#pair.publicKey.export({ format: 'jwk' }), kid: `key-${this.#id}`, use: 'sig' };
     const document = path.endsWith('/keys') ? { keys: [key] } : { issuer: url, jwks_uri: `${url}/keys` };

@@ -17,7 +17,7 @@ it('authenticates tokens through a webhook and caches the responses', async () =
     return { status: 201, headers: {}, body: new TextEncoder().encode(JSON.stringify({ status })) };
   });
   const tokenWebhook: TokenWebhook = {
-    url: 'https://judge/tokens',
+    url: 'https://webhook/tokens',
     ca: '',
     token: '',
     version: 'v1beta1',

@@ -12,12 +12,12 @@ it('calls the webhook, caches its decisions and has no opinion when it is down',
   let status: Json | undefined = { allowed: true };
   const platform = testPlatform(1, async (_address, request: HttpRequest) => {
     reviews.push(JSON.parse(new TextDecoder().decode(request.body)) as Json);
-    if (status === undefined) throw new NetworkError('ECONNREFUSED', 'nobody listens');
+    if (status === undefined) throw new NetworkError('ECONNREFUSED', 'connection refused');
     const body = new TextEncoder().encode(JSON.stringify({ status }));
     return { status: 200, headers: {}, body };
   });
   const authorizationWebhook: AuthorizationWebhook = {
-    url: 'https://judge:8443/authorize',
+    url: 'https://webhook:8443/authorize',
     ca: '',
     token: '',
     version: 'v1',
