@@ -6,7 +6,11 @@ import { readFileSync } from 'node:fs';
 import { isolatedDeclarationSync } from 'rolldown/experimental';
 import { Visitor } from 'rolldown/utils';
 
-/** Self-contained browser scripts: the page and worker of `drydock sim view`, and the web console. */
+/**
+ * Self-contained browser scripts: the page and worker of `drydock sim view`, and the web console.
+ *
+ * @type {import('rolldown').BuildOptions[]}
+ */
 const browserScripts = Object.entries({
   'view/page': 'sim/view/page.ts',
   'view/worker': 'sim/view/worker.ts',
@@ -23,10 +27,13 @@ const external = ['lmdb', 'msgpackr', 'bcryptjs', 'amaro'];
  * Rewrites `{ ...a, b }` as the equivalent `{ ...null, ...a, b }`. Node 20 creates a new hidden class for the
  * first form whenever `a` lacks `b`. That takes 2 µs instead of 0.1 µs and causes inline cache misses in all
  * code that reads the object. The same happens to `{ ...a }` when a field is added later.
+ *
+ * @type {import('rolldown').Plugin}
  */
 const sharedShapes = {
   name: 'shared-shapes',
   renderChunk(code) {
+    /** @type {number[]} */
     const offsets = [];
     new Visitor({
       ObjectExpression({ properties }) {
@@ -42,13 +49,17 @@ const sharedShapes = {
 /** The modules behind `exports` in package.json, by output name. */
 const libraryEntries = { 'sim-api': 'sim/node/api.ts', 'scheduling-api': 'bench/scheduling/api.ts' };
 
-/** Emits one declaration file per library entry. It must be self-contained, because no other is shipped. */
+/**
+ * Emits one declaration file per library entry. It must be self-contained, because no other is shipped.
+ *
+ * @type {import('rolldown').Plugin}
+ */
 const declarations = {
   name: 'declarations',
   generateBundle() {
     for (const [name, path] of Object.entries(libraryEntries)) {
       const { code, errors } = isolatedDeclarationSync(path, readFileSync(path, 'utf8'));
-      if (errors.length > 0) this.error(`${path}: ${errors[0].message}`);
+      if (errors.length > 0) this.error(`${path}: ${errors[0]?.message}`);
       if (/^(import|export) .* from /m.test(code))
         this.error(`${path}: a public type refers to another module`);
       this.emitFile({ type: 'asset', fileName: `${name}.d.ts`, source: code });
@@ -60,6 +71,8 @@ const declarations = {
  * The program, its worker threads and the library. They are bundled because loading a module costs about half
  * a millisecond and there are a thousand. They are not minified, so that stack traces stay readable. In a
  * checkout, `node --enable-source-maps` maps stack traces to the sources; the package omits the maps.
+ *
+ * @type {import('rolldown').BuildOptions}
  */
 const program = {
   input: {
@@ -84,7 +97,11 @@ const program = {
   },
 };
 
-/** The container runtime starts the CNI plugin for every pod, so it is a separate, small script. */
+/**
+ * The container runtime starts the CNI plugin for every pod, so it is a separate, small script.
+ *
+ * @type {import('rolldown').BuildOptions}
+ */
 const cniPlugin = {
   input: 'src/host/runtime/cni-plugin.ts',
   platform: 'node',
@@ -93,7 +110,11 @@ const cniPlugin = {
 
 export const packageBundles = [...browserScripts, program, cniPlugin];
 
-/** `npm run bench:sim` is bundled like the program, so that it measures the code that `drydock sim` runs. */
+/**
+ * `npm run bench:sim` is bundled like the program, so that it measures the code that `drydock sim` runs.
+ *
+ * @type {import('rolldown').BuildOptions}
+ */
 export const simulatorBenchmark = {
   input: 'bench/performance/sim/main.ts',
   platform: 'node',

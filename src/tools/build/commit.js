@@ -9,7 +9,11 @@ const archivedCommit = '$Format:%H$';
 
 const abbreviatedLength = 12;
 
-/** Writes the commit of the source tree in the current directory to `file`, for `drydock --version`. */
+/**
+ * Writes the commit of the source tree in the current directory to `file`, for `drydock --version`.
+ *
+ * @param {string} file
+ */
 export function recordCommit(file) {
   const text = `${currentCommit()}\n`;
   if (!existsSync(file) || readFileSync(file, 'utf8') !== text) writeFileSync(file, text);

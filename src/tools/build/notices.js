@@ -1,7 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Returns the licence notices of the npm packages that the given bundled modules belong to. */
+/**
+ * Returns the licence notices of the npm packages that the given bundled modules belong to.
+ *
+ * @param {readonly string[]} modulePaths
+ */
 export function thirdPartyNotices(modulePaths) {
   const directories = modulePaths.flatMap(
     (path) => /^\/.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? [],
@@ -11,7 +15,9 @@ export function thirdPartyNotices(modulePaths) {
   return [heading, ...[...notices].toSorted()].join(`\n${'-'.repeat(80)}\n\n`);
 }
 
+/** @param {string} directory */
 function packageNotice(directory) {
+  /** @param {string} file */
   const read = (file) => readFileSync(join(directory, file), 'utf8').trim();
   const { name, version, license } = JSON.parse(read('package.json'));
   const files = readdirSync(directory).toSorted();

@@ -13,9 +13,14 @@ import { join } from 'node:path';
 
 const root = join(import.meta.dirname, '../../..');
 /** npm sets this variable only for the nested install of a git dependency. */
-const isGitInstall = process.env._PACOTE_NO_PREPARE_ !== undefined;
+const isGitInstall = process.env['_PACOTE_NO_PREPARE_'] !== undefined;
 
-/** Runs npm on the project in `directory`, whatever location the calling npm installs to. */
+/**
+ * Runs npm on the project in `directory`, whatever location the calling npm installs to.
+ *
+ * @param {string} directory
+ * @param {string[]} args
+ */
 function npm(directory, ...args) {
   const flags = [
     '--global=false',
@@ -30,7 +35,7 @@ function npm(directory, ...args) {
 
 /** Returns the global installation's path if the nested npm has made it a link to this clone. */
 function linkedInstallation() {
-  const path = join(process.env.npm_config_global_prefix ?? '', 'lib/node_modules/drydock');
+  const path = join(process.env['npm_config_global_prefix'] ?? '', 'lib/node_modules/drydock');
   const isLink = existsSync(path) && lstatSync(path).isSymbolicLink();
   return isLink && realpathSync(path) === realpathSync(root) ? path : undefined;
 }
@@ -43,7 +48,7 @@ if (installation !== undefined) {
 }
 // `npm pack` and `npm install -g .` in a fresh clone do not install the build tools either.
 const mayInstall =
-  isGitInstall || process.env.npm_command === 'pack' || process.env.npm_config_global === 'true';
+  isGitInstall || process.env['npm_command'] === 'pack' || process.env['npm_config_global'] === 'true';
 if (mayInstall && !existsSync(join(root, 'node_modules/rolldown'))) npm(root, 'ci', '--include=dev');
 
 execFileSync(process.execPath, [join(import.meta.dirname, 'build.js'), 'package'], { stdio: 'inherit' });

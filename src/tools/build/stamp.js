@@ -5,6 +5,11 @@ import { join } from 'node:path';
 /**
  * Runs a build step unless `stampFile` shows that no file below `inputs` or `outputs` was added, removed or
  * modified since the step last succeeded.
+ *
+ * @param {string} stampFile
+ * @param {readonly string[]} inputs
+ * @param {readonly string[]} outputs
+ * @param {() => Promise<void>} step
  */
 export async function runIfStale(stampFile, inputs, outputs, step) {
   // Taken before the step, so that a file that is edited during the step causes another build.
@@ -16,9 +21,14 @@ export async function runIfStale(stampFile, inputs, outputs, step) {
   writeFileSync(stampFile, stamp());
 }
 
-/** Hashes the name, size and modification time of every file at or below `paths`. */
+/**
+ * Hashes the name, size and modification time of every file at or below `paths`.
+ *
+ * @param {readonly string[]} paths
+ */
 function fingerprint(paths) {
   const hash = createHash('sha256');
+  /** @param {string} path */
   const visit = (path) => {
     const stats = statSync(path, { throwIfNoEntry: false });
     if (stats?.isDirectory()) for (const name of readdirSync(path).toSorted()) visit(join(path, name));
