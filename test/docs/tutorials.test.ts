@@ -1,5 +1,5 @@
 /** Runs the commands of the manual as they are written, with the installed package. */
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -9,7 +9,7 @@ import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { installPackage } from '../package/install.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
-import { joinSteps, readSteps } from './pages.ts';
+import { joinSteps, readPage, readSteps } from './pages.ts';
 
 const timeout = 300_000;
 const serverDirectory = '/var/lib/drydock/server';
@@ -60,6 +60,17 @@ describe('the manual', { timeout }, () => {
   it('compares policies and replays a job log', async () => {
     const { read } = await runLocally('scheduling-policies');
     expect(read('results/report.html')).toContain('<svg');
+  });
+
+  it('runs the examples of the library reference', () => {
+    const examples = [...readPage('docs/reference/library.md').matchAll(/^```js\n([^]*?)^```$/gm)];
+    // The package is in lib/node_modules, so scripts in lib can import it.
+    const options = { cwd: join(directory, 'lib'), encoding: 'utf8' } as const;
+    expect(
+      examples.map(([, input]) =>
+        execFileSync(process.execPath, ['--input-type=module'], { ...options, input }),
+      ),
+    ).toEqual([expect.stringMatching(/^passed \w{16}\n$/), expect.stringMatching(/^\S*[\d.]+\S* \w{64}\n$/)]);
   });
 
   it('builds and operates a cluster on three hosts', requires('test-hosts', 'kubectl'), async () => {

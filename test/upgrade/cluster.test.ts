@@ -10,6 +10,7 @@ import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
 import { Writer } from '../hosts/test-cluster.ts';
 import { requires } from '../requirements.ts';
 import { Workspace, type Build } from './builds.ts';
+import { expectReleasedFields } from './json-fields.ts';
 
 /** No other test uses these 30 ports and 32 loopback blocks. */
 const basePort = 17_840;
@@ -122,6 +123,11 @@ describe('a cluster created by the release', { ...requires('release'), timeout: 
     });
     expect(await readContainerStatus('before')).toMatchObject({ ready: true, restartCount: 0 });
   });
+
+  it.each(['status --data-dir cluster', 'explain pod before --kubeconfig cluster/kubeconfig'])(
+    'is described by `%s` with the JSON fields of the release',
+    (command) => expectReleasedFields(workspace, ...command.split(' ')),
+  );
 
   it('yields a recording of the released scheduler that the current build replays identically', async () => {
     const config = {
