@@ -84,7 +84,7 @@ async function printSummary(cluster: LocalCluster, steps: Steps, asJson: boolean
   const nodes = (await client.resource(resources.nodes).list()).items;
   if (asJson) {
     const summary = {
-      httpsUrl: httpsUrl(plan.servers[0]!.apiListen),
+      apiUrl: httpsUrl(plan.servers[0]!.apiListen),
       kubeconfig: kubeconfigPath,
       clusterReadyMillis: Math.round(readyMillis),
       verifiedMillis: Math.round(steps.elapsedMillis),
