@@ -194,7 +194,7 @@ describe(what, { ...requires('test-hosts', 'workloads', 'kubectl'), timeout: 3 *
             runtime === 'containerd',
           );
         }
-        traefikPort = await agents[1].door(traefikNodePort, agents[0].address);
+        traefikPort = await agents[1].forwardPort(traefikNodePort, agents[0].address);
         await eventually('Traefik responds', millisMax, async () =>
           (await request('none')).startsWith('404 '),
         );
@@ -213,7 +213,7 @@ describe(what, { ...requires('test-hosts', 'workloads', 'kubectl'), timeout: 3 *
       });
 
       it("applies a loopback host port, and a pod's own sysctl over the default", async () => {
-        const port = await hosts.all[4].door(8080, '127.0.0.1');
+        const port = await hosts.all[4].forwardPort(8080, '127.0.0.1');
         expect(await request('loopback', '/', port)).toBe('200 nginx serves loopback');
         const files = ['ip_unprivileged_port_start', 'ping_group_range'].map(
           (name) => `/proc/sys/net/ipv4/${name}`,

@@ -131,7 +131,7 @@ describe('an unexpected exception', () => {
     }));
 
   it.each([
-    ['eviction', ({ platform }) => vi.spyOn(platform.files, 'room')],
+    ['eviction', ({ platform }) => vi.spyOn(platform.files, 'space')],
     ['static pods', () => vi.spyOn(StaticPods.prototype, 'read')],
     ['node lease', (_world, api) => vi.spyOn(api, 'get')],
   ])('in the %s loop does not stop it', (task, spyOn) =>

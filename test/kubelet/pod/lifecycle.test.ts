@@ -255,7 +255,7 @@ describe('image volumes', () => {
         }));
         vi.spyOn(runtime, 'listImages').mockResolvedValue(images);
         vi.spyOn(runtime, 'imageFsInfo').mockResolvedValue({ path: '/data', usedBytes: 2 });
-        vi.spyOn(files, 'room').mockResolvedValue({
+        vi.spyOn(files, 'space').mockResolvedValue({
           totalBytes: 100,
           freeBytes: 1,
           totalFiles: 9,
@@ -331,7 +331,7 @@ describe('ephemeral storage', () => {
         apply('b', { does: 'run' }, { container: { name: 'large' } });
         await until('running', () => container('a')?.ready && container('b')?.ready);
         const full = { totalBytes: 100, freeBytes: 0, totalFiles: 9, freeFiles: 9 };
-        vi.spyOn(world.platform.files, 'room').mockResolvedValueOnce(full);
+        vi.spyOn(world.platform.files, 'space').mockResolvedValueOnce(full);
         await until('evicted', () => status('b')?.phase === 'Failed');
         expect(status('b').message).toContain('The pod was using 1Mi.');
         expect(status('a').phase).toBe('Running');
