@@ -22,7 +22,7 @@ it('removes the least recently used images from a full disk, and no more than ne
     imageFsInfo: async () => ({ path: '/images', usedBytes: 0 }),
     removeImage: async (id: string) => void images.delete(id),
   } as unknown as Runtime;
-  const room = async () => ({ totalBytes: 1000, freeBytes, totalFiles: 0, freeFiles: 0 });
+  const space = async () => ({ totalBytes: 1000, freeBytes, totalFiles: 0, freeFiles: 0 });
   const clock = { monotonicMillis: () => nowMillis };
   const platform = { clock, files: { room }, logger: silent } as unknown as Platform;
   const collector = new ImageCollector(platform, runtime);
