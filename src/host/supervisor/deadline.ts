@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { fatalErrorOf, tailOf, type Children } from './children.ts';
 import { UserError } from '../../base/user-error.ts';
 
-const pollMillis = 50;
+const pollMillis = 100;
 
 /** A deadline shared by all startup waits. A wait also fails on Ctrl-C or when a child process exits. */
 export class Deadline {

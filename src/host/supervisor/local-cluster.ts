@@ -131,11 +131,12 @@ async function startServers(context: StartupContext): Promise<void> {
     for (const { name } of plan.servers) {
       children.start(name, ['server', '--data-dir', join(dataDirectory, name)]);
     }
-    await deadline.until('the API servers to be ready', detail, async () => {
-      const ready = await Promise.all(plan.servers.map((server) => isReady(platform, server.apiListen)));
-      detail(`${ready.filter(Boolean).length} of ${ready.length} ready`);
-      return ready.every(Boolean);
-    });
+    // One server at a time, because each poll is a TLS handshake that competes with the starting servers for CPU.
+    for (const [index, { apiListen }] of plan.servers.entries()) {
+      detail(`${index} of ${plan.servers.length} ready`);
+      await deadline.until('the API servers to be ready', detail, () => isReady(platform, apiListen));
+    }
+    detail(`${plan.servers.length} of ${plan.servers.length} ready`);
   });
 }
 
