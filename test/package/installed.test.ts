@@ -38,7 +38,7 @@ const methods = [
   },
 ];
 
-describe.each(methods)('the package installed from $name', { timeout: 120_000 }, ({ prepare }) => {
+describe.each(methods)('the package installed from $name', { timeout: 120_000 }, ({ name, prepare }) => {
   let home: string;
   let user: ReturnType<typeof unprivilegedUser>;
   let commit: string;
@@ -128,6 +128,9 @@ describe.each(methods)('the package installed from $name', { timeout: 120_000 },
     );
     expect(readFileSync(join(home, 'results/jobs.parquet'), 'latin1').slice(0, 4)).toBe('PAR1');
   });
+
+  // Both methods install the same files, so the slow library tests run only once.
+  if (name !== 'a tarball') return;
 
   it('runs the simulation example', async () => {
     const output = await user.run(copyProject('examples/simulation'), 'npm', 'start');

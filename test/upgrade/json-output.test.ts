@@ -5,7 +5,7 @@ import { requires } from '../requirements.ts';
 import { releaseRoot, Workspace } from './builds.ts';
 import { expectReleasedFields } from './json-fields.ts';
 
-const scenario = join(releaseRoot, 'scenarios/brief-outages.yaml');
+const scenario = join(releaseRoot, 'scenarios/single-node-lost-write.yaml');
 const trace = '--trace synthetic,nodes=5,jobs=50 --jobs 1';
 
 describe('the JSON output of the release', { ...requires('release'), timeout: 120_000 }, () => {
