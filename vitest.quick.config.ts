@@ -22,6 +22,7 @@ const integration = [
 
 /** Files that run the build in dist/. */
 const needingBuild = [
+  'cli/check.test.ts',
   'cli/cni.test.ts',
   'cli/etcd-flags.test.ts',
   'dns/dns-for-pods.test.ts',

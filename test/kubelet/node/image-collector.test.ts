@@ -24,7 +24,7 @@ it('removes the least recently used images from a full disk, and no more than ne
   } as unknown as Runtime;
   const space = async () => ({ totalBytes: 1000, freeBytes, totalFiles: 0, freeFiles: 0 });
   const clock = { monotonicMillis: () => nowMillis };
-  const platform = { clock, files: { room }, logger: silent } as unknown as Platform;
+  const platform = { clock, files: { space }, logger: silent } as unknown as Platform;
   const collector = new ImageCollector(platform, runtime);
   await collector.collect();
   nowMillis = 60_000;
