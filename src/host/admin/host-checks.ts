@@ -78,7 +78,7 @@ function checkMachine(): readonly Finding[] {
       'root',
       process.getuid?.() === 0 ? 'good' : 'lacking',
       `user ${process.getuid?.() ?? '?'}`,
-      'pods will run as plain processes, without limits or their own network: run the agent as root',
+      'pods will run without limits or their own network: run the agent as root',
     ),
   ];
 }

@@ -39,7 +39,7 @@ const users: Record<string, ContainerSecurity> = {
 };
 
 /**
- * Returns every remaining difference, as its value under the embedded runtime. docs/runtimes.md gives the
+ * Returns every remaining difference, as its value under the embedded runtime. docs/reference/runtimes.md has the
  * reasons.
  */
 function differencesFor(user: string, reference: Record<string, string>) {
