@@ -6,6 +6,7 @@ import type { Pod } from '../../api/types/pod.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import * as resources from '../../client/resources.ts';
+import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Children } from './children.ts';
@@ -165,7 +166,7 @@ async function stopAgentPods(agents: ClusterPlan['agents'], dataDirectory: strin
   await Promise.all(
     agents.map(async ({ nodeName, podCidr }) => {
       const directory = join(dataDirectory, nodeName);
-      const platform = createOsPlatform({ hostname: nodeName });
+      const platform = createOsPlatform({ hostname: nodeName, logger: new ConsoleLogger({ level: 'warn' }) });
       try {
         await withDirectoryLocked(platform, directory, async () => {
           const { runtime } = await openNodeRuntime(platform, { directory, podCidr, choice: 'auto' });
