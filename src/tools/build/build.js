@@ -33,7 +33,9 @@ async function buildPackage() {
   const { build } = await import('rolldown');
   const { packageBundles } = await import('../../../rolldown.config.js');
   const bundles = await build(packageBundles);
-  const modules = bundles.flatMap(({ output }) => output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : [])));
+  const modules = bundles.flatMap(({ output }) =>
+    output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : [])),
+  );
   writeFileSync('dist/THIRD-PARTY-NOTICES.txt', thirdPartyNotices(modules));
   chmodSync('dist/program/cli/drydock.js', 0o755);
 }
