@@ -21,9 +21,10 @@ export function recordCommit(file) {
 
 /** Returns the abbreviated commit, with `-dirty` if tracked files are modified, or `unknown`. */
 function currentCommit() {
-  if (/^[0-9a-f]+$/.test(archivedCommit)) return archivedCommit.slice(0, abbreviatedLength);
   // Without this check, git would describe an unrelated repository that contains the source tree.
-  if (!existsSync('.git')) return 'unknown';
+  if (!existsSync('.git')) {
+    return /^[0-9a-f]+$/.test(archivedCommit) ? archivedCommit.slice(0, abbreviatedLength) : 'unknown';
+  }
   const describe = ['describe', '--always', '--dirty', '--exclude=*', `--abbrev=${abbreviatedLength}`];
   const { status, stdout } = spawnSync('git', describe, { encoding: 'utf8' });
   return status === 0 ? stdout.trim() : 'unknown';
