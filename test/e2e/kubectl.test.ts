@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { apiVersionOf } from '../../src/api/meta/resource.ts';
 import { builtinResources } from '../../src/api/meta/resources.ts';
@@ -292,7 +292,8 @@ describe('kubectl', requires('kubectl'), () => {
     expect(await kubectlFailure('exec', 'nothing', '--', 'true')).toContain('pods "nothing" not found');
     const bytes = Buffer.alloc(3_000_000, 'drydock');
     writeFileSync(join(cluster.directory, 'there'), bytes);
-    await kubectl('cp', 'there', 'solo:copied');
+    // Without root, a container has only one user, so tar cannot restore the file's owner.
+    await kubectl('cp', '--no-preserve', 'there', 'solo:copied');
     await kubectl('cp', 'solo:copied', 'back');
     expect(readFileSync(join(cluster.directory, 'back')).equals(bytes)).toBe(true);
     await follow(['attach', 'solo'], /tick/);
@@ -484,7 +485,9 @@ describe('kubectl', requires('kubectl'), () => {
     expect(await kubectl('diff', '-f', path)).toBe('');
     manifest('site.yaml', { ...site, spec: { ...site.spec, replicas: 1 } });
     expect((await run(['diff', '-f', path])).stdout).toMatch(/^-  replicas: 2\n\+  replicas: 1$/m);
-    expect(await kubectl('replace', '-f', path)).toBe('deployment.apps/site replaced\n');
+    // kubectl reads the resourceVersion first, so a status update by the controller can cause a conflict.
+    const replaced = await vi.waitFor(() => kubectl('replace', '-f', path), 10_000);
+    expect(replaced).toBe('deployment.apps/site replaced\n');
     await kubectlFailure('apply', '--server-side', '-f', manifest('two.yaml', site)).then((stderr) =>
       expect(stderr).toContain('conflict with "kubectl-replace" using apps/v1: .spec.replicas'),
     );
