@@ -24,7 +24,7 @@ const echo =
  * browsers.
  */
 describe('WebSockets', { timeout: 30_000 }, () => {
-  const cluster = new LiveCluster({ basePort: 17_740, loopbackBlock: 32 });
+  const cluster = new LiveCluster({ basePort: 17_740, loopbackBlock: 33 });
   const config = new KubeConfig();
   const asAdministrator: ClientOptions = {};
   let core: CoreV1Api;

@@ -14,7 +14,7 @@ import { expectReleasedFields } from './json-fields.ts';
 
 /** No other test uses these 30 ports and 32 loopback blocks. */
 const basePort = 17_840;
-const loopbackBlock = 64;
+const loopbackBlock = 65;
 const servers = ['server-1', 'server-2', 'server-3'];
 const agent = 'agent-1';
 const namespace = 'default';
