@@ -158,7 +158,7 @@ export class CtlSide {
     return (
       masked
         // Short IDs are padded with spaces or zeros.
-        .replace(/Member +</g, 'Member <')
+        .replace(/\b(Member|cluster) +</g, '$1 <')
         .replace(/\b0+</g, '<')
         // Round the remaining TTL of a long lease up to 10 s, because the two servers are queried at
         // different times.
