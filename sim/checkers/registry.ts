@@ -79,3 +79,6 @@ export const storeCheckers: readonly CheckerName[] = [
   'snapshots-true',
   'version-rules',
 ];
+
+/** The checkers that every run with API servers has, in addition to those that its scenario lists. */
+export const clusterCheckers: readonly CheckerName[] = ['no-double-bind'];

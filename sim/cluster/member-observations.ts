@@ -100,11 +100,9 @@ class HistoryReporter {
       this.#newestRevision = revision;
       this.#changes = changes;
       this.#bus.emit({ type: 'revision-applied', member, revision, events: changes });
-      if (this.#bus.wants('object-changed')) {
-        for (const change of changes) {
-          const fact = objectChange(change, revision);
-          if (fact !== undefined) this.#bus.emit(fact);
-        }
+      for (const change of changes) {
+        const fact = objectChange(change, revision);
+        if (fact !== undefined) this.#bus.emit(fact);
       }
     }
   }

@@ -14,6 +14,7 @@ import type {
   Term,
 } from '../../src/raft/types.ts';
 import type { KvOperation, KvOutcome } from '../history/kv-history.ts';
+import { ClusterState, type ContainerProcess } from './cluster-state.ts';
 
 /**
  * A fact about a run, as delivered to checkers. Observing never changes the cluster's behaviour. `atMillis`
@@ -206,8 +207,18 @@ export type ClusterFact =
       readonly type: 'object-changed';
       readonly change: Exclude<WatchEvent<ApiObject>['type'], 'BOOKMARK'>;
       readonly object: ApiObject;
+      /** The version that this change replaces. The bus sets it. */
+      previous?: ApiObject | undefined;
       readonly revision: number;
     }
+  /** A container process started, ended, or changed its readiness. */
+  | {
+      readonly type: 'container-changed';
+      readonly change: 'started' | 'readiness' | 'ended';
+      readonly process: ContainerProcess;
+    }
+  /** Emitted every `tickMillis` in runs with API servers, for checkers that have deadlines. */
+  | { readonly type: 'tick' }
   /** An API server listed from the store instead of from its watch cache. */
   | { readonly type: 'store-listed'; readonly server: string }
   /** An informer's cache received this version, from a new list if `relisted` is set. */
@@ -254,7 +265,22 @@ export interface Violation {
   readonly where?: string;
   readonly atMillis: number;
   readonly message: string;
+  /** The API objects involved, as `objectLabel` names them. */
+  readonly objects?: readonly string[];
+  /** The operations that led to the violation, oldest first. */
+  readonly operations?: readonly InvolvedOperation[];
 }
+
+/** A request, write or client operation that is part of a violation's evidence. */
+export interface InvolvedOperation {
+  readonly atMillis: number;
+  /** The client, component or host that performed it, if known. */
+  readonly actor?: string;
+  readonly description: string;
+}
+
+/** The interval between `tick` facts. */
+export const tickMillis = 250;
 
 /** Checks one property, using its own state. It receives no more observations after its first violation. */
 export interface Checker {
@@ -262,9 +288,11 @@ export interface Checker {
   /** The fact types that it observes, so that other facts cost nothing. If unset, it observes all. */
   readonly factTypes?: readonly FactType[];
   /** Processes one observation, and returns a violation as soon as one is certain. */
-  observe(observation: Observation): Violation | undefined;
+  observe(observation: Observation, state: ClusterState): Violation | undefined;
   /** Performs the checks that need the complete run. */
-  finish(atMillis: number): Violation | undefined;
+  finish(atMillis: number, state: ClusterState): Violation | undefined;
+  /** Whether the run contained anything that could have violated the property. */
+  readonly exercised?: boolean;
 }
 
 /** Receives the facts of a run. */
@@ -274,6 +302,7 @@ export interface FactSink {
 
 /** Delivers each fact to the checkers that observe its type, and collects their violations. */
 export class ObservationBus implements FactSink {
+  readonly state = new ClusterState();
   readonly #now: () => number;
   readonly #checkers: readonly Checker[];
   readonly #subscribers = new Map<FactType, readonly Checker[]>();
@@ -304,6 +333,10 @@ export class ObservationBus implements FactSink {
     // Modify the fact in place, because copying it would cost more than most checkers.
     const observation = fact as Stamped;
     observation.atMillis = this.#now();
+    if (fact.type === 'object-changed')
+      fact.previous = this.state.applyObject(fact.object, fact.change === 'DELETED');
+    else if (fact.type === 'container-changed')
+      this.state.applyContainer(fact.process, fact.change === 'ended');
     this.deliver(observation);
   }
 
@@ -313,7 +346,7 @@ export class ObservationBus implements FactSink {
    */
   deliver(observation: Observation): void {
     for (const checker of this.#subscribersOf(observation.type)) {
-      const violation = checker.observe(observation);
+      const violation = checker.observe(observation, this.state);
       if (violation !== undefined) this.#record(checker, violation, locationOf(observation));
     }
   }
@@ -321,7 +354,7 @@ export class ObservationBus implements FactSink {
   /** Runs the checkers' final checks and returns all violations of the run. */
   finish(): readonly Violation[] {
     for (const checker of this.#checkers) {
-      if (!this.#silenced.has(checker)) this.#record(checker, checker.finish(this.#now()));
+      if (!this.#silenced.has(checker)) this.#record(checker, checker.finish(this.#now(), this.state));
     }
     return this.#violations;
   }

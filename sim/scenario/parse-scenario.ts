@@ -173,6 +173,7 @@ function buildCluster(raw: RawCluster): ScenarioCluster {
     servers: raw.store ?? raw.servers!,
     spares: raw.spares ?? 0,
     agents: raw.agents,
+    nodes: Array.from({ length: raw.agents ?? 0 }, () => ({ labels: {}, taints: [], capacity: {} })),
     timing: raw.timing ?? differences.failover.value,
     hasDefaultRaftTiming: raftTiming === timingOf.default.store,
     release: raw.release ?? 'newer',

@@ -4,6 +4,7 @@ import type { Bounds } from '../checkers/bounds.ts';
 import type { CheckerName } from '../checkers/registry.ts';
 import type { PodsRunningOptions } from '../checkers/pods-running.ts';
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
+import type { NodeTemplate } from '../cluster/node-groups.ts';
 import type { Release } from '../cluster/releases.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
 import type { Workloads } from '../workloads/registry.ts';
@@ -35,6 +36,8 @@ export interface ScenarioCluster {
   readonly spares: number;
   /** Undefined for a store-only cluster without API servers. */
   readonly agents: number | undefined;
+  /** The template of each agent, in order. */
+  readonly nodes: readonly NodeTemplate[];
   /** The timing profile of leader election, controllers and kubelets. `settings` has the Raft timing. */
   readonly timing: FailoverProfile;
   /** The release that all hosts start with. */

@@ -7,14 +7,14 @@ import { Converged } from '../checkers/converged.ts';
 import { ClusterRelease } from '../checkers/cluster-release.ts';
 import { PodsRunning } from '../checkers/pods-running.ts';
 import { ProcessesRunning } from '../checkers/processes-running.ts';
-import { checkers } from '../checkers/registry.ts';
+import { checkers, clusterCheckers } from '../checkers/registry.ts';
 import { observeApiClient, observeProcesses, observeStoreClient } from '../cluster/cluster-observations.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import type { Engine, RunFailure, RunResult } from '../core/event-loop.ts';
 import { withRaftTrace } from '../history/raft-trace.ts';
 import { awaitProgress, healCore, healAllMembers, restartDownHosts } from '../checkers/liveness.ts';
 import { observeMembers } from '../cluster/member-observations.ts';
-import { ObservationBus, type Checker, type Violation } from '../cluster/observations.ts';
+import { ObservationBus, tickMillis, type Checker, type Violation } from '../cluster/observations.ts';
 import { Probes } from '../probes/probes.ts';
 import { Recorder } from '../recording/recorder.ts';
 import type { Recording } from '../recording/recording.ts';
@@ -152,8 +152,9 @@ class Simulation {
     if (reseed !== undefined) {
       this.#world.schedule(reseed.atMillis, 'reseed', () => this.#world.random.reseed(reseed.seed));
     }
+    const defaults = scenario.cluster.agents === undefined ? [] : clusterCheckers;
     const always: Checker[] = [
-      ...scenario.expect.always.map((name) => checkers[name]()),
+      ...[...new Set([...scenario.expect.always, ...defaults])].map((name) => checkers[name]()),
       ...boundCheckers(scenario.expect.bounds),
     ];
     for (const { trigger } of scenario.timeline) {
@@ -190,6 +191,7 @@ class Simulation {
     });
     operator.boot((platform) => this.#operate(platform));
     this.#scheduleInvariants();
+    if (this.#scenario.cluster.agents !== undefined) this.#scheduleTick();
     const result = await world.run({
       until: () => this.#bus.violations.length > 0 || this.#isOver() || this.#isCutShort,
     });
@@ -278,7 +280,8 @@ class Simulation {
     const found = [...this.#bus.finish()];
     if (result.failure !== undefined) found.push(violationOf(result.failure));
     if (this.#livenessViolation !== undefined) found.push(this.#livenessViolation);
-    else if (!cutShort) found.push(...this.#finals.flatMap((final) => final.finish(result.nowMillis) ?? []));
+    else if (!cutShort)
+      found.push(...this.#finals.flatMap((final) => final.finish(result.nowMillis, this.#bus.state) ?? []));
     const { store } = this.#cluster;
     return found
       .map((violation) => ({
@@ -339,6 +342,13 @@ class Simulation {
     });
   }
 
+  #scheduleTick(): void {
+    this.#world.schedule(tickMillis, 'tick', () => {
+      this.#bus.emit({ type: 'tick' });
+      this.#scheduleTick();
+    });
+  }
+
   #scheduleInvariants(): void {
     const { store } = this.#cluster;
     const keys = Math.max(...store.hosts.map((host) => store.member(host)?.store.keyCount ?? 0));
@@ -358,8 +368,8 @@ function observeOnly(checker: Checker): Checker {
   return {
     name: checker.name,
     ...(checker.factTypes === undefined ? {} : { factTypes: checker.factTypes }),
-    observe: (observation) => {
-      checker.observe(observation);
+    observe: (observation, state) => {
+      checker.observe(observation, state);
       return undefined;
     },
     finish: () => undefined,

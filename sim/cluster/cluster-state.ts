@@ -1,0 +1,112 @@
+import type { ApiObject } from '../../src/api/types/meta.ts';
+import type { ResourceRef } from '../../src/client/api-client.ts';
+
+/** A container process on a simulated host. */
+export interface ContainerProcess {
+  readonly node: string;
+  /** Unique on its node. */
+  readonly pid: number;
+  readonly podUid: string;
+  readonly namespace: string;
+  readonly pod: string;
+  readonly container: string;
+  /** Whether the process would pass a readiness probe now, whatever the pod's status reports. */
+  readonly ready: boolean;
+}
+
+/** An object's API group and kind. */
+type GroupKind<T extends ApiObject> = Pick<ResourceRef<T>, 'group' | 'kind' | 'type'>;
+
+/**
+ * The ground truth of a run: the objects in the store's history and the container processes on the hosts. The
+ * bus updates it before checkers observe the change.
+ */
+export class ClusterState {
+  /** Objects by group and kind, and then by namespace and name. */
+  readonly #byKind = new Map<string, Map<string, ApiObject>>();
+  readonly #byUid = new Map<string, ApiObject>();
+  /** Processes by pod UID, and then by node and PID. */
+  readonly #containers = new Map<string, Map<string, ContainerProcess>>();
+  #version = 0;
+
+  /** Increases with every change, so that results derived from the state can be cached. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** Returns the objects of a kind, in order of creation. */
+  list<T extends ApiObject>(ref: GroupKind<T>): readonly T[] {
+    return [...(this.#byKind.get(kindKey(ref))?.values() ?? [])] as T[];
+  }
+
+  get<T extends ApiObject>(ref: GroupKind<T>, namespace: string | undefined, name: string): T | undefined {
+    return this.#byKind.get(kindKey(ref))?.get(nameKey(namespace, name)) as T | undefined;
+  }
+
+  byUid(uid: string): ApiObject | undefined {
+    return this.#byUid.get(uid);
+  }
+
+  /** Returns all objects, in order of creation. */
+  all(): Iterable<ApiObject> {
+    return this.#byUid.values();
+  }
+
+  /** Returns the running container processes of one pod, or of all pods. */
+  containers(podUid?: string): readonly ContainerProcess[] {
+    if (podUid !== undefined) return [...(this.#containers.get(podUid)?.values() ?? [])];
+    return [...this.#containers.values()].flatMap((ofPod) => [...ofPod.values()]);
+  }
+
+  /** Stores or removes an object, and returns its previous version. */
+  applyObject(object: ApiObject, isDeleted: boolean): ApiObject | undefined {
+    const kind = kindKey({ group: groupOf(object), kind: object.kind ?? '' });
+    const objects = this.#byKind.get(kind) ?? new Map<string, ApiObject>();
+    this.#byKind.set(kind, objects);
+    const { namespace, name, uid } = object.metadata;
+    const key = nameKey(namespace, name);
+    const previous = objects.get(key);
+    if (isDeleted) {
+      objects.delete(key);
+      this.#byUid.delete(uid);
+    } else {
+      objects.set(key, object);
+      this.#byUid.set(uid, object);
+    }
+    this.#version++;
+    return previous;
+  }
+
+  /** Stores or removes a container process. */
+  applyContainer(process: ContainerProcess, hasEnded: boolean): void {
+    const { podUid, node, pid } = process;
+    const ofPod = this.#containers.get(podUid) ?? new Map<string, ContainerProcess>();
+    if (hasEnded) ofPod.delete(`${node}/${pid}`);
+    else ofPod.set(`${node}/${pid}`, process);
+    if (ofPod.size === 0) this.#containers.delete(podUid);
+    else this.#containers.set(podUid, ofPod);
+    this.#version++;
+  }
+}
+
+/** Reports whether an object has the group and kind of `ref`. Custom resources may reuse built-in kind names. */
+export function isKind<T extends ApiObject>(object: ApiObject, ref: GroupKind<T>): object is T {
+  return object.kind === ref.kind && groupOf(object) === ref.group;
+}
+
+/** Returns the name by which reports refer to an object: `Pod default/web-0` or `Node agent-1`. */
+export function objectLabel({ kind, metadata: { namespace, name } }: ApiObject): string {
+  return `${kind} ${nameKey(namespace, name)}`;
+}
+
+function groupOf({ apiVersion = '' }: ApiObject): string {
+  return apiVersion.slice(0, Math.max(0, apiVersion.indexOf('/')));
+}
+
+function kindKey({ group, kind }: GroupKind<ApiObject>): string {
+  return `${group}/${kind}`;
+}
+
+function nameKey(namespace: string | undefined, name: string): string {
+  return namespace === undefined || namespace === '' ? name : `${namespace}/${name}`;
+}

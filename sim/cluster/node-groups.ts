@@ -1,0 +1,10 @@
+import type { Taint } from '../../src/api/types/node.ts';
+
+/** What distinguishes one simulated node from another. A node group gives all its nodes the same template. */
+export interface NodeTemplate {
+  /** Includes `topology.kubernetes.io/zone` if the group has a zone. */
+  readonly labels: Readonly<Record<string, string>>;
+  readonly taints: readonly Taint[];
+  /** Quantities by resource name. They override or extend the default capacity. */
+  readonly capacity: Readonly<Record<string, string>>;
+}
