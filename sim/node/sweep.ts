@@ -1,5 +1,3 @@
-import { SingleBar } from 'cli-progress';
-
 import { faultKinds } from '../core/fault-hits.ts';
 import { probes } from '../probes/registry.ts';
 import type { Counts } from '../scenario/report.ts';
@@ -7,7 +5,9 @@ import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
 import { SimulationThread } from './simulation-thread.ts';
 import type { TimedReport } from './scenario-run.ts';
 import { seedCount, seedsIn, type Seeds } from './seeds.ts';
-import type { ScenarioSource } from './source.ts';
+import { loadRawScenario, type ScenarioSource } from './source.ts';
+import { Progress } from './sweep-progress.ts';
+import { Steering } from '../swarm/steering.ts';
 
 export interface SweepOptions {
   readonly source: ScenarioSource;
@@ -18,6 +18,14 @@ export interface SweepOptions {
   readonly twice: boolean;
   /** No seed is started after this much time. */
   readonly millisMax: number | undefined;
+  /** No seed is started after the first failure. */
+  readonly failFast?: boolean;
+  /** No seed is started after this signal aborts. */
+  readonly signal?: AbortSignal;
+  /** Called with the report of each run, in order of completion. */
+  readonly onReport?: (report: TimedReport) => void;
+  /** Suppresses the progress output on standard error. */
+  readonly quiet?: boolean;
 }
 
 /** For each name, the number of runs in which it occurred and its total number of occurrences. */
@@ -46,28 +54,38 @@ export interface SweepReport {
 
 /** The maximum number of failure reports that a sweep retains. */
 const failureReportsMax = 100;
-/** The interval between progress lines when standard error is not a terminal. */
-const progressIntervalMillis = 10_000;
 
-/** Runs a scenario, or generated swarm scenarios, with many seeds in parallel. */
+/**
+ * Runs a scenario, or generated swarm scenarios, with many seeds in parallel. A swarm sweep without a last seed
+ * is steered by coverage, and skips seeds.
+ */
 export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const startedAt = performance.now();
   const cpuBefore = process.cpuUsage();
   const totals = new Totals();
   const total = seedCount(options.seeds);
-  const progress = new Progress(total, options.millisMax);
+  const progress = options.quiet === true ? undefined : new Progress(total, options.millisMax);
   const remaining = seedsIn(options.seeds);
-  const overdue = (): boolean => performance.now() - startedAt >= (options.millisMax ?? Infinity);
+  const steering =
+    options.source.type === 'swarm' && !Number.isFinite(total)
+      ? new Steering(remaining, (seed) => loadRawScenario(options.source, seed))
+      : undefined;
+  const isOver = (): boolean =>
+    performance.now() - startedAt >= (options.millisMax ?? Infinity) ||
+    options.signal?.aborted === true ||
+    (options.failFast === true && totals.failures > 0);
   const work = async (): Promise<void> => {
     const thread = new SimulationThread({ source: options.source, twice: options.twice });
     try {
-      while (!overdue()) {
-        const { value: seed, done } = remaining.next();
-        if (done === true) return;
+      while (!isOver()) {
+        const seed = steering?.next() ?? (remaining.next().value as number | undefined);
+        if (seed === undefined) return;
         const report = await thread.run(seed);
         totals.add(report);
-        if (report.verdict === 'failed') progress.failed(report);
-        progress.show(totals);
+        steering?.record(seed, report);
+        options.onReport?.(report);
+        if (report.verdict === 'failed') progress?.failed(report);
+        progress?.show(totals);
       }
     } finally {
       await thread.terminate();
@@ -76,7 +94,7 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
   try {
     await Promise.all(Array.from({ length: Math.min(options.jobs, total) }, work));
   } finally {
-    progress.stop();
+    progress?.stop();
   }
   const { user, system } = process.cpuUsage(cpuBefore);
   return totals.report((user + system) / 1000, performance.now() - startedAt);
@@ -139,53 +157,5 @@ function count(totals: Tally, counts: Counts): void {
     total.runs++;
     total.times += times;
     totals.set(name, total);
-  }
-}
-
-/** Shows a progress bar on a terminal, and periodic progress lines otherwise. */
-class Progress {
-  readonly #bar: SingleBar | undefined;
-  readonly #total: number;
-  readonly #millisMax: number | undefined;
-  readonly #startedAt = performance.now();
-  #printedAt = performance.now();
-
-  constructor(total: number, millisMax: number | undefined) {
-    this.#total = total;
-    this.#millisMax = millisMax;
-    if (!process.stderr.isTTY) return;
-    const format = Number.isFinite(total)
-      ? '{bar} {value}/{total} seeds, {failed} failed, {rate} seeds/s, {eta} s left'
-      : '{value} seeds, {failed} failed, {rate} seeds/s, {left} left';
-    this.#bar = new SingleBar({ format, hideCursor: true });
-    this.#bar.start(Number.isFinite(total) ? total : 1, 0, { failed: 0, rate: 0, left: '' });
-  }
-
-  show({ seeds, failures }: Totals): void {
-    const elapsed = performance.now() - this.#startedAt;
-    const rate = (seeds / (elapsed / 1000)).toFixed(1);
-    const left =
-      this.#millisMax === undefined ? '' : `${Math.max(0, (this.#millisMax - elapsed) / 1000).toFixed(0)} s`;
-    if (this.#bar !== undefined) {
-      this.#bar.update(seeds, { failed: failures, rate, left });
-      return;
-    }
-    const now = performance.now();
-    if (seeds !== this.#total && now - this.#printedAt < progressIntervalMillis) return;
-    this.#printedAt = now;
-    const of = Number.isFinite(this.#total) ? `/${this.#total}` : '';
-    process.stderr.write(
-      `${seeds}${of} seeds, ${failures} failed, ${rate} seeds/s${left && `, ${left} left`}\n`,
-    );
-  }
-
-  /** Reports a failed seed immediately, because the sweep may run for hours. */
-  failed({ seed, violations }: TimedReport): void {
-    const line = `seed ${seed} violates ${violations.map(({ checker }) => checker).join(', ')}\n`;
-    process.stderr.write(this.#bar === undefined ? line : `\r\x1b[K${line}`);
-  }
-
-  stop(): void {
-    this.#bar?.stop();
   }
 }

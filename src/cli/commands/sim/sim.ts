@@ -37,6 +37,7 @@ interface SimOptions {
   readonly seed?: string;
   readonly seeds?: string;
   readonly minutes?: string;
+  readonly failFast?: boolean;
   readonly jobs?: string;
   readonly shard?: string;
   readonly checkDeterminism?: boolean;
@@ -57,7 +58,11 @@ export function addSimCommand(program: Command): void {
     )
     .option('--seed <n>', 'seed of a single run (default: 1)')
     .option('--seeds <from..to>', 'sweep: run every seed in this range')
-    .option('--minutes <m>', 'sweep: start new seeds until this many minutes have passed')
+    .option(
+      '--minutes <m>',
+      'sweep: start new seeds until this many minutes have passed; with --swarm and without --seeds, coverage steers which seeds run',
+    )
+    .option('--fail-fast', 'sweep: start no more seeds after the first failure')
     .option('--jobs <n>', 'number of threads for a sweep (default: one per core)')
     .option(
       '--shard <i/n>',
@@ -191,6 +196,7 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
     jobs,
     twice: options.checkDeterminism === true,
     millisMax: minutes && minutes * 60_000,
+    failFast: options.failFast === true,
   });
   process.stdout.write(
     options.json === true ? `${JSON.stringify(report, null, 2)}\n` : renderSweep(source, report),
