@@ -33,18 +33,27 @@ const external = ['lmdb', 'msgpackr', 'bcryptjs', 'amaro'];
 const sharedShapes = {
   name: 'shared-shapes',
   renderChunk(code) {
-    /** @type {number[]} */
-    const offsets = [];
-    new Visitor({
-      ObjectExpression({ properties }) {
-        if (properties[0]?.type === 'SpreadElement') offsets.push(properties[0].start);
-      },
-    }).visit(this.parse(code));
-    const pieces = [0, ...offsets.sort((a, b) => a - b)].map((from, i) => code.slice(from, offsets[i]));
     // Line numbers do not change, so the source map stays valid.
-    return { code: pieces.join('...null, '), map: null };
+    return { code: withSharedShapes(code, this.parse(code)), map: null };
   },
 };
+
+/**
+ * @param {string} code
+ * @param {Parameters<Visitor['visit']>[0]} syntaxTree
+ */
+function withSharedShapes(code, syntaxTree) {
+  /** @type {number[]} */
+  const offsets = [];
+  new Visitor({
+    ObjectExpression({ properties }) {
+      if (properties[0]?.type === 'SpreadElement') offsets.push(properties[0].start);
+    },
+  }).visit(syntaxTree);
+  return [0, ...offsets.sort((a, b) => a - b)]
+    .map((from, i) => code.slice(from, offsets[i]))
+    .join('...null, ');
+}
 
 /** The modules behind `exports` in package.json, by output name. */
 const libraryEntries = { 'sim-api': 'sim/node/api.ts', 'scheduling-api': 'bench/scheduling/api.ts' };
@@ -122,3 +131,44 @@ export const simulatorBenchmark = {
   plugins: [sharedShapes],
   output: { file: 'dist/program/bench/sim.js', minify: false },
 };
+
+/** @type {Map<string, string>} */
+const rewrittenModules = new Map();
+
+/**
+ * Like `sharedShapes`, for many bundles of nearly the same modules: it parses each module only once.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+const cachedSharedShapes = {
+  name: 'cached-shared-shapes',
+  transform: {
+    filter: { id: /\.ts$/, code: /\{\s*\.\.\./ },
+    handler(code) {
+      const rewritten =
+        rewrittenModules.get(code) ?? withSharedShapes(code, this.parse(code, { lang: 'ts' }));
+      rewrittenModules.set(code, rewritten);
+      return rewritten;
+    },
+  },
+};
+
+/**
+ * The simulator for `npm run mutants`, with the plugins that plant a bug. It is bundled like the program, so
+ * that a search takes the CPU time of `drydock sim`.
+ *
+ * @param {string} dir
+ * @param {import('rolldown').Plugin[]} plugins
+ * @returns {import('rolldown').BuildOptions}
+ */
+export function mutantBundle(dir, plugins) {
+  return {
+    cwd: import.meta.dirname,
+    input: { trial: 'bench/mutants/trial.ts', 'sim-worker': 'sim/node/sim-worker.ts' },
+    platform: 'node',
+    external,
+    plugins: [...plugins, cachedSharedShapes],
+    checks: { pluginTimings: false },
+    output: { dir, minify: false, charset: 'ascii', comments: false },
+  };
+}

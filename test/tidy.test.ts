@@ -51,6 +51,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'sim/live': [...hostAndBelow, 'sim', 'sim/node'],
   'bench/scheduling': ['sim', ...inSrc('scheduler client api platform')],
   'bench/performance': allButCli,
+  'bench/mutants': ['sim', 'sim/node', 'src/host'],
 };
 
 /** The layers that may use Node.js, the browser and any package directly. */
@@ -60,6 +61,7 @@ const nondeterministicLayers = new Set([
   'sim/live',
   'bench/scheduling',
   'bench/performance',
+  'bench/mutants',
 ]);
 
 /** The packages that deterministic layers may use. None of them performs I/O or reads a clock. */

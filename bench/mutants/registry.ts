@@ -1,0 +1,12 @@
+import { controllerMutants } from './definitions/controllers.ts';
+import { componentMutants } from './definitions/components.ts';
+import { raftMutants } from './definitions/raft.ts';
+import type { Mutant } from './mutant.ts';
+
+/** Bugs in the store. */
+export const storeMutants: readonly Mutant[] = [...raftMutants];
+
+/** Bugs above the store. */
+export const clusterMutants: readonly Mutant[] = [...controllerMutants, ...componentMutants];
+
+export const mutants: readonly Mutant[] = [...storeMutants, ...clusterMutants];
