@@ -1,96 +1,78 @@
 import type { Lease } from '../../src/api/types/coordination.ts';
-import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
+import { leases } from '../../src/client/resources.ts';
+import { electedComponentOf, operationOf, type ApiRequest } from '../cluster/api-request.ts';
+import { isKind, objectLabel } from '../cluster/cluster-state.ts';
+import type {
+  Checker,
+  FactType,
+  InvolvedOperation,
+  Observation,
+  Violation,
+} from '../cluster/observations.ts';
 
-interface Write {
-  readonly leaseRevision: number;
-  readonly revision: number;
-  readonly what: string;
-}
-
-/** One candidate's leadership term, starting at the revision at which the Lease first names it. */
+/** One candidate's leadership term, starting when the Lease first names it. */
 interface LeaderTerm {
   readonly holder: string;
-  readonly since: number;
-  first: Write | undefined;
+  readonly sinceRevision: number;
+  readonly sinceMillis: number;
+  firstWrite?: { readonly revision: number; readonly operation: InvolvedOperation };
 }
 
 /**
  * Checks that once an election's new leader has written, no write of an earlier leader takes effect.
- * Otherwise two controllers could undo each other's work. Terms are derived from the Lease objects and their
- * store revisions.
+ * Otherwise two controllers could undo each other's work. Terms are derived from the Lease objects, and a
+ * write belongs to its host's latest term at the time at which it was sent.
  */
 export class NoZombieWrites implements Checker {
   readonly name = 'no-zombie-writes';
-  readonly factTypes: readonly FactType[] = ['object-changed', 'controller-wrote'];
+  readonly factTypes: readonly FactType[] = ['object-changed'];
+  /** Whether a leader has written after replacing another one. */
+  exercised = false;
   readonly #terms = new Map<string, LeaderTerm[]>();
-  readonly #last = new Map<string, Write>();
 
   observe(observation: Observation): Violation | undefined {
-    if (observation.type === 'object-changed') {
-      if (observation.object.kind === 'Lease' && observation.change !== 'DELETED') {
-        this.#held(observation.object as Lease, observation.revision);
-      }
+    if (observation.type !== 'object-changed') return undefined;
+    const { object, change, request, revision, atMillis } = observation;
+    if (isKind(object, leases)) {
+      if (change !== 'DELETED') this.#held(object, revision, atMillis);
       return undefined;
     }
-    if (observation.type !== 'controller-wrote') return undefined;
-    const message = this.#wrote(observation.election, observation.identity, observation);
-    return message === undefined
-      ? undefined
-      : { checker: this.name, atMillis: observation.atMillis, message };
+    const election = request && electedComponentOf(request);
+    if (request === undefined || election === undefined) return undefined;
+    const terms = this.#terms.get(election) ?? [];
+    const index = terms.findLastIndex((term) => wasSentIn(term, request));
+    const term = terms[index];
+    if (term === undefined) return undefined;
+    const label = objectLabel(object);
+    term.firstWrite ??= { revision, operation: operationOf(request, label) };
+    this.exercised ||= index > 0;
+    const successor = terms.slice(index + 1).find(({ firstWrite }) => firstWrite !== undefined);
+    if (successor?.firstWrite === undefined) return undefined;
+    const { firstWrite } = successor;
+    const late = operationOf(request, label);
+    return {
+      checker: this.name,
+      atMillis,
+      message: `"${late.description}" by ${term.holder} took effect at revision ${revision}, but ${successor.holder} has led ${election} since revision ${successor.sinceRevision} and had written at revision ${firstWrite.revision}: ${firstWrite.operation.description}`,
+      objects: [label],
+      operations: [late, firstWrite.operation].toSorted((a, b) => a.atMillis - b.atMillis),
+    };
   }
 
   finish(): undefined {
     return undefined;
   }
 
-  #held({ metadata, spec }: Lease, revision: number): void {
+  #held({ metadata, spec }: Lease, sinceRevision: number, sinceMillis: number): void {
     const holder = spec?.holderIdentity ?? '';
-    const terms = this.#termsOf(metadata.name);
-    if (holder === '' || terms.at(-1)?.holder === holder) return;
-    terms.push({ holder, since: revision, first: undefined });
-  }
-
-  /**
-   * Compares a write with both earlier and later terms, because responses can arrive late and out of order.
-   */
-  #wrote(election: string, identity: string, write: Write): string | undefined {
-    // A no-op write returns the object's old revision, which may belong to another leader's term.
-    if (write.revision < write.leaseRevision) return undefined;
-    const terms = this.#termsOf(election);
-    const termIndex = terms.findLastIndex(
-      ({ holder, since }) => ranOn(holder, identity) && since <= write.leaseRevision,
-    );
-    const term = terms[termIndex];
-    if (term === undefined) return undefined;
-    if (term.first === undefined || write.revision < term.first.revision) term.first = write;
-    const name = `${election} ${termIndex}`;
-    const last = this.#last.get(name);
-    if (last === undefined || write.revision > last.revision) this.#last.set(name, write);
-    for (const [i, other] of terms.entries()) {
-      if (ranOn(other.holder, identity)) continue;
-      const newer = i > termIndex ? other.first : write;
-      const older = i > termIndex ? write : this.#last.get(`${election} ${i}`);
-      if (newer === undefined || older === undefined || older.revision < newer.revision) continue;
-      const [late, successor] = i > termIndex ? [term.holder, other.holder] : [other.holder, term.holder];
-      return `the ${older.what} by ${late} took effect at revision ${older.revision}, but ${successor} has led ${election} since revision ${Math.max(term.since, other.since)} and had written at revision ${newer.revision}: ${newer.what}`;
-    }
-    return undefined;
-  }
-
-  #termsOf(election: string): LeaderTerm[] {
-    let terms = this.#terms.get(election);
-    if (terms === undefined) {
-      terms = [];
-      this.#terms.set(election, terms);
-    }
-    return terms;
+    if (holder === '' || metadata.namespace !== 'kube-system') return;
+    const terms = this.#terms.get(metadata.name) ?? [];
+    if (terms.at(-1)?.holder !== holder)
+      this.#terms.set(metadata.name, [...terms, { holder, sinceRevision, sinceMillis }]);
   }
 }
 
-/**
- * Reports whether `holder` ran on `host`. An identity is the host name plus a suffix unique to the
- * incarnation.
- */
-function ranOn(holder: string, host: string): boolean {
-  return holder.startsWith(`${host}_`) || holder === host;
+/** A holder's identity is its host name plus a suffix that is unique to the incarnation. */
+function wasSentIn({ holder, sinceMillis }: LeaderTerm, { host, sentAtMillis }: ApiRequest): boolean {
+  return sinceMillis <= sentAtMillis && (holder === host || holder.startsWith(`${host}_`));
 }

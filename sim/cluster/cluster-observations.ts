@@ -4,29 +4,20 @@ import { withOverrides, type EtcdClient } from '../../src/etcd/client/client.ts'
 import type { Host } from '../core/host.ts';
 import type { ObservationBus } from './observations.ts';
 
-/** The component that uses an API client. An elected component writes only while it holds its Lease. */
+/** The component that uses an API client. */
 export interface ClientUser {
   readonly host: string;
   readonly component: string;
   readonly isElected: boolean;
 }
 
-/**
- * Wraps an API client to report cache updates and controller writes to the bus, without changing its
- * behaviour. `lease` holds the revision of the user's latest Lease write, through this client or one derived
- * from it.
- */
-export function observeApiClient(
-  client: ApiClient,
-  bus: ObservationBus,
-  user: ClientUser,
-  lease = { revision: 0 },
-): ApiClient {
+/** Wraps an API client to report cache updates to the bus, without changing its behaviour. */
+export function observeApiClient(client: ApiClient, bus: ObservationBus, user: ClientUser): ApiClient {
   return {
     read: (path, accept) => client.read(path, accept),
-    withToken: (token) => observeApiClient(client.withToken?.(token) ?? client, bus, user, lease),
-    withFencingToken: (turn) => observeApiClient(client.withFencingToken?.(turn) ?? client, bus, user, lease),
-    withTimeout: (millis) => observeApiClient(client.withTimeout?.(millis) ?? client, bus, user, lease),
+    withToken: (token) => observeApiClient(client.withToken?.(token) ?? client, bus, user),
+    withFencingToken: (turn) => observeApiClient(client.withFencingToken?.(turn) ?? client, bus, user),
+    withTimeout: (millis) => observeApiClient(client.withTimeout?.(millis) ?? client, bus, user),
     resource<T extends ApiObject>(ref: ResourceRef<T>): ResourceClient<T> {
       const resource = client.resource(ref);
       const cacheOf = (selection: Selection): string => {
@@ -34,28 +25,6 @@ export function observeApiClient(
         const form = ref.isPartial === true ? 'metadata' : undefined;
         const parts = [namespace, labelSelector, fieldSelector, form].filter((part) => part !== undefined);
         return `${user.host} ${user.component} ${ref.resource}${parts.length === 0 ? '' : ` (${parts.join(' ')})`}`;
-      };
-      const observeWrite = <R extends ApiObject>(what: string, write: Promise<R>): Promise<R> => {
-        const { component: election, isElected } = user;
-        // Events are not part of the cluster's state.
-        if (!isElected || ref.resource === 'events') return write;
-        const leaseRevision = lease.revision;
-        return write.then((object) => {
-          const { name, resourceVersion } = object.metadata;
-          const revision = Number(resourceVersion);
-          if (ref.resource === 'leases') lease.revision = Math.max(lease.revision, revision);
-          else {
-            bus.emit({
-              type: 'controller-wrote',
-              election,
-              identity: user.host,
-              leaseRevision,
-              revision,
-              what: `${what} of ${ref.resource}/${name}`,
-            });
-          }
-          return object;
-        });
       };
       return {
         get: (...args) => resource.get(...args),
@@ -70,10 +39,10 @@ export function observeApiClient(
             const resourceVersion = Number(object.metadata.resourceVersion);
             bus.emit({ type: 'cache-moved', cache: cacheOf(options), resourceVersion, relisted: false });
           }),
-        create: (...args) => observeWrite('create', resource.create(...args)),
-        update: (...args) => observeWrite('update', resource.update(...args)),
-        updateStatus: (...args) => observeWrite('status update', resource.updateStatus(...args)),
-        patch: (...args) => observeWrite('patch', resource.patch(...args)),
+        create: (...args) => resource.create(...args),
+        update: (...args) => resource.update(...args),
+        updateStatus: (...args) => resource.updateStatus(...args),
+        patch: (...args) => resource.patch(...args),
         delete: (...args) => resource.delete(...args),
         subresource: <R>(...args: Parameters<ResourceClient<T>['subresource']>) =>
           resource.subresource<R>(...args),

@@ -7,7 +7,9 @@ import type { Store } from '../../src/mvcc/store.ts';
 import type { StoreEvent } from '../../src/mvcc/store-event.ts';
 import type { Event, Key, KeyValue } from '../../src/mvcc/types.ts';
 import type { Entry, Index, MemberId } from '../../src/raft/types.ts';
+import type { ApiRequest } from './api-request.ts';
 import type { Fact, ObservationBus } from './observations.ts';
+import type { RequestTracker } from './request-tracker.ts';
 
 const registryPrefix = '/registry/';
 /** Heartbeats and events are ignored, because they make up most writes and hold no state. */
@@ -28,8 +30,8 @@ const hashKvOfManyEveryEntries = 8192;
  * watcher on the MVCC store itself, so they do not depend on the code under test: Raft and the member's watch
  * service.
  */
-export function observeMembers(bus: ObservationBus): MemberObserver {
-  const history = new HistoryReporter(bus);
+export function observeMembers(bus: ObservationBus, requests?: RequestTracker): MemberObserver {
+  const history = new HistoryReporter(bus, requests);
   const watched = new WeakSet<Store>();
 
   const watchStore = (member: MemberId, store: Store, startRevision: number): void => {
@@ -81,6 +83,7 @@ export function observeMembers(bus: ObservationBus): MemberObserver {
 /** Reports each revision and request once, as seen by the first member to apply it. */
 class HistoryReporter {
   readonly #bus: ObservationBus;
+  readonly #requests: RequestTracker | undefined;
   /** The changes of the entry being applied, if its member is the first to apply it. */
   #changes: readonly Event[] = [];
   /** The latest value of each key, so that previous values need not be read from the store. */
@@ -88,8 +91,9 @@ class HistoryReporter {
   #newestRevision = 0;
   #newestIndex = 0 as Index;
 
-  constructor(bus: ObservationBus) {
+  constructor(bus: ObservationBus, requests: RequestTracker | undefined) {
     this.#bus = bus;
+    this.#requests = requests;
   }
 
   changed(member: MemberId, events: readonly StoreEvent[]): void {
@@ -100,10 +104,20 @@ class HistoryReporter {
       this.#newestRevision = revision;
       this.#changes = changes;
       this.#bus.emit({ type: 'revision-applied', member, revision, events: changes });
-      for (const change of changes) {
-        const fact = objectChange(change, revision);
-        if (fact !== undefined) this.#bus.emit(fact);
-      }
+      this.#reportObjects(changes, revision);
+    }
+  }
+
+  #reportObjects(changes: readonly Event[], revision: number): void {
+    let request: ApiRequest | undefined;
+    for (const change of changes) {
+      const fact = objectChange(change, revision);
+      if (fact === undefined) continue;
+      const { object } = fact;
+      const previous = this.#bus.state.byUid(object.metadata.uid);
+      request ??= this.#requests?.causeOf(change, object, previous, (key) => this.#kvs.get(key));
+      fact.request = request;
+      this.#bus.emit(fact);
     }
   }
 
@@ -166,7 +180,10 @@ function byRevision(events: readonly Event[]): Map<number, Event[]> {
  * Converts a store event to an API object change, if it is one. Values under /registry/ are the objects'
  * JSON.
  */
-export function objectChange({ type, kv, prevKv }: Event, revision: number): Fact | undefined {
+export function objectChange(
+  { type, kv, prevKv }: Event,
+  revision: number,
+): Extract<Fact, { type: 'object-changed' }> | undefined {
   if (!kv.key.startsWith(registryPrefix) || ignoredPrefixes.some((prefix) => kv.key.startsWith(prefix)))
     return undefined;
   const stored = type === 'delete' ? prevKv : kv;

@@ -14,6 +14,7 @@ import type {
   Term,
 } from '../../src/raft/types.ts';
 import type { KvOperation, KvOutcome } from '../history/kv-history.ts';
+import type { ApiRequest } from './api-request.ts';
 import { ClusterState, type ContainerProcess } from './cluster-state.ts';
 
 /**
@@ -209,6 +210,8 @@ export type ClusterFact =
       readonly object: ApiObject;
       /** The version that this change replaces. The bus sets it. */
       previous?: ApiObject | undefined;
+      /** The request that caused the change. Undefined for an API server's own writes and in real runs. */
+      request?: ApiRequest | undefined;
       readonly revision: number;
     }
   /** A container process started, ended, or changed its readiness. */
@@ -227,22 +230,6 @@ export type ClusterFact =
       readonly cache: string;
       readonly resourceVersion: number;
       readonly relisted: boolean;
-    }
-  /**
-   * A write of a leader-elected controller was acknowledged at `revision`. `identity` is the candidate's
-   * host.
-   */
-  | {
-      readonly type: 'controller-wrote';
-      readonly election: string;
-      readonly identity: string;
-      /**
-       * The revision of the candidate's last Lease write before this request, which identifies its leadership
-       * term.
-       */
-      readonly leaseRevision: number;
-      readonly revision: number;
-      readonly what: string;
     }
   /** A container process of the named pod started or exited on a node. */
   | {

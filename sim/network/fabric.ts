@@ -7,6 +7,7 @@ import type { Incarnation, IncarnationResource } from '../core/incarnation.ts';
 import type { RandomStreams } from '../core/random-streams.ts';
 import { ConnectionEnd, type EndEvents } from './connection.ts';
 import type { NetworkHost } from './network-host.ts';
+import type { HttpListener } from './http-tap.ts';
 import type { PacketTap } from './packet-tap.ts';
 import { Path, type NetworkOptions } from './path.ts';
 
@@ -48,6 +49,7 @@ const synRetryMillis = 1_000;
 /** The simulated network: paths between hosts, listening ports and connection establishment. */
 export class Fabric {
   readonly tap: PacketTap = { listener: undefined };
+  httpListener: HttpListener | undefined;
   readonly #loop: EventLoop;
   readonly #random: RandomStreams;
   readonly #hits: FaultHits;

@@ -15,6 +15,7 @@ import { Fifo } from '../core/fifo.ts';
 import type { Incarnation } from '../core/incarnation.ts';
 import type { ConnectionEnd, EndEvents } from './connection.ts';
 import type { Caller, Fabric, Protocol } from './fabric.ts';
+import type { ExchangeEnded } from './http-tap.ts';
 import type { NetworkHost } from './network-host.ts';
 import { acceptStream, SimulatedStream } from './simulated-streams.ts';
 
@@ -104,8 +105,10 @@ export class SimulatedHttp implements Http {
         }
         const exchange = new ServerExchange(this.#incarnation, end, this.#fabric.options.windowBytes);
         const hello = caller.hello as Hello;
-        if ((hello.tls !== 'none') === secure) exchange.handle(handle, hello.request, known);
-        else exchange.refuse(`the server expects ${secure ? 'TLS' : 'plain HTTP'}`);
+        if ((hello.tls !== 'none') === secure) {
+          const onEnd = this.#fabric.httpListener?.received(this.#host.name, hello.request);
+          exchange.handle(handle, hello.request, known, onEnd);
+        } else exchange.refuse(`the server expects ${secure ? 'TLS' : 'plain HTTP'}`);
         return exchange;
       }),
     );
@@ -126,6 +129,7 @@ export class SimulatedHttp implements Http {
       const hello: Hello = { request, tls: options.tls === 'none' ? 'none' : 'mutual' };
       const identity = options.tls === 'mutual' ? this.#identity : undefined;
       const timeoutMillis = options.timeoutMillis ?? timeoutMillisDefault;
+      const onEnd = this.#fabric.httpListener?.sent(this.#host.name, identity, request);
       this.#fabric.connect(
         this.#incarnation,
         this.#host,
@@ -152,6 +156,7 @@ export class SimulatedHttp implements Http {
           options.signal?.addEventListener('abort', onAbort);
           exchange.onHead = () => timer.cancel();
           exchange.onEnd = () => {
+            onEnd?.(exchange.status);
             timer.cancel();
             options.signal?.removeEventListener('abort', onAbort);
           };
@@ -186,7 +191,7 @@ class ServerExchange implements EndEvents {
   }
 
   /** Runs the handler. By the contract of HttpHandler, a rejection is a server bug. */
-  handle(handle: HttpHandler, request: HttpRequest, caller: Caller): void {
+  handle(handle: HttpHandler, request: HttpRequest, caller: Caller, onEnd: ExchangeEnded | undefined): void {
     const { identity, remoteHost } = caller;
     const response = handle({
       ...request,
@@ -195,7 +200,12 @@ class ServerExchange implements EndEvents {
       disconnectSignal: () => (this.#disconnected ??= new AbortController()).signal,
       ...(identity === undefined ? {} : { identity }),
     });
-    this.#incarnation.guard(response.then((ready) => this.#respond(ready, caller)));
+    this.#incarnation.guard(
+      response.then((ready) => {
+        onEnd?.(ready.status);
+        return this.#respond(ready, caller);
+      }),
+    );
   }
 
   item(item: unknown): void {
@@ -264,6 +274,8 @@ class ServerExchange implements EndEvents {
 class ClientExchange implements EndEvents, AsyncIterableIterator<Uint8Array> {
   onHead: () => void = () => {};
   onEnd: () => void = () => {};
+  /** The response's status, once its head has arrived. */
+  status: number | undefined;
   readonly #end: ConnectionEnd;
   readonly #resolve: (response: HttpResponse) => void;
   readonly #reject: (error: NetworkError) => void;
@@ -298,6 +310,7 @@ class ClientExchange implements EndEvents, AsyncIterableIterator<Uint8Array> {
         return;
       case 'head': {
         const { status, headers, cookies, body, isUpgrade } = message;
+        this.status = status;
         this.onHead();
         if (isUpgrade === true) {
           this.#state = 'ended';

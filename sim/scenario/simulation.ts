@@ -15,6 +15,7 @@ import { withRaftTrace } from '../history/raft-trace.ts';
 import { awaitProgress, healCore, healAllMembers, restartDownHosts } from '../checkers/liveness.ts';
 import { observeMembers } from '../cluster/member-observations.ts';
 import { ObservationBus, tickMillis, type Checker, type Violation } from '../cluster/observations.ts';
+import { RequestTracker } from '../cluster/request-tracker.ts';
 import { Probes } from '../probes/probes.ts';
 import { Recorder } from '../recording/recorder.ts';
 import type { Recording } from '../recording/recording.ts';
@@ -170,13 +171,16 @@ class Simulation {
       observers.push(this.recorder);
     }
     this.#bus = new ObservationBus(() => this.#world.now, [...always, ...observers]);
-    const observer = observeMembers(this.#bus);
+    const requests = new RequestTracker(() => this.#world.now);
+    this.#world.fabric.httpListener = requests;
+    const observer = observeMembers(this.#bus, requests);
     this.#cluster = new Cluster(this.#world, {
       ...scenario.cluster,
       grpc: needsGrpc(scenario.workload),
       observer: raftTrace === undefined ? observer : withRaftTrace(observer, raftTrace),
       observeClient: (client, user) => observeApiClient(client, this.#bus, user),
-      observeStore: (etcd, server) => observeStoreClient(etcd, this.#bus, server),
+      observeStore: (etcd, server) =>
+        observeStoreClient(requests.observeStore(etcd, server), this.#bus, server),
       ...(onDecision !== undefined && { onDecision }),
     });
     observeProcesses(this.#bus, this.#cluster.agents);

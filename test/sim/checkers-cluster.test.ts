@@ -6,16 +6,14 @@ import { CachesForward } from '../../sim/checkers/caches-forward.ts';
 import { ClaimsKept } from '../../sim/checkers/claims-kept.ts';
 import { NoLostUpdate } from '../../sim/checkers/no-lost-update.ts';
 import { NoOvercommit } from '../../sim/checkers/no-overcommit.ts';
-import { NoZombieWrites } from '../../sim/checkers/no-zombie-writes.ts';
 import { QuotaKept } from '../../sim/checkers/quota-kept.ts';
 import { observeApiClient } from '../../sim/cluster/cluster-observations.ts';
 import { ObservationBus, type Checker } from '../../sim/cluster/observations.ts';
-import type { Lease } from '../../src/api/types/coordination.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { Node } from '../../src/api/types/node.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import type { ApiClient, ResourceClient } from '../../src/client/api-client.ts';
-import { leases, pods } from '../../src/client/resources.ts';
+import { pods } from '../../src/client/resources.ts';
 import { firstViolation, type Fact } from './checker-facts.ts';
 
 function changed(object: ApiObject, at = 1, change: 'ADDED' | 'MODIFIED' | 'DELETED' = 'MODIFIED'): Fact {
@@ -89,47 +87,6 @@ describe('at-most-one-running', () => {
   });
 });
 
-describe('no-zombie-writes', () => {
-  const held = (holder: string, at: number): Fact => {
-    const lease: Lease = {
-      apiVersion: 'coordination.k8s.io/v1',
-      kind: 'Lease',
-      metadata: metadata('manager'),
-      spec: { holderIdentity: holder },
-    };
-    return changed(lease, at);
-  };
-  const wrote = (identity: 'a' | 'b', revision: number, leaseRevision = { a: 2, b: 10 }[identity]): Fact => ({
-    type: 'controller-wrote',
-    election: 'manager',
-    identity,
-    leaseRevision,
-    revision,
-    what: `create of pods/p${revision}`,
-  });
-  const check = (...facts: Fact[]): string | undefined => firstViolation(new NoZombieWrites(), facts);
-  const prefix = [held('a_1', 2), wrote('a', 3), held('b_1', 10)];
-
-  it('reports a write of an old leader after the first write of its successor', () => {
-    expect(
-      check(...prefix, wrote('a', 11), wrote('b', 12), held('a_2', 20), wrote('a', 21, 20)),
-    ).toBeUndefined();
-    const message =
-      'the create of pods/p13 by a_1 took effect at revision 13, but b_1 has led manager since revision 10 and had written at revision 12: create of pods/p12';
-    expect(check(...prefix, wrote('b', 12), wrote('a', 13))).toBe(message);
-    // The old leader's response arrives first.
-    expect(check(...prefix, wrote('a', 13), wrote('b', 12))).toBe(message);
-  });
-
-  it('attributes a write to the term in which it was sent, regardless of its revision', () => {
-    const again = [...prefix, wrote('b', 12), held('a_2', 20)];
-    // The write was a no-op, so it returns the revision of b's write.
-    expect(check(...again, wrote('a', 12, 20))).toBeUndefined();
-    expect(check(...again, wrote('a', 12, 2))).toContain('by a_1 took effect at revision 12');
-    expect(check(...again, wrote('a', 21, 2))).toContain('by a_1 took effect at revision 21');
-  });
-});
-
 describe('caches-forward', () => {
   const moved = (resourceVersion: number, relisted = false): Fact => ({
     type: 'cache-moved',
@@ -160,11 +117,10 @@ describe('observeApiClient', () => {
     list: () =>
       Promise.resolve({ apiVersion: 'v1', kind: 'PodList', metadata: { resourceVersion: '7' }, items: [] }),
     watch: () => events(),
-    create: () => Promise.resolve(written('10')),
   };
   const client = { resource: () => resource } as unknown as ApiClient;
 
-  it('reports cache updates and controller writes, and passes results through', async () => {
+  it('reports cache updates, and passes results through', async () => {
     const seen: Fact[] = [];
     const all: Checker = {
       name: 'all',
@@ -190,21 +146,11 @@ describe('observeApiClient', () => {
       got.push(object.metadata.resourceVersion);
     }
     expect(got).toEqual(['8', '9']);
-    await observed.resource(leases).create({} as Lease);
-    await observed.withFencingToken!('turn').resource(pods).create(pod('p', '1'));
     const cache = 'server-1 manager pods (default)';
     expect(seen).toEqual([
       { type: 'cache-moved', cache, resourceVersion: 7, relisted: true },
       { type: 'cache-moved', cache, resourceVersion: 8, relisted: false },
       { type: 'cache-moved', cache, resourceVersion: 9, relisted: false },
-      {
-        type: 'controller-wrote',
-        election: 'manager',
-        identity: 'server-1',
-        leaseRevision: 10,
-        revision: 10,
-        what: 'create of pods/p',
-      },
     ]);
   });
 });

@@ -1,0 +1,91 @@
+import { mapOf, textOf } from '../../src/api/formats/json.ts';
+import { unverifiedClaims } from '../../src/apiserver/authentication/tokens/json-web-token.ts';
+import { parseRequestInfo, type Verb } from '../../src/apiserver/requests/request-info.ts';
+import { decodeUtf8 } from '../../src/base/bytes.ts';
+import type { HttpRequest } from '../../src/platform/http.ts';
+import type { Identity } from '../../src/platform/network.ts';
+import type { InvolvedOperation } from './observations.ts';
+
+/** A write request to an API server, as observed on the network. */
+export interface ApiRequest extends RequestTarget {
+  /** The subject of the bearer token or the client certificate. */
+  readonly user: string;
+  /** The client's host. */
+  readonly host: string;
+  readonly sentAtMillis: number;
+  /**
+   * The earliest time at which the client can have decided on this request. A request that is sent at the
+   * instant at which another one of the same user ends may continue the same reconcile, so it inherits this
+   * time.
+   */
+  readonly decidedAfterMillis: number;
+  /** Set when the exchange ends for the client. `status` is undefined if it received no response. */
+  outcome?: { readonly atMillis: number; readonly status: number | undefined };
+}
+
+interface RequestTarget {
+  readonly verb: Verb;
+  /** The plural resource name. */
+  readonly resource: string;
+  readonly subresource: string | undefined;
+  readonly namespace: string | undefined;
+  /** Undefined for a collection. */
+  readonly name: string | undefined;
+  /** The options of a delete or an eviction. */
+  readonly deletion?: DeletionOptions;
+}
+
+interface DeletionOptions {
+  readonly gracePeriodSeconds?: number;
+  readonly propagationPolicy?: string;
+  readonly preconditions?: { readonly uid?: string; readonly resourceVersion?: string };
+}
+
+const controllerAccountPrefix = 'system:serviceaccount:kube-system:';
+
+/** Returns the user name of a controller's service account. */
+export function controllerUser(account: string): string {
+  return controllerAccountPrefix + account;
+}
+
+/** Returns the leader-elected component that sent a request, which is also the name of its Lease. */
+export function electedComponentOf({ user }: ApiRequest): string | undefined {
+  if (user === 'system:kube-scheduler') return 'kube-scheduler';
+  const isController = user === 'system:kube-controller-manager' || user.startsWith(controllerAccountPrefix);
+  return isController ? 'kube-controller-manager' : undefined;
+}
+
+/** Returns a short name for the sender of a request, such as `replicaset-controller on server-1`. */
+export function actorOf({ user, host }: ApiRequest): string {
+  if (user.startsWith('system:node:')) return `the kubelet on ${host}`;
+  return `${user.replace(controllerAccountPrefix, '').replace(/^system:/, '')} on ${host}`;
+}
+
+/** Describes a request that changed the object with the label `target`, for a violation's evidence. */
+export function operationOf(request: ApiRequest, target: string): InvolvedOperation {
+  const { verb, subresource, sentAtMillis } = request;
+  const description = subresource === undefined ? `${verb} ${target}` : `${verb} ${subresource} of ${target}`;
+  return { atMillis: sentAtMillis, actor: actorOf(request), description };
+}
+
+/** Returns the user that a request claims to be. Credentials are not verified. */
+export function claimedUser({ headers }: HttpRequest, identity: Identity | undefined): string {
+  const token = headers['authorization'];
+  if (token === undefined) return identity?.user ?? 'system:anonymous';
+  return textOf(unverifiedClaims(token)['sub']) || 'system:anonymous';
+}
+
+/** Returns what a write request addresses, or undefined if it is not an API request. */
+export function parseTarget({ method, path, body }: HttpRequest): RequestTarget | undefined {
+  const info = parseRequestInfo(method, path);
+  if (!info.isResource || info.verb === undefined) return undefined;
+  const { verb, resource, subresource, namespace, name } = info;
+  const target = { verb, resource, subresource, namespace, name };
+  if (method === 'DELETE') return { ...target, deletion: parseBody(body) };
+  if (subresource === 'eviction') return { ...target, deletion: mapOf(parseBody(body)['deleteOptions']) };
+  return target;
+}
+
+function parseBody(body: Uint8Array): ReturnType<typeof mapOf> {
+  return body.length === 0 ? {} : mapOf(JSON.parse(decodeUtf8(body)));
+}

@@ -1,0 +1,282 @@
+import { mapOf } from '../../src/api/formats/json.ts';
+import { fencingTokenHeader } from '../../src/api/meta/fencing-token.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
+import { decodeUtf8, equalBytes } from '../../src/base/bytes.ts';
+import { withOverrides, type EtcdClient } from '../../src/etcd/client/client.ts';
+import type { Compare, Event, Key, KeyValue, TxnRequest } from '../../src/mvcc/types.ts';
+import type { HttpRequest } from '../../src/platform/http.ts';
+import type { Identity } from '../../src/platform/network.ts';
+import type { ExchangeEnded, HttpListener } from '../network/http-tap.ts';
+import { claimedUser, controllerUser, parseTarget, type ApiRequest } from './api-request.ts';
+
+/** A write request that has reached an API server. */
+interface Exchange {
+  readonly request: ApiRequest;
+  readonly http: HttpRequest;
+  /** When the server responded with a status of 500 or above. It may still be writing. */
+  failedAtMillis?: number;
+  /** Whether the request has created its object. */
+  hasCreated?: boolean;
+}
+
+/** A transaction that an API server has sent to the store, and the requests that it was serving. */
+interface Transaction {
+  readonly txn: TxnRequest;
+  readonly exchanges: readonly Exchange[];
+}
+
+/** How long after an error response an API server is assumed to work on the request. */
+const lingerMillis = 120_000;
+/** The number of transactions with an unknown outcome that are retained per key. */
+const transactionsPerKeyMax = 32;
+/** The number of bearer tokens whose subjects are cached. */
+const tokensMax = 1000;
+
+/** The resources whose keys do not contain their name. */
+const storageNames: Readonly<Record<string, string>> = {
+  nodes: 'minions',
+  replicationcontrollers: 'controllers',
+  ingresses: 'ingress',
+  services: 'specs',
+};
+
+/** Heartbeats and events are not attributed, because checkers do not observe them. */
+const untrackedPath = /\/(?:events|kube-node-lease\/leases)(?:[/?]|$)/;
+const tokenPath = /^\/api\/v1\/namespaces\/kube-system\/serviceaccounts\/([^/]+)\/token/;
+
+/**
+ * Attributes stored changes to API requests from outside the API server. It observes requests on the network,
+ * and transactions at each server's store client. A change is matched to its transaction by key and value, and
+ * the transaction to one of the requests that its server was serving. No response is needed, so attribution
+ * also works if the response is lost or the server crashes.
+ */
+export class RequestTracker implements HttpListener {
+  readonly #now: () => number;
+  readonly #sent = new WeakMap<HttpRequest, ApiRequest>();
+  /** The requests in progress, by server. */
+  readonly #serving = new Map<string, Set<Exchange>>();
+  readonly #transactions = new Map<Key, Transaction[]>();
+  /** For each host and user, when its latest request ended, and that request's `decidedAfterMillis`. */
+  readonly #lastEnded = new Map<string, { atMillis: number; decidedAfterMillis: number }>();
+  /** For each host and service account, since when the controller has waited for its token. */
+  readonly #awaitingToken = new Map<string, number>();
+  readonly #usersByToken = new Map<string, string>();
+
+  constructor(now: () => number) {
+    this.#now = now;
+  }
+
+  sent(host: string, identity: Identity | undefined, http: HttpRequest): ExchangeEnded | undefined {
+    const { method, path } = http;
+    if (!path.startsWith('/api') || path.includes('watch=true') || untrackedPath.test(path)) return undefined;
+    const sentAtMillis = this.#now();
+    const account = tokenPath.exec(path)?.[1];
+    if (account !== undefined) return this.#tokenRequested(`${host} ${controllerUser(account)}`);
+    const user = this.#userOf(http, identity);
+    const client = `${host} ${user}`;
+    const last = this.#lastEnded.get(client);
+    const decidedAfterMillis = last?.atMillis === sentAtMillis ? last.decidedAfterMillis : sentAtMillis;
+    const target = method === 'GET' ? undefined : parseTarget(http);
+    const request: ApiRequest | undefined = target && {
+      ...target,
+      user,
+      host,
+      sentAtMillis,
+      decidedAfterMillis,
+    };
+    if (request !== undefined) this.#sent.set(http, request);
+    return (status) => {
+      if (request !== undefined) request.outcome = { atMillis: this.#now(), status };
+      this.#ended(client, decidedAfterMillis);
+    };
+  }
+
+  received(host: string, http: HttpRequest): ExchangeEnded | undefined {
+    const request = this.#sent.get(http);
+    const serving = this.#serving.get(host);
+    if (request === undefined || serving === undefined) return undefined;
+    const exchange: Exchange = { request, http };
+    serving.add(exchange);
+    return (status = 500) => {
+      if (status < 500) serving.delete(exchange);
+      else exchange.failedAtMillis = this.#now();
+    };
+  }
+
+  /** Wraps the store client of an API server that is starting, without changing its behaviour. */
+  observeStore(etcd: EtcdClient, server: string): EtcdClient {
+    const serving = new Set<Exchange>();
+    this.#serving.set(server, serving);
+    for (const client of this.#awaitingToken.keys())
+      if (client.startsWith(`${server} `)) this.#awaitingToken.delete(client);
+    return withOverrides(etcd, {
+      txn: (txn) => {
+        const response = etcd.txn(txn);
+        const [first] = txn.success;
+        if (serving.size > 0 && (first?.type === 'put' || first?.type === 'delete-range'))
+          this.#track(first.request.key, txn, serving, response);
+        return response;
+      },
+    });
+  }
+
+  /**
+   * Returns the request that caused a revision. `event` is the revision's first event, which changed `previous`
+   * to `object`. `stored` returns the current value of a key.
+   */
+  causeOf(
+    event: Event,
+    object: ApiObject,
+    previous: ApiObject | undefined,
+    stored: (key: Key) => KeyValue | undefined,
+  ): ApiRequest | undefined {
+    const transaction = this.#transactions
+      .get(event.kv.key)
+      ?.findLast(({ txn }) => produces(txn, event) && txn.compare.every((one) => held(one, event, stored)));
+    if (transaction === undefined) return undefined;
+    let best: Exchange | undefined;
+    let bestScore = 0;
+    for (const exchange of transaction.exchanges) {
+      const fit = fitOf(exchange, event, object, previous);
+      if (fit === 0) continue;
+      const score =
+        fit + (hasSameFence(exchange.http, transaction.txn) ? 8 : 0) - (exchange.failedAtMillis ? 0.5 : 0);
+      if (score > bestScore) [best, bestScore] = [exchange, score];
+    }
+    if (best !== undefined && previous === undefined) best.hasCreated = true;
+    return best?.request;
+  }
+
+  #track(key: Key, txn: TxnRequest, serving: Set<Exchange>, response: Promise<unknown>): void {
+    for (const exchange of serving)
+      if ((exchange.failedAtMillis ?? Infinity) + lingerMillis < this.#now()) serving.delete(exchange);
+    const exchanges = [...serving].filter(({ request }) => mayWrite(request, key));
+    if (exchanges.length === 0) return;
+    const transaction = { txn, exchanges };
+    const others = this.#transactions.get(key)?.slice(1 - transactionsPerKeyMax) ?? [];
+    this.#transactions.set(key, [...others, transaction]);
+    const forget = (): void => {
+      const rest = this.#transactions.get(key)?.filter((one) => one !== transaction) ?? [];
+      if (rest.length === 0) this.#transactions.delete(key);
+      else this.#transactions.set(key, rest);
+    };
+    // A transaction whose outcome is unknown is retained, because it can still take effect.
+    response.then(forget, () => {});
+  }
+
+  /** A controller's first request waits for its token, however many attempts that takes. */
+  #tokenRequested(client: string): ExchangeEnded {
+    const sinceMillis = this.#awaitingToken.get(client) ?? this.#now();
+    this.#awaitingToken.set(client, sinceMillis);
+    return (status = 500) => {
+      if (status < 300) this.#awaitingToken.delete(client);
+      this.#ended(client, sinceMillis);
+    };
+  }
+
+  #ended(client: string, decidedAfterMillis: number): void {
+    const atMillis = this.#now();
+    const last = this.#lastEnded.get(client);
+    if (last?.atMillis !== atMillis || decidedAfterMillis < last.decidedAfterMillis)
+      this.#lastEnded.set(client, { atMillis, decidedAfterMillis });
+  }
+
+  #userOf(http: HttpRequest, identity: Identity | undefined): string {
+    const token = http.headers['authorization'];
+    if (token === undefined) return claimedUser(http, identity);
+    if (this.#usersByToken.size >= tokensMax) this.#usersByToken.clear();
+    const user = this.#usersByToken.get(token) ?? claimedUser(http, identity);
+    this.#usersByToken.set(token, user);
+    return user;
+  }
+}
+
+/** Reports whether a request addresses the key. An eviction also writes a disruption budget. */
+function mayWrite({ resource, subresource, namespace, name }: ApiRequest, key: Key): boolean {
+  if (subresource === 'eviction' && key.startsWith(`/registry/poddisruptionbudgets/${namespace}/`))
+    return true;
+  const scope = namespace === undefined || resource === 'namespaces' ? '' : `${namespace}/`;
+  const collection = `/${storageNames[resource] ?? resource}/${scope}`;
+  return name === undefined ? key.includes(collection) : key.endsWith(collection + name);
+}
+
+function produces({ success: [first] }: TxnRequest, { type, kv }: Event): boolean {
+  return first?.type === 'put'
+    ? type === 'put' && equalBytes(first.request.value, kv.value)
+    : type === 'delete';
+}
+
+/** Evaluates the comparisons that distinguish competing transactions: the key's revision and the fence. */
+function held(compare: Compare, { kv, prevKv }: Event, stored: (key: Key) => KeyValue | undefined): boolean {
+  if (compare.key === kv.key) return compare.target !== 'mod' || compare.modRevision === prevKv?.modRevision;
+  if (compare.target !== 'value') return true;
+  const value = stored(compare.key)?.value;
+  return value !== undefined && equalBytes(value, compare.value);
+}
+
+function hasSameFence({ headers }: HttpRequest, { compare }: TxnRequest): boolean {
+  const fence = compare.find((one) => one.target === 'value');
+  return (fence && JSON.parse(decodeUtf8(fence.value))) === headers[fencingTokenHeader];
+}
+
+/** Rates how well a request explains a change, from 0 (it cannot have caused it) to 4. */
+function fitOf(exchange: Exchange, event: Event, object: ApiObject, previous: ApiObject | undefined): number {
+  const { verb, subresource, deletion } = exchange.request;
+  if (previous === undefined) {
+    if (deletion !== undefined || subresource !== undefined) return 0;
+    return verb === 'create' ? fitOfCreate(exchange, object) : 1;
+  }
+  if (verb === 'create' && subresource === undefined) return 0;
+  const [before, after] = [previous.metadata, object.metadata];
+  if (subresource === 'eviction' && object.kind !== 'Pod')
+    return disruptedPodsOf(object).includes(exchange.request.name ?? '') &&
+      disruptedPodsOf(object).length > disruptedPodsOf(previous).length
+      ? 4
+      : 1;
+  const isRemoval = event.type === 'delete';
+  const isMarking =
+    before.deletionTimestamp !== after.deletionTimestamp ||
+    before.deletionGracePeriodSeconds !== after.deletionGracePeriodSeconds;
+  // The update that removes the last finalizer also removes the object.
+  const isFinalized = isRemoval && before.deletionTimestamp !== undefined && before.finalizers !== undefined;
+  if (deletion === undefined) {
+    if (isMarking) return 0;
+    if (isRemoval) return isFinalized ? (subresource === undefined ? 4 : 3) : 1;
+    if (subresource === 'binding') return isBound(object) && !isBound(previous) ? 4 : 0;
+    return (subresource === 'status') === (statusOf(previous) !== statusOf(object)) ? 3 : 2;
+  }
+  if ((deletion.preconditions?.uid ?? before.uid) !== before.uid) return 1;
+  if (subresource === 'eviction') {
+    // An eviction that is allowed adds a condition first, and then deletes the pod.
+    if (!isEvicted(object)) return 1;
+    return isMarking || isRemoval ? 2 : isEvicted(previous) ? 1 : 4;
+  }
+  if (isFinalized || (!isMarking && !isRemoval)) return 1;
+  const graceSeconds = deletion.gracePeriodSeconds;
+  return graceSeconds === undefined || graceSeconds === (after.deletionGracePeriodSeconds ?? 0) ? 4 : 3;
+}
+
+function fitOfCreate({ http, hasCreated }: Exchange, { metadata }: ApiObject): number {
+  if (hasCreated === true) return 0;
+  const body = decodeUtf8(http.body);
+  const { name, generateName } = metadata;
+  if (body.includes(`"name":"${name}"`)) return 4;
+  return body.includes(`"generateName":"${generateName}"`) ? 3 : 1;
+}
+
+function statusOf(object: ApiObject): string {
+  return JSON.stringify(mapOf(object)['status']);
+}
+
+function disruptedPodsOf(budget: ApiObject): readonly string[] {
+  return Object.keys(mapOf(mapOf(mapOf(budget)['status'])['disruptedPods']));
+}
+
+function isBound(pod: ApiObject): boolean {
+  return ((pod as Pod).spec.nodeName ?? '') !== '';
+}
+
+function isEvicted(pod: ApiObject): boolean {
+  return (pod as Pod).status?.conditions?.some(({ reason }) => reason === 'EvictionByEvictionAPI') === true;
+}
