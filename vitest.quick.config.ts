@@ -72,6 +72,7 @@ const slow = [
   'sim/any-object.test.ts',
   'sim/checkers-workloads.test.ts',
   'sim/found.test.ts',
+  'sim/perturbations.test.ts',
   'sim/scenario-errors.test.ts',
   'sim/scenarios.test.ts',
   'sim/swarm.test.ts',

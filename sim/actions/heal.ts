@@ -1,6 +1,9 @@
 import { supportedEverywhere, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
 
-/** `heal: all` clears all network faults. With roles, it clears the faults on every path of those hosts. */
+/**
+ * `heal: all` clears all network faults and perturbations. With roles, it clears the faults on every path of
+ * those hosts.
+ */
 export const heal: PortableAction = {
   name: 'heal',
   schema: rolesSchema,

@@ -1,8 +1,8 @@
 import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
 
 /**
- * `mend: all` (or a list of roles) clears disk faults, restores clock rates, disarms crash points and
- * disables rare branches. Lost or corrupted data is not restored. Use `heal` for network faults.
+ * `mend: all` (or a list of roles) clears disk faults, restores clock rates, disarms crash points, ends
+ * perturbations and disables rare branches. Lost or corrupted data is not restored. Use `heal` for network faults.
  */
 export const mend: Action = {
   name: 'mend',

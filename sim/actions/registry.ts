@@ -16,6 +16,8 @@ import { mend } from './mend.ts';
 import { network } from './network.ts';
 import { partition } from './partition.ts';
 import { pause } from './pause.ts';
+import { informerPerturbations } from './perturb-informers.ts';
+import { writePerturbations } from './perturb-writes.ts';
 import { rare } from './rare.ts';
 import { recreate } from './recreate.ts';
 import { renew } from './renew.ts';
@@ -24,6 +26,8 @@ import { restart } from './restart.ts';
 import { scale } from './scale.ts';
 import { swizzle } from './swizzle.ts';
 import { rollBack, upgrade } from './upgrade.ts';
+
+export const perturbationActions: readonly Action[] = [...writePerturbations, ...informerPerturbations];
 
 /** All actions that a timeline can use. */
 export const actions: readonly Action[] = [
@@ -51,6 +55,7 @@ export const actions: readonly Action[] = [
   oldDisk,
   clock,
   rare,
+  ...perturbationActions,
   mend,
   atlas,
   scale,

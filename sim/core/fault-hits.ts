@@ -41,6 +41,16 @@ export const faultKinds = [
   'crash-at-point',
   'kill',
   'pause',
+  // Perturbations. `watch-expired` counts expiries that skipped no event.
+  'crash-before-write',
+  'crash-after-write',
+  'write-delayed',
+  'write-rejected',
+  'response-lost',
+  'event-delayed',
+  'events-skipped',
+  'watch-expired',
+  'list-stale',
   // A host switched to a different release.
   'release-changed',
   // `spared`: the fault atlas skipped a fault to keep a good replica. `died-of-harm`: a process exited

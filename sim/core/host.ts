@@ -17,6 +17,7 @@ import type { NetworkHost } from '../network/network-host.ts';
 import { SimulatedHttp } from '../network/simulated-http.ts';
 import { SimulatedNetwork } from '../network/simulated-network.ts';
 import { ProcessTable, SimulatedProcesses, type ProcessHost } from './processes.ts';
+import type { Perturbations } from '../perturbations/perturbations.ts';
 import type { Program } from '../cluster/programs.ts';
 import type { Release } from '../cluster/releases.ts';
 import type { RandomStreams } from './random-streams.ts';
@@ -34,6 +35,7 @@ export interface HostWorld {
   readonly fabric: Fabric;
   readonly hits: FaultHits;
   readonly logs: LogBuffer;
+  readonly perturbations: Perturbations;
   readonly programs: ReadonlyMap<string, Program>;
 }
 
@@ -115,7 +117,8 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   platformAs(identity: Identity): Platform {
     const { platform } = this;
     const http = new SimulatedHttp(must(this.#incarnation), this, this.#world.fabric, identity);
-    return { ...platform, network: { ...platform.network, http } };
+    const network = { ...platform.network, http };
+    return this.#world.perturbations.intercept({ ...platform, network }, this, identity);
   }
 
   /**
@@ -127,7 +130,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     this.#epoch++;
     this.#hasPower = true;
     const incarnation = new Incarnation(this.name, this, this.#world.loop);
-    const platform = this.platformOf(incarnation);
+    const platform = this.#world.perturbations.intercept(this.platformOf(incarnation), this, this.identity);
     const stopping = new AbortController();
     this.#incarnation = incarnation;
     this.#platform = platform;

@@ -38,6 +38,7 @@ import { LogBuffer } from './logger.ts';
 import type { LogLevel } from '../../src/platform/logger.ts';
 import { Fabric } from '../network/fabric.ts';
 import { defaultNetworkOptions, type NetworkOptions, type Path } from '../network/path.ts';
+import { Perturbations } from '../perturbations/perturbations.ts';
 import { defaultPrograms, type Program } from '../cluster/programs.ts';
 import { RandomStreams } from './random-streams.ts';
 import type { Release } from '../cluster/releases.ts';
@@ -79,6 +80,7 @@ export class World {
   readonly hits = new FaultHits();
   /** Limits which hosts may lose durable data. */
   readonly atlas = new FaultAtlas(this.hits);
+  readonly perturbations = new Perturbations(this);
   readonly logs: LogBuffer;
   /** Programs that hosts can spawn, by name. Register a program before it is spawned. */
   readonly programs: Map<string, Program> = defaultPrograms();
@@ -177,19 +179,21 @@ export class World {
     }
   }
 
-  /** Clears all network faults. */
+  /** Clears all network faults and perturbations. */
   healAll(): void {
+    for (const host of this.#hosts.values()) this.perturbations.clear(host);
     for (const path of this.fabric.paths()) path.clearFaults(this.now);
   }
 
   /**
-   * Clears a host's disk faults, clock faults and fault points. It does not restore lost or corrupted data,
-   * end a pause or boot the host.
+   * Clears a host's disk faults, clock faults, fault points and perturbations. It does not restore lost or
+   * corrupted data, end a pause or boot the host.
    */
   clearFaults(host: Host): void {
     host.disk.clearFaults();
     host.clock.clearFaults();
     host.points.clearFaults();
+    this.perturbations.clear(host);
     host.crashCountdown = 0;
   }
 

@@ -19,6 +19,11 @@ import type { ExchangeEnded } from './http-tap.ts';
 import type { NetworkHost } from './network-host.ts';
 import { acceptStream, SimulatedStream } from './simulated-streams.ts';
 
+export interface TapOptions {
+  /** The caller reports the request to the HttpListener itself, because it changes what the client observes. */
+  readonly isReported?: boolean;
+}
+
 interface Hello {
   readonly request: HttpRequest;
   readonly tls: 'mutual' | 'none';
@@ -117,7 +122,7 @@ export class SimulatedHttp implements Http {
   request(
     address: Address,
     request: HttpRequest,
-    options: HttpRequestOptions,
+    options: HttpRequestOptions & TapOptions,
     accept?: (stream: ByteStream) => StreamEvents,
   ): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
@@ -129,7 +134,8 @@ export class SimulatedHttp implements Http {
       const hello: Hello = { request, tls: options.tls === 'none' ? 'none' : 'mutual' };
       const identity = options.tls === 'mutual' ? this.#identity : undefined;
       const timeoutMillis = options.timeoutMillis ?? timeoutMillisDefault;
-      const onEnd = this.#fabric.httpListener?.sent(this.#host.name, identity, request);
+      const listener = options.isReported === true ? undefined : this.#fabric.httpListener;
+      const onEnd = listener?.sent(this.#host.name, identity, request);
       this.#fabric.connect(
         this.#incarnation,
         this.#host,

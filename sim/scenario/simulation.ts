@@ -2,6 +2,7 @@ import { AssertionError, must } from '../../src/base/assert.ts';
 import type { DecisionRecord } from '../../src/scheduler/cycle/decision-record.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { ScenarioError } from '../actions/action.ts';
+import { perturbationActions } from '../actions/registry.ts';
 import { boundCheckers } from '../checkers/bounds.ts';
 import { Converged } from '../checkers/converged.ts';
 import { ClusterRelease } from '../checkers/cluster-release.ts';
@@ -184,6 +185,12 @@ class Simulation {
       ...(onDecision !== undefined && { onDecision }),
     });
     observeProcesses(this.#bus, this.#cluster.agents);
+    if (scenario.timeline.some(({ action }) => perturbationActions.includes(action))) {
+      const { store } = this.#cluster;
+      this.#world.perturbations.enable(() =>
+        Math.max(...store.hosts.map((host) => store.member(host)?.store.revision ?? 0)),
+      );
+    }
   }
 
   async run(): Promise<SimulationReport> {
