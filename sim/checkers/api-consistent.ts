@@ -11,6 +11,7 @@ type Versions = { readonly revision: number; readonly version: number | undefine
 export class ApiConsistent implements Checker {
   readonly name = 'api-consistent';
   readonly factTypes: readonly FactType[] = ['object-changed', 'api-wrote', 'api-list-started', 'api-seen'];
+  exercised = false;
   /** Keyed by `namespace/name`. */
   readonly #maps = new Map<string, Versions>();
   #newestWrite = 0;
@@ -36,6 +37,7 @@ export class ApiConsistent implements Checker {
         this.#bounds.set(observation.client, observation.atLeast ?? this.#newestWrite);
         return undefined;
       case 'api-seen': {
+        this.exercised = true;
         const problem = this.#check(observation);
         if (problem === undefined) return undefined;
         const message = `the ${observation.how} of ${observation.client} at revision ${observation.revision} ${problem}`;

@@ -21,6 +21,7 @@ const root = 'root';
 export class AuthRules implements Checker {
   readonly name = 'auth-rules';
   readonly factTypes: readonly FactType[] = ['request-applied'];
+  exercised = false;
   readonly #users = new Map<string, Set<string>>();
   readonly #roles = new Map<string, Grant[]>();
   #enabled = false;
@@ -48,6 +49,7 @@ export class AuthRules implements Checker {
     revision: number,
   ): string | undefined {
     if (events.length === 0) return undefined;
+    this.exercised = true;
     const what = `the ${request.type} that created revision ${revision}`;
     if (auth === undefined) {
       // Lease expiry revokes leases without a user.

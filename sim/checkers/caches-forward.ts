@@ -8,6 +8,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 export class CachesForward implements Checker {
   readonly name = 'caches-forward';
   readonly factTypes: readonly FactType[] = ['cache-moved'];
+  exercised = false;
   readonly #newest = new Map<string, { readonly version: number; readonly atMillis: number }>();
 
   observe(observation: Observation): Violation | undefined {
@@ -15,6 +16,7 @@ export class CachesForward implements Checker {
     const { cache, resourceVersion, relisted, atMillis } = observation;
     const newest = this.#newest.get(cache);
     this.#newest.set(cache, { version: resourceVersion, atMillis });
+    this.exercised ||= !relisted && newest !== undefined;
     if (relisted || newest === undefined || resourceVersion >= newest.version) return undefined;
     const message = `the cache of ${cache} went back in time without a relist: it received version ${resourceVersion}, but had been at ${newest.version} since ${newest.atMillis.toFixed(0)} ms`;
     return { checker: this.name, atMillis, message };

@@ -5,10 +5,12 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 export class ElectionSafety implements Checker {
   readonly name = 'election-safety';
   readonly factTypes: readonly FactType[] = ['role-changed'];
+  exercised = false;
   readonly #leaders = new Map<Term, MemberId>();
 
   observe(observation: Observation): Violation | undefined {
     if (observation.type !== 'role-changed' || observation.role !== 'leader') return undefined;
+    this.exercised = true;
     const leader = this.#leaders.get(observation.term);
     this.#leaders.set(observation.term, leader ?? observation.member);
     if (leader === undefined || leader === observation.member) return undefined;

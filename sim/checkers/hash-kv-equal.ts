@@ -8,6 +8,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 export class HashKvEqual implements Checker {
   readonly name = 'hash-kv-equal';
   readonly factTypes: readonly FactType[] = ['kv-hashed'];
+  exercised = false;
   readonly #first = new Map<string, { readonly member: MemberId; readonly hash: number }>();
 
   observe(observation: Observation): Violation | undefined {
@@ -16,6 +17,7 @@ export class HashKvEqual implements Checker {
     const key = `${revision}/${compactRevision}`;
     const first = this.#first.get(key);
     if (first === undefined) this.#first.set(key, { member, hash });
+    else this.exercised = true;
     if (first === undefined || first.hash === hash) return undefined;
     const compacted = compactRevision > 0 ? `compacted at ${compactRevision}` : 'never compacted';
     const message =

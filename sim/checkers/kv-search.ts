@@ -8,6 +8,7 @@ import {
   type KvOperation,
   type KvPair,
 } from '../history/kv-history.ts';
+import type { Anomaly } from './involved-calls.ts';
 import { checkResponse, effectOf, type KvView } from './kv-model.ts';
 import { findLinearization, type Linearization, type SequentialModel, type TimedCall } from './wgl.ts';
 
@@ -27,11 +28,11 @@ export interface KvPartition {
 const shownCallsMax = 4;
 
 /**
- * Checks linearizability by search, without using revisions. Returns a violation message if no order of the
+ * Checks linearizability by search, without using revisions. Returns an anomaly if no order of the
  * calls explains their outcomes. Returns undefined if an order exists, or if the search is undecided after
  * `stepsMax` steps per partition.
  */
-export function searchKv(calls: readonly KvCall[], stepsMax: number): string | undefined {
+export function searchKv(calls: readonly KvCall[], stepsMax: number): Anomaly | undefined {
   for (const partition of partitionsOf(calls)) {
     const found = findLinearization(modelOf(partition.keys), partition.calls, stepsMax);
     if (found.verdict === 'not-linearizable') return explain(partition, found);
@@ -210,7 +211,7 @@ export function modelOf(keys: readonly string[]): SequentialModel<SearchState, S
   };
 }
 
-function explain({ keys, calls }: KvPartition, found: Linearization<SearchState>): string {
+function explain({ keys, calls }: KvPartition, found: Linearization<SearchState>): Anomaly {
   const count = calls.filter((one) => 'call' in one).length;
   const names = keys.length > 3 ? `${keys.slice(0, 3).join(', ')} …` : keys.join(', ');
   const last = found.longest.slice(-shownCallsMax).map((i) => `${describe(calls[i]!)}`);
@@ -223,7 +224,11 @@ function explain({ keys, calls }: KvPartition, found: Linearization<SearchState>
     stuck === undefined || !('call' in stuck)
       ? ''
       : `, but ${describeCall(stuck.call)} ${outcomeText(stuck.call)} and cannot be placed there or earlier`;
-  return `no order of the ${count} calls on ${names} explains their outcomes: ${order}${why}`;
+  const involved = [...found.longest.slice(-shownCallsMax).map((i) => calls[i]), stuck];
+  return {
+    message: `no order of the ${count} calls on ${names} explains their outcomes: ${order}${why}`,
+    calls: involved.flatMap((one) => (one !== undefined && 'call' in one ? [one.call] : [])),
+  };
 }
 
 function describe(searched: SearchedCall): string {

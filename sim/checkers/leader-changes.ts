@@ -7,6 +7,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 export class LeaderChanges implements Checker {
   readonly name = 'leader-changes';
   readonly factTypes: readonly FactType[] = ['role-changed'];
+  exercised = false;
   readonly #max: number;
   #elected = -1;
 
@@ -16,6 +17,7 @@ export class LeaderChanges implements Checker {
 
   observe(observation: Observation): Violation | undefined {
     if (observation.type !== 'role-changed' || observation.role !== 'leader') return undefined;
+    this.exercised = true;
     this.#elected++;
     if (this.#elected <= this.#max) return undefined;
     const message = `${observation.member} was elected in term ${observation.term}: leader change ${this.#elected} exceeds the limit of ${this.#max}`;

@@ -16,6 +16,7 @@ interface Committed {
 export class LeaderCompleteness implements Checker {
   readonly name = 'leader-completeness';
   readonly factTypes: readonly FactType[] = [...MemberLogs.factTypes, 'entry-applied', 'role-changed'];
+  exercised = false;
   readonly #logs = new MemberLogs();
   /** All applied, and therefore committed, entries in order. */
   readonly #committed: Committed[] = [];
@@ -45,6 +46,7 @@ export class LeaderCompleteness implements Checker {
   }
 
   #check(member: MemberId, term: Term, atMillis: number): Violation | undefined {
+    this.exercised ||= this.#committed.length > 0;
     const log = this.#logs.of(member);
     // Walk back from the newest entry to the snapshot. A leader with a slow disk may be observed only after
     // later leaders have committed entries, so those entries are skipped.

@@ -41,6 +41,7 @@ export class LeaseRules implements Checker {
     'revision-applied',
     'request-applied',
   ];
+  exercised = false;
   readonly #leases = new Map<LeaseId, Lease>();
   readonly #calls = new Map<string, Call>();
   readonly #leaseOfKey = new Map<string, LeaseId>();
@@ -135,6 +136,7 @@ export class LeaseRules implements Checker {
   }
 
   #extendGuarantee(id: LeaseId, fromMillis: number, ttlSeconds: number, guarantee: string): void {
+    this.exercised = true;
     const lease = this.#lease(id);
     const until = fromMillis + (ttlSeconds * 1000) / clockRateMax;
     if (until <= lease.guaranteedUntil) return;

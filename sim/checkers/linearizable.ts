@@ -1,6 +1,7 @@
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import { KvHistory, type KvWrite } from '../history/kv-history.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
+import { operationsOf } from './involved-calls.ts';
 import { searchKv } from './kv-search.ts';
 import { checkRevisions } from './revision-order.ts';
 
@@ -15,6 +16,7 @@ const ignoredPrefix = '/registry/';
 export class Linearizable implements Checker {
   readonly name = 'linearizable';
   readonly factTypes: readonly FactType[] = ['client-call', 'client-return', 'revision-applied'];
+  exercised = false;
   readonly #history = new KvHistory();
   readonly #storeHistory = new Map<number, readonly KvWrite[]>();
   readonly #stepsMax: number;
@@ -30,6 +32,7 @@ export class Linearizable implements Checker {
         this.#history.call(observation.client, observation.operation, observation.atMillis, observation.node);
         break;
       case 'client-return':
+        this.exercised ||= 'revision' in observation.outcome;
         this.#history.return(observation.client, observation.outcome);
         break;
       case 'revision-applied': {
@@ -50,9 +53,15 @@ export class Linearizable implements Checker {
 
   finish(atMillis: number): Violation | undefined {
     const { calls } = this.#history;
-    const message =
+    const anomaly =
       checkRevisions(calls, this.#newestRevision === 0 ? undefined : this.#storeHistory) ??
       searchKv(calls, this.#stepsMax);
-    return message === undefined ? undefined : { checker: this.name, atMillis, message };
+    if (anomaly === undefined) return undefined;
+    return {
+      checker: this.name,
+      atMillis,
+      message: anomaly.message,
+      operations: operationsOf(anomaly.calls),
+    };
   }
 }

@@ -18,6 +18,7 @@ interface KnownEntry {
 export class LogMatching implements Checker {
   readonly name = 'log-matching';
   readonly factTypes: readonly FactType[] = MemberLogs.factTypes;
+  exercised = false;
   /** For each index, one item per term that had an entry there. */
   readonly #known: KnownEntry[][] = [];
   readonly #logs = new MemberLogs();
@@ -52,6 +53,7 @@ export class LogMatching implements Checker {
       candidates.push({ member, term, dataHash, previousTerm });
       return undefined;
     }
+    this.exercised = true;
     if (known.dataHash !== dataHash) {
       return `entry ${index} of term ${term} differs between ${known.member} and ${member}`;
     }

@@ -20,6 +20,7 @@ export class Monotonic implements Checker {
     'entry-applied',
     'snapshot-installed',
   ];
+  exercised = false;
   readonly #progress = new Map<MemberId, Progress>();
   readonly #durable = new Map<MemberId, HardState>();
 
@@ -91,6 +92,7 @@ export class Monotonic implements Checker {
     from: number,
     to: number,
   ): Violation | undefined {
+    this.exercised = true;
     if (to >= from) return undefined;
     return {
       checker: this.name,

@@ -16,6 +16,7 @@ interface Acquisition {
 export class MutualExclusion implements Checker {
   readonly name = 'mutual-exclusion';
   readonly factTypes: readonly FactType[] = ['lock-acquired', 'revision-applied'];
+  exercised = false;
   /** The existing keys under each lock, with their create revisions. */
   readonly #lockKeys = new Map<string, Map<string, number>>();
   readonly #guarded = new Map<
@@ -43,6 +44,7 @@ export class MutualExclusion implements Checker {
     lock: string,
     { holder, fence, key }: Acquisition & { readonly key: string },
   ): string | undefined {
+    this.exercised = true;
     for (const [other, created] of this.#lockKeys.get(lock) ?? []) {
       if (created < fence) {
         return `${holder} acquired ${lock} with ${key} of revision ${fence}, but the older key ${other} of revision ${created} still exists`;

@@ -1,6 +1,7 @@
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import { describeCall, KvHistory, acknowledgedWrites, type KvWrite } from '../history/kv-history.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
+import { operationsOf } from './involved-calls.ts';
 import { StoreHistory } from './store-history.ts';
 
 /**
@@ -9,6 +10,7 @@ import { StoreHistory } from './store-history.ts';
 export class NoLostAck implements Checker {
   readonly name = 'no-lost-ack';
   readonly factTypes: readonly FactType[] = ['revision-applied', 'client-call', 'client-return'];
+  exercised = false;
   readonly #calls = new KvHistory();
   readonly #storeHistory = new StoreHistory();
 
@@ -27,12 +29,19 @@ export class NoLostAck implements Checker {
         const call = this.#calls.return(observation.client, observation.outcome);
         if (call === undefined || !('revision' in observation.outcome)) return undefined;
         const { revision } = observation.outcome;
-        const lost = acknowledgedWrites(call).find((write) => !this.#holds(revision, write));
+        const writes = acknowledgedWrites(call);
+        this.exercised ||= writes.length > 0;
+        const lost = writes.find((write) => !this.#holds(revision, write));
         if (lost === undefined) return undefined;
         const what =
           lost.value === undefined ? `no delete of ${lost.key}` : `no "${lost.value}" in ${lost.key}`;
         const message = `${describeCall(call)} was acknowledged at revision ${revision}, but that revision has ${what}`;
-        return { checker: this.name, atMillis: observation.atMillis, message };
+        return {
+          checker: this.name,
+          atMillis: observation.atMillis,
+          message,
+          operations: operationsOf([call]),
+        };
       }
       default:
         return undefined;

@@ -7,6 +7,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 export class NoLostUpdate implements Checker {
   readonly name = 'no-lost-update';
   readonly factTypes: readonly FactType[] = ['object-changed'];
+  exercised = false;
   readonly #counts = new Map<string, number>();
 
   observe(observation: Observation): Violation | undefined {
@@ -17,6 +18,7 @@ export class NoLostUpdate implements Checker {
       this.#counts.delete(metadata.uid);
       return undefined;
     }
+    this.exercised = true;
     const before = this.#counts.get(metadata.uid) ?? 0;
     const count = Number(data['count']);
     this.#counts.set(metadata.uid, count);

@@ -1,5 +1,6 @@
 import { describeCall, KvHistory, revisionOf, type KvCall } from '../history/kv-history.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
+import { operationsOf } from './involved-calls.ts';
 
 /**
  * Checks that revisions never decrease on one connection to one member. A serializable read may lag behind
@@ -9,6 +10,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 export class NoTimeTravel implements Checker {
   readonly name = 'no-time-travel';
   readonly factTypes: readonly FactType[] = ['client-call', 'client-return'];
+  exercised = false;
   readonly #history = new KvHistory();
   readonly #connections = new Map<string, string>();
   /** The highest revision returned on each connection. */
@@ -27,6 +29,7 @@ export class NoTimeTravel implements Checker {
     const revision = call && revisionOf(call);
     if (revision === undefined || connection === undefined) return undefined;
     const newest = this.#newest.get(connection);
+    this.exercised ||= newest !== undefined;
     if (newest === undefined || revision >= newest.revision) {
       this.#newest.set(connection, { call: call!, revision });
       return undefined;
@@ -34,7 +37,12 @@ export class NoTimeTravel implements Checker {
     const message =
       `${describeCall(call!)} returned revision ${revision}, although ${describeCall(newest.call)} ` +
       `had returned revision ${newest.revision} on the same connection`;
-    return { checker: this.name, atMillis: observation.atMillis, message };
+    return {
+      checker: this.name,
+      atMillis: observation.atMillis,
+      message,
+      operations: operationsOf([newest.call, call!]),
+    };
   }
 
   finish(): undefined {

@@ -7,6 +7,7 @@ import {
   type KvCall,
   type KvWrite,
 } from '../history/kv-history.ts';
+import type { Anomaly } from './involved-calls.ts';
 import { checkResponse, effectOf } from './kv-model.ts';
 import { KvReplay } from './kv-replay.ts';
 
@@ -22,7 +23,7 @@ export type WritesByRevision = ReadonlyMap<number, readonly KvWrite[]>;
  * Without `history`, the clients' acknowledged writes are replayed instead, and a write with an unknown
  * outcome counts only if a read observed it.
  */
-export function checkRevisions(calls: readonly KvCall[], history?: WritesByRevision): string | undefined {
+export function checkRevisions(calls: readonly KvCall[], history?: WritesByRevision): Anomaly | undefined {
   return checkRealTime(calls) ?? checkReplay(calls, history);
 }
 
@@ -30,7 +31,7 @@ export function checkRevisions(calls: readonly KvCall[], history?: WritesByRevis
  * Checks that revisions respect real time: a call must not be ordered before one that returned before it
  * began.
  */
-function checkRealTime(calls: readonly KvCall[]): string | undefined {
+function checkRealTime(calls: readonly KvCall[]): Anomaly | undefined {
   const begun = calls
     .filter((call) => revisionOf(call) !== undefined && !isSerializable(call))
     .toSorted((a, b) => a.callTime - b.callTime);
@@ -52,10 +53,10 @@ function checkRealTime(calls: readonly KvCall[]): string | undefined {
     if (newest === undefined) continue;
     const revision = revisionOf(call)!;
     if (revision < newestRevision || (revision === newestRevision && wrote(call))) {
-      return (
+      const message =
         `${describeCall(call)} has revision ${revision}, although ${describeCall(newest)} ` +
-        `had returned with revision ${newestRevision} before it began`
-      );
+        `had returned with revision ${newestRevision} before it began`;
+      return { message, calls: [newest, call] };
     }
   }
   return undefined;
@@ -69,7 +70,7 @@ interface OrderedCall {
 }
 
 /** Replays all revisions in order, and checks each call's response against the state at its revision. */
-function checkReplay(calls: readonly KvCall[], history: WritesByRevision | undefined): string | undefined {
+function checkReplay(calls: readonly KvCall[], history: WritesByRevision | undefined): Anomaly | undefined {
   const ordered: OrderedCall[] = [];
   for (const call of calls) {
     const revision = revisionOf(call);
@@ -93,23 +94,33 @@ function checkReplay(calls: readonly KvCall[], history: WritesByRevision | undef
       replayUpTo(stateRevision);
       const problem = checkResponse(effectOf(state, call.operation).response, call, true);
       if (problem !== undefined)
-        return `${describeCall(call)} read revision ${stateRevision}, but ${problem}`;
+        return {
+          message: `${describeCall(call)} read revision ${stateRevision}, but ${problem}`,
+          calls: [call],
+        };
       continue;
     }
     if (writer?.revision === stateRevision) {
-      return `${describeCall(writer.call)} and ${describeCall(call)} both created revision ${stateRevision}`;
+      const message = `${describeCall(writer.call)} and ${describeCall(call)} both created revision ${stateRevision}`;
+      return { message, calls: [writer.call, call] };
     }
     writer = one;
     replayUpTo(stateRevision - 1);
     const effect = effectOf(state, call.operation, stateRevision);
     const problem = checkResponse(effect.response, call, true);
     if (problem !== undefined)
-      return `${describeCall(call)} created revision ${stateRevision}, but ${problem}`;
+      return {
+        message: `${describeCall(call)} created revision ${stateRevision}, but ${problem}`,
+        calls: [call],
+      };
     if (history === undefined) state.apply(effect.writes, stateRevision);
     else {
       const difference = differenceOfWrites(effect.writes, history.get(stateRevision));
       if (difference !== undefined)
-        return `${describeCall(call)} returned revision ${stateRevision}, which ${difference}`;
+        return {
+          message: `${describeCall(call)} returned revision ${stateRevision}, which ${difference}`,
+          calls: [call],
+        };
     }
   }
   return undefined;

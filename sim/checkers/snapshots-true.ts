@@ -12,6 +12,7 @@ type Versions = { readonly revision: number; readonly kv: KeyValue | undefined }
 export class SnapshotsTrue implements Checker {
   readonly name = 'snapshots-true';
   readonly factTypes: readonly FactType[] = ['revision-applied', 'snapshot-taken'];
+  exercised = false;
   readonly #keys = new Map<string, Versions>();
 
   observe(observation: Observation): Violation | undefined {
@@ -26,6 +27,7 @@ export class SnapshotsTrue implements Checker {
       return undefined;
     }
     if (observation.type !== 'snapshot-taken') return undefined;
+    this.exercised = true;
     const { client, revision, pairs } = observation;
     const problem = this.#check(revision, pairs);
     if (problem === undefined) return undefined;

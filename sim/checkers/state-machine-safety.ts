@@ -30,6 +30,7 @@ export class StateMachineSafety implements Checker {
     'snapshot-installed',
     'log-opened',
   ];
+  exercised = false;
   readonly #chain = new Map<Index, Link>();
   readonly #states = new Map<Index, State>();
   /** The last index that each member applied in its current incarnation, if any. */
@@ -79,6 +80,7 @@ export class StateMachineSafety implements Checker {
     if (last !== undefined && index !== last + 1) {
       return `${member} applied entry ${index} directly after entry ${last}; entries must be applied once, in order`;
     }
+    this.exercised = true;
     const link = this.#chain.get(index);
     if (link === undefined) {
       this.#append({ member, term, dataHash: hashBytes(data), revision }, index);

@@ -7,6 +7,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 export class StoreLists implements Checker {
   readonly name = 'store-lists';
   readonly factTypes: readonly FactType[] = ['store-listed'];
+  exercised = false;
   readonly #max: number;
   #recent: number[] = [];
 
@@ -16,6 +17,7 @@ export class StoreLists implements Checker {
 
   observe({ type, atMillis }: Observation): Violation | undefined {
     if (type !== 'store-listed') return undefined;
+    this.exercised = true;
     this.#recent = this.#recent.filter((at) => at > atMillis - windowMillis);
     this.#recent.push(atMillis);
     if (this.#recent.length <= this.#max) return undefined;

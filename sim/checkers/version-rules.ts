@@ -12,6 +12,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 export class VersionRules implements Checker {
   readonly name = 'version-rules';
   readonly factTypes: readonly FactType[] = ['log-opened', 'entry-applied', 'request-applied'];
+  exercised = false;
   readonly #releases = new Map<MemberId, string>();
   /**
    * The members as of the change at `#changedAt`. Before the first change, every member that has started
@@ -63,6 +64,7 @@ export class VersionRules implements Checker {
         this.#downgrading = request.downgrade.enabled;
         return undefined;
       case 'cluster-version': {
+        this.exercised = true;
         const before = this.#version;
         const { version } = request;
         this.#version = version;

@@ -1,9 +1,16 @@
 import { decodeUtf8, equalBytes } from '../../src/base/bytes.ts';
 import type { Event, KeyRange, KeyValue } from '../../src/mvcc/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
+import type {
+  Checker,
+  FactType,
+  InvolvedOperation,
+  Observation,
+  Violation,
+} from '../cluster/observations.ts';
 import { covers, describeEvent, sameChange, StoreHistory } from './store-history.ts';
 
 interface Watch {
+  readonly started: InvolvedOperation;
   readonly range: KeyRange;
   readonly prevKv: boolean;
   readonly filters: readonly ('no-put' | 'no-delete')[];
@@ -47,6 +54,7 @@ export class WatchGuarantees implements Checker {
     'watch-progress',
     'watch-ended',
   ];
+  exercised = false;
   readonly #history = new StoreHistory();
   readonly #watches = new Map<string, Watch>();
   #compacted = 0;
@@ -67,7 +75,9 @@ export class WatchGuarantees implements Checker {
         return undefined;
       case 'watch-started': {
         const { range, afterRevision, prevKv = false, filters = [] } = observation;
-        const watch = { range, prevKv, filters, revision: afterRevision, bookmark: 0, begun: false };
+        const description = `started to watch ${range.key} after revision ${afterRevision}`;
+        const started = { atMillis: observation.atMillis, actor: observation.watch, description };
+        const watch = { started, range, prevKv, filters, revision: afterRevision, bookmark: 0, begun: false };
         this.#watches.set(observation.watch, watch);
         return undefined;
       }
@@ -76,6 +86,7 @@ export class WatchGuarantees implements Checker {
         return undefined;
       case 'watch-events':
       case 'watch-progress': {
+        this.exercised = true;
         const watch = this.#watches.get(observation.watch);
         const message =
           watch === undefined
@@ -83,9 +94,9 @@ export class WatchGuarantees implements Checker {
             : observation.type === 'watch-events'
               ? this.#checkEvents(observation.watch, watch, observation.events, observation.revision)
               : this.#checkProgress(observation.watch, watch, observation.revision);
-        return message === undefined
-          ? undefined
-          : { checker: this.name, atMillis: observation.atMillis, message };
+        if (message === undefined) return undefined;
+        const operations = involvedIn(observation, watch);
+        return { checker: this.name, atMillis: observation.atMillis, message, operations };
       }
       default:
         return undefined;
@@ -218,6 +229,22 @@ export class WatchGuarantees implements Checker {
     }
     return this.#missing(name, watch, want!, before);
   }
+}
+
+/** Number of a response's events that a violation lists. */
+const shownEventsMax = 5;
+
+/** Returns the start of a watch and the response that violated a guarantee. */
+function involvedIn(
+  response: Observation & { readonly type: 'watch-events' | 'watch-progress' },
+  watch: Watch | undefined,
+): readonly InvolvedOperation[] {
+  const events = response.type === 'watch-events' ? response.events : [];
+  const shown = events.slice(0, shownEventsMax).map(describeEvent);
+  if (events.length > shown.length) shown.push(`${events.length - shown.length} more events`);
+  const description = `received ${shown.join(', ') || 'a progress notification'} up to revision ${response.revision}`;
+  const received = { atMillis: response.atMillis, actor: response.watch, description };
+  return watch === undefined ? [received] : [watch.started, received];
 }
 
 function matches({ range, filters }: Pick<Watch, 'range' | 'filters'>, { type, kv }: Event): boolean {

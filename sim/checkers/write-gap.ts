@@ -7,6 +7,7 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 export class WriteGap implements Checker {
   readonly name = 'write-gap';
   readonly factTypes: readonly FactType[] = ['client-call', 'client-return'];
+  exercised = false;
   readonly #millisMax: number;
   #lastMillis: number | undefined;
 
@@ -17,6 +18,7 @@ export class WriteGap implements Checker {
   observe(observation: Observation): Violation | undefined {
     // Calls are observed too, so that a gap is detected even if no response ever arrives.
     const gap = observation.atMillis - (this.#lastMillis ?? observation.atMillis);
+    this.exercised ||= this.#lastMillis !== undefined;
     if (gap > this.#millisMax) {
       const since = (this.#lastMillis! / 1000).toFixed(3);
       const message = `no write was acknowledged for ${gap.toFixed(0)} ms, since ${since} s; the limit is ${this.#millisMax} ms`;

@@ -11,6 +11,7 @@ import { checkersForRealRun } from '../checkers/offline/supported-checkers.ts';
 import { LiveObjects } from '../checkers/offline/live-objects.ts';
 import { HistoryCollector } from '../checkers/offline/history-collector.ts';
 import { createObjects } from '../scenario/create-objects.ts';
+import { outcomesOf } from '../scenario/report.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { Timeline } from '../core/timeline.ts';
 import { auditor } from '../workloads/auth-workload.ts';
@@ -137,7 +138,8 @@ class LiveRun {
       process.off('exit', killAll);
     }
     this.#progress('checking');
-    this.#check([...checkers, ...boundCheckers(expect.bounds)]);
+    const all = [...checkers, ...boundCheckers(expect.bounds)];
+    this.#check(all);
     const violations = this.#violations
       .map((violation) => ({ ...violation, message: cluster.view.withNames(violation.message) }))
       .toSorted((a, b) => a.atMillis - b.atMillis);
@@ -149,6 +151,7 @@ class LiveRun {
       seed,
       verdict: passed ? 'passed' : 'failed',
       violations,
+      checkers: outcomesOf(all, violations),
       simulatedMillis: playedMillis || cluster.now,
       events: this.#offlineChecker.count,
       traceHash: '',

@@ -1,7 +1,10 @@
-import type { Violation } from '../cluster/observations.ts';
+import type { Checker, Violation } from '../cluster/observations.ts';
 
 /** Occurrence counts by name. */
 export type Counts = Readonly<Record<string, number>>;
+
+/** A checker is `not-exercised` if the run contained nothing that could have violated its property. */
+export type CheckerOutcome = 'held' | 'violated' | 'not-exercised';
 
 /** The result of a run. The scenario and the seed determine all of it. */
 export interface SimulationReport {
@@ -10,6 +13,8 @@ export interface SimulationReport {
   readonly verdict: 'passed' | 'failed';
   /** The violations, in order of virtual time. */
   readonly violations: readonly Violation[];
+  /** The outcome of each checker that the run had, by name. */
+  readonly checkers: Readonly<Record<string, CheckerOutcome>>;
   readonly simulatedMillis: number;
   readonly events: number;
   readonly traceHash: string;
@@ -22,4 +27,16 @@ export interface SimulationReport {
   readonly branches: Counts;
   /** Hit counts of the coverage probes (sim/probes). */
   readonly probes: Counts;
+}
+
+/** Returns the outcome of each checker of a finished run. */
+export function outcomesOf(
+  checkers: readonly Checker[],
+  violations: readonly Violation[],
+): SimulationReport['checkers'] {
+  const outcomeOf = ({ name, exercised }: Checker): CheckerOutcome => {
+    if (violations.some(({ checker }) => checker === name)) return 'violated';
+    return exercised === false ? 'not-exercised' : 'held';
+  };
+  return Object.fromEntries(checkers.map((checker) => [checker.name, outcomeOf(checker)]));
 }

@@ -29,7 +29,7 @@ import { needsGrpc } from '../workloads/registry.ts';
 import type { StoreConnection } from '../workloads/workload.ts';
 import { World } from '../core/world.ts';
 import { firstElectionGate } from './first-election.ts';
-import type { SimulationReport } from './report.ts';
+import { outcomesOf, type SimulationReport } from './report.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -119,6 +119,7 @@ class Simulation {
   readonly #steps = new Map<string, number>();
   /** The checkers that track the steps' conditions during the run. */
   readonly #conditions = new Map<Condition, PodsRunning>();
+  readonly #checkers: readonly Checker[];
   readonly #finals: readonly Final[];
   /** The liveness violation, if the healthy majority made no progress. */
   #livenessViolation: Violation | undefined;
@@ -155,7 +156,7 @@ class Simulation {
       this.#world.schedule(reseed.atMillis, 'reseed', () => this.#world.random.reseed(reseed.seed));
     }
     const defaults = scenario.cluster.agents === undefined ? [] : clusterCheckers;
-    const always: Checker[] = [
+    this.#checkers = [
       ...[...new Set([...scenario.expect.always, ...defaults])].map((name) => checkers[name]()),
       ...boundCheckers(scenario.expect.bounds),
     ];
@@ -171,7 +172,7 @@ class Simulation {
       this.recorder = new Recorder(this.#world, () => this.#cluster.store, recordedText);
       observers.push(this.recorder);
     }
-    this.#bus = new ObservationBus(() => this.#world.now, [...always, ...observers]);
+    this.#bus = new ObservationBus(() => this.#world.now, [...this.#checkers, ...observers]);
     const requests = new RequestTracker(() => this.#world.now);
     this.#world.fabric.httpListener = requests;
     const observer = observeMembers(this.#bus, requests);
@@ -212,6 +213,7 @@ class Simulation {
       seed: this.#seed,
       verdict: violations.length === 0 ? 'passed' : 'failed',
       violations,
+      checkers: outcomesOf(this.#checkers, violations),
       simulatedMillis: result.nowMillis,
       events: result.events,
       traceHash: result.traceHash,

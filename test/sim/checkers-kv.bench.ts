@@ -21,7 +21,7 @@ for (const { calls, clients, keys, search } of sizes) {
       'by revision',
       () => {
         const problem = checkRevisions(history);
-        if (problem !== undefined) throw new Error(problem);
+        if (problem !== undefined) throw new Error(problem.message);
       },
       once,
     );
@@ -30,7 +30,7 @@ for (const { calls, clients, keys, search } of sizes) {
       'by search',
       () => {
         const problem = searchKv(history, 5_000_000);
-        if (problem !== undefined) throw new Error(problem);
+        if (problem !== undefined) throw new Error(problem.message);
       },
       once,
     );

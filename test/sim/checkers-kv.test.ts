@@ -209,29 +209,29 @@ describe('linearizability', () => {
   }
   for (const [name, calls] of [...Object.entries(bad), ...Object.entries(badOfMany)]) {
     it(`rejects: ${name}`, () => {
-      expect(searchKv(calls, stepsMax)).toContain(`no order of the ${calls.length} calls on k`);
-      expect(checkRevisions(calls)).toBeTypeOf('string');
+      expect(searchKv(calls, stepsMax)?.message).toContain(`no order of the ${calls.length} calls on k`);
+      expect(checkRevisions(calls)?.message).toBeTypeOf('string');
     });
   }
 
   it('explains a violation found by revision', () => {
-    expect(checkRevisions(bad['a stale read']!)).toBe(
+    expect(checkRevisions(bad['a stale read']!)?.message).toBe(
       'the get of k by c2 at 2.000 ms has revision 2, although the put of k by c1 at 1.000 ms had returned with revision 3 before it began',
     );
-    expect(checkRevisions(bad['a lost write']!)).toBe(
+    expect(checkRevisions(bad['a lost write']!)?.message).toBe(
       'the get of k by c1 at 1.000 ms read revision 2, but it returned nothing instead of "1" of revision 2',
     );
-    expect(checkRevisions(badOfMany['a range that omits a key']!)).toBe(
+    expect(checkRevisions(badOfMany['a range that omits a key']!)?.message).toBe(
       'the range of [k, l) by c2 at 2.000 ms read revision 3, but it counted 1 keys instead of 2',
     );
     const twice = history([write('1'), wrote(2), 0, 9], [write('2'), wrote(2), 1, 8]);
-    expect(checkRevisions(twice)).toBe(
+    expect(checkRevisions(twice)?.message).toBe(
       'the put of k by c0 at 0.000 ms and the put of k by c1 at 1.000 ms both created revision 2',
     );
   });
 
   it('explains a violation found by search with the longest valid order', () => {
-    expect(searchKv(bad['a stale read']!, stepsMax)).toBe(
+    expect(searchKv(bad['a stale read']!, stepsMax)?.message).toBe(
       'no order of the 3 calls on k explains their outcomes: the longest order has 2, ending with ' +
         'the put of k by c0 at 0.000 ms ("1"), then the put of k by c1 at 1.000 ms ("2"); after it k = "2", ' +
         'but the get of k by c2 at 2.000 ms returned "1" and cannot be placed there or earlier',
@@ -241,10 +241,10 @@ describe('linearizability', () => {
   it('detects an acknowledged write that is missing from the store history', () => {
     const calls = history([write('1'), wrote(2)]);
     const storeHistory = new Map([[2, [{ key: 'k', value: '0' }]]]);
-    expect(checkRevisions(calls, storeHistory)).toBe(
+    expect(checkRevisions(calls, storeHistory)?.message).toBe(
       'the put of k by c0 at 0.000 ms returned revision 2, which has "0" in k instead of "1" in k',
     );
-    expect(checkRevisions(calls, new Map())).toContain('changed none of the clients’ keys');
+    expect(checkRevisions(calls, new Map())?.message).toContain('changed none of the clients’ keys');
   });
 
   it('allows stale serializable reads, but requires every read to match its revision', () => {
@@ -253,13 +253,13 @@ describe('linearizability', () => {
     expect(checkRevisions(late)).toBeUndefined();
     expect(searchKv(late, stepsMax)).toBeUndefined();
     const lie = history([write('1'), wrote(2)], [write('2'), wrote(3)], [stale, got('1', 2, 3)]);
-    expect(checkRevisions(lie)).toContain('the serializable get of k');
+    expect(checkRevisions(lie)?.message).toContain('the serializable get of k');
     const past: KvOperation = { type: 'get', key: 'k', revision: 2 };
     const two = history([write('1'), wrote(2)], [write('2'), wrote(3)], [past, got('1', 2, 3)]);
     expect(checkRevisions(two)).toBeUndefined();
     expect(searchKv(two, stepsMax)).toBeUndefined();
     const wrong = history([write('1'), wrote(2)], [write('2'), wrote(3)], [past, got('2', 3, 3)]);
-    expect(checkRevisions(wrong)).toContain('at revision 2');
+    expect(checkRevisions(wrong)?.message).toContain('at revision 2');
   });
 
   it('no-time-travel: revisions never decrease on one connection', () => {
@@ -332,8 +332,8 @@ describe('linearizability', () => {
           const changed = read[victim % Math.max(1, read.length)];
           if (changed === undefined) return;
           changed.outcome = corrupted(changed.outcome);
-          expect(checkRevisions(calls)).toBeTypeOf('string');
-          expect(searchKv(calls, stepsMax)).toBeTypeOf('string');
+          expect(checkRevisions(calls)?.message).toBeTypeOf('string');
+          expect(searchKv(calls, stepsMax)?.message).toBeTypeOf('string');
         },
       ),
       { numRuns: 200 },
