@@ -14,6 +14,7 @@ import { Incarnation } from './incarnation.ts';
 import { SimulatedLogger, type LogBuffer } from './logger.ts';
 import type { Fabric } from '../network/fabric.ts';
 import type { NetworkHost } from '../network/network-host.ts';
+import { ServiceRules } from '../network/service-rules.ts';
 import { SimulatedHttp } from '../network/simulated-http.ts';
 import { SimulatedNetwork } from '../network/simulated-network.ts';
 import { ProcessTable, SimulatedProcesses, type ProcessHost } from './processes.ts';
@@ -60,6 +61,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   /** The release that the next boot starts. */
   release: Release = 'newer';
   readonly processes: ProcessTable;
+  readonly serviceRules = new ServiceRules();
   readonly #world: HostWorld;
   #main: HostMain | undefined;
   #incarnation: Incarnation | undefined;
@@ -169,6 +171,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     this.#incarnation?.end(end);
     this.processes.losePower(end);
     this.disk.losePower();
+    this.serviceRules.clear();
     this.#release();
   }
 

@@ -13,6 +13,7 @@ import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
 import { runContained } from '../../platform/containment.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
+import type { ProxyBackend } from '../../proxy/proxy-backend.ts';
 import { mapServiceAddress } from '../../proxy/service-address.ts';
 import { ServiceProxy } from '../../proxy/service-proxy.ts';
 import type { AgentSettings } from '../settings.ts';
@@ -51,6 +52,8 @@ export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
   readonly checkStaticPod: (manifest: object) => Promise<Result<Pod, string>>;
   /** Wraps a component's API client, so that the caller can observe it. */
   readonly observeClient?: (client: ApiClient, component: keyof AgentClients) => ApiClient;
+  /** Wraps the service proxy's backend, so that the caller can observe the rules that it applies. */
+  readonly observeProxy?: (backend: ProxyBackend) => ProxyBackend;
 }
 
 /**
@@ -155,7 +158,7 @@ async function runNode(
   const proxy = new ServiceProxy(platform, {
     client: clients['kube-proxy'],
     nodeName,
-    backend: network.backend,
+    backend: adapters.observeProxy?.(network.backend) ?? network.backend,
     usesTopology: true,
     healthCheckHost: kubeletListen.host,
   });
