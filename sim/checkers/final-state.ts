@@ -1,25 +1,20 @@
-import type { Checker, FactType, Violation } from '../cluster/observations.ts';
+import { must } from '../../src/base/assert.ts';
+import type { Monitor, Unmet } from '../assertions/monitor.ts';
+import type { FactType } from '../cluster/observations.ts';
 
-/**
- * Base class for checkers of a scenario's final state. Intermediate states are not checked, and the run may
- * stop as soon as the condition holds.
- */
-export abstract class FinalState implements Checker {
+/** Base class for conditions on a scenario's final state that inspect the cluster directly. */
+export abstract class FinalState implements Monitor {
   abstract readonly name: string;
-  /** Empty, because subclasses inspect the cluster directly. */
   readonly factTypes: readonly FactType[] = [];
 
   get holds(): boolean {
     return this.difference() === undefined;
   }
 
-  observe(): undefined {
-    return undefined;
-  }
+  observe(): void {}
 
-  finish(atMillis: number): Violation | undefined {
-    const message = this.difference();
-    return message === undefined ? undefined : { checker: this.name, atMillis, message };
+  explain(): Unmet {
+    return { message: must(this.difference()) };
   }
 
   /** Describes how the current state differs from the expected one, or returns undefined if it matches. */

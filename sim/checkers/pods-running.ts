@@ -1,63 +1,101 @@
+import { isPodTerminating } from '../../src/api/pods/state.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import { compareStrings } from '../../src/base/order.ts';
-import { isPodReady } from '../../src/api/pods/state.ts';
-import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
+import { pods } from '../../src/client/resources.ts';
+import type { Monitor, Unmet } from '../assertions/monitor.ts';
+import { ClusterState, isKind, objectLabel } from '../cluster/cluster-state.ts';
+import type { FactType, Observation } from '../cluster/observations.ts';
+import { creationProblems, isReallyRunning, reportsRunning, whyNotRunning } from '../cluster/pod-problems.ts';
 
 export interface PodsRunningOptions {
-  /** The exact number of pods that must be running. If unset, all existing pods must be running. */
+  /** The exact number of pods that must be running, with no others starting. */
   readonly count?: number;
+  /** Bounds on the number of running pods. Other pods may exist. */
+  readonly 'at-least'?: number;
+  readonly 'at-most'?: number;
   /** Counts only pods with these labels. */
   readonly labels?: Readonly<Record<string, string>>;
+  /** Counts only pods in this namespace. */
+  readonly namespace?: string;
 }
 
-/** Checks that, at the end, all pods that are not being deleted are running and ready. */
-export class PodsRunning implements Checker {
+/** The number of pods whose reasons a message gives. */
+const podsShownMax = 5;
+
+/**
+ * The condition that the pods that are not being deleted are running and ready. It is updated incrementally,
+ * because it is evaluated after every event, with thousands of pods.
+ */
+export class PodsRunning implements Monitor {
   readonly name = 'pods-running';
-  readonly factTypes: readonly FactType[] = ['object-changed'];
+  readonly factTypes: readonly FactType[] = ['object-changed', 'container-changed'];
   readonly #options: PodsRunningOptions;
+  readonly #seesProcesses: boolean;
+  #state = new ClusterState();
+  /** The UIDs of the counted pods that are running. */
   readonly #running = new Set<string>();
-  /** A status description of each pod that is not running and ready. */
-  readonly #others = new Map<string, string>();
+  /** The other counted pods, by UID. */
+  readonly #others = new Map<string, Pod>();
 
-  constructor(options: PodsRunningOptions = {}) {
+  /** Without `seesProcesses`, as on real hosts, a pod's status is all that is known. */
+  constructor(options: PodsRunningOptions, { seesProcesses }: { readonly seesProcesses: boolean }) {
     this.#options = options;
+    this.#seesProcesses = seesProcesses;
   }
 
-  /**
-   * Whether the condition currently holds. It must be cheap, because it is evaluated after every event with
-   * thousands of pods.
-   */
   get holds(): boolean {
-    const { count } = this.#options;
-    return this.#others.size === 0 && (count === undefined || this.#running.size === count);
+    const { count, 'at-least': least, 'at-most': most } = this.#options;
+    const running = this.#running.size;
+    if (least !== undefined || most !== undefined)
+      return running >= (least ?? 0) && running <= (most ?? Infinity);
+    return this.#others.size === 0 && (count === undefined || running === count);
   }
 
-  observe(observation: Observation): undefined {
-    if (observation.type !== 'object-changed' || observation.object.kind !== 'Pod') return undefined;
-    const pod = observation.object as Pod;
-    const name = `${pod.metadata.namespace}/${pod.metadata.name}`;
-    this.#running.delete(name);
-    this.#others.delete(name);
-    if (observation.change === 'DELETED' || !this.#counts(pod)) return undefined;
-    const ready = isPodReady(pod);
-    if (pod.status?.phase === 'Running' && ready) this.#running.add(name);
-    else this.#others.set(name, `${name} is ${pod.status?.phase ?? 'new'}${ready ? '' : ', not ready'}`);
-    return undefined;
+  observe(observation: Observation, state: ClusterState): void {
+    this.#state = state;
+    if (observation.type === 'container-changed') this.#update(observation.process.podUid);
+    else if (observation.type === 'object-changed' && isKind(observation.object, pods))
+      this.#update(observation.object.metadata.uid);
   }
 
-  finish(atMillis: number): Violation | undefined {
-    if (this.holds) return undefined;
-    const { count } = this.#options;
-    const others = [...this.#others.values()].toSorted(compareStrings).slice(0, 5);
-    const found = others.length === 0 ? '' : `: ${others.join('; ')}`;
-    const message = `${this.#running.size}${count === undefined ? '' : ` of ${count}`} pods are running${found}`;
-    return { checker: this.name, atMillis, message };
+  explain(): Unmet {
+    const state = this.#state;
+    const stuck = [...this.#others.values()]
+      .map((pod) => ({ object: objectLabel(pod), reason: whyNotRunning(pod, state) }))
+      .toSorted((a, b) => compareStrings(a.object, b.object));
+    const shown = [...creationProblems(state), ...stuck].slice(0, podsShownMax);
+    const reasons = shown.map(({ object, reason }) => `${object}: ${reason}`).join('; ');
+    return {
+      message: `${this.#countText()}${reasons === '' ? '' : `: ${reasons}`}`,
+      objects: shown.map(({ object }) => object),
+    };
   }
 
-  #counts({ metadata: { deletionTimestamp, labels }, status }: Pod): boolean {
-    if (deletionTimestamp !== undefined) return false;
+  #countText(): string {
+    const { count, 'at-least': least, 'at-most': most } = this.#options;
+    const running = this.#running.size;
+    if (least !== undefined && running < least) return `${running} pods are running, fewer than ${least}`;
+    if (most !== undefined) return `${running} pods are running, more than ${most}`;
+    return `${running}${count === undefined ? '' : ` of ${count}`} pods are running`;
+  }
+
+  #update(uid: string): void {
+    this.#running.delete(uid);
+    this.#others.delete(uid);
+    const pod = this.#state.byUid(uid) as Pod | undefined;
+    if (pod === undefined || !this.#counts(pod)) return;
+    if (reportsRunning(pod) && (!this.#seesProcesses || isReallyRunning(pod, this.#state)))
+      this.#running.add(uid);
+    else this.#others.set(uid, pod);
+  }
+
+  #counts(pod: Pod): boolean {
+    const { count, labels = {}, namespace } = this.#options;
+    const { metadata, status } = pod;
+    if (isPodTerminating(pod) || status?.phase === 'Succeeded') return false;
     // An evicted pod remains in the API for inspection. The count shows whether it was replaced.
-    if (status?.reason === 'Evicted' && this.#options.count !== undefined) return false;
-    return Object.entries(this.#options.labels ?? {}).every(([label, value]) => labels?.[label] === value);
+    if (status?.reason === 'Evicted' && count !== undefined) return false;
+    if (namespace !== undefined && metadata.namespace !== namespace) return false;
+    return Object.entries(labels).every(([label, value]) => metadata.labels?.[label] === value);
   }
 }

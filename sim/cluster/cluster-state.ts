@@ -14,6 +14,13 @@ export interface ContainerProcess {
   readonly ready: boolean;
 }
 
+/** A Warning event, and the revision at which it was stored. */
+export interface ObjectWarning {
+  readonly reason: string;
+  readonly message: string;
+  readonly revision: number;
+}
+
 /** An object's API group and kind. */
 type GroupKind<T extends ApiObject> = Pick<ResourceRef<T>, 'group' | 'kind' | 'type'>;
 
@@ -27,6 +34,9 @@ export class ClusterState {
   readonly #byUid = new Map<string, ApiObject>();
   /** Processes by pod UID, and then by node and PID. */
   readonly #containers = new Map<string, Map<string, ContainerProcess>>();
+  /** By the UID of an existing object. */
+  readonly #createRevisions = new Map<string, number>();
+  readonly #warnings = new Map<string, ObjectWarning>();
   #version = 0;
 
   /** Increases with every change, so that results derived from the state can be cached. */
@@ -47,6 +57,15 @@ export class ClusterState {
     return this.#byUid.get(uid);
   }
 
+  createRevisionOf(uid: string): number | undefined {
+    return this.#createRevisions.get(uid);
+  }
+
+  /** Returns the latest Warning event about an object. It is a component's report, so it only explains. */
+  warningOf(uid: string): ObjectWarning | undefined {
+    return this.#warnings.get(uid);
+  }
+
   /** Returns all objects, in order of creation. */
   all(): Iterable<ApiObject> {
     return this.#byUid.values();
@@ -59,7 +78,7 @@ export class ClusterState {
   }
 
   /** Stores or removes an object, and returns its previous version. */
-  applyObject(object: ApiObject, isDeleted: boolean): ApiObject | undefined {
+  applyObject(object: ApiObject, isDeleted: boolean, revision: number): ApiObject | undefined {
     const kind = kindKey({ group: groupOf(object), kind: object.kind ?? '' });
     const objects = this.#byKind.get(kind) ?? new Map<string, ApiObject>();
     this.#byKind.set(kind, objects);
@@ -69,12 +88,19 @@ export class ClusterState {
     if (isDeleted) {
       objects.delete(key);
       this.#byUid.delete(uid);
+      this.#createRevisions.delete(uid);
+      this.#warnings.delete(uid);
     } else {
       objects.set(key, object);
       this.#byUid.set(uid, object);
+      if (previous === undefined) this.#createRevisions.set(uid, revision);
     }
     this.#version++;
     return previous;
+  }
+
+  applyWarning(uid: string, warning: ObjectWarning): void {
+    if (this.#byUid.has(uid)) this.#warnings.set(uid, warning);
   }
 
   /** Stores or removes a container process. */

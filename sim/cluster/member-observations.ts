@@ -1,4 +1,5 @@
 import { must } from '../../src/base/assert.ts';
+import type { CoreEvent } from '../../src/api/types/core.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import type { MemberObserver } from '../../src/etcd/member/observer.ts';
@@ -12,8 +13,9 @@ import type { Fact, ObservationBus } from './observations.ts';
 import type { RequestTracker } from './request-tracker.ts';
 
 const registryPrefix = '/registry/';
+const eventsPrefix = '/registry/events/';
 /** Heartbeats and events are ignored, because they make up most writes and hold no state. */
-const ignoredPrefixes = ['/registry/leases/kube-node-lease/', '/registry/events/'];
+const ignoredPrefixes = ['/registry/leases/kube-node-lease/', eventsPrefix];
 
 /**
  * Number of entries between hashes of a member's state. Hashing depends only on the entry index, so that all
@@ -111,6 +113,7 @@ class HistoryReporter {
   #reportObjects(changes: readonly Event[], revision: number): void {
     let request: ApiRequest | undefined;
     for (const change of changes) {
+      if (change.type === 'put' && change.kv.key.startsWith(eventsPrefix)) this.#recordWarning(change.kv);
       const fact = objectChange(change, revision);
       if (fact === undefined) continue;
       const { object } = fact;
@@ -119,6 +122,14 @@ class HistoryReporter {
       fact.request = request;
       this.#bus.emit(fact);
     }
+  }
+
+  #recordWarning({ value, modRevision: revision }: KeyValue): void {
+    const text = decodeUtf8(value);
+    // Most events are Normal, and are not worth parsing.
+    if (!text.includes('"type":"Warning"')) return;
+    const { involvedObject, reason = '', message = '' } = JSON.parse(text) as CoreEvent;
+    this.#bus.state.applyWarning(involvedObject.uid ?? '', { reason, message, revision });
   }
 
   #withPrevKv({ type, kv }: Event): Event {

@@ -321,7 +321,7 @@ export class ObservationBus implements FactSink {
     const observation = fact as Stamped;
     observation.atMillis = this.#now();
     if (fact.type === 'object-changed')
-      fact.previous = this.state.applyObject(fact.object, fact.change === 'DELETED');
+      fact.previous = this.state.applyObject(fact.object, fact.change === 'DELETED', fact.revision);
     else if (fact.type === 'container-changed')
       this.state.applyContainer(fact.process, fact.change === 'ended');
     this.deliver(observation);

@@ -1,7 +1,7 @@
 import type { Platform } from '../../src/platform/platform.ts';
 import { ScenarioError, type TargetContext } from '../actions/action.ts';
 import type { FaultTarget, TargetHost } from '../actions/fault-target.ts';
-import type { PodsRunning } from '../checkers/pods-running.ts';
+import type { Monitor } from '../assertions/monitor.ts';
 import type { Condition, Scenario, Step } from '../scenario/scenario.ts';
 
 /** Interval at which a waiting step polls its condition. */
@@ -26,10 +26,12 @@ export interface TimelineOptions<H extends TargetHost> {
   readonly perform: (step: Step, context: TargetContext<H>) => readonly H[] | Promise<readonly H[]>;
   /** Called before roles are resolved, for targets that must query which member is the leader. */
   readonly refreshRoles?: () => Promise<void>;
-  /** The checkers that track the steps' `when` conditions during the run. */
-  readonly conditions: ReadonlyMap<Condition, PodsRunning>;
+  /** The monitors that track the steps' `when` conditions during the run. */
+  readonly conditions: ReadonlyMap<Condition, Monitor>;
   /** Called after each completed step. */
   readonly done: (action: string, hosts: readonly H[]) => void;
+  /** Called after the last step. */
+  readonly stepsEnded?: () => void;
 }
 
 /** Runs a scenario's steps in order from a dedicated host, in simulation or on real processes. */
@@ -62,6 +64,7 @@ export class Timeline<H extends TargetHost> {
       done(step.action.name, hosts);
       if (step.as !== undefined) this.#named.set(step.as, hosts);
     }
+    this.#options.stepsEnded?.();
     while (world.now < scenario.durationMillis)
       await this.#context.sleep(Math.max(1, scenario.durationMillis - world.now));
   }
@@ -93,7 +96,7 @@ export class Timeline<H extends TargetHost> {
         const deadline = world.now + trigger.withinMillis;
         while (!(await this.#holds(trigger.condition))) {
           if (world.now > deadline) {
-            const found = conditions.get(trigger.condition)?.finish(world.now)?.message;
+            const found = conditions.get(trigger.condition)?.explain().message;
             throw this.#errorAt(
               line,
               `the step's condition was not met within ${trigger.withinMillis} ms${found === undefined ? '' : ` (${found})`}; increase \`within\`, or change the condition`,
@@ -115,6 +118,7 @@ export class Timeline<H extends TargetHost> {
       case 'leader':
         return this.#options.cluster.store.leader() !== undefined;
       case 'pods-running':
+      case 'cel':
         return this.#options.conditions.get(condition)!.holds;
     }
   }

@@ -1,3 +1,4 @@
+import { violationOf } from '../assertions/monitor.ts';
 import type { PodsRunning } from '../checkers/pods-running.ts';
 import { pickCore } from '../checkers/liveness.ts';
 import type { Violation } from '../cluster/observations.ts';
@@ -76,7 +77,7 @@ export async function awaitFinals(
 ): Promise<readonly Violation[]> {
   const deadline = performance.now() + withinMillis;
   while (!pods.every(({ holds }) => holds) && performance.now() < deadline) await sleep(retryMillis);
-  const found = pods.flatMap((one) => one.finish(site.now) ?? []);
+  const found = pods.filter(({ holds }) => !holds).map((one) => violationOf(one, site.now));
   if (!finals.some(({ type }) => type === 'converged')) return found;
   const message = await awaitConverged(site, withinMillis);
   return message === undefined ? found : [...found, { checker: 'converged', atMillis: site.now, message }];

@@ -9,7 +9,7 @@ import { ActorError } from './real-actors.ts';
  * The report of a live run. `traceHash`, `points`, `branches` and `probes` are empty. `simulatedMillis` is
  * wall time, and `events` counts observed events.
  */
-export interface RealReport extends SimulationReport {
+export interface RealReport extends Omit<SimulationReport, 'podProblems'> {
   readonly mode: 'real';
   readonly realMillis: number;
   /** The checkers that were skipped because they need the members' internal state. */

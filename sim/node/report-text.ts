@@ -1,6 +1,7 @@
 import Table from 'cli-table3';
 
 import { probes } from '../probes/registry.ts';
+import type { CheckerOutcome } from '../scenario/report.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { stdoutColors } from '../../src/host/terminal/colors.ts';
 import type { TimedReport } from './scenario-run.ts';
@@ -14,6 +15,7 @@ import { invocation } from '../../src/host/program.ts';
 const fullCoverageSeedsMin = 200;
 /** Number of failures reported in full. The rest are listed by seed. */
 const failuresShownMax = 5;
+const podProblemsShownMax = 10;
 
 export function renderRun(scenario: Scenario, report: TimedReport): string {
   const speed = report.simulatedMillis / report.realMillis;
@@ -22,13 +24,14 @@ export function renderRun(scenario: Scenario, report: TimedReport): string {
     `  simulated  ${(report.simulatedMillis / 1000).toFixed(3)} s in ${(report.realMillis / 1000).toFixed(3)} s real (${speed.toFixed(1)} ×)`,
     `  events     ${report.events} (${Math.round(report.events / (report.realMillis / 1000))} per second)`,
     `  trace      ${report.traceHash}`,
-    `  held       ${scenario.expect.always.filter((name) => !report.violations.some((one) => one.checker === name)).join(', ')}`,
+    ...outcomeLines(report),
+    ...podProblemLines(report),
     ...violationLines(report),
   ];
   return lines.join('\n');
 }
 
-export function verdictText({ verdict }: TimedReport): string {
+export function verdictText({ verdict }: Pick<TimedReport, 'verdict'>): string {
   return verdict === 'passed' ? stdoutColors.green('✔ passed') : stdoutColors.red('✘ failed');
 }
 
@@ -43,6 +46,7 @@ export function renderSweep(source: ScenarioSource, report: SweepReport): string
     table(['step', 'runs', 'times'], report.steps),
     table(['fault', 'runs', 'times'], report.faults),
     table(['probe', 'runs', 'times'], report.probes),
+    reachedLine('checkers', report.checkers, 'exercised'),
     reachedLine('crash points', report.points),
     reachedLine('rare branches', report.branches),
   ];
@@ -78,20 +82,52 @@ export function missedProbes(source: ScenarioSource, { seeds, probes: seen }: Sw
   return probes.filter(({ name }) => seen[name]!.runs === 0);
 }
 
-export function violationLines({ violations }: TimedReport): readonly string[] {
-  return violations.map(({ checker, atMillis, where, message }) => {
+/** Formats each violation with its time and the objects and operations involved. */
+export function violationLines({ violations }: Pick<TimedReport, 'violations'>): readonly string[] {
+  return violations.flatMap(({ checker, atMillis, where, message, objects = [], operations = [] }) => {
     const place = where === undefined ? '' : ` on ${where}`;
-    return stdoutColors.red(
-      `  violated   ${checker} at ${(atMillis / 1000).toFixed(3)} s${place}: ${message}`,
-    );
+    return [
+      stdoutColors.red(`  violated   ${checker} at ${timeText(atMillis)}${place}: ${message}`),
+      ...labelled('objects', objects.length === 0 ? [] : [objects.join(', ')]),
+      ...labelled(
+        'operations',
+        operations.map(
+          (one) =>
+            `${timeText(one.atMillis)}  ${one.actor === undefined ? '' : `${one.actor}: `}${one.description}`,
+        ),
+      ),
+    ];
   });
 }
 
+function outcomeLines({ checkers }: TimedReport): readonly string[] {
+  const line = (outcome: CheckerOutcome, label: string): readonly string[] => {
+    const names = Object.keys(checkers).filter((name) => checkers[name] === outcome);
+    return labelled(label, names.length === 0 ? [] : [names.join(', ')]);
+  };
+  return [...line('held', 'held'), ...line('not-exercised', 'not exercised:')];
+}
+
+function podProblemLines({ podProblems }: TimedReport): readonly string[] {
+  const shown = podProblems.slice(0, podProblemsShownMax).map(({ object, reason }) => `${object}: ${reason}`);
+  const more = podProblems.length > podProblemsShownMax ? ['and more; --json lists them'] : [];
+  return labelled('not ready', [...shown, ...more]);
+}
+
+/** Indents lines, and puts a label before the first. */
+function labelled(label: string, lines: readonly string[]): readonly string[] {
+  return lines.map((line, i) => `  ${(i === 0 ? label : '').padEnd(10)} ${line}`);
+}
+
+function timeText(millis: number): string {
+  return `${(millis / 1000).toFixed(3)} s`;
+}
+
 /** Formats how many of the counted points were reached, and lists those that were not. */
-function reachedLine(what: string, counts: OccurrenceCounts): string {
+function reachedLine(what: string, counts: OccurrenceCounts, verb = 'reached'): string {
   const never = Object.entries(counts).flatMap(([name, { runs }]) => (runs === 0 ? [name] : []));
   const all = Object.keys(counts).length;
-  return `${what}: ${all - never.length} of ${all} reached${never.length === 0 ? '' : `; never: ${never.join(', ')}`}`;
+  return `${what}: ${all - never.length} of ${all} ${verb}${never.length === 0 ? '' : `; never: ${never.join(', ')}`}`;
 }
 
 function table(head: string[], counts: OccurrenceCounts): string {

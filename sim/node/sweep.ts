@@ -50,6 +50,8 @@ export interface SweepReport {
   readonly points: OccurrenceCounts;
   readonly branches: OccurrenceCounts;
   readonly probes: OccurrenceCounts;
+  /** The runs that exercised each checker. */
+  readonly checkers: OccurrenceCounts;
 }
 
 /** The maximum number of failure reports that a sweep retains. */
@@ -107,6 +109,7 @@ class Totals {
   simulatedMillis = 0;
   #events = 0;
   readonly #steps: Tally = new Map();
+  readonly #checkers: Tally = new Map();
   readonly #faults: Tally = tallyOf(faultKinds);
   readonly #points: Tally = tallyOf(crashPoints);
   readonly #branches: Tally = tallyOf(Object.keys(rareBranches));
@@ -117,6 +120,11 @@ class Totals {
     this.simulatedMillis += report.simulatedMillis;
     this.#events += report.events;
     count(this.#steps, report.steps);
+    const exercised = Object.entries(report.checkers).map(([name, outcome]) => [
+      name,
+      Number(outcome !== 'not-exercised'),
+    ]);
+    count(this.#checkers, Object.fromEntries(exercised));
     count(this.#faults, report.faults);
     count(this.#points, report.points);
     count(this.#branches, report.branches);
@@ -141,6 +149,7 @@ class Totals {
       points: Object.fromEntries(this.#points),
       branches: Object.fromEntries(this.#branches),
       probes: Object.fromEntries(this.#probes),
+      checkers: Object.fromEntries(this.#checkers),
     };
   }
 }
@@ -154,7 +163,7 @@ function tallyOf(names: readonly string[]): Tally {
 function count(totals: Tally, counts: Counts): void {
   for (const [name, times] of Object.entries(counts)) {
     const total = totals.get(name) ?? { runs: 0, times: 0 };
-    total.runs++;
+    if (times > 0) total.runs++;
     total.times += times;
     totals.set(name, total);
   }

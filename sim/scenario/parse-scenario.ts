@@ -8,15 +8,16 @@ import { LineCounter, parseDocument } from 'yaml';
 import { lineOf, toPlain, yamlErrorMessage, type YamlPath } from '../../src/api/manifests/yaml-positions.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { durationMillis } from '../actions/action.ts';
+import { readExpectations } from '../assertions/read-expectations.ts';
 import { validateWorkloads } from '../workloads/registry.ts';
-import { validateLabels, type ScenarioScope } from './scenario-scope.ts';
-import type { RawCluster, RawFinal, RawScenario } from './raw-scenario.ts';
+import { type ScenarioScope } from './scenario-scope.ts';
+import type { RawCluster, RawScenario } from './raw-scenario.ts';
 import { readObjects, type ReadFile } from './read-objects.ts';
 import { scenarioSchema } from './scenario-schema.ts';
 import { validateRealMode } from './validate-real-mode.ts';
-import type { FinalExpectation, Scenario, ScenarioCluster } from './scenario.ts';
+import type { Scenario, ScenarioCluster } from './scenario.ts';
 import { formatPath, schemaErrors } from './schema-errors.ts';
-import { readTimeline, withinMillisDefault, type Report } from './read-timeline.ts';
+import { readTimeline, type Report } from './read-timeline.ts';
 import { timingOf, type Timing } from '../../src/cluster/timing.ts';
 import { differences } from '../cluster/differences.ts';
 
@@ -92,7 +93,8 @@ export function parseScenario(
     objects,
   };
   const timeline = readTimeline(raw.timeline ?? [], scope, lineAt, report);
-  checkExpectations(raw, scope, report);
+  const expect = readExpectations(raw.expect, { scope, isStoreOnly: cluster.agents === undefined }, report);
+  checkWorkloads(raw, report);
   if (raw.modes?.includes('real') === true) validateRealMode(raw, timeline, report, errorAt);
   if (errors.length > 0) return failure();
   return ok({
@@ -104,13 +106,7 @@ export function parseScenario(
     objects: found.objects,
     workload: raw.workload ?? {},
     timeline,
-    expect: {
-      always: raw.expect.always,
-      bounds: raw.expect.bounds ?? {},
-      livenessMillis: millisOf(raw.expect.liveness),
-      finally: (raw.expect.finally ?? []).map(buildFinal),
-      withinMillis: millisOf(raw.expect.within) ?? withinMillisDefault,
-    },
+    expect,
     durationMillis: durationMillis(raw.duration),
   });
 }
@@ -121,23 +117,7 @@ export function formatErrors(errors: readonly string[]): string {
   return [...errors.slice(0, errorsShownMax), ...(more > 0 ? [`and ${more} more`] : [])].join('\n');
 }
 
-function checkExpectations(
-  { cluster, expect, workload }: RawScenario,
-  scope: ScenarioScope,
-  report: Report,
-): void {
-  for (const [i, final] of (expect.finally ?? []).entries()) {
-    const running = final['pods-running'];
-    const problem = running === undefined ? undefined : validateLabels(running, scope);
-    if (problem !== undefined) report(['expect', 'finally', i, 'pods-running'], `: ${problem}`);
-  }
-  if (expect.within !== undefined) {
-    if (expect.finally === undefined) {
-      report(['expect', 'within'], ' only applies to `finally`; add `finally` or remove it');
-    } else if (durationMillis(expect.within) === 0) {
-      report(['expect', 'within'], ` is ${expect.within}; expected a positive duration such as 60s`);
-    }
-  }
+function checkWorkloads({ cluster, workload }: RawScenario, report: Report): void {
   for (const { at, problem } of validateWorkloads(workload ?? {})) report(['workload', ...at], problem);
   if (workload?.api !== undefined && cluster.store !== undefined) {
     report(['workload', 'api'], ' requires API servers; set `servers: 3` and `agents: 0` in cluster');
@@ -201,13 +181,4 @@ function raftTimingOf({
 
 function millisOf(duration: string | undefined): number | undefined {
   return duration === undefined ? undefined : durationMillis(duration);
-}
-
-function buildFinal(raw: RawFinal): FinalExpectation {
-  if (raw.converged === true) return { type: 'converged' };
-  if (raw.release !== undefined) return { type: 'release', release: raw.release };
-  const processes = raw['processes-running'];
-  return processes === undefined
-    ? { type: 'pods-running', options: raw['pods-running'] ?? {} }
-    : { type: 'processes-running', options: processes };
 }

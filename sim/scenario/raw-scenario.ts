@@ -1,7 +1,5 @@
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
-import type { Bounds } from '../checkers/bounds.ts';
-import type { PodsRunningOptions } from '../checkers/pods-running.ts';
-import type { CheckerName } from '../checkers/registry.ts';
+import type { RawExpectations } from '../assertions/read-expectations.ts';
 import type { Release } from '../cluster/releases.ts';
 import type { Workloads } from '../workloads/registry.ts';
 import type { RawObject } from './read-objects.ts';
@@ -17,13 +15,7 @@ export interface RawScenario {
   readonly objects?: readonly RawObject[];
   readonly workload?: Workloads;
   readonly timeline?: readonly RawStep[];
-  readonly expect: {
-    readonly always: readonly CheckerName[];
-    readonly bounds?: Bounds;
-    readonly liveness?: string;
-    readonly finally?: readonly RawFinal[];
-    readonly within?: string;
-  };
+  readonly expect: RawExpectations;
   readonly duration: string;
 }
 
@@ -47,10 +39,3 @@ export type RawCluster = Readonly<
       }
   >
 >;
-
-export interface RawFinal {
-  readonly 'pods-running'?: PodsRunningOptions;
-  readonly 'processes-running'?: { readonly count: number };
-  readonly converged?: true;
-  readonly release?: Release;
-}

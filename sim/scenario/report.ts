@@ -1,4 +1,5 @@
 import type { Checker, Violation } from '../cluster/observations.ts';
+import type { PodProblem } from '../cluster/pod-problems.ts';
 
 /** Occurrence counts by name. */
 export type Counts = Readonly<Record<string, number>>;
@@ -27,6 +28,8 @@ export interface SimulationReport {
   readonly branches: Counts;
   /** Hit counts of the coverage probes (sim/probes). */
   readonly probes: Counts;
+  /** The pods that were not running and ready at the end of the run, each with its own reason. */
+  readonly podProblems: readonly PodProblem[];
 }
 
 /** Returns the outcome of each checker of a finished run. */

@@ -1,39 +1,11 @@
 import { durationSchema, either, objectSchema, type Schema } from '../actions/action.ts';
 import { actions } from '../actions/registry.ts';
-import { bounds } from '../checkers/bounds.ts';
-import { checkers } from '../checkers/registry.ts';
-import { releases } from '../cluster/releases.ts';
+import { assertionNameSchema as name, conditionSchemas } from '../assertions/assertion.ts';
+import { expectationsSchema, releaseSchema } from '../assertions/read-expectations.ts';
 import { workloadsSchema } from '../workloads/registry.ts';
 import { modes } from './scenario.ts';
 
 const members: Schema = { type: 'integer', minimum: 1, maximum: 9 };
-const count: Schema = { type: 'integer', minimum: 0 };
-
-const releaseSchema: Schema = { enum: Object.keys(releases), description: '`older` or `newer`' };
-
-const podsRunning = objectSchema({
-  count,
-  labels: { type: 'object', additionalProperties: { type: 'string' } },
-});
-
-const finalExpectation = {
-  ...objectSchema({
-    'pods-running': podsRunning,
-    'processes-running': objectSchema({ count }, ['count']),
-    converged: { const: true },
-    release: releaseSchema,
-  }),
-  minProperties: 1,
-  maxProperties: 1,
-  description:
-    '`pods-running: {count: 3}`, `processes-running: {count: 3}`, `converged: true` or `release: newer`',
-};
-
-const name: Schema = {
-  type: 'string',
-  pattern: '^[a-z][a-z0-9-]*$',
-  description: 'lower-case letters, digits and dashes, starting with a letter',
-};
 
 const step = {
   ...objectSchema({
@@ -43,10 +15,10 @@ const step = {
       description: 'a time such as 10s, or +2s after the previous step',
     },
     when: {
-      ...objectSchema({ leader: { const: 'present' }, 'pods-running': podsRunning }),
+      ...objectSchema({ leader: { const: 'present' }, ...conditionSchemas }),
       minProperties: 1,
       maxProperties: 1,
-      description: '`leader: present` or `pods-running: {count: 3}`',
+      description: '`leader: present`, `pods-running: {count: 3}` or `cel: EXPRESSION`',
     },
     within: durationSchema,
     as: name,
@@ -103,18 +75,7 @@ export const scenarioSchema: Schema = objectSchema(
     },
     workload: workloadsSchema,
     timeline: { type: 'array', items: step },
-    expect: objectSchema(
-      {
-        always: { type: 'array', items: { enum: Object.keys(checkers) } },
-        bounds: objectSchema(
-          Object.fromEntries(Object.entries(bounds).map(([word, { schema }]) => [word, schema])),
-        ),
-        liveness: durationSchema,
-        finally: { type: 'array', items: finalExpectation },
-        within: durationSchema,
-      },
-      ['always'],
-    ),
+    expect: expectationsSchema,
     duration: durationSchema,
   },
   ['name', 'cluster', 'expect', 'duration'],

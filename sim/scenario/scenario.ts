@@ -2,7 +2,7 @@ import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import type { Action } from '../actions/action.ts';
 import type { Bounds } from '../checkers/bounds.ts';
 import type { CheckerName } from '../checkers/registry.ts';
-import type { PodsRunningOptions } from '../checkers/pods-running.ts';
+import type { AlwaysAssertion, EventuallyAssertion, StateCondition } from '../assertions/assertion.ts';
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { NodeTemplate } from '../cluster/node-groups.ts';
 import type { Release } from '../cluster/releases.ts';
@@ -64,12 +64,13 @@ export type Trigger =
   | { readonly type: 'after'; readonly millis: number }
   | { readonly type: 'when'; readonly condition: Condition; readonly withinMillis: number };
 
-export type Condition =
-  | { readonly type: 'leader' }
-  | { readonly type: 'pods-running'; readonly options: PodsRunningOptions };
+export type Condition = { readonly type: 'leader' } | StateCondition;
 
 export interface Expectations {
   readonly always: readonly CheckerName[];
+  /** The conditions that the scenario lists under `always`. */
+  readonly invariants: readonly AlwaysAssertion[];
+  readonly eventually: readonly EventuallyAssertion[];
   readonly bounds: Bounds;
   /**
    * After the timeline and the workload, all faults are cleared on a random majority of the members, which
@@ -82,8 +83,11 @@ export interface Expectations {
   readonly withinMillis: number;
 }
 
-export type FinalExpectation =
-  | { readonly type: 'pods-running'; readonly options: PodsRunningOptions }
+/** A condition that must become true and then hold for `staysMillis`. */
+export type FinalExpectation = FinalCondition & { readonly staysMillis: number };
+
+type FinalCondition =
+  | StateCondition
   /** The total number of container processes on all agents. */
   | { readonly type: 'processes-running'; readonly options: { readonly count: number } }
   /** All members are up and have the same applied index and store hash. */

@@ -3,11 +3,8 @@ import type { DecisionRecord } from '../../src/scheduler/cycle/decision-record.t
 import type { Platform } from '../../src/platform/platform.ts';
 import { ScenarioError } from '../actions/action.ts';
 import { perturbationActions } from '../actions/registry.ts';
+import { RunExpectations } from '../assertions/run-expectations.ts';
 import { boundCheckers } from '../checkers/bounds.ts';
-import { Converged } from '../checkers/converged.ts';
-import { ClusterRelease } from '../checkers/cluster-release.ts';
-import { PodsRunning } from '../checkers/pods-running.ts';
-import { ProcessesRunning } from '../checkers/processes-running.ts';
 import { checkers, clusterCheckers } from '../checkers/registry.ts';
 import { observeApiClient, observeProcesses, observeStoreClient } from '../cluster/cluster-observations.ts';
 import { Cluster } from '../cluster/cluster.ts';
@@ -17,11 +14,12 @@ import { awaitProgress, healCore, healAllMembers, restartDownHosts } from '../ch
 import { observeMembers } from '../cluster/member-observations.ts';
 import { ObservationBus, tickMillis, type Checker, type Violation } from '../cluster/observations.ts';
 import { RequestTracker } from '../cluster/request-tracker.ts';
+import { podProblems } from '../cluster/pod-problems.ts';
 import { Probes } from '../probes/probes.ts';
 import { Recorder } from '../recording/recorder.ts';
 import type { Recording } from '../recording/recording.ts';
 import { createObjects } from './create-objects.ts';
-import type { Condition, FinalExpectation, Scenario } from './scenario.ts';
+import type { Scenario } from './scenario.ts';
 import { Timeline } from '../core/timeline.ts';
 import { compareRuns, type TracedEvent } from '../core/trace.ts';
 import { bootWorkloads } from '../workloads/boot-workloads.ts';
@@ -104,8 +102,6 @@ export async function recordSimulation(
   return must(simulation.recorder).recording(report);
 }
 
-type Final = Checker & { readonly holds: boolean };
-
 class Simulation {
   readonly #scenario: Scenario;
   readonly #seed: number;
@@ -117,10 +113,8 @@ class Simulation {
   readonly #untilMillis: number;
   readonly #probes = new Probes();
   readonly #steps = new Map<string, number>();
-  /** The checkers that track the steps' conditions during the run. */
-  readonly #conditions = new Map<Condition, PodsRunning>();
   readonly #checkers: readonly Checker[];
-  readonly #finals: readonly Final[];
+  readonly #expectations: RunExpectations;
   /** The liveness violation, if the healthy majority made no progress. */
   #livenessViolation: Violation | undefined;
   /** Set when the timeline, the workload and the liveness check have finished. */
@@ -155,19 +149,14 @@ class Simulation {
     if (reseed !== undefined) {
       this.#world.schedule(reseed.atMillis, 'reseed', () => this.#world.random.reseed(reseed.seed));
     }
+    this.#expectations = new RunExpectations(scenario, this.#world, () => this.#cluster);
     const defaults = scenario.cluster.agents === undefined ? [] : clusterCheckers;
     this.#checkers = [
       ...[...new Set([...scenario.expect.always, ...defaults])].map((name) => checkers[name]()),
+      ...this.#expectations.checkers,
       ...boundCheckers(scenario.expect.bounds),
     ];
-    for (const { trigger } of scenario.timeline) {
-      if (trigger.type !== 'when' || trigger.condition.type !== 'pods-running') continue;
-      this.#conditions.set(trigger.condition, new PodsRunning(trigger.condition.options));
-    }
-    this.#finals = scenario.expect.finally.map((expected) => this.#finalOf(expected));
-    const observers = [...this.#conditions.values(), ...this.#finals, this.#probes, ...recorders].map(
-      observeOnly,
-    );
+    const observers = [...this.#expectations.observers, ...[this.#probes, ...recorders].map(observeOnly)];
     if (recordedText !== undefined) {
       this.recorder = new Recorder(this.#world, () => this.#cluster.store, recordedText);
       observers.push(this.recorder);
@@ -222,6 +211,7 @@ class Simulation {
       points: Object.fromEntries(world.hits.points),
       branches: Object.fromEntries(world.hits.branches),
       probes: this.#probes.counts,
+      podProblems: podProblems(this.#bus.state),
     };
   }
 
@@ -258,7 +248,8 @@ class Simulation {
       world,
       cluster: this.#cluster,
       perform: ({ action, value }, context) => action.perform(value, { ...context, world, api, objects }),
-      conditions: this.#conditions,
+      conditions: this.#expectations.conditions,
+      stepsEnded: () => this.#expectations.stepsEnded(world.now),
       ...(scenario.cluster.hasDefaultRaftTiming && {
         refreshRoles: firstElectionGate(platform.clock, world, store),
       }),
@@ -294,7 +285,9 @@ class Simulation {
     if (result.failure !== undefined) found.push(violationOf(result.failure));
     if (this.#livenessViolation !== undefined) found.push(this.#livenessViolation);
     else if (!cutShort)
-      found.push(...this.#finals.flatMap((final) => final.finish(result.nowMillis, this.#bus.state) ?? []));
+      found.push(
+        ...this.#expectations.finalViolations(result.nowMillis, this.#finishedAtMillis ?? result.nowMillis),
+      );
     const { store } = this.#cluster;
     return found
       .map((violation) => ({
@@ -303,21 +296,6 @@ class Simulation {
         ...(violation.where === undefined ? {} : { where: store.withNames(violation.where) }),
       }))
       .toSorted((a, b) => a.atMillis - b.atMillis);
-  }
-
-  #finalOf(expected: FinalExpectation): Final {
-    switch (expected.type) {
-      case 'pods-running':
-        return new PodsRunning(expected.options);
-      case 'processes-running':
-        return new ProcessesRunning(expected.options, () =>
-          this.#cluster.agents.reduce((sum, { processes }) => sum + processes.running.size, 0),
-        );
-      case 'converged':
-        return new Converged(() => this.#cluster.store, this.#world.atlas.damaged);
-      case 'release':
-        return new ClusterRelease(() => this.#cluster.store, expected.release);
-    }
   }
 
   get #isCutShort(): boolean {
@@ -329,9 +307,7 @@ class Simulation {
     const finishedAt = this.#finishedAtMillis;
     if (finishedAt === undefined) return false;
     const over =
-      this.#livenessViolation !== undefined ||
-      this.#finals.every((checker) => checker.holds) ||
-      this.#world.now >= finishedAt + this.#scenario.expect.withinMillis;
+      this.#livenessViolation !== undefined || this.#expectations.isDecided(this.#world.now, finishedAt);
     if (over) this.#cluster.store.checkInvariants();
     return over;
   }
@@ -373,10 +349,7 @@ class Simulation {
   }
 }
 
-/**
- * Wraps a checker to discard its violations. Step conditions and probes never fail a run, and final
- * expectations are checked separately, only if the run completes.
- */
+/** Wraps a checker to discard its violations, because probes and recorders never fail a run. */
 function observeOnly(checker: Checker): Checker {
   return {
     name: checker.name,

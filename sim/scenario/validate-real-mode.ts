@@ -20,12 +20,17 @@ export function validateRealMode(
     report(['workload', 'membership'], ` is not supported on real processes; remove it, ${remedy}`);
   }
   for (const [i, final] of (expect.finally ?? []).entries()) {
-    for (const name of ['processes-running', 'release'] as const) {
+    for (const name of ['processes-running', 'release', 'cel', 'stays'] as const) {
       if (final[name] === undefined) continue;
       report(['expect', 'finally', i, name], ` is only available in simulation; remove it, ${remedy}`);
     }
   }
-  for (const { line, action, value } of timeline) {
+  if (expect.eventually !== undefined || expect.always?.some((one) => typeof one !== 'string') === true) {
+    report(['expect'], ` has assertions, which are only available in simulation; remove them, ${remedy}`);
+  }
+  for (const { line, trigger, action, value } of timeline) {
+    if (trigger.type === 'when' && trigger.condition.type === 'cel')
+      errorAt(line, `cel is only available in simulation; remove it, ${remedy}`);
     const problem =
       action.real === undefined
         ? 'is only available in simulation; remove it'

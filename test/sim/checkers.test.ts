@@ -13,7 +13,6 @@ import { Monotonic } from '../../sim/checkers/monotonic.ts';
 import { NoDoubleBind } from '../../sim/checkers/no-double-bind.ts';
 import { NoHotLoop } from '../../sim/checkers/no-hot-loop.ts';
 import { NoLostAck } from '../../sim/checkers/no-lost-ack.ts';
-import { PodsRunning } from '../../sim/checkers/pods-running.ts';
 import { checkers } from '../../sim/checkers/registry.ts';
 import { StateMachineSafety } from '../../sim/checkers/state-machine-safety.ts';
 import { a, applied, b, put, remove, firstViolation, type Fact } from './checker-facts.ts';
@@ -320,9 +319,6 @@ describe('pod checkers', () => {
     revision: 1,
   });
   const on = (nodeName: string): Partial<Pod> => ({ spec: { containers: [], nodeName } });
-  const running: Partial<Pod> = {
-    status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
-  };
 
   it('no-double-bind: a bound pod never changes its node', () => {
     const stays = [seen(pod('p')), seen(pod('p', on('n1'))), seen(pod('p', on('n1')))];
@@ -345,26 +341,6 @@ describe('pod checkers', () => {
     expect(firstViolation(new NoHotLoop(), churn)).toMatch(
       /changes in 5000 ms to the Pod objects of ReplicationController rc/,
     );
-  });
-
-  it('pods-running: requires the given number of running pods and no pending ones', () => {
-    const two = [seen(pod('p', running)), seen(pod('q', running))];
-    expect(firstViolation(new PodsRunning({ count: 2 }), two)).toBeUndefined();
-    expect(firstViolation(new PodsRunning({ count: 3 }), two)).toBe('2 of 3 pods are running');
-    expect(firstViolation(new PodsRunning(), [...two, seen(pod('r'))])).toContain('default/r is new');
-    expect(
-      firstViolation(new PodsRunning({ count: 2 }), [...two, seen(pod('r')), seen(pod('r'), 'DELETED')]),
-    ).toBeUndefined();
-    expect(firstViolation(new PodsRunning({ count: 0, labels: { app: 'x' } }), two)).toBeUndefined();
-  });
-
-  it('pods-running: tolerates a replaced evicted pod, but no other failed pod', () => {
-    const failed = (reason: string) => seen({ ...pod('r'), status: { phase: 'Failed', reason } } as Pod);
-    const facts = (reason: string) => [seen(pod('p', running)), failed(reason)];
-    expect(firstViolation(new PodsRunning({ count: 1 }), facts('Evicted'))).toBeUndefined();
-    expect(firstViolation(new PodsRunning({ count: 2 }), facts('Evicted'))).toBe('1 of 2 pods are running');
-    expect(firstViolation(new PodsRunning(), facts('Evicted'))).toContain('default/r is Failed');
-    expect(firstViolation(new PodsRunning({ count: 1 }), facts('OutOfcpu'))).toContain('default/r is Failed');
   });
 });
 

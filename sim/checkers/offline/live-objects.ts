@@ -1,9 +1,12 @@
 import type { Event } from '../../../src/mvcc/types.ts';
+import { observerOf } from '../../assertions/monitor.ts';
 import { PodsRunning } from '../pods-running.ts';
 import { objectChange } from '../../cluster/member-observations.ts';
 import { ObservationBus } from '../../cluster/observations.ts';
 import type { Condition, Scenario } from '../../scenario/scenario.ts';
 import { Keyspace } from './keyspace.ts';
+
+const statusOnly = { seesProcesses: false };
 
 /** Tracks, during the run, the pod conditions that steps and final expectations wait for. */
 export class LiveObjects {
@@ -17,14 +20,14 @@ export class LiveObjects {
     this.conditions = new Map(
       timeline.flatMap(({ trigger }) =>
         trigger.type === 'when' && trigger.condition.type === 'pods-running'
-          ? [[trigger.condition, new PodsRunning(trigger.condition.options)] as const]
+          ? [[trigger.condition, new PodsRunning(trigger.condition.options, statusOnly)] as const]
           : [],
       ),
     );
     this.finals = expect.finally.flatMap((one) =>
-      one.type === 'pods-running' ? [new PodsRunning(one.options)] : [],
+      one.type === 'pods-running' ? [new PodsRunning(one.options, statusOnly)] : [],
     );
-    this.#bus = new ObservationBus(() => 0, [...this.conditions.values(), ...this.finals]);
+    this.#bus = new ObservationBus(() => 0, [...this.conditions.values(), ...this.finals].map(observerOf));
   }
 
   /** Processes the changes of the store's next revision. */
