@@ -17,6 +17,8 @@ export class Eventually implements Checker {
   readonly #start: Start;
   /** The time at which the limit starts or started. Undefined while the condition is not awaited. */
   #sinceMillis: number | undefined;
+  /** Whether the condition held after the previous change. */
+  #held: boolean;
   exercised = false;
 
   constructor(monitor: Monitor, withinMillis: number, start: Start) {
@@ -24,6 +26,7 @@ export class Eventually implements Checker {
     this.#monitor = monitor;
     this.#withinMillis = withinMillis;
     this.#start = start;
+    this.#held = monitor.holds;
     if (start.type === 'time') this.#sinceMillis = start.millis;
   }
 
@@ -35,24 +38,23 @@ export class Eventually implements Checker {
   stepsEnded(atMillis: number): void {
     if (this.#start.type !== 'last-step') return;
     this.exercised = true;
-    if (!this.#monitor.holds) this.#sinceMillis = atMillis;
+    if (!this.#held) this.#sinceMillis = atMillis;
   }
 
   observe(observation: Observation, state: ClusterState): Violation | undefined {
     const { atMillis } = observation;
     const since = this.#sinceMillis;
-    // The deadline and the start are checked against the state before this change.
+    const heldBefore = this.#held;
+    if (observation.type !== 'tick') {
+      this.#monitor.observe(observation, state);
+      this.#held = this.#monitor.holds;
+    }
     if (since !== undefined && atMillis >= since) {
       this.exercised = true;
-      if (this.#monitor.holds) this.#sinceMillis = undefined;
-      else if (atMillis > since + this.#withinMillis) {
-        const context = `did not hold within ${secondsText(this.#withinMillis)} after ${secondsText(since)}: `;
-        return violationOf(this.#monitor, since + this.#withinMillis, context);
-      }
+      if (heldBefore) this.#sinceMillis = undefined;
+      else if (atMillis > since + this.#withinMillis) return this.#violation(since);
     }
-    if (observation.type === 'tick') return undefined;
-    this.#monitor.observe(observation, state);
-    if (this.#start.type !== 'whenever') return undefined;
+    if (this.#start.type !== 'whenever' || observation.type === 'tick') return undefined;
     this.#start.monitor.observe(observation, state);
     if (this.#start.monitor.holds) this.#sinceMillis ??= atMillis;
     return undefined;
@@ -60,5 +62,13 @@ export class Eventually implements Checker {
 
   finish(): undefined {
     return undefined;
+  }
+
+  #violation(sinceMillis: number): Violation {
+    const atMillis = sinceMillis + this.#withinMillis;
+    const message = `did not hold within ${secondsText(this.#withinMillis)} after ${secondsText(sinceMillis)}`;
+    return this.#held
+      ? { checker: this.name, atMillis, message }
+      : violationOf(this.#monitor, atMillis, `${message}: `);
   }
 }

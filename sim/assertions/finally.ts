@@ -14,6 +14,8 @@ export class Finally implements Checker {
   readonly #staysMillis: number;
   /** The last time at which the condition was seen not to hold. */
   #unmetAtMillis = 0;
+  /** Whether the condition held after the previous change. */
+  #held = true;
 
   constructor(monitor: Monitor, staysMillis: number) {
     this.name = monitor.name;
@@ -23,8 +25,9 @@ export class Finally implements Checker {
   }
 
   observe(observation: Observation, state: ClusterState): undefined {
-    if (!this.#monitor.holds) this.#unmetAtMillis = observation.atMillis;
+    if (!this.#held) this.#unmetAtMillis = observation.atMillis;
     this.#monitor.observe(observation, state);
+    this.#held = this.#monitor.holds;
     return undefined;
   }
 

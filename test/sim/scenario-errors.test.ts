@@ -192,7 +192,7 @@ const times: Row[] = [
   [
     second,
     '{when: {}, restart: lost}',
-    's.yaml:7: timeline[1].when is {}; expected `leader: present` or `pods-running: {count: 3}`',
+    's.yaml:7: timeline[1].when is {}; expected `leader: present`, `pods-running: {count: 3}` or `cel: EXPRESSION`',
   ],
   [
     second,
@@ -554,7 +554,7 @@ const values: Row[] = [
   [
     '{pods-running:',
     '{pod-running:',
-    's.yaml:11: unknown key pod-running in expect.finally[0]; expected one of pods-running, processes-running, converged, release; did you mean pods-running?',
+    's.yaml:11: unknown key pod-running in expect.finally[0]; expected one of pods-running, cel, processes-running, converged, release, name, stays; did you mean pods-running?',
   ],
   [
     'clients: 1',
@@ -648,7 +648,7 @@ describe('errors at run time', () => {
       .replace(second, '{when: {pods-running: {count: 9}}, within: 4s, heal: all}');
     expect(await violationsOf(waiting)).toEqual([
       expect.stringMatching(
-        /^scenario: s.yaml:7: the step's condition was not met within 4000 ms \(0 of 9 pods are running: default\/hello-\w+ is Pending.*\); increase `within`, or change the condition$/,
+        /^scenario: s.yaml:7: the step's condition was not met within 4000 ms \(0 of 9 pods are running: Pod default\/hello-\w+: Pending: Unschedulable: .*\); increase `within`, or change the condition$/,
       ),
     ]);
   });
