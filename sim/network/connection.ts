@@ -38,10 +38,14 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
   #open = true;
   #closeReported = false;
   /**
-   * Items that were sent and have not arrived. Each has one pending arrival event, which delivers the head of
-   * the queue.
+   * Items that were sent and have not arrived. Each packet has one pending arrival event, which delivers the
+   * head of the queue and the items that share its packet.
    */
   readonly #inFlight = new Fifo<unknown>();
+  /** For each in-flight item, whether it shares the packet of the item before it. */
+  readonly #sharesPacket = new Fifo<boolean>();
+  /** The time at which the last packet was sent, if later items may be added to it. */
+  #openPacketMillis: number | undefined;
   /** Sizes of the first in-flight items, computed on demand, and their sum. */
   readonly #sizes = new Fifo<number>();
   #sizedBytes = 0;
@@ -93,7 +97,16 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
 
   send(item: unknown): void {
     if (!this.isOpen) return;
-    this.#push(item);
+    this.#push(item, false);
+  }
+
+  /**
+   * Like `send`, but items that are sent at the same instant may share a packet. The receiver then gets them
+   * in one event, with no microtasks in between, as it does when one read from a socket returns them all.
+   */
+  sendCoalescing(item: unknown): void {
+    if (!this.isOpen) return;
+    this.#push(item, true);
   }
 
   /** Fails a connection attempt. */
@@ -104,7 +117,7 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
   /** Closes this end. The peer is notified after it has received all earlier items. It is idempotent. */
   close(reason = 'closed'): void {
     if (!this.isOpen) return;
-    if (this.#peer !== undefined) this.#push(fin);
+    if (this.#peer !== undefined) this.#push(fin, true);
     this.#disarmBreak();
     this.#shut(undefined, reason);
   }
@@ -163,13 +176,17 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
     return this.incarnation.loop.nowMillis;
   }
 
-  #push(item: unknown): void {
+  #push(item: unknown, mayCoalesce: boolean): void {
+    const nowMillis = this.#nowMillis;
+    const shares =
+      mayCoalesce && this.#openPacketMillis === nowMillis && this.#inFlight.size > 0 && this.path.coalesces();
+    this.#openPacketMillis = mayCoalesce ? nowMillis : undefined;
+    this.#sharesPacket.push(shares);
     this.#inFlight.push(item);
     const { listener } = this.path.tap;
     if (listener !== undefined)
       this.#packets.push(listener.sent(this.path.from.name, this.path.to.name, item));
-    const nowMillis = this.#nowMillis;
-    this.#scheduleArrival(nowMillis + this.path.travelMillis(item, nowMillis));
+    if (!shares) this.#scheduleArrival(nowMillis + this.path.travelMillis(item, nowMillis));
   }
 
   #scheduleArrival(atMillis: number): void {
@@ -201,7 +218,6 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
 
   /** Delivers the next item. Runs as an event of the peer's incarnation. */
   #arrive(): void {
-    const peer = this.#peer!;
     if (this.path.isBlocked) {
       this.#stalledArrivals++;
       this.path.stall(this);
@@ -224,7 +240,15 @@ export class ConnectionEnd implements IncarnationResource, Stalled, Breakable {
       return;
     }
     this.#lossCount = 0;
+    const peer = this.#peer!;
+    // The receiver may crash while it handles an item.
+    do this.#deliver(peer);
+    while (this.#sharesPacket.peek() === true && peer.incarnation.alive);
+  }
+
+  #deliver(peer: ConnectionEnd): void {
     const item = this.#inFlight.shift();
+    this.#sharesPacket.shift();
     this.#sizedBytes -= this.#sizes.shift() ?? 0;
     const packet = this.#packets.shift();
     if (packet !== undefined && peer.isOpen) this.path.tap.listener?.arrived(packet);

@@ -37,6 +37,11 @@ export interface NetworkOptions {
    * Probability that a stream write arrives in two pieces, because TCP does not preserve message boundaries.
    */
   readonly streamSplitProbability: number;
+  /**
+   * Probability that a message shares the packet of the previous one, if a connection sends both at the same
+   * instant.
+   */
+  readonly coalesceProbability: number;
   /** Maximum number of unread bytes that a sender may have outstanding per connection. */
   readonly windowBytes: number;
   /**
@@ -61,6 +66,7 @@ export const defaultNetworkOptions: NetworkOptions = {
   powerLossNoticedMillisMax: 2_000,
   silenceNoticedMillis: 6_000,
   streamSplitProbability: 0.1,
+  coalesceProbability: 0,
   windowBytes: 256 * 1024,
   checkMessages: false,
 };
@@ -186,6 +192,11 @@ export class Path {
     return bytesPerSecond === undefined || this.loopback
       ? this.delayMillis()
       : this.#queueMillis(estimateBytes(item), bytesPerSecond, nowMillis) + this.delayMillis();
+  }
+
+  /** Decides whether a message shares the previous one's packet. Under a bandwidth limit, each queues alone. */
+  coalesces(): boolean {
+    return this.faults.bytesPerSecond === undefined && this.random.chance(this.options.coalesceProbability);
   }
 
   losesPacket(): boolean {

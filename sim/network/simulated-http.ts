@@ -272,7 +272,7 @@ class ServerExchange implements EndEvents {
   }
 
   #send(item: ServerItem): void {
-    this.#end.send(item);
+    this.#end.sendCoalescing(item);
   }
 }
 
@@ -368,7 +368,7 @@ class ClientExchange implements EndEvents, AsyncIterableIterator<Uint8Array> {
 
   #deliver(bytes: Uint8Array, resolve: (result: IteratorResult<Uint8Array>) => void): void {
     const credit: Credit = { bytes: bytes.length };
-    this.#end.send(credit);
+    this.#end.sendCoalescing(credit);
     resolve({ done: false, value: bytes });
   }
 

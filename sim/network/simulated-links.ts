@@ -81,7 +81,7 @@ class SimulatedLink implements Link {
 
   send(message: unknown): void {
     if (this.#check) sealMessage(message);
-    this.#end.send(message);
+    this.#end.sendCoalescing(message);
   }
 
   bufferedBytes(): number {

@@ -61,6 +61,12 @@ export interface SimulationOptions {
  */
 const invariantsEveryMillis = { least: 5000, perKey: 2 };
 
+/**
+ * Whole clusters send bursts of messages, which real sockets mostly deliver in one read. In a `store:` cluster
+ * each message travels alone, so that a fault can fall between any two of them.
+ */
+const clusterNetwork = { coalesceProbability: 0.97 };
+
 /** Runs and checks a scenario with one seed. */
 export async function simulate(scenario: Scenario, options: SimulationOptions): Promise<SimulationReport> {
   const simulation = new Simulation(scenario, options);
@@ -144,6 +150,7 @@ class Simulation {
       seed,
       engine,
       trace: { keepEvents },
+      ...(scenario.cluster.agents !== undefined && { network: clusterNetwork }),
       ...(onLog === undefined ? {} : { onLog }),
     });
     if (reseed !== undefined) {

@@ -44,11 +44,14 @@ describe('links', () => {
           const { world, server, client, link, got, closed } = await linked(seed, {
             lossProbability: 0.1,
             retransmitsMax: 50,
+            coalesceProbability: 0.5,
           });
           const sent: number[] = [];
           const send = (): void => {
-            sent.push(sent.length);
-            link.send(sent.length - 1);
+            for (let i = 0; i < 4; i++) {
+              sent.push(sent.length);
+              link.send(sent.length - 1);
+            }
             if (sent.length < 100) client.platform.clock.setTimer(5, send);
           };
           world.schedule(0, 'start', send);
@@ -69,6 +72,19 @@ describe('links', () => {
       ),
       { numRuns: 40 },
     ));
+
+  it.each([
+    { coalesceProbability: 0, firstRead: [1] },
+    { coalesceProbability: 1, firstRead: [1, 2, 3] },
+  ])('deliver $firstRead in one event with coalesceProbability $coalesceProbability', async (test) => {
+    const { world, link, got } = await linked(1, { coalesceProbability: test.coalesceProbability });
+    world.schedule(0, 'burst', () => [1, 2, 3].forEach((message) => link.send(message)));
+    world.schedule(0.01, 'later', () => link.send(4));
+    await world.run({ until: () => got.length > 0 });
+    expect(got).toEqual(test.firstRead);
+    await world.run({ forMillis: 1000 });
+    expect(got).toEqual([1, 2, 3, 4]);
+  });
 
   it('time out at the sender during a long cut, and reset the peer once the path heals', async () => {
     const { world, server, client, link, got, closed } = await linked(1);
