@@ -12,6 +12,8 @@ export interface ContainerProcess {
   readonly container: string;
   /** Whether the process would pass a readiness probe now, whatever the pod's status reports. */
   readonly ready: boolean;
+  /** The Service (`namespace/name`) that the container depends on and that does not respond. */
+  readonly failedDependency?: string;
 }
 
 /** A Warning event, and the revision at which it was stored. */

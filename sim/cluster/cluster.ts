@@ -11,7 +11,11 @@ import type { Platform } from '../../src/platform/platform.ts';
 import type { Host, HostMain } from '../core/host.ts';
 import type { World } from '../core/world.ts';
 import { AgentHost } from './agent-host.ts';
+import type { Behaviour } from './containers/behaviour.ts';
+import { ClusterContainers } from './containers/cluster-containers.ts';
 import { differences } from './differences.ts';
+import type { NodeTemplate } from './node-groups.ts';
+import type { FactSink } from './observations.ts';
 import { helloServer } from './programs.ts';
 import { apiAddressesFrom, runServer, serverAddressOf, type ServerObservers } from './server-host.ts';
 import { StoreHosts, type StoreHostsOptions } from './store-hosts.ts';
@@ -19,6 +23,11 @@ import { StoreHosts, type StoreHostsOptions } from './store-hosts.ts';
 export interface ClusterOptions extends Omit<StoreHostsOptions, 'isStoreOnly'>, Partial<ServerObservers> {
   /** If undefined, the hosts run only store members, without API servers. */
   readonly agents: number | undefined;
+  /** The template of each agent, in order. */
+  readonly nodes?: readonly NodeTemplate[];
+  readonly behaviours?: readonly Behaviour[];
+  /** Receives the changes of containers. */
+  readonly facts?: FactSink;
   /** Defaults to `differences.failover`. */
   readonly timing?: FailoverProfile;
 }
@@ -53,8 +62,12 @@ export class Cluster {
       failover: this.#failover,
       apiServers: apiAddressesFrom(this.servers, 0),
       observeClient,
+      containers: new ClusterContainers(options.behaviours ?? [], options.facts),
     };
-    this.#agentHosts = Array.from({ length: options.agents ?? 0 }, (_, i) => new AgentHost(world, i, agent));
+    this.#agentHosts = Array.from(
+      { length: options.agents ?? 0 },
+      (_, i) => new AgentHost(world, i, { ...agent, template: options.nodes?.[i] }),
+    );
     this.agents = this.#agentHosts.map(({ host }) => host);
   }
 

@@ -35,7 +35,15 @@ export interface ProcessHost {
 /** Observes process starts and exits. */
 export type ProcessWatcher = (change: 'started' | 'ended', pid: number, spec: ProgramSpec) => void;
 
-type ProgramSpec = Pick<ProcessSpec, 'command' | 'environment' | 'workingDirectory'>;
+/** Runs some of a host's processes as containers. */
+export interface ProcessSupervisor {
+  /** Returns the program that runs in place of the command, if any. */
+  programOf(spec: ProgramSpec): Program | undefined;
+  started(pid: number, spec: ProgramSpec): void;
+  ended(spec: ProgramSpec): void;
+}
+
+export type ProgramSpec = Pick<ProcessSpec, 'command' | 'environment' | 'workingDirectory'>;
 
 /** Receives a program's output and exit status synchronously, in the event that produces them. */
 interface ProgramListener {
@@ -49,6 +57,7 @@ interface ProgramListener {
 export class ProcessTable {
   readonly host: ProcessHost;
   watcher: ProcessWatcher | undefined;
+  supervisor: ProcessSupervisor | undefined;
   /** Programs started with `launch`, by directory. */
   readonly launched = new Map<string, LaunchedProgram>();
   readonly #processes = new Map<number, SimulatedProcess>();
@@ -69,13 +78,14 @@ export class ProcessTable {
     listen: (process: SimulatedProcess, platform: Platform) => ProgramListener,
   ): SimulatedProcess {
     const name = spec.command[0].slice(spec.command[0].lastIndexOf('/') + 1);
-    const program = this.host.programs.get(name);
+    const program = this.supervisor?.programOf(spec) ?? this.host.programs.get(name);
     if (program === undefined) throw new ProcessError('ENOENT', `no such program: ${spec.command[0]}`);
     const pid = ++this.#lastPid;
     const incarnation = this.host.newIncarnation(`${this.host.name} pid ${pid}`);
     const child = new SimulatedProcess(pid, incarnation, spec, () => this.#remove(pid));
     this.#processes.set(pid, child);
     this.watcher?.('started', pid, spec);
+    this.supervisor?.started(pid, spec);
     const platform = this.host.platformOf(incarnation);
     child.run(program, platform, listen(child, platform));
     return child;
@@ -91,7 +101,10 @@ export class ProcessTable {
 
   #remove(pid: number): void {
     const child = this.#processes.get(pid);
-    if (this.#processes.delete(pid)) this.watcher?.('ended', pid, child!.spec);
+    if (child === undefined) return;
+    this.#processes.delete(pid);
+    this.watcher?.('ended', pid, child.spec);
+    this.supervisor?.ended(child.spec);
   }
 }
 

@@ -379,7 +379,7 @@ export class EmbeddedRuntime implements Runtime {
     return terminalResizer(this.#platform, this.#options.programPath, pid);
   }
 
-  #imagesFor(image: string): ImageStore {
+  #imagesFor(image: string): RuntimeImages {
     const { images, isolation } = this.#options;
     if (images !== undefined && isolation.supportsImages) return images;
     throw new RuntimeError(
@@ -629,13 +629,21 @@ export class EmbeddedRuntime implements Runtime {
   }
 }
 
+/** The part of an image store that the runtime uses. */
+export interface RuntimeImages extends Pick<
+  ImageStore,
+  'find' | 'list' | 'pull' | 'remove' | 'removeRetiredLayers'
+> {
+  usage(): Promise<ImageFilesystem | undefined>;
+}
+
 export interface EmbeddedRuntimeOptions {
   /** The absolute path of the runtime's state directory. */
   readonly directory: string;
   readonly network: PodNetwork;
   readonly isolation: Isolation;
   /** If unset, only the image `host` is available. */
-  readonly images?: ImageStore;
+  readonly images?: RuntimeImages;
   /** The PATH of containers that do not set one. */
   readonly programPath: string;
   readonly logBounds?: LogBounds;

@@ -1,0 +1,99 @@
+/**
+ * Translates what a simulated node lacks (a kernel, devices, storage drivers, TLS and gRPC servers) into what
+ * it has. Only the node's kubelet sees the result. The API objects do not change.
+ */
+
+import type { Container, HttpGetAction, LifecycleHandler, Pod, Probe } from '../../../src/api/types/pod.ts';
+import type { PersistentVolume } from '../../../src/api/types/storage.ts';
+import { probeKinds, type ProbeKind } from './behaviour.ts';
+
+/**
+ * Carries `KIND CONTAINER` in the request of a probe. Probes of different kinds often send identical requests,
+ * and a behaviour can fail one of them.
+ */
+export const probeHeader = 'x-drydock-probe';
+/** The program of an exec probe. Its argument is the probe's kind. */
+export const probeProgram = 'drydock-probe';
+
+/** The volume sources that depend on API objects. All others become empty directories. */
+const apiSources = [
+  'configMap',
+  'downwardAPI',
+  'emptyDir',
+  'ephemeral',
+  'persistentVolumeClaim',
+  'projected',
+  'secret',
+] as const;
+
+type Volume = NonNullable<Pod['spec']['volumes']>[number];
+
+export function adaptPod(pod: Pod, isModelled: (container: Container) => boolean): Pod {
+  const { containers, initContainers, securityContext, volumes } = pod.spec;
+  const adapt = (container: Container): Container =>
+    withoutKernelFeatures(isModelled(container) ? withModelledHandlers(container) : container);
+  const spec = {
+    ...without(pod.spec, 'shareProcessNamespace', 'hostUsers', 'runtimeClassName', 'resourceClaims'),
+    containers: containers.map(adapt),
+    ...(initContainers && { initContainers: initContainers.map(adapt) }),
+    ...(securityContext && { securityContext: without(securityContext, 'appArmorProfile', 'sysctls') }),
+    ...(volumes && { volumes: volumes.map(adaptVolume) }),
+  };
+  return { ...pod, spec };
+}
+
+/** Turns a volume of any driver into a directory that is created on first use. */
+export function adaptPersistentVolume(volume: PersistentVolume): PersistentVolume {
+  if (volume.spec.hostPath?.type === 'DirectoryOrCreate') return volume;
+  const hostPath = { path: `/mnt/${volume.metadata.name}`, type: 'DirectoryOrCreate' };
+  return { ...volume, spec: { ...without(volume.spec, 'local'), hostPath } };
+}
+
+function adaptVolume(volume: Volume): Volume {
+  return apiSources.some((source) => source in volume) ? volume : { name: volume.name, emptyDir: {} };
+}
+
+function withoutKernelFeatures(container: Container): Container {
+  const { securityContext, volumeMounts } = container;
+  return {
+    ...container,
+    ...(securityContext && { securityContext: without(securityContext, 'appArmorProfile') }),
+    ...(volumeMounts && { volumeMounts: volumeMounts.map((mount) => without(mount, 'recursiveReadOnly')) }),
+  };
+}
+
+function withModelledHandlers(container: Container): Container {
+  const adapted = { ...container };
+  for (const kind of probeKinds) {
+    const probe = container[`${kind}Probe`];
+    if (probe !== undefined) adapted[`${kind}Probe`] = adaptProbe(probe, kind, container.name);
+  }
+  const { lifecycle } = container;
+  if (lifecycle === undefined) return adapted;
+  const { postStart, preStop } = lifecycle;
+  const hooks = {
+    ...(postStart && { postStart: adaptHook(postStart) }),
+    ...(preStop && { preStop: adaptHook(preStop) }),
+  };
+  return { ...adapted, lifecycle: { ...lifecycle, ...hooks } };
+}
+
+function adaptProbe(probe: Probe, kind: ProbeKind, container: string): Probe {
+  const port = (probe.httpGet ?? probe.tcpSocket ?? probe.grpc)?.port;
+  if (port === undefined) return { ...probe, exec: { command: [probeProgram, kind] } };
+  const httpGet: HttpGetAction = {
+    port,
+    httpHeaders: [{ name: probeHeader, value: `${kind} ${container}` }],
+  };
+  return { ...without(probe, 'tcpSocket', 'grpc'), httpGet };
+}
+
+function adaptHook(hook: LifecycleHandler): LifecycleHandler {
+  return hook.httpGet === undefined ? hook : { httpGet: { port: hook.httpGet.port } };
+}
+
+/** Returns `object` without some optional properties. */
+function without<T extends object>(object: T, ...keys: readonly string[]): T {
+  if (!keys.some((key) => key in object)) return object;
+  return Object.fromEntries(Object.entries(object).filter(([key]) => !keys.includes(key))) as T;
+}

@@ -1,0 +1,101 @@
+import type { Container, PodSpec } from '../../../src/api/types/pod.ts';
+
+export const probeKinds = ['startup', 'readiness', 'liveness'] as const;
+export type ProbeKind = (typeof probeKinds)[number];
+
+/** When something begins. Without either key, it begins when the container starts. */
+export interface Onset {
+  /** The virtual time of the run. */
+  readonly at?: string;
+  /** The time since the container started. */
+  readonly after?: string;
+}
+
+/** A period during which something fails. Without `for`, it does not end. */
+export interface FailurePeriod extends Onset {
+  readonly for?: string;
+}
+
+/** The use of a resource from its onset until the next step's. */
+export interface UsageStep extends Onset {
+  readonly use: string | number;
+  /** Divides `use` evenly among the ready containers that follow this behaviour, as a load balancer would. */
+  readonly shared?: boolean;
+}
+
+export type Usage = string | number | readonly UsageStep[];
+
+export interface Dependency {
+  readonly service: string;
+  /** Defaults to the pod's namespace. */
+  readonly namespace?: string;
+  /** The number or name of a port of the Service. Defaults to its first. */
+  readonly port?: number | string;
+}
+
+/** One entry of a scenario's `behaviours` (docs/reference/behaviours.md). Durations may be ranges. */
+export interface Behaviour {
+  /** A pattern in which `*` matches any text. */
+  readonly image?: string;
+  readonly labels?: Readonly<Record<string, string>>;
+  readonly container?: string;
+  readonly pull?: string;
+  readonly start?: string;
+  readonly ready?: string;
+  readonly stop?: string;
+  readonly port?: number | readonly number[];
+  readonly exit?: 'never' | (Onset & { readonly code?: number; readonly times?: number });
+  readonly fail?: Readonly<Partial<Record<ProbeKind, 'always' | FailurePeriod>>> & {
+    readonly pull?: 'always' | (Omit<FailurePeriod, 'after'> & { readonly times?: number });
+  };
+  readonly cpu?: Usage;
+  readonly memory?: Usage;
+  readonly 'depends-on'?: readonly Dependency[];
+}
+
+/** A pod, or the template of one. */
+export interface PodLike {
+  readonly metadata?: { readonly labels?: Readonly<Record<string, string>> };
+  readonly spec: PodSpec;
+}
+
+/** Returns the first behaviour whose selectors all match the container. */
+export function findBehaviour(
+  behaviours: readonly Behaviour[],
+  pod: PodLike,
+  { name, image }: Pick<Container, 'name' | 'image'>,
+): Behaviour | undefined {
+  return behaviours.find(
+    (behaviour) =>
+      (behaviour.container ?? name) === name &&
+      hasLabels(pod, behaviour.labels ?? {}) &&
+      (behaviour.image === undefined || matchesImage(behaviour.image, image)),
+  );
+}
+
+export function hasLabels({ metadata }: PodLike, labels: Readonly<Record<string, string>>): boolean {
+  return Object.entries(labels).every(([key, value]) => metadata?.labels?.[key] === value);
+}
+
+/** A pattern may omit the image's registry and leading directories, and its tag and digest. */
+function matchesImage(pattern: string, image: string): boolean {
+  const withoutDigest = image.replace(/@.*$/, '');
+  return [image, withoutDigest, withoutDigest.replace(/:[^/]*$/, '')].some((name) => {
+    const parts = name.split('/');
+    return parts.some((_, i) => matchesGlob(pattern, parts.slice(i).join('/')));
+  });
+}
+
+function matchesGlob(pattern: string, text: string): boolean {
+  const [first = '', ...rest] = pattern.split('*');
+  const last = rest.pop();
+  if (last === undefined) return text === first;
+  if (!text.startsWith(first)) return false;
+  let position = first.length;
+  for (const part of rest) {
+    const found = text.indexOf(part, position);
+    if (found < 0) return false;
+    position = found + part.length;
+  }
+  return text.length - last.length >= position && text.endsWith(last);
+}

@@ -1,0 +1,65 @@
+import type { Container, Pod } from '../../../src/api/types/pod.ts';
+import type { ContainerProcess } from '../cluster-state.ts';
+import type { FactSink } from '../observations.ts';
+import type { Behaviour, UsageStep } from './behaviour.ts';
+import type { ModelledContainer } from './modelled-container.ts';
+
+/** A container whose process exists on a host. */
+export interface RunningContainer {
+  readonly pod: Pod;
+  readonly container: Container;
+  readonly ip: string;
+  readonly behaviour: Behaviour | undefined;
+  facts: ContainerProcess;
+  /** Undefined if the container runs one of the simulator's programs, or has not begun to run. */
+  model?: ModelledContainer;
+}
+
+/** The containers of all nodes. It reports their changes, and holds the state that behaviours share. */
+export class ClusterContainers {
+  readonly behaviours: readonly Behaviour[];
+  readonly #sink: FactSink | undefined;
+  readonly #running = new Set<RunningContainer>();
+  /** The number of exits that behaviours have caused, by `exitKey`. */
+  readonly #exits = new Map<string, number>();
+
+  constructor(behaviours: readonly Behaviour[], sink: FactSink | undefined) {
+    this.behaviours = behaviours;
+    this.#sink = sink;
+  }
+
+  get ready(): readonly RunningContainer[] {
+    return [...this.#running].filter(({ facts }) => facts.ready);
+  }
+
+  report(change: 'started' | 'readiness' | 'ended', running: RunningContainer): void {
+    if (change === 'ended') this.#running.delete(running);
+    else this.#running.add(running);
+    this.#sink?.emit({ type: 'container-changed', change, process: running.facts });
+    const { behaviour } = running;
+    if (behaviour === undefined || !sharesLoad(behaviour)) return;
+    for (const peer of this.#running)
+      if (peer !== running && peer.behaviour === behaviour) peer.model?.update();
+  }
+
+  exitsOf(pod: Pod, container: Container): number {
+    return this.#exits.get(exitKey(pod, container)) ?? 0;
+  }
+
+  countExit(pod: Pod, container: Container): void {
+    this.#exits.set(exitKey(pod, container), this.exitsOf(pod, container) + 1);
+  }
+}
+
+function sharesLoad({ cpu, memory }: Behaviour): boolean {
+  const steps: readonly UsageStep[] = [cpu, memory].flatMap((usage) =>
+    typeof usage === 'object' ? usage : [],
+  );
+  return steps.some(({ shared }) => shared === true);
+}
+
+/** A pod that is never restarted is retried as a new pod, so its exits count for its controller. */
+function exitKey({ metadata, spec }: Pod, { name }: Container): string {
+  const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
+  return `${(spec.restartPolicy === 'Never' ? owner?.uid : undefined) ?? metadata.uid} ${name}`;
+}

@@ -1,0 +1,233 @@
+import { allContainers } from '../../../src/api/pods/all-containers.ts';
+import type { Container, Pod } from '../../../src/api/types/pod.ts';
+import type { Service } from '../../../src/api/types/service.ts';
+import type { ApiClient } from '../../../src/client/api-client.ts';
+import { persistentVolumes, pods, services } from '../../../src/client/resources.ts';
+import type { ContainerPlan } from '../../../src/kubelet/runtime/isolation/isolation.ts';
+import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
+import type { Address } from '../../../src/platform/network.ts';
+import type { Host } from '../../core/host.ts';
+import type { ProcessSupervisor, ProgramSpec } from '../../core/processes.ts';
+import type { RandomStream } from '../../core/random-streams.ts';
+import type { World } from '../../core/world.ts';
+import type { Program } from '../programs.ts';
+import { adaptPersistentVolume, adaptPod } from './adapt-pod.ts';
+import { findBehaviour, type Behaviour, type Dependency } from './behaviour.ts';
+import type { ClusterContainers, RunningContainer } from './cluster-containers.ts';
+import { commandOutcome, programName } from './command-outcome.ts';
+import { ModelledContainer, type ModelContext } from './modelled-container.ts';
+import { mapReads } from './override-resource.ts';
+import { selects, servedPorts } from './pod-ports.ts';
+import { planRun } from './run-plan.ts';
+
+/** Identifies the container of a process in its environment. */
+export const containerIdVariable = 'DRYDOCK_CONTAINER_ID';
+
+/** A container from its preparation until the runtime has recorded its exit. */
+interface NodeContainer {
+  readonly plan: ContainerPlan;
+  readonly pod: Pod;
+  readonly container: Container;
+  running?: RunningContainer | undefined;
+  isOutOfMemory: boolean;
+}
+
+/** The containers of one node. Like the host's processes, this state outlives the agent. */
+export class NodeContainers implements ProcessSupervisor {
+  readonly random: RandomStream;
+  readonly #world: World;
+  readonly #host: Host;
+  readonly #cluster: ClusterContainers;
+  readonly #address: string;
+  /** The node's pods as its kubelet last received them, by UID. */
+  readonly #pods = new Map<string, Pod>();
+  /** The Services as the kubelet last received them, by namespace and name. */
+  readonly #services = new Map<string, Service>();
+  readonly #containers = new Map<string, NodeContainer>();
+
+  constructor(world: World, host: Host, cluster: ClusterContainers, address: string) {
+    this.random = world.random.stream(`containers/${host.name}`);
+    this.#world = world;
+    this.#host = host;
+    this.#cluster = cluster;
+    this.#address = address;
+    host.processes.supervisor = this;
+  }
+
+  /** Wraps the kubelet's client, to learn its pods and Services and to adapt them to a simulated node. */
+  kubeletClient(client: ApiClient): ApiClient {
+    const withPods = mapReads(client, pods, (pod, isDeleted) => {
+      if (isDeleted) this.#pods.delete(pod.metadata.uid);
+      else this.#pods.set(pod.metadata.uid, pod);
+      return adaptPod(pod, (container) => this.#isModelled(pod, container));
+    });
+    const withServices = mapReads(withPods, services, (service, isDeleted) => {
+      const key = `${service.metadata.namespace}/${service.metadata.name}`;
+      if (isDeleted) this.#services.delete(key);
+      else this.#services.set(key, service);
+      for (const { pod, running } of this.#containers.values())
+        if (selects(service, pod)) running?.model?.update();
+      return service;
+    });
+    return mapReads(withServices, persistentVolumes, adaptPersistentVolume);
+  }
+
+  /** Returns the behaviours of the node's containers that have this image. */
+  behavioursOf(image: string): readonly Behaviour[] {
+    return [...this.#pods.values()].flatMap((pod) =>
+      allContainers(pod.spec).flatMap((container) =>
+        container.image === image ? (findBehaviour(this.#cluster.behaviours, pod, container) ?? []) : [],
+      ),
+    );
+  }
+
+  /** Registers a container that is about to be launched. @throws RuntimeError if its pod has been deleted */
+  prepare(plan: ContainerPlan): void {
+    const pod = this.#pods.get(plan.pod.uid);
+    const container = pod && allContainers(pod.spec).find(({ name }) => name === plan.config.name);
+    if (pod === undefined || container === undefined)
+      throw new RuntimeError('NotFound', `pod ${plan.pod.namespace}/${plan.pod.name} has been deleted`);
+    this.#containers.set(plan.id, { plan, pod, container, isOutOfMemory: false });
+  }
+
+  modelOf(id: string): ModelledContainer | undefined {
+    return this.#containers.get(id)?.running?.model;
+  }
+
+  /** Forgets a container that has exited, and reports whether it exceeded its memory limit. */
+  finish(id: string): boolean {
+    const isOutOfMemory = this.#containers.get(id)?.isOutOfMemory === true;
+    this.#containers.delete(id);
+    return isOutOfMemory;
+  }
+
+  hasProgram(path: string): boolean {
+    return this.#host.programs.has(programName(path));
+  }
+
+  programOf(spec: ProgramSpec): Program | undefined {
+    const entry = this.#entryOf(spec);
+    if (entry === undefined || !this.#isModelled(entry.pod, entry.container)) return undefined;
+    return (self) => {
+      const running = entry.running!;
+      running.model = new ModelledContainer(
+        self,
+        this.#contextOf(entry, running),
+        entry.plan.config.resources ?? {},
+      );
+      return running.model.run();
+    };
+  }
+
+  started(pid: number, spec: ProgramSpec): void {
+    const entry = this.#entryOf(spec);
+    if (entry === undefined) return;
+    const { plan, pod, container } = entry;
+    const { uid: podUid, namespace, name } = plan.pod;
+    const ready = !this.#isModelled(pod, container);
+    entry.running = {
+      pod,
+      container,
+      ip: pod.spec.hostNetwork === true ? this.#address : plan.ip,
+      behaviour: findBehaviour(this.#cluster.behaviours, pod, container),
+      facts: { node: this.#host.name, pid, podUid, namespace, pod: name, container: container.name, ready },
+    };
+    this.#cluster.report('started', entry.running);
+  }
+
+  ended(spec: ProgramSpec): void {
+    const entry = this.#entryOf(spec);
+    if (entry?.running === undefined) return;
+    const { running } = entry;
+    entry.running = undefined;
+    this.#cluster.report('ended', running);
+  }
+
+  #pick<T>(items: readonly T[]): T | undefined {
+    return items.length === 0 ? undefined : items[this.random.integer(items.length)];
+  }
+
+  #entryOf({ environment }: ProgramSpec): NodeContainer | undefined {
+    return this.#containers.get(environment[containerIdVariable] ?? '');
+  }
+
+  /** Only a container of the image `host` that no behaviour matches can run one of the simulator's programs. */
+  #isModelled(pod: Pod, container: Container): boolean {
+    const { image, command = [], args = [] } = container;
+    const isProgram = image === 'host' && this.hasProgram(command[0] ?? args[0] ?? '');
+    return !isProgram || findBehaviour(this.#cluster.behaviours, pod, container) !== undefined;
+  }
+
+  #contextOf(entry: NodeContainer, running: RunningContainer): ModelContext {
+    const cluster = this.#cluster;
+    const { pod, container, behaviour = {} } = running;
+    const command = commandOutcome(entry.plan.command, entry.plan.environment);
+    const earlierExits = cluster.exitsOf(pod, container);
+    const nowMillis = this.#world.now;
+    return {
+      pod,
+      container,
+      plan: planRun({ behaviour, pod, container, command, earlierExits, nowMillis, random: this.random }),
+      dependencies: behaviour['depends-on'] ?? [],
+      now: () => this.#world.now,
+      addresses: () => this.#listenAddresses(running),
+      resolve: (dependency) => this.#resolve(dependency, pod),
+      sibling: (name) =>
+        [...this.#containers.values()].find(
+          (other) =>
+            other.running !== undefined &&
+            other.plan.pod.uid === pod.metadata.uid &&
+            other.container.name === name,
+        )?.running?.model,
+      readyPeers: () => cluster.ready.filter((peer) => peer.behaviour === behaviour).length,
+      reportReadiness: (ready, failed) => {
+        const name = failed && `${failed.namespace ?? pod.metadata.namespace}/${failed.service}`;
+        const { failedDependency, ...facts } = running.facts;
+        if (facts.ready === ready && failedDependency === name) return;
+        running.facts = { ...facts, ready, ...(name !== undefined && { failedDependency: name }) };
+        cluster.report('readiness', running);
+      },
+      exiting: (cause) => {
+        if (cause === 'memory') entry.isOutOfMemory = true;
+        else cluster.countExit(pod, container);
+      },
+    };
+  }
+
+  #listenAddresses({ pod, container, ip }: RunningContainer): readonly Address[] {
+    // The labels, and with them the pod's Services, may have changed since the container started.
+    const { metadata } = this.#pods.get(pod.metadata.uid) ?? pod;
+    const ports = servedPorts(
+      { ...pod, metadata },
+      container.name,
+      this.#cluster.behaviours,
+      this.#services.values(),
+    );
+    const hostPorts = (container.ports ?? []).flatMap(({ containerPort, hostPort = 0 }) =>
+      hostPort > 0 && ports.includes(containerPort) ? [{ host: this.#address, port: hostPort }] : [],
+    );
+    return [...ports.map((port) => ({ host: ip, port })), ...hostPorts];
+  }
+
+  /** A headless Service has no proxy, so its name resolves to one of its ready pods. */
+  #resolve({ service: name, namespace, port }: Dependency, client: Pod): Address | undefined {
+    const service = this.#services.get(`${namespace ?? client.metadata.namespace}/${name}`);
+    const { clusterIP = 'None', ports = [] } = service?.spec ?? {};
+    const chosen = ports.find((one) => port === undefined || one.port === port || one.name === port);
+    if (service === undefined || chosen === undefined) return undefined;
+    if (clusterIP !== 'None') {
+      const endpoint = this.#pick(this.#host.serviceRules.find(clusterIP, chosen.port)?.endpoints ?? []);
+      return endpoint && { host: endpoint.ip, port: endpoint.port };
+    }
+    const backend = this.#pick(this.#cluster.ready.filter(({ pod }) => selects(service, pod)));
+    if (backend === undefined) return undefined;
+    const { pod, ip } = backend;
+    const { targetPort = chosen.port } = chosen;
+    const declared = allContainers(pod.spec).flatMap((container) => container.ports ?? []);
+    const number =
+      typeof targetPort === 'number'
+        ? targetPort
+        : declared.find((one) => one.name === targetPort)?.containerPort;
+    return number === undefined ? undefined : { host: ip, port: number };
+  }
+}

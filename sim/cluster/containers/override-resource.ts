@@ -1,0 +1,56 @@
+import type { ApiObject, WatchEvent } from '../../../src/api/types/meta.ts';
+import type { ApiClient, ResourceClient, ResourceRef } from '../../../src/client/api-client.ts';
+
+/** Returns a client in which `override` replaces some of the methods for one resource. */
+export function overrideResource<T extends ApiObject>(
+  client: ApiClient,
+  target: ResourceRef<T>,
+  override: (resource: ResourceClient<T>) => Partial<ResourceClient<T>>,
+): ApiClient {
+  return {
+    read: (path, accept) => client.read(path, accept),
+    withTimeout: (millis) => overrideResource(client.withTimeout?.(millis) ?? client, target, override),
+    resource<R extends ApiObject>(ref: ResourceRef<R>): ResourceClient<R> {
+      if (ref.group !== target.group || ref.resource !== target.resource) return client.resource(ref);
+      const resource = client.resource(target);
+      const overridden: ResourceClient<T> = {
+        get: (...args) => resource.get(...args),
+        list: (...args) => resource.list(...args),
+        watch: (...args) => resource.watch(...args),
+        create: (...args) => resource.create(...args),
+        update: (...args) => resource.update(...args),
+        updateStatus: (...args) => resource.updateStatus(...args),
+        patch: (...args) => resource.patch(...args),
+        delete: (...args) => resource.delete(...args),
+        subresource: (...args) => resource.subresource(...args),
+        ...override(resource),
+      };
+      return overridden as unknown as ResourceClient<R>;
+    },
+  };
+}
+
+/** Returns a client that passes each object of one resource through `map` when it is read. */
+export function mapReads<T extends ApiObject>(
+  client: ApiClient,
+  target: ResourceRef<T>,
+  map: (object: T, isDeleted: boolean) => T,
+): ApiClient {
+  const mapEvent = (event: WatchEvent<T>): WatchEvent<T> =>
+    event.type === 'BOOKMARK' ? event : { ...event, object: map(event.object, event.type === 'DELETED') };
+  return overrideResource(client, target, (resource) => ({
+    get: (...args) => resource.get(...args).then((object) => map(object, false)),
+    list: (options) =>
+      resource.list(options).then((list) => ({ ...list, items: list.items.map((item) => map(item, false)) })),
+    watch: (options) => ({
+      [Symbol.asyncIterator]() {
+        const events = resource.watch(options)[Symbol.asyncIterator]();
+        return {
+          next: () =>
+            events.next().then((next) => (next.done === true ? next : { value: mapEvent(next.value) })),
+          return: () => events.return?.() ?? Promise.resolve({ done: true, value: undefined }),
+        };
+      },
+    }),
+  }));
+}

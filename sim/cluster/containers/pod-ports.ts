@@ -1,0 +1,67 @@
+import type { Container, Pod } from '../../../src/api/types/pod.ts';
+import type { Service } from '../../../src/api/types/service.ts';
+import { findBehaviour, hasLabels, probeKinds, type Behaviour } from './behaviour.ts';
+
+/**
+ * Returns the ports on which a container listens. Each port of a pod belongs to one container: the first whose
+ * behaviour names it, or else that declares it, or else whose probes or hooks use it. The first container
+ * whose behaviour names no port also serves the remaining target ports of the pod's Services.
+ */
+export function servedPorts(
+  pod: Pod,
+  name: string,
+  behaviours: readonly Behaviour[],
+  services: Iterable<Service>,
+): readonly number[] {
+  const { containers, initContainers = [] } = pod.spec;
+  const sidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always');
+  const owners = new Map<number, string>();
+  const assign = (container: Container, ports: readonly number[]): void => {
+    for (const port of ports) if (!owners.has(port)) owners.set(port, container.name);
+  };
+  const unrestricted: Container[] = [];
+  for (const container of [...containers, ...sidecars]) {
+    const port = findBehaviour(behaviours, pod, container)?.port;
+    if (port === undefined) unrestricted.push(container);
+    else assign(container, [port].flat());
+  }
+  for (const container of unrestricted) assign(container, declaredPorts(container));
+  for (const container of unrestricted) assign(container, handlerPorts(container));
+  const [main] = unrestricted;
+  if (main !== undefined && containers.includes(main))
+    for (const service of services) if (selects(service, pod)) assign(main, targetPorts(service));
+  return [...owners].flatMap(([port, owner]) => (owner === name ? [port] : []));
+}
+
+export function selects({ metadata, spec: { selector = {} } }: Service, pod: Pod): boolean {
+  const isSameNamespace = metadata.namespace === pod.metadata.namespace;
+  return isSameNamespace && Object.keys(selector).length > 0 && hasLabels(pod, selector);
+}
+
+function declaredPorts({ ports = [] }: Container): readonly number[] {
+  return ports.filter(isTcp).map(({ containerPort }) => containerPort);
+}
+
+/** Named ports are left out, here and for Services, because a container declares them. */
+function handlerPorts(container: Container): readonly number[] {
+  const probes = probeKinds.map((kind) => container[`${kind}Probe`]);
+  const { postStart, preStop } = container.lifecycle ?? {};
+  return [
+    ...probes.map((probe) => probe?.httpGet ?? probe?.tcpSocket ?? probe?.grpc),
+    postStart?.httpGet,
+    preStop?.httpGet,
+  ]
+    .map((action) => Number(action?.port))
+    .filter((port) => Number.isInteger(port));
+}
+
+function targetPorts({ spec: { ports = [] } }: Service): readonly number[] {
+  return ports
+    .filter(isTcp)
+    .map(({ port, targetPort = port }) => targetPort)
+    .filter((port) => typeof port === 'number');
+}
+
+function isTcp({ protocol = 'TCP' }: { readonly protocol?: string }): boolean {
+  return protocol === 'TCP';
+}

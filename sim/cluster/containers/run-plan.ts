@@ -1,0 +1,124 @@
+/** Turns a behaviour into the times and amounts of one run of a container, by sampling its ranges. */
+
+import { mustParseQuantity } from '../../../src/api/formats/quantity.ts';
+import type { Container, Pod } from '../../../src/api/types/pod.ts';
+import { sampleMillis } from '../../actions/ranges.ts';
+import type { RandomStream } from '../../core/random-streams.ts';
+import {
+  probeKinds,
+  type Behaviour,
+  type FailurePeriod,
+  type Onset,
+  type ProbeKind,
+  type Usage,
+  type UsageStep,
+} from './behaviour.ts';
+import type { CommandOutcome } from './command-outcome.ts';
+
+/** How long a container that runs to completion takes if its command does not sleep. */
+const completionMillisDefault = 500;
+/** What an idle container uses. */
+const usageDefaults = { cpu: '1m', memory: '1Mi' } as const;
+
+export interface Period {
+  readonly fromMillis: number;
+  readonly untilMillis: number;
+}
+
+/** An amount of cores or bytes, from a time onwards. */
+export interface UsageLevel {
+  readonly fromMillis: number;
+  readonly amount: number;
+  readonly isShared: boolean;
+}
+
+/** All times are virtual times of the run, except for the durations `stopMillis` and `completion.millis`. */
+export interface RunPlan {
+  readonly listensAtMillis: number;
+  readonly readyAtMillis: number;
+  readonly stopMillis: number;
+  /** The exit that the behaviour specifies. */
+  readonly exit: { readonly atMillis: number; readonly code: number } | undefined;
+  /** The work of a container that runs to completion. It begins once the container is ready. */
+  readonly completion: CommandOutcome | undefined;
+  readonly failures: readonly (Period & { readonly kind: ProbeKind })[];
+  readonly cpu: readonly UsageLevel[];
+  readonly memory: readonly UsageLevel[];
+}
+
+export interface RunInputs {
+  readonly behaviour: Behaviour;
+  readonly pod: Pod;
+  readonly container: Container;
+  readonly command: CommandOutcome;
+  /** How often the behaviour's `exit` has already ended this container. */
+  readonly earlierExits: number;
+  readonly nowMillis: number;
+  readonly random: RandomStream;
+}
+
+export function planRun(inputs: RunInputs): RunPlan {
+  const { behaviour, command, nowMillis, random } = inputs;
+  const sample = (range = '0s'): number => sampleMillis(range, random);
+  const listensAtMillis = nowMillis + sample(behaviour.start);
+  const exit = planExit(inputs);
+  const completes = behaviour.exit !== 'never' && exit === undefined && runsToCompletion(inputs);
+  const levelsOf = (usage: Usage): readonly UsageLevel[] => {
+    const steps: readonly UsageStep[] = typeof usage === 'object' ? usage : [{ use: usage }];
+    return steps.map((step) => ({
+      fromMillis: onsetMillis(step, nowMillis, random),
+      amount: Number(mustParseQuantity(String(step.use)).nanos) / 1e9,
+      isShared: step.shared === true,
+    }));
+  };
+  return {
+    listensAtMillis,
+    readyAtMillis: listensAtMillis + sample(behaviour.ready),
+    stopMillis: sample(behaviour.stop),
+    exit,
+    completion: completes ? { ...command, millis: command.millis || completionMillisDefault } : undefined,
+    failures: probeKinds.flatMap((kind) => {
+      const failure = behaviour.fail?.[kind];
+      return failure === undefined ? [] : [{ kind, ...samplePeriod(failure, nowMillis, random) }];
+    }),
+    cpu: levelsOf(behaviour.cpu ?? usageDefaults.cpu),
+    memory: levelsOf(behaviour.memory ?? usageDefaults.memory),
+  };
+}
+
+export function samplePeriod(
+  failure: 'always' | FailurePeriod,
+  startedAtMillis: number,
+  random: RandomStream,
+): Period {
+  const period = failure === 'always' ? {} : failure;
+  const fromMillis = onsetMillis(period, startedAtMillis, random);
+  const millis = period.for === undefined ? Infinity : sampleMillis(period.for, random);
+  return { fromMillis, untilMillis: fromMillis + millis };
+}
+
+export function isDuring({ fromMillis, untilMillis }: Period, nowMillis: number): boolean {
+  return fromMillis <= nowMillis && nowMillis < untilMillis;
+}
+
+function onsetMillis({ at, after = '0s' }: Onset, startedAtMillis: number, random: RandomStream): number {
+  return at === undefined ? startedAtMillis + sampleMillis(after, random) : sampleMillis(at, random);
+}
+
+function planExit({ behaviour: { exit }, earlierExits, nowMillis, random }: RunInputs): RunPlan['exit'] {
+  if (typeof exit !== 'object') return undefined;
+  // An exit at a time of the run ends a container once, unless `times` is set. Otherwise it could never restart.
+  const { code = 1, times = exit.at === undefined ? Infinity : 1 } = exit;
+  if (earlierExits >= times) return undefined;
+  const atMillis = onsetMillis(exit, nowMillis, random);
+  return atMillis < nowMillis && earlierExits === 0 ? undefined : { atMillis, code };
+}
+
+/** A pod that is not restarted is taken for a server if no Job owns it and the container has ports or probes. */
+function runsToCompletion({ pod: { metadata, spec }, container }: RunInputs): boolean {
+  if (spec.initContainers?.includes(container) === true) return container.restartPolicy !== 'Always';
+  if ((spec.restartPolicy ?? 'Always') === 'Always') return false;
+  if (metadata.ownerReferences?.some(({ kind }) => kind === 'Job') === true) return true;
+  const hasProbes = probeKinds.some((kind) => container[`${kind}Probe`] !== undefined);
+  return !hasProbes && (container.ports ?? []).length === 0;
+}

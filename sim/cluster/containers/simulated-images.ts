@@ -1,0 +1,60 @@
+import type { RuntimeImages } from '../../../src/kubelet/runtime/embedded-runtime.ts';
+import type { UnpackedImage } from '../../../src/kubelet/runtime/images/image-store.ts';
+import { RuntimeError, type PullOptions } from '../../../src/kubelet/runtime/runtime.ts';
+import type { Clock } from '../../../src/platform/clock.ts';
+import { sampleMillis } from '../../actions/ranges.ts';
+import type { Behaviour } from './behaviour.ts';
+import type { NodeContainers } from './node-containers.ts';
+import { isDuring, samplePeriod } from './run-plan.ts';
+
+/** The images of one node, which survive its restarts. Every name exists in a registry. Images use no disk space. */
+export class SimulatedImages {
+  readonly #containers: NodeContainers;
+  readonly #now: () => number;
+  readonly #present = new Set<string>();
+  /** The number of failed pulls, by image. */
+  readonly #failures = new Map<string, number>();
+
+  constructor(containers: NodeContainers, now: () => number) {
+    this.#containers = containers;
+    this.#now = now;
+  }
+
+  /** Returns the image store of an agent process that has this clock. */
+  open(clock: Clock): RuntimeImages {
+    return {
+      pull: (image, options = {}) => this.#pull(clock, image, options),
+      find: (id): Promise<UnpackedImage> =>
+        Promise.resolve({ id, layers: [], hasIndexes: true, config: { Cmd: ['entrypoint'] } }),
+      list: () => [],
+      usage: () => Promise.resolve(undefined),
+      remove: (image) => {
+        this.#present.delete(image);
+        return Promise.resolve();
+      },
+      removeRetiredLayers: () => Promise.resolve(),
+    };
+  }
+
+  /** The image of a pod that may not pull counts as preloaded. */
+  async #pull(clock: Clock, image: string, { always, never }: PullOptions): Promise<string> {
+    const isPresent = this.#present.has(image);
+    if (never === true || (isPresent && always !== true)) return image;
+    const behaviours = this.#containers.behavioursOf(image);
+    if (behaviours.some((behaviour) => this.#fails(image, behaviour))) {
+      this.#failures.set(image, (this.#failures.get(image) ?? 0) + 1);
+      throw new RuntimeError('ImagePull', `failed to pull image "${image}": its behaviour sets fail.pull`);
+    }
+    const time = behaviours.find(({ pull }) => pull !== undefined)?.pull;
+    if (!isPresent && time !== undefined) await clock.sleep(sampleMillis(time, this.#containers.random));
+    this.#present.add(image);
+    return image;
+  }
+
+  #fails(image: string, { fail: { pull } = {} }: Behaviour): boolean {
+    if (pull === undefined || pull === 'always') return pull === 'always';
+    const { times = Infinity } = pull;
+    const period = samplePeriod(pull, 0, this.#containers.random);
+    return isDuring(period, this.#now()) && (this.#failures.get(image) ?? 0) < times;
+  }
+}
