@@ -1,4 +1,5 @@
 import type { Action } from './action.ts';
+import { atPoint } from './at-point.ts';
 import { atlas } from './atlas.ts';
 import { clock } from './clock.ts';
 import { clog } from './clog.ts';
@@ -33,6 +34,7 @@ export const perturbationActions: readonly Action[] = [...writePerturbations, ..
 export const actions: readonly Action[] = [
   crash,
   crashPoint,
+  atPoint,
   kill,
   restart,
   upgrade,

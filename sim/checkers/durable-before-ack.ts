@@ -1,26 +1,42 @@
-import type { MsgVoteResp } from '../../src/raft/messages.ts';
-import { noMember, type ConfState, type Entry, type HardState, type MemberId } from '../../src/raft/types.ts';
+import type { Message, MsgAppResp } from '../../src/raft/messages.ts';
+import {
+  noMember,
+  type ConfState,
+  type Entry,
+  type HardState,
+  type MemberId,
+  type Term,
+} from '../../src/raft/types.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 import { MemberLogs } from './member-log.ts';
+import { missingMajority } from './raft/majority.ts';
+
+type DiskRead = Observation & { readonly type: 'disk-read' };
 
 /**
  * Checks that a member's responses never depend on state that its disk could still lose (Raft, figure 2:
- * "respond after flushing to stable storage"). A member may:
+ * "respond after flushing to stable storage"). What is durable is read from the simulated disk. A member may:
  * - acknowledge entries only once they are durable on its disk;
- * - grant a vote only once the vote and its term are durable;
- * - apply an entry, and so respond to a client, only once it is durable on its own disk and on a majority.
+ * - request or grant a vote only once the vote and its term are durable;
+ * - apply an entry, and so respond to a client, only once it is durable on its own disk and on a majority;
+ * - replace entries by a snapshot only once the snapshot's state is durable;
+ * - restart only with the term, the vote and the log that are durable.
  */
 export class DurableBeforeAck implements Checker {
   readonly name = 'durable-before-ack';
   readonly factTypes: readonly FactType[] = [
     ...MemberLogs.factTypes,
-    'hard-state-saved',
     'message-sent',
     'entry-applied',
-    'snapshot-installed',
+    'log-compacted',
+    'disk-read',
   ];
+  exercised = false;
   readonly #logs = new MemberLogs();
-  readonly #hardStates = new Map<MemberId, HardState>();
+  /** The term of the last entry of each append, by the leader's term and the entry's index. */
+  readonly #sentTerms = new Map<number, Map<number, Term>>();
+  /** The disk of the member that is starting. */
+  #diskRead: DiskRead | undefined;
   /** The configurations before and after the latest membership change. */
   #previousConf: ConfState | undefined;
   #currentConf: ConfState | undefined;
@@ -28,53 +44,100 @@ export class DurableBeforeAck implements Checker {
 
   observe(observation: Observation): Violation | undefined {
     this.#logs.observe(observation);
-    switch (observation.type) {
-      case 'log-opened':
-        if (observation.hardState === undefined) this.#hardStates.delete(observation.member);
-        else this.#hardStates.set(observation.member, observation.hardState);
-        this.#currentConf ??= observation.snapshot.confState;
-        return undefined;
-      case 'hard-state-saved':
-        this.#hardStates.set(observation.member, observation.hardState);
-        return undefined;
-      case 'message-sent': {
-        const { message, member, atMillis } = observation;
-        if (message.type === 'MsgAppResp' && !message.reject) {
-          const { lastIndex } = this.#logs.of(member);
-          if (message.index <= lastIndex) return undefined;
-          return this.#violation(
-            atMillis,
-            `${member} acknowledged entries up to ${message.index} to ${message.to}, but its durable log ends at ${lastIndex}`,
-          );
-        }
-        if (message.type === 'MsgVoteResp' && !message.reject) {
-          return this.#violation(atMillis, this.#checkVote(member, message));
-        }
-        return undefined;
-      }
-      case 'entry-applied':
-        return this.#violation(
-          observation.atMillis,
-          this.#checkApplied(observation.member, observation.entry) ??
-            this.#checkCommit(observation.member, observation.entry, observation.confState),
-        );
-      default:
-        return undefined;
-    }
+    const message = this.#check(observation);
+    return message === undefined
+      ? undefined
+      : { checker: this.name, atMillis: observation.atMillis, message };
   }
 
   finish(): undefined {
     return undefined;
   }
 
-  #checkVote(member: MemberId, { term, to }: MsgVoteResp): string | undefined {
-    const durable = this.#hardStates.get(member);
-    if (durable?.term === term && durable.vote === to) return undefined;
-    const instead =
-      durable === undefined
-        ? 'no hard state'
-        : `term ${durable.term} with ${durable.vote === noMember ? 'no vote' : `a vote for ${durable.vote}`}`;
-    return `${member} voted for ${to} in term ${term}, but its disk has ${instead}`;
+  #check(observation: Observation): string | undefined {
+    switch (observation.type) {
+      case 'message-sent':
+        return this.#checkMessage(observation.message);
+      case 'entry-applied':
+        this.exercised = true;
+        return (
+          this.#checkApplied(observation.member, observation.entry) ??
+          this.#checkCommit(observation.member, observation.entry, observation.confState)
+        );
+      case 'log-compacted': {
+        const { member, index, durableApplied } = observation;
+        if (durableApplied >= index) return undefined;
+        return `${member} replaced its log up to entry ${index} by a snapshot, but the state on its disk ends at entry ${durableApplied}`;
+      }
+      case 'disk-read':
+        this.#diskRead = observation;
+        return this.#checkRetained(observation);
+      case 'log-opened':
+        this.#currentConf ??= observation.snapshot.confState;
+        return this.#checkRecovered(observation.member);
+      default:
+        return undefined;
+    }
+  }
+
+  #checkMessage(message: Message): string | undefined {
+    switch (message.type) {
+      case 'MsgApp': {
+        const { term, index, logTerm, entries } = message;
+        const sent = this.#sentTerms.get(term) ?? new Map<number, Term>();
+        this.#sentTerms.set(term, sent.set(index + entries.length, entries.at(-1)?.term ?? logTerm));
+        return undefined;
+      }
+      case 'MsgAppResp':
+        return message.reject ? undefined : this.#checkAcknowledged(message);
+      case 'MsgVote':
+        return this.#checkVote(message.from, message.from, message.term);
+      case 'MsgVoteResp':
+        return message.reject ? undefined : this.#checkVote(message.from, message.to, message.term);
+      default:
+        return undefined;
+    }
+  }
+
+  #checkAcknowledged({ from, to, term, index }: MsgAppResp): string | undefined {
+    this.exercised = true;
+    // The same sync may have stored the entries of a later leader, which replace the acknowledged ones.
+    if ((this.#logs.hardStateOf(from)?.term ?? 0) > term) return undefined;
+    const log = this.#logs.of(from);
+    if (index > log.lastIndex)
+      return `${from} acknowledged entries up to ${index} to ${to}, but its durable log ends at ${log.lastIndex}`;
+    const sentTerm = this.#sentTerms.get(term)?.get(index);
+    if (sentTerm === undefined || log.holds(index, sentTerm)) return undefined;
+    return `${from} acknowledged entry ${index} of term ${sentTerm} to ${to}, but its disk has an entry of term ${log.at(index)} at that index`;
+  }
+
+  #checkVote(voter: MemberId, candidate: MemberId, term: number): string | undefined {
+    this.exercised = true;
+    const durable = this.#logs.hardStateOf(voter);
+    if (durable !== undefined && retainsVote(durable, term, candidate)) return undefined;
+    return `${voter} voted for ${candidate} in term ${term}, but its disk has ${hardStateText(durable)}`;
+  }
+
+  /** Checks that the term and the vote that were durable before a restart are still on the disk. */
+  #checkRetained({ member, hardState }: DiskRead): string | undefined {
+    const before = this.#logs.hardStateOf(member);
+    if (before === undefined || before.term === 0) return undefined;
+    if (hardState !== undefined && retainsVote(hardState, before.term, before.vote)) return undefined;
+    return `${member} had synced ${hardStateText(before)}, but after a restart its disk has ${hardStateText(hardState)}`;
+  }
+
+  #checkRecovered(member: MemberId): string | undefined {
+    const disk = this.#diskRead;
+    this.#diskRead = undefined;
+    if (disk?.member !== member) return undefined;
+    const { lastIndex, lastTerm } = this.#logs.of(member);
+    if (lastIndex !== disk.lastIndex || lastTerm !== disk.lastTerm) {
+      return `${member} started with a log that ends with entry ${lastIndex} of term ${lastTerm}, but its durable log ends with entry ${disk.lastIndex} of term ${disk.lastTerm}`;
+    }
+    const recovered = this.#logs.hardStateOf(member);
+    if (disk.hardState === undefined || hardStateText(recovered) === hardStateText(disk.hardState))
+      return undefined;
+    return `${member} started with ${hardStateText(recovered)}, but its disk has ${hardStateText(disk.hardState)}`;
   }
 
   /**
@@ -104,20 +167,15 @@ export class DurableBeforeAck implements Checker {
     const { have, of } = shortfalls[0]!;
     return `${member} applied entry ${index} of term ${term} without a durable majority: of ${of} members, only ${have.join(', ') || 'none'} had it on disk`;
   }
-
-  #violation(atMillis: number, message: string | undefined): Violation | undefined {
-    return message === undefined ? undefined : { checker: this.name, atMillis, message };
-  }
 }
 
-/** Returns undefined if a majority has the entry. A joint configuration needs a majority in both halves. */
-function missingMajority(
-  { voters, votersOutgoing = [] }: ConfState,
-  has: (member: MemberId) => boolean,
-): { readonly have: readonly MemberId[]; readonly of: number } | undefined {
-  for (const half of [voters, votersOutgoing]) {
-    const have = half.filter(has);
-    if (half.length > 0 && have.length * 2 <= half.length) return { have, of: half.length };
-  }
-  return undefined;
+/** Reports whether a member with this hard state can no longer vote for anyone else in `term`. */
+function retainsVote(durable: HardState, term: number, vote: MemberId): boolean {
+  return durable.term > term || (durable.term === term && (vote === noMember || durable.vote === vote));
+}
+
+function hardStateText(hardState: HardState | undefined): string {
+  if (hardState === undefined) return 'no hard state';
+  const { term, vote } = hardState;
+  return `term ${term} with ${vote === noMember ? 'no vote' : `a vote for ${vote}`}`;
 }

@@ -1,4 +1,4 @@
-import type { Entry, Index, MemberId, SnapshotMetadata, Term } from '../../src/raft/types.ts';
+import type { Entry, HardState, Index, MemberId, SnapshotMetadata, Term } from '../../src/raft/types.ts';
 import type { FactType, Observation } from '../cluster/observations.ts';
 
 /** A member's durable log, reconstructed from observations. */
@@ -16,6 +16,10 @@ export class MemberLog {
 
   get lastIndex(): Index {
     return this.#lastIndex;
+  }
+
+  get lastTerm(): Term {
+    return this.#terms[this.#lastIndex - this.snapshot.index - 1] ?? this.snapshot.term;
   }
 
   /**
@@ -43,15 +47,25 @@ export class MemberLog {
 
 const emptyLog = new MemberLog({ index: 0 as Index, term: 0 as Term });
 
-/** The durable logs of all members. */
+/** The durable logs and hard states of all members. */
 export class MemberLogs {
-  static readonly factTypes: readonly FactType[] = ['log-opened', 'snapshot-saved', 'entries-saved'];
+  static readonly factTypes: readonly FactType[] = [
+    'log-opened',
+    'snapshot-saved',
+    'entries-saved',
+    'hard-state-saved',
+  ];
   readonly #logs = new Map<MemberId, MemberLog>();
+  readonly #hardStates = new Map<MemberId, HardState | undefined>();
 
   observe(observation: Observation): void {
     switch (observation.type) {
       case 'log-opened':
         this.#logs.set(observation.member, new MemberLog(observation.snapshot, observation.entries));
+        this.#hardStates.set(observation.member, observation.hardState);
+        return;
+      case 'hard-state-saved':
+        this.#hardStates.set(observation.member, observation.hardState);
         return;
       case 'snapshot-saved':
         this.#logs.set(observation.member, new MemberLog(observation.metadata));
@@ -64,6 +78,10 @@ export class MemberLogs {
       }
       default:
     }
+  }
+
+  hardStateOf(member: MemberId): HardState | undefined {
+    return this.#hardStates.get(member);
   }
 
   of(member: MemberId): MemberLog {

@@ -21,6 +21,9 @@ import { NoOvercommit } from './no-overcommit.ts';
 import { NoTimeTravel } from './no-time-travel.ts';
 import { NoZombieWrites } from './no-zombie-writes.ts';
 import { QuotaKept } from './quota-kept.ts';
+import { CommitRules } from './raft/commit-rules.ts';
+import { ReadIndexRules } from './raft/read-index-rules.ts';
+import { VoteRules } from './raft/vote-rules.ts';
 import { SnapshotsTrue } from './snapshots-true.ts';
 import { StateMachineSafety } from './state-machine-safety.ts';
 import { VersionRules } from './version-rules.ts';
@@ -33,6 +36,9 @@ export const checkers = {
   'state-machine-safety': () => new StateMachineSafety(),
   'leader-completeness': () => new LeaderCompleteness(),
   'durable-before-ack': () => new DurableBeforeAck(),
+  'vote-rules': () => new VoteRules(),
+  'commit-rules': () => new CommitRules(),
+  'read-index-rules': () => new ReadIndexRules(),
   monotonic: () => new Monotonic(),
   'hash-kv-equal': () => new HashKvEqual(),
   'no-lost-ack': () => new NoLostAck(),
@@ -67,6 +73,9 @@ export const storeCheckers: readonly CheckerName[] = [
   'state-machine-safety',
   'leader-completeness',
   'durable-before-ack',
+  'vote-rules',
+  'commit-rules',
+  'read-index-rules',
   'monotonic',
   'hash-kv-equal',
   'no-lost-ack',

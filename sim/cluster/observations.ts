@@ -43,6 +43,21 @@ export type MemberFact =
   | { readonly type: 'hard-state-saved'; readonly member: MemberId; readonly hardState: HardState }
   /** A snapshot from the leader became durable. It replaces the whole log. */
   | { readonly type: 'snapshot-saved'; readonly member: MemberId; readonly metadata: SnapshotMetadata }
+  /** The durable log starts after `index` from now on. `durableApplied` is the applied index on the disk. */
+  | {
+      readonly type: 'log-compacted';
+      readonly member: MemberId;
+      readonly index: Index;
+      readonly durableApplied: number;
+    }
+  /** What an undamaged disk holds when its member starts. The member's `log-opened` follows. */
+  | {
+      readonly type: 'disk-read';
+      readonly member: MemberId;
+      readonly hardState: HardState | undefined;
+      readonly lastIndex: Index;
+      readonly lastTerm: Term;
+    }
   /** A member sent a Raft message. */
   | { readonly type: 'message-sent'; readonly member: MemberId; readonly message: Message }
   /** An entry was applied. `revision` and `confState` are the store revision and configuration after it. */

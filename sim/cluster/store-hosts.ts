@@ -22,6 +22,8 @@ import { startService } from './store-service.ts';
 import type { MembershipControl } from '../workloads/workload.ts';
 import type { World } from '../core/world.ts';
 import { differences } from './differences.ts';
+import { withDiskObservations } from './disk-observations.ts';
+import type { FactSink } from './observations.ts';
 import { httpsUrl } from '../../src/cluster/address.ts';
 import type { ServerMemberOptions } from '../../src/cluster/server/store.ts';
 import { serverUser, type ServerMember, type ServerSettings } from '../../src/cluster/settings.ts';
@@ -47,6 +49,10 @@ export type StoreSettings = Partial<
     | 'requestTimeoutMillis'
     | 'quotaBytes'
     | 'corruptCheckMillis'
+    | 'appendBytesMax'
+    | 'inflightAppendsMax'
+    | 'learnersMax'
+    | 'strictReconfigCheck'
   > & { readonly backendCommitMillis: number }
 >;
 
@@ -60,6 +66,8 @@ export interface StoreHostsOptions {
   /** The release that all hosts start with. */
   readonly release: Release;
   readonly observer: MemberObserver | undefined;
+  /** Receives what the members' disks hold, in place of the observer's `saved`. */
+  readonly facts?: FactSink;
   /** Whether members also serve etcd's gRPC API. Defaults to false. */
   readonly grpc?: boolean;
 }
@@ -232,7 +240,7 @@ export class StoreHosts implements MembershipControl {
         records: this.#records,
         commitMillis: settings.backendCommitMillis,
       }),
-      ...(observer === undefined ? {} : { observer: whileAlive(host, observer) }),
+      ...(observer === undefined ? {} : { observer: whileAlive(host, this.#withDisk(host, observer)) }),
     };
     let member: Member;
     try {
@@ -261,6 +269,14 @@ export class StoreHosts implements MembershipControl {
     const local = new SharingEtcdClient(member, this.#values);
     await platform.network.links.listen(this.etcdAddress(host), (link) => serveEtcdLink(local, link));
     return member;
+  }
+
+  #withDisk(host: Host, observer: MemberObserver): MemberObserver {
+    const { facts } = this.#options;
+    if (facts === undefined) return observer;
+    const isIntact = (member: MemberId): boolean =>
+      !this.#atlas.damaged.has(host) && !this.#replaced.has(member);
+    return withDiskObservations(observer, { host, directory: storeDirectory, facts, isIntact });
   }
 
   /**

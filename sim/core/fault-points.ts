@@ -13,6 +13,8 @@ export interface RareOptions {
   readonly activeProbability: number;
   /** Probability of taking an active branch. Defaults to the branch's registered probability. */
   readonly firesProbability?: number;
+  /** The only branch that may be activated. Defaults to all. */
+  readonly only?: RareBranch;
 }
 
 /** The fault points of one host. They persist across restarts. */
@@ -22,6 +24,7 @@ export class HostFaultPoints {
   readonly #hits: FaultHits;
   /** Armed crash points. The host crashes when `remaining` reaches 0. */
   readonly #armed = new Map<CrashPoint, { remaining: number; readonly crashed: () => void }>();
+  #listeners: { readonly point: CrashPoint; readonly reached: () => void }[] = [];
   readonly #branches = new Map<RareBranch, { readonly random: RandomStream; readonly chance: number }>();
   #rare: RareOptions | undefined;
 
@@ -36,6 +39,12 @@ export class HostFaultPoints {
     this.#armed.set(point, { remaining: nth, crashed });
   }
 
+  /** Calls `reached` whenever the host reaches `point`. `isActive` is true until its faults are cleared. */
+  listen(point: CrashPoint, reached: (isActive: () => boolean) => void): void {
+    const listeners = this.#listeners;
+    listeners.push({ point, reached: () => reached(() => this.#listeners === listeners) });
+  }
+
   /** Enables rare branches. Whether a branch is active is decided at random when it is first reached. */
   enableRareBranches(options: RareOptions): void {
     this.#rare = options;
@@ -45,12 +54,14 @@ export class HostFaultPoints {
   /** Disarms all crash points and disables rare branches. */
   clearFaults(): void {
     this.#armed.clear();
+    this.#listeners = [];
     this.#rare = undefined;
   }
 
   /** Records that `point` was reached, and calls `crash` if its countdown expires. */
   reach(point: CrashPoint, crash: () => void): void {
     this.#hits.reached(point);
+    for (const listener of this.#listeners) if (listener.point === point) listener.reached();
     if (this.#armed.size === 0) return;
     const armed = this.#armed.get(point);
     if (armed === undefined || --armed.remaining > 0) return;
@@ -61,7 +72,7 @@ export class HostFaultPoints {
   }
 
   rare(branch: RareBranch): boolean {
-    if (this.#rare === undefined) return false;
+    if (this.#rare === undefined || (this.#rare.only ?? branch) !== branch) return false;
     let known = this.#branches.get(branch);
     if (known === undefined) {
       const { activeProbability, firesProbability = rareBranches[branch] } = this.#rare;

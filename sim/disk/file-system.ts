@@ -188,6 +188,13 @@ export class FileSystem {
     );
   }
 
+  /** Reports whether a directory entry has no pending change, so that a power loss cannot undo it. */
+  isNameDurable(directory: DirectoryInode, name: string): boolean {
+    return !this.#pending.some(({ changes }) =>
+      changes.some((change) => change.directory === directory && change.name === name),
+    );
+  }
+
   /** Returns a file's size, or 0 for a directory or a missing path. */
   sizeOf(path: string): number {
     const inode = this.lookUp(path, 'shown');

@@ -85,6 +85,8 @@ export class HostDisk {
   readonly random: RandomStream;
   readonly faults: DiskFaults = { ...noDiskFaults };
   readonly locks = new Map<string, Incarnation>();
+  /** Called after each successful sync of a file or directory. It must not change anything. */
+  onSync: (() => void) | undefined;
   readonly #loop: EventLoop;
   readonly #hits: FaultHits;
   #fileSystem = new FileSystem();
@@ -178,6 +180,12 @@ export class HostDisk {
   sync(inode: FileInode): void {
     if (this.random.chance(this.faults.misdirectProbability)) this.#misdirect(inode);
     inode.sync();
+    this.onSync?.();
+  }
+
+  syncDirectory(path: string): void {
+    this.#fileSystem.syncDirectory(path);
+    this.onSync?.();
   }
 
   /**

@@ -81,6 +81,19 @@ export class FileInode {
     return bytes;
   }
 
+  /** Like `read`, but returns what the syncs so far have stored, without later or dropped writes. */
+  readDurable(offset: number, length: number): Uint8Array {
+    const bytes = this.read(offset, Math.min(length, this.#durableSizeBytes - offset));
+    if (this.#dirty.size === 0 && this.#dropped.size === 0) return bytes;
+    const end = offset + bytes.length;
+    for (let start = offset - (offset % sectorBytes); start < end; start += sectorBytes) {
+      const old = this.#dirty.get(start / sectorBytes) ?? this.#dropped.get(start / sectorBytes);
+      if (old === undefined) continue;
+      bytes.set(old.subarray(Math.max(0, offset - start), end - start), Math.max(0, start - offset));
+    }
+    return bytes;
+  }
+
   write(offset: number, bytes: Uint8Array): void {
     const end = offset + bytes.length;
     this.#markDirty(offset, end);

@@ -63,7 +63,7 @@ export class SimulatedDisk implements Disk {
   syncDirectory(directory: string): Promise<void> {
     return later(this.#incarnation, this.#host, 'sync', 'disk syncDirectory', () => {
       this.#host.maybeFail('sync', directory);
-      this.#host.fileSystem.syncDirectory(directory);
+      this.#host.syncDirectory(directory);
     });
   }
 

@@ -2,6 +2,7 @@ import { isOlder } from '../../src/etcd/membership/cluster-version.ts';
 import type { MemberId } from '../../src/raft/types.ts';
 import type { FactType, Observation } from '../cluster/observations.ts';
 import type { Probe } from './probe.ts';
+import { raftProbes } from './raft-probes.ts';
 
 /** Returns a stateless probe that matches facts of one type, optionally filtered by a predicate. */
 function fact<T extends FactType>(
@@ -144,4 +145,5 @@ export const probes: readonly Probe[] = [
   watchResumed,
   resumedBehindCompaction,
   versionRaised,
+  ...raftProbes,
 ];

@@ -30,10 +30,14 @@ export type RawCluster = Readonly<
       | 'snapshot-entries'
       | 'catch-up-entries'
       | 'segment-bytes'
+      | 'append-bytes'
+      | 'inflight-appends'
+      | 'max-learners'
       | 'quota-bytes',
       number
     > &
       Record<'tick' | 'request-timeout' | 'corrupt-check' | 'backend-commit', string> & {
+        readonly 'strict-reconfig-check': boolean;
         readonly timing: FailoverProfile;
         readonly release: Release;
       }

@@ -176,6 +176,7 @@ class Simulation {
       ...scenario.cluster,
       grpc: needsGrpc(scenario.workload),
       observer: raftTrace === undefined ? observer : withRaftTrace(observer, raftTrace),
+      facts: this.#bus,
       observeClient: (client, user) => observeApiClient(client, this.#bus, user),
       observeStore: (etcd, server) =>
         observeStoreClient(requests.observeStore(etcd, server), this.#bus, server),

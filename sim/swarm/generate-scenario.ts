@@ -3,9 +3,11 @@ import { Document, visit } from 'yaml';
 import { storeCheckers } from '../checkers/registry.ts';
 import type { Workloads } from '../workloads/registry.ts';
 import { RandomStreams, type RandomStream } from '../core/random-streams.ts';
-import type { RawScenario } from '../scenario/raw-scenario.ts';
+import type { MembershipWorkload } from '../workloads/membership-workload.ts';
+import type { RawCluster, RawScenario } from '../scenario/raw-scenario.ts';
 import type { RawStep } from '../scenario/read-timeline.ts';
 import { formatMillis, type SwarmFault } from './fault.ts';
+import { consensusFaults } from './faults/consensus.ts';
 import { swarmFaults } from './registry.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
 
@@ -18,6 +20,8 @@ const shippedTiming = {
   'election-ticks': timingOf.default.store.electionTicks,
 };
 const shippedTimingShare = 0.25;
+/** The share of replicated stores whose scenario concentrates on leader and membership changes. */
+const consensusShare = 0.5;
 
 /**
  * Generates a seed's scenario: the enabled fault kinds and their frequency, the cluster's size and settings,
@@ -29,14 +33,16 @@ export function generateSwarmScenario(seed: number): RawScenario {
   const streams = new RandomStreams(seed);
   const shape = streams.stream('swarm/shape');
   const members = shape.pick([1, 3, 3, 3, 5, 5]);
-  const workload = generateWorkloads(streams.stream('swarm/workloads'));
+  const raft = streams.stream('swarm/raft');
+  const isAboutConsensus = members > 1 && raft.chance(consensusShare);
+  const workload = generateWorkloads(streams.stream('swarm/workloads'), isAboutConsensus);
   const servers = Array.from({ length: members }, (_, i) => `server-${i + 1}`);
-  const timeline = generateTimeline(streams, servers, workload.membership !== undefined);
+  const timeline = generateTimeline(streams, servers, workload.membership !== undefined, isAboutConsensus);
   return {
     name: `swarm-${seed}`,
     cluster: {
       store: members,
-      ...(workload.membership === undefined ? {} : { spares: 1 + shape.integer(2) }),
+      ...(workload.membership === undefined ? {} : generateMembershipSettings(workload.membership, shape)),
       ...(timeline.some((each) => 'upgrade' in each) ? { release: 'older' } : {}),
       tick: formatMillis(shape.pick([20, 50, 100])),
       'election-ticks': shape.pick([5, 10]),
@@ -49,11 +55,26 @@ export function generateSwarmScenario(seed: number): RawScenario {
       'segment-bytes': shape.pick([500 + shape.integer(4000), 20_000, 1_000_000]),
       // The commit intervals of `drydock etcd` and `drydock server`.
       'backend-commit': shape.pick(['100ms', '5s']),
+      // With small appends, a follower that catches up passes through states that one large append skips.
+      ...(raft.chance(0.5) && { 'append-bytes': raft.pick([1, 150, 1000]) }),
+      ...(raft.chance(0.4) && { 'inflight-appends': raft.pick([1, 2, 8]) }),
     },
     workload,
     timeline,
     expect: { always: storeCheckers, liveness: '20s', finally: [{ converged: true }], within: '20s' },
     duration: formatMillis(swarmMillis),
+  };
+}
+
+function generateMembershipSettings(
+  { concurrent = 1 }: MembershipWorkload,
+  random: RandomStream,
+): RawCluster {
+  return {
+    spares: concurrent + random.integer(2),
+    ...(concurrent > 1 && { 'max-learners': concurrent }),
+    // The strict check rejects most changes until all members have been connected for five seconds.
+    ...(random.chance(0.8) && { 'strict-reconfig-check': false }),
   };
 }
 
@@ -76,7 +97,7 @@ function isLong(items: number): boolean {
 }
 
 /** Generates the workloads: always `kv`, plus a random subset of the others. */
-function generateWorkloads(random: RandomStream): Workloads {
+function generateWorkloads(random: RandomStream, isAboutConsensus: boolean): Workloads {
   const mix = (): number => random.integer(6);
   const client = (): { readonly client?: 'grpc' } => (random.chance(0.25) ? { client: 'grpc' } : {});
   const kv = {
@@ -91,6 +112,8 @@ function generateWorkloads(random: RandomStream): Workloads {
       txn: mix(),
       range: random.integer(3),
       stale: random.integer(3),
+      past: random.integer(2),
+      lease: random.integer(2),
     },
     ...client(),
   };
@@ -102,12 +125,15 @@ function generateWorkloads(random: RandomStream): Workloads {
     lock: some(0.3, () => ({ holders: 2 + random.integer(3), ...client() })),
     compact: some(0.4, () => ({
       every: formatMillis(random.between(100, 2000)),
-      keep: random.integer(50),
+      keep: random.pick([0, random.integer(5), random.integer(50)]),
       defragment: random.chance(0.5),
     })),
     auth: some(0.15, () => ({ users: 1 + random.integer(3) })),
     snapshot: some(0.2, () => ({ every: formatMillis(random.between(500, 3000)) })),
-    membership: some(0.2, () => ({ every: formatMillis(random.between(500, 3000)) })),
+    membership: some(isAboutConsensus ? 0.5 : 0.15, () => ({
+      every: formatMillis(random.pick([30, 200, random.between(500, 3000)])),
+      concurrent: random.pick([1, 2, 2, 3]),
+    })),
   };
   return {
     kv,
@@ -123,11 +149,15 @@ function generateTimeline(
   streams: RandomStreams,
   servers: readonly string[],
   membersChange: boolean,
+  isAboutConsensus: boolean,
 ): readonly RawStep[] {
   const chooser = streams.stream('swarm/kinds');
   const meanPauseMillis = chooser.pick([200, 500, 1500]);
   const share = chooser.pick([0.1, 0.3, 0.6]);
-  const enabled = swarmFaults.filter(() => chooser.chance(share));
+  const enabled = [
+    ...swarmFaults.filter(() => chooser.chance(isAboutConsensus ? share / 4 : share)),
+    ...consensusFaults.filter(() => servers.length > 1 && chooser.chance(isAboutConsensus ? 0.5 : share / 4)),
+  ];
   // A member with a destroyed disk may never recover, so together with member removals the cluster could
   // legitimately lose quorum.
   const chosen = enabled.filter(({ destroysData }) => !(membersChange && destroysData === true));

@@ -1,7 +1,7 @@
 import { must } from '../../src/base/assert.ts';
+import { addressOf } from '../../src/etcd/membership/cluster.ts';
 import {
   MemberAddRequest,
-  MemberAddResponse,
   MemberListRequest,
   MemberListResponse,
   MemberPromoteRequest,
@@ -9,77 +9,134 @@ import {
 } from '../../src/etcd/proto/rpc.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { durationMillis, durationSchema, objectSchema } from '../actions/action.ts';
-import { callMember, isTransient } from './grpc-call.ts';
+import { callMember } from './grpc-call.ts';
 import type { MembershipControl, Workload, WorkloadContext } from './workload.ts';
 
 /**
- * Replaces members one at a time: it adds a learner, boots it, promotes it once it has caught up, and removes
- * an old member. Members must serve gRPC, and the cluster must have spare hosts.
+ * Replaces members: it adds a learner, boots it, promotes it once it has caught up, and removes an old member.
+ * Members must serve gRPC, and the cluster must have spare hosts.
  */
 export interface MembershipWorkload {
+  /** The mean pause between two replacements. */
   readonly every: string;
+  /** The number of replacements in progress, whose changes are requested at the same time. Defaults to 1. */
+  readonly concurrent?: number;
 }
 
-const promoteMillis = 500;
-const promoteAttemptsMax = 40;
+/** The longest pause between two steps of a replacement. */
+const stepMillisMax = 300;
+/** A call that takes longer continues while the next steps are taken. */
+const waitMillisMax = 700;
 
 export const membershipWorkload: Workload = {
   name: 'membership',
-  schema: objectSchema({ every: durationSchema }, ['every']),
+  schema: objectSchema({ every: durationSchema, concurrent: { type: 'integer', minimum: 1, maximum: 9 } }, [
+    'every',
+  ]),
   actors: (value) => [
     {
       name: 'personnel',
-      run: (platform, context) => replaceMembers(platform, context, value as MembershipWorkload),
+      run: (platform, context) => new Operator(platform, context, value as MembershipWorkload).run(),
     },
   ],
 };
 
-async function replaceMembers(
-  platform: Platform,
-  context: WorkloadContext,
-  { every }: MembershipWorkload,
-): Promise<void> {
-  const { clock, random } = platform;
-  const membership = must(context.membership, 'this cluster has no spare hosts for new members');
-  const everyMillis = durationMillis(every);
-  while (!context.stopped()) {
-    await clock.sleep(everyMillis * (0.5 + random.float()));
-    await replaceOne(platform, context, membership);
+type ListedMember = ReturnType<typeof MemberListResponse.decode>['members'][number];
+type Call = readonly [method: string, message: Uint8Array];
+
+/** Derives each step from the current member list, because the outcome of an earlier call may be unknown. */
+class Operator {
+  readonly #platform: Platform;
+  readonly #context: WorkloadContext;
+  readonly #control: MembershipControl;
+  readonly #everyMillis: number;
+  readonly #concurrent: number;
+  /** The number of voters to maintain. */
+  readonly #size: number;
+  /** The IDs of the learners that have been booted. */
+  readonly #booted = new Set<bigint>();
+  /** The voters to remove, with their hosts. The choice is final, because a failed removal may still take effect. */
+  readonly #leaving = new Map<bigint, string>();
+
+  constructor(platform: Platform, context: WorkloadContext, { every, concurrent = 1 }: MembershipWorkload) {
+    this.#platform = platform;
+    this.#context = context;
+    this.#control = must(context.membership, 'this cluster has no spare hosts for new members');
+    this.#everyMillis = durationMillis(every);
+    this.#concurrent = concurrent;
+    this.#size = context.grpcAddresses.length;
+  }
+
+  async run(): Promise<void> {
+    const { clock, random } = this.#platform;
+    let isReplacing = false;
+    while (!this.#context.stopped()) {
+      const pauseMillis = isReplacing ? Math.min(stepMillisMax, this.#everyMillis) : this.#everyMillis;
+      await clock.sleep(pauseMillis * (0.5 + random.float()));
+      const listed = await this.#call(['MemberList', MemberListRequest.encode({ linearizable: true })]);
+      if (listed === undefined || this.#context.stopped()) continue;
+      const { members } = MemberListResponse.decode(listed);
+      this.#updateHosts(members);
+      const calls = [...this.#removals(members), ...promotions(members), ...this.#additions(members)];
+      await Promise.all(calls.map((call) => this.#call(call)));
+      isReplacing = calls.some(([method]) => method !== 'MemberRemove');
+    }
+  }
+
+  /** Stops the members that have been removed, and boots the learners that have been added. */
+  #updateHosts(members: readonly ListedMember[]): void {
+    for (const [id, host] of this.#leaving) {
+      if (members.some(({ ID }) => ID === id)) continue;
+      this.#leaving.delete(id);
+      this.#control.retire(host);
+    }
+    for (const member of members) {
+      if (!member.isLearner || this.#booted.has(member.ID)) continue;
+      this.#booted.add(member.ID);
+      this.#control.join(hostOf(member));
+    }
+  }
+
+  #removals(members: readonly ListedMember[]): readonly Call[] {
+    const staying = members.filter(({ ID, isLearner }) => !isLearner && !this.#leaving.has(ID));
+    while (staying.length > this.#size) {
+      const old = staying.splice(this.#platform.random.integer(staying.length), 1)[0]!;
+      this.#leaving.set(old.ID, hostOf(old));
+    }
+    return [...this.#leaving.keys()].map((ID) => ['MemberRemove', MemberRemoveRequest.encode({ ID })]);
+  }
+
+  #additions(members: readonly ListedMember[]): readonly Call[] {
+    const used = new Set(members.map(hostOf));
+    return this.#control
+      .hostsForMembers()
+      .filter((host) => !used.has(host))
+      .slice(0, Math.max(0, this.#size + this.#concurrent - members.length))
+      .map((host) => {
+        const peerURLs = [...this.#control.peerUrls(host)];
+        return ['MemberAdd', MemberAddRequest.encode({ peerURLs, isLearner: true })];
+      });
+  }
+
+  /** Calls a random member. Returns undefined if the call fails or is still in progress. */
+  async #call([method, message]: Call): Promise<Uint8Array | undefined> {
+    const { clock, random } = this.#platform;
+    const { grpcAddresses } = this.#context;
+    const address = grpcAddresses[random.integer(grpcAddresses.length)]!;
+    const result = await Promise.race([
+      callMember(this.#platform, address, `Cluster/${method}`, message),
+      clock.sleep(waitMillisMax).then(() => undefined),
+    ]);
+    return result?.ok === true ? result.value : undefined;
   }
 }
 
-async function replaceOne(
-  platform: Platform,
-  { grpcAddresses }: WorkloadContext,
-  membership: MembershipControl,
-): Promise<void> {
-  const { clock, random } = platform;
-  const callCluster = async (method: string, message: Uint8Array): Promise<Uint8Array | undefined> => {
-    for (const address of grpcAddresses) {
-      const result = await callMember(platform, address, `Cluster/${method}`, message);
-      if (result.ok) return result.value;
-      if (!isTransient(result.error)) return undefined;
-    }
-    return undefined;
-  };
-  const [host] = membership.hostsForMembers();
-  const listed = await callCluster('MemberList', MemberListRequest.encode({ linearizable: true }));
-  if (host === undefined || listed === undefined) return;
-  const before = MemberListResponse.decode(listed).members;
-  const peerURLs = [...membership.peerUrls(host)];
-  const added = await callCluster('MemberAdd', MemberAddRequest.encode({ peerURLs, isLearner: true }));
-  if (added === undefined) return;
-  const { member } = MemberAddResponse.decode(added);
-  const id = must(member, 'the MemberAdd response has no member').ID;
-  membership.join(host);
-  let promoted = false;
-  for (let i = 0; i < promoteAttemptsMax && !promoted; i++) {
-    await clock.sleep(promoteMillis);
-    promoted = (await callCluster('MemberPromote', MemberPromoteRequest.encode({ ID: id }))) !== undefined;
-  }
-  // Remove an old member, or the new one if it was never promoted.
-  const old = before[random.integer(before.length)]!;
-  const leaving = promoted ? old.ID : id;
-  const removed = await callCluster('MemberRemove', MemberRemoveRequest.encode({ ID: leaving }));
-  if (removed !== undefined) membership.retire(promoted ? old.name : host);
+function promotions(members: readonly ListedMember[]): readonly Call[] {
+  const learners = members.filter(({ isLearner }) => isLearner);
+  return learners.map(({ ID }) => ['MemberPromote', MemberPromoteRequest.encode({ ID })]);
+}
+
+/** Returns the host in the member's peer URL, because a member has no name until it has started. */
+function hostOf({ peerURLs }: ListedMember): string {
+  return must(addressOf(must(peerURLs[0])), 'a peer URL must have a host').host;
 }

@@ -22,7 +22,7 @@ workload:
     client: ${client}
     mix: {get: 3, put: 4, cas: 2, delete: 1, txn: 3, range: 2, stale: 2, past: 1, lease: 2}
   watch: {watchers: 3, client: ${client}}
-  lease: {holders: 2, client: ${client}}
+  lease: {holders: 4, client: ${client}}
   lock: {holders: 3, client: ${client}}
   compact: {every: 1s, defragment: ${client === 'grpc'}}
   ${client === 'grpc' ? 'snapshot: {every: 1s}' : 'membership: {every: 2s}'}

@@ -26,6 +26,10 @@ export interface MemberOptions {
   /** The number of entries retained after truncation for slow followers. Defaults to 5,000, as in etcd. */
   readonly catchUpEntries?: number;
   readonly segmentBytes?: number;
+  /** The size of the entries in one MsgApp, which always has room for one. Defaults to 1 MiB, as in etcd. */
+  readonly appendBytesMax?: number;
+  /** The number of unacknowledged MsgApps per follower. Defaults to 512, as in etcd. */
+  readonly inflightAppendsMax?: number;
   /** The timeout of a client request. Defaults to 7 s: etcd's 5 s plus two election timeouts. */
   readonly requestTimeoutMillis?: number;
   /** The maximum size of a proposal. Defaults to 1.5 MiB. */
@@ -76,6 +80,8 @@ export function withDefaults(options: MemberOptions): ResolvedOptions {
     snapshotEntries: 10_000,
     catchUpEntries: 5000,
     segmentBytes: segmentBytesDefault,
+    appendBytesMax: 1024 * 1024,
+    inflightAppendsMax: 512,
     requestTimeoutMillis: 7000,
     requestBytesMax: 1.5 * 1024 * 1024,
     quotaBytes: 2 * 1024 * 1024 * 1024,

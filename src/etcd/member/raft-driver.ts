@@ -254,6 +254,7 @@ export class RaftDriver {
     options.observer?.roleChanged(id, role, term, leader);
     platform.logger.info('raft role', { role, term, leader });
     const leading = role === 'leader';
+    if (leading) platform.faults.reach('raft.elected');
     if (this.#wasLeading && !leading) this.#handler.lostLeadership();
     this.#wasLeading = leading;
     // The ReadIndex request in flight was sent to another leader, or to none.
@@ -272,8 +273,8 @@ function createNode({ platform, id, options }: MemberContext, state: LocalState)
     checkQuorum: true,
     roundTicksMax: roundTicksMaxOf(options),
     asyncStorageWrites: true,
-    maxSizePerMessageBytes: 1024 * 1024,
-    inflightMessagesMax: 512,
+    maxSizePerMessageBytes: options.appendBytesMax,
+    inflightMessagesMax: options.inflightAppendsMax,
     uncommittedBytesMax: 1024 * 1024 * 1024,
     storage: state.log.storage,
     applied: state.appliedIndex,

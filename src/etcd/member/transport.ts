@@ -1,4 +1,5 @@
 import { must } from '../../base/assert.ts';
+import type { CrashPoint } from '../../platform/fault-points.ts';
 import type { Message } from '../../raft/messages.ts';
 import { bootstrapIndex } from '../../raft/storage.ts';
 import type { MemberId } from '../../raft/types.ts';
@@ -93,6 +94,8 @@ export class Transport {
         this.peers.send(message.to, { type: 'raft', message });
     }
     faults.reach('peers.after-send');
+    const point = pointAfter(message);
+    if (point !== undefined) faults.reach(point);
   }
 
   #receive(from: MemberId, envelope: PeerMessage): void {
@@ -235,5 +238,22 @@ export class Transport {
       installing: () => raft.disk.installing,
       failed: (error) => lifecycle.fail(error),
     });
+  }
+}
+
+/** Returns the fault point that follows a message on which an election or a membership change depends. */
+function pointAfter(message: Message): CrashPoint | undefined {
+  switch (message.type) {
+    case 'MsgVote':
+      return 'raft.vote-requested';
+    case 'MsgVoteResp':
+      return message.reject ? undefined : 'raft.vote-granted';
+    case 'MsgApp':
+      if (message.entries.length === 0) return undefined;
+      return message.entries.at(-1)!.type === 'conf-change' ? 'raft.conf-change-sent' : 'raft.entries-sent';
+    case 'MsgReadIndex':
+      return 'raft.read-index-sent';
+    default:
+      return undefined;
   }
 }

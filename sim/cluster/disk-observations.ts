@@ -1,0 +1,140 @@
+import type { MemberObserver } from '../../src/etcd/member/observer.ts';
+import { decode } from '../../src/etcd/storage/codec.ts';
+import { backendDirectory, decodeEntry, recordTypes } from '../../src/etcd/storage/durable-log.ts';
+import type { Entry, HardState, Index, MemberId, SnapshotMetadata, Term } from '../../src/raft/types.ts';
+import type { WalRecord } from '../../src/wal/frame.ts';
+import { metadataType } from '../../src/wal/segment.ts';
+import { decodeStep } from '../backend/step.ts';
+import type { Host } from '../core/host.ts';
+import { DurableRecords } from '../disk/durable-records.ts';
+import type { FileSystem } from '../disk/file-system.ts';
+import type { FactSink } from './observations.ts';
+
+/** The record of a snapshot, and the backend that holds its state. */
+type Mark = SnapshotMetadata & { readonly backendIndex: number };
+
+export interface DiskObserverOptions {
+  readonly host: Host;
+  /** The member's data directory. */
+  readonly directory: string;
+  readonly facts: FactSink;
+  /** Reports whether no fault has destroyed durable data of the member. */
+  readonly isIntact: (member: MemberId) => boolean;
+}
+
+/**
+ * Wraps the observer of one incarnation of a member, so that what is durable is read from the host's simulated
+ * disk after each sync. The member's own reports of its writes are discarded.
+ */
+export function withDiskObservations(observer: MemberObserver, options: DiskObserverOptions): MemberObserver {
+  const { host } = options;
+  const { epoch } = host;
+  return {
+    ...observer,
+    saved: () => {},
+    opened(member, startup) {
+      const reader = new DiskReader(member, options);
+      reader.readAtStartup();
+      observer.opened(member, startup);
+      host.disk.onSync = () => {
+        if (host.epoch === epoch) reader.readNewRecords();
+      };
+    },
+  };
+}
+
+class DiskReader {
+  readonly #member: MemberId;
+  readonly #options: DiskObserverOptions;
+  readonly #fileSystem: FileSystem;
+  readonly #log: DurableRecords;
+  #backend: { readonly index: number; readonly journal: DurableRecords; applied: number } | undefined;
+
+  constructor(member: MemberId, options: DiskObserverOptions) {
+    this.#member = member;
+    this.#options = options;
+    this.#fileSystem = options.host.disk.fileSystem;
+    this.#log = new DurableRecords(this.#fileSystem, `${options.directory}/wal`);
+  }
+
+  readAtStartup(): void {
+    const { facts, isIntact } = this.#options;
+    const records = this.#log.read();
+    if (!isIntact(this.#member)) return;
+    let last = { index: 0 as Index, term: 0 as Term };
+    for (const record of records) {
+      if (isEntry(record)) last = decodeEntry(record);
+      else if (isMark(record)) {
+        const mark = decode<Mark>(record.payload);
+        if (record.type === recordTypes.installedSnapshot || mark.index > last.index) last = mark;
+      }
+    }
+    const newest = records.findLast(({ type }) => type === recordTypes.hardState);
+    const hardState = newest && decode<HardState>(newest.payload);
+    facts.emit({
+      type: 'disk-read',
+      member: this.#member,
+      hardState,
+      lastIndex: last.index,
+      lastTerm: last.term,
+    });
+  }
+
+  readNewRecords(): void {
+    const member = this.#member;
+    const { facts } = this.#options;
+    let entries: Entry[] = [];
+    const emitEntries = (): void => {
+      if (entries.length === 0) return;
+      facts.emit({ type: 'entries-saved', member, entries });
+      entries = [];
+    };
+    for (const record of this.#log.read()) {
+      if (isEntry(record)) {
+        if (record.index - 1 !== entries.at(-1)?.index) emitEntries();
+        entries.push(decodeEntry(record));
+        continue;
+      }
+      emitEntries();
+      if (isMark(record)) this.#readMark(record);
+      else if (record.type === recordTypes.hardState)
+        facts.emit({ type: 'hard-state-saved', member, hardState: decode<HardState>(record.payload) });
+    }
+    emitEntries();
+  }
+
+  #readMark({ type, payload }: WalRecord): void {
+    const member = this.#member;
+    const { facts, isIntact } = this.#options;
+    const { backendIndex, ...metadata } = decode<Mark>(payload);
+    if (type === recordTypes.installedSnapshot) facts.emit({ type: 'snapshot-saved', member, metadata });
+    if (!isIntact(member)) return;
+    const durableApplied = this.#durableApplied(backendIndex);
+    facts.emit({ type: 'log-compacted', member, index: metadata.index, durableApplied });
+  }
+
+  /** Returns the applied index in the durable part of a backend's journal, or 0 if it has none. */
+  #durableApplied(index: number): number {
+    if (this.#backend?.index !== index) {
+      const journal = new DurableRecords(this.#fileSystem, backendDirectory(this.#options.directory, index));
+      this.#backend = { index, journal, applied: 0 };
+    }
+    const backend = this.#backend;
+    for (const { type, payload } of backend.journal.read().toReversed()) {
+      if (type === metadataType) continue;
+      const set = decodeStep(payload).findLast((one) => one.type === 'value' && one.name === 'applied');
+      if (set?.type !== 'value' || set.value === undefined) continue;
+      backend.applied = decode<SnapshotMetadata>(set.value).index;
+      break;
+    }
+    return backend.applied;
+  }
+}
+
+function isEntry({ type }: WalRecord): boolean {
+  return type === recordTypes.entry || type === recordTypes.confChange;
+}
+
+function isMark({ type }: WalRecord): boolean {
+  return type === recordTypes.snapshot || type === recordTypes.installedSnapshot;
+}

@@ -1,0 +1,83 @@
+import { crashPoints } from '../../../src/platform/fault-points.ts';
+import { pointFaults } from '../../actions/at-point.ts';
+import { formatMillis, pickHost, step, type SwarmContext, type SwarmFault } from '../fault.ts';
+
+const raftPoints = crashPoints.filter((point) => point.startsWith('raft.'));
+/** Points that only servers with controllers reach are left out. */
+const storePoints = crashPoints.filter((point) => !/^(client|leader-elector)\./.test(point));
+
+/** Returns a step that hits the members that reach `point` next. */
+function aimAt({ random, atMillis }: SwarmContext, point: string, fault: string): ReturnType<typeof step> {
+  return step(atMillis, {
+    'at-point': {
+      host: 'servers',
+      point,
+      fault,
+      after: random.pick(['0ms', '0ms..3ms', '0ms..30ms']),
+      for: random.pick(['1ms..50ms', '100ms..1s', '500ms..2500ms']),
+      times: 1 + random.integer(3),
+    },
+  });
+}
+
+/** Cuts a host from the other servers but not from its clients, and heals it later. */
+function cutFromPeers(context: SwarmContext, host: string): readonly ReturnType<typeof step>[] {
+  const { random, atMillis } = context;
+  const peers = host === 'leader' ? ['followers'] : context.servers.filter((other) => other !== host);
+  return [
+    ...peers.map((peer) => step(atMillis, { cut: [host, peer] })),
+    step(atMillis + random.between(300, 3000), { heal: 'all' }),
+  ];
+}
+
+/**
+ * Faults that change the leader often, and that hit a member just after a step of the protocol. They leave
+ * uncommitted suffixes of several terms in the logs, as in figure 8 of the Raft paper.
+ */
+export const consensusFaults: readonly SwarmFault[] = [
+  {
+    name: 'fault after a raft step',
+    generate: (context) => [
+      aimAt(context, context.random.pick(raftPoints), context.random.pick(pointFaults)),
+    ],
+  },
+  {
+    name: 'fault at any point',
+    generate: (context) => [
+      aimAt(context, context.random.pick(storePoints), context.random.pick(pointFaults)),
+    ],
+  },
+  {
+    name: 'short terms',
+    generate: (context) => [
+      aimAt(context, 'raft.elected', context.random.pick(pointFaults)),
+      ...cutFromPeers(context, 'leader'),
+    ],
+  },
+  { name: 'cut from peers', generate: (context) => cutFromPeers(context, pickHost(context)) },
+  {
+    name: 'leader without acknowledgements',
+    generate: ({ random, atMillis }) => [
+      step(atMillis, { cut: { from: 'followers', to: 'leader' } }),
+      step(atMillis + random.between(100, 2000), { heal: 'all' }),
+    ],
+  },
+  {
+    name: 'leader transfers',
+    generate: ({ random, atMillis }) => [
+      step(atMillis, {
+        rare: { host: 'servers', branch: 'leader.transfer', fires: `${5 + random.integer(40)}%` },
+      }),
+      step(atMillis + random.between(500, 4000), { mend: 'servers' }),
+    ],
+  },
+  {
+    name: 'slow syncs everywhere',
+    generate: ({ random, atMillis }) => [
+      step(atMillis, {
+        disk: { host: 'servers', 'slow-sync': `1ms..${formatMillis(random.between(10, 300))}` },
+      }),
+      step(atMillis + random.between(500, 4000), { disk: { host: 'servers', 'slow-sync': '0ms' } }),
+    ],
+  },
+];
