@@ -1,4 +1,5 @@
 import { durationMillis, durationSchema, type Schema } from '../actions/action.ts';
+import { availabilityBound, longestOutageBound } from '../availability/service-bounds.ts';
 import type { Checker } from '../cluster/observations.ts';
 import { LeaderChanges } from './leader-changes.ts';
 import { StoreLists } from './store-lists.ts';
@@ -11,6 +12,18 @@ interface Bound {
 
 /** Numeric limits that a scenario can set: `expect: {bounds: {leader-changes: 2, write-gap: 5s}}`. */
 export const bounds = {
+  availability: {
+    schema: {
+      type: 'string',
+      pattern: '^(100|[0-9]{1,2}(\\.[0-9]+)?)%$',
+      description: 'a percentage such as 99.5%',
+    },
+    createChecker: (value) => availabilityBound(Number.parseFloat(value as string) / 100),
+  },
+  'longest-outage': {
+    schema: durationSchema,
+    createChecker: (value) => longestOutageBound(durationMillis(value as string)),
+  },
   'leader-changes': {
     schema: { type: 'integer', minimum: 0 },
     createChecker: (value) => new LeaderChanges(value as number),

@@ -16,6 +16,7 @@ import type {
 import type { KvOperation, KvOutcome } from '../history/kv-history.ts';
 import type { ApiRequest } from './api-request.ts';
 import { ClusterState, type ContainerProcess } from './cluster-state.ts';
+import type { ServiceReport } from '../availability/service-report.ts';
 
 /**
  * A fact about a run, as delivered to checkers. Observing never changes the cluster's behaviour. `atMillis`
@@ -235,6 +236,8 @@ export type ClusterFact =
       readonly change: 'started' | 'readiness' | 'ended';
       readonly process: ContainerProcess;
     }
+  /** The results of the `service` workload, emitted once at the end of a complete run. */
+  | { readonly type: 'services-measured'; readonly services: readonly ServiceReport[] }
   /** Emitted every `tickMillis` in runs with API servers, for checkers that have deadlines. */
   | { readonly type: 'tick' }
   /** An API server listed from the store instead of from its watch cache. */

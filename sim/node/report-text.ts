@@ -1,5 +1,6 @@
 import Table from 'cli-table3';
 
+import { serviceLines } from '../availability/service-text.ts';
 import { probes } from '../probes/registry.ts';
 import type { CheckerOutcome } from '../scenario/report.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -25,6 +26,7 @@ export function renderRun(scenario: Scenario, report: TimedReport): string {
     `  events     ${report.events} (${Math.round(report.events / (report.realMillis / 1000))} per second)`,
     `  trace      ${report.traceHash}`,
     ...outcomeLines(report),
+    ...serviceLines(report.services),
     ...podProblemLines(report),
     ...violationLines(report),
   ];

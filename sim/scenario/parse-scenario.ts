@@ -9,6 +9,7 @@ import { lineOf, toPlain, yamlErrorMessage, type YamlPath } from '../../src/api/
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { durationMillis } from '../actions/action.ts';
 import { readExpectations } from '../assertions/read-expectations.ts';
+import { validateServiceWorkload } from '../availability/validate-service-workload.ts';
 import { validateWorkloads } from '../workloads/registry.ts';
 import { type ScenarioScope } from './scenario-scope.ts';
 import type { RawCluster, RawScenario } from './raw-scenario.ts';
@@ -95,6 +96,7 @@ export function parseScenario(
   const timeline = readTimeline(raw.timeline ?? [], scope, lineAt, report);
   const expect = readExpectations(raw.expect, { scope, isStoreOnly: cluster.agents === undefined }, report);
   checkWorkloads(raw, report);
+  validateServiceWorkload(raw, scope, report);
   if (raw.modes?.includes('real') === true) validateRealMode(raw, timeline, report, errorAt);
   if (errors.length > 0) return failure();
   return ok({

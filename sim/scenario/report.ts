@@ -1,3 +1,4 @@
+import type { ServiceReport } from '../availability/service-report.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import type { PodProblem } from '../cluster/pod-problems.ts';
 
@@ -30,6 +31,8 @@ export interface SimulationReport {
   readonly probes: Counts;
   /** The pods that were not running and ready at the end of the run, each with its own reason. */
   readonly podProblems: readonly PodProblem[];
+  /** What the clients of the `service` workload observed, if the scenario has one. */
+  readonly services?: readonly ServiceReport[];
 }
 
 /** Returns the outcome of each checker of a finished run. */

@@ -4,6 +4,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import { ScenarioError } from '../actions/action.ts';
 import { perturbationActions } from '../actions/registry.ts';
 import { RunExpectations } from '../assertions/run-expectations.ts';
+import { ServiceClients } from '../availability/service-clients.ts';
 import { boundCheckers } from '../checkers/bounds.ts';
 import { checkers, clusterCheckers } from '../checkers/registry.ts';
 import { observeApiClient, observeProcesses, observeStoreClient } from '../cluster/cluster-observations.ts';
@@ -121,6 +122,7 @@ class Simulation {
   readonly #steps = new Map<string, number>();
   readonly #checkers: readonly Checker[];
   readonly #expectations: RunExpectations;
+  readonly #serviceClients: ServiceClients | undefined;
   /** The liveness violation, if the healthy majority made no progress. */
   #livenessViolation: Violation | undefined;
   /** Set when the timeline, the workload and the liveness check have finished. */
@@ -164,6 +166,10 @@ class Simulation {
       ...boundCheckers(scenario.expect.bounds),
     ];
     const observers = [...this.#expectations.observers, ...[this.#probes, ...recorders].map(observeOnly)];
+    if (scenario.workload.service !== undefined) {
+      this.#serviceClients = new ServiceClients(scenario.workload.service);
+      observers.push(this.#serviceClients.history);
+    }
     if (recordedText !== undefined) {
       this.recorder = new Recorder(this.#world, () => this.#cluster.store, recordedText);
       observers.push(this.recorder);
@@ -195,6 +201,7 @@ class Simulation {
     const world = this.#world;
     this.#cluster.boot();
     this.#bootWorkload();
+    this.#serviceClients?.start(world, this.#cluster.agents, this.#bus.state);
     const operator = world.addHost('operator', {
       identity: { user: 'kubernetes-admin', groups: ['system:masters'] },
     });
@@ -204,7 +211,8 @@ class Simulation {
     const result = await world.run({
       until: () => this.#bus.violations.length > 0 || this.#isOver() || this.#isCutShort,
     });
-    const violations = this.#violations(result);
+    const services = this.#serviceClients?.finish();
+    const violations = this.#violations(result, services);
     return {
       scenario: this.#scenario.name,
       seed: this.#seed,
@@ -220,6 +228,7 @@ class Simulation {
       branches: Object.fromEntries(world.hits.branches),
       probes: this.#probes.counts,
       podProblems: podProblems(this.#bus.state),
+      ...(services !== undefined && { services }),
     };
   }
 
@@ -287,8 +296,9 @@ class Simulation {
   }
 
   /** Returns all violations in time order. Final expectations are not checked if the run stopped early. */
-  #violations(result: RunResult): readonly Violation[] {
+  #violations(result: RunResult, services: SimulationReport['services']): readonly Violation[] {
     const cutShort = result.failure !== undefined || this.#bus.violations.length > 0 || this.#isCutShort;
+    if (services !== undefined && !cutShort) this.#bus.emit({ type: 'services-measured', services });
     const found = [...this.#bus.finish()];
     if (result.failure !== undefined) found.push(violationOf(result.failure));
     if (this.#livenessViolation !== undefined) found.push(this.#livenessViolation);

@@ -20,8 +20,9 @@ export function validateRealMode(
     if (cluster[key] !== undefined)
       report(['cluster', key], ` is only available in simulation; remove it, ${remedy}`);
   }
-  if (workload.membership !== undefined) {
-    report(['workload', 'membership'], ` is not supported on real processes; remove it, ${remedy}`);
+  for (const name of ['membership', 'service'] as const) {
+    if (workload[name] === undefined) continue;
+    report(['workload', name], ` is not supported on real processes; remove it, ${remedy}`);
   }
   for (const [i, final] of (expect.finally ?? []).entries()) {
     for (const name of ['processes-running', 'release', 'cel', 'stays'] as const) {

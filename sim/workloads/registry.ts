@@ -1,4 +1,5 @@
 import { objectSchema, type Schema } from '../actions/action.ts';
+import { serviceWorkloadSchema, type ServiceTarget } from '../availability/service-workload.ts';
 import { apiWorkload, type ApiWorkload } from './api-workload.ts';
 import { authWorkload, type AuthWorkload } from './auth-workload.ts';
 import { compactWorkload, type CompactWorkload } from './compact-workload.ts';
@@ -21,6 +22,8 @@ export interface Workloads {
   readonly snapshot?: SnapshotWorkload;
   readonly membership?: MembershipWorkload;
   readonly api?: ApiWorkload;
+  /** Its clients run on the nodes instead of on hosts of their own (sim/availability). */
+  readonly service?: readonly ServiceTarget[];
 }
 
 /** All workloads, in the order in which they are booted. */
@@ -37,9 +40,10 @@ export const workloads: readonly Workload[] = [
 ];
 
 /** Schema of a scenario's `workload` section. */
-export const workloadsSchema: Schema = objectSchema(
-  Object.fromEntries(workloads.map(({ name, schema }) => [name, schema])),
-);
+export const workloadsSchema: Schema = objectSchema({
+  ...Object.fromEntries(workloads.map(({ name, schema }) => [name, schema])),
+  service: serviceWorkloadSchema,
+});
 
 /**
  * Validates workloads beyond their schemas. Each error has a path under `workload` and a message that
@@ -57,7 +61,7 @@ export function validateWorkloads(
 
 /** Reports whether any of the workloads needs members that serve gRPC. */
 export function needsGrpc(chosen: Workloads): boolean {
-  const { auth, snapshot, membership, compact, api: _, ...others } = chosen;
+  const { auth, snapshot, membership, compact, api: _api, service: _service, ...others } = chosen;
   if (auth !== undefined || snapshot !== undefined || membership !== undefined) return true;
   if (compact?.defragment === true) return true;
   return Object.values(others).some((one: { readonly client?: string }) => one.client === 'grpc');
