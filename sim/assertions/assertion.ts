@@ -121,5 +121,5 @@ function validateCounts({
 export function monitorOf(condition: StateCondition): Monitor {
   return condition.type === 'cel'
     ? new CelMonitor(condition.expression, condition.name)
-    : new PodsRunning(condition.options, { seesProcesses: false });
+    : new PodsRunning(condition.options, { seesProcesses: true });
 }

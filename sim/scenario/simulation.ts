@@ -181,6 +181,7 @@ class Simulation {
     this.#cluster = new Cluster(this.#world, {
       ...scenario.cluster,
       grpc: needsGrpc(scenario.workload),
+      facts: this.#bus,
       observer: raftTrace === undefined ? observer : withRaftTrace(observer, raftTrace),
       facts: this.#bus,
       observeClient: (client, user) => observeApiClient(client, this.#bus, user),
