@@ -111,6 +111,7 @@ export class AgentHost {
         }),
       }),
       proxyMode: differences.proxyMode.value,
+      observeProxy: (backend) => host.serviceRules.follow(backend),
       datagrams: differences.datagrams.value,
       upstreamDnsServers: () => differences.upstreamDnsServers.value,
       opensTunnels: differences.tunnels.value,
