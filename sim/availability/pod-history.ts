@@ -43,9 +43,10 @@ export class PodHistory implements Checker {
     if (observation.type === 'object-changed' && isKind(observation.object, pods)) {
       this.#update(observation.object, observation.change === 'DELETED', atMillis);
     } else if (observation.type === 'container-changed') {
-      const { change, process } = observation;
-      const record = this.#records.get(process.podUid);
-      if (record?.pod.spec.containers.some(({ name }) => name === process.container) !== true) return;
+      const { change } = observation;
+      const { podUid, container } = observation.process;
+      const record = this.#records.get(podUid);
+      if (record?.pod.spec.containers.some(({ name }) => name === container) !== true) return;
       if (change === 'started') record.startedMillis = atMillis;
       else if (change === 'ended') record.exitedMillis = atMillis;
     }
